@@ -36,6 +36,7 @@ var layers = map[string]string{
 	"internal/checker":            "state state/sandbox",
 	"internal/checker/harness":    "internal/checker apply plans state",
 	"internal/runtests":           "",
+	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
 }
