@@ -32,10 +32,13 @@ func ClearThrottles(ctx context.Context, e Env, choose func(ThrottleStatus) (boo
 	if err != nil || len(chosen) == 0 {
 		return nil, err
 	}
-	inUse := append(throttledMoves(chosen, rep.Moves), throttledLogDirMoves(chosen, rep.LogDirMoves)...)
-	if len(inUse) > 0 {
-		return nil, &Refusal{Code: "throttle_in_use", Summary: "Moves in progress need these throttles. Without them, they would copy at full speed", Items: inUse,
-			Next: "Wait for the moves (`ballast status` shows them), or cancel them: ballast cancel -all"}
+	// Choosing can take a person minutes, so the moves are read again.
+	live, err := s.snapshotOf(nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkUnused(chosen, newView(live, s.Clock.Now())); err != nil {
+		return nil, err
 	}
 	if s.journalState.Begin == nil {
 		if err := s.begin(&journal.Begin{}); err != nil {
@@ -86,34 +89,46 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 	return chosen, nil
 }
 
-// throttledMoves names the moves in flight whose topic or brokers a throttle belongs to.
-func throttledMoves(chosen []ThrottleStatus, moves []MoveStatus) []string {
-	var out []string
-	for _, m := range moves {
-		for _, t := range chosen {
-			b, ofBroker := t.key().Broker()
-			ofItsBroker := ofBroker && (slices.Contains(m.Target, b) || slices.Contains(m.Removing, b))
-			ofAll := t.Resource == state.ConfigResource{Type: state.BrokerResource}
-			if ofAll || t.key() == temporary.TopicKey(m.Topic, t.Name) || ofItsBroker {
-				out = append(out, fmt.Sprintf("%s to %v needs %s", m.TopicPartition, m.Target, t.key()))
-				break
+// checkUnused returns a *Refusal if a move in flight needs one of some throttles, or if that
+// is unknown.
+func checkUnused(throttles []ThrottleStatus, v *view) error {
+	removes := setOf(each(throttles, func(t ThrottleStatus) temporary.Key { return t.key() }))
+	var uses []string
+	noteUse := func(use string, needed ...temporary.Key) {
+		for _, key := range needed {
+			clusterDefault := temporary.Key{Type: key.Type, Name: key.Name}
+			if removes[key] || removes[clusterDefault] {
+				uses = append(uses, fmt.Sprintf("%s needs %s", use, key))
+				return
 			}
 		}
 	}
-	return out
-}
 
-// throttledLogDirMoves is the same for moves between log dirs.
-func throttledLogDirMoves(chosen []ThrottleStatus, moves []LogDirMoveStatus) (out []string) {
-	for _, m := range moves {
-		for _, t := range chosen {
-			ofAll := t.Name == state.LogDirRate && t.Resource.Name == ""
-			if ofAll || t.key() == dirRateKey(m.Broker) {
-				out = append(out, fmt.Sprintf("%s to %q needs %s", m.TopicPartition, m.To, t.key()))
-			}
+	if v.movesUnknown {
+		uses = append(uses, "the controller does not list the moves in progress")
+	}
+	for _, b := range v.Brokers {
+		if b.Alive && b.LogDirs == nil {
+			noteUse(fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID), dirRateKey(b.ID))
 		}
 	}
-	return out
+	if len(uses) > 0 {
+		return &Refusal{Code: "throttle_in_use", Items: uses,
+			Summary: "Cannot check whether moves in progress need these throttles",
+			Next:    "Check that the brokers answer, and that ballast has Describe on the cluster."}
+	}
+
+	for tp, p := range v.Partitions {
+		if p.InFlight() {
+			noteUse(fmt.Sprintf("%s to %v", tp, p.Target()), throttleKeys(tp.Topic, p.Replicas)...)
+		}
+	}
+	for _, m := range plans.LogDirMovesInFlight(v.Snapshot) {
+		noteUse(fmt.Sprintf("%s to %q", m.TopicPartition, m.To), dirRateKey(m.Broker))
+	}
+	return refuseIfAny(uses, "throttle_in_use",
+		"Moves in progress need these throttles. Without them, they would copy at full speed",
+		"Wait for the moves (`ballast status` shows them), or cancel them: ballast cancel -all")
 }
 
 // removeThrottles removes throttles, unless they have changed since they were chosen.

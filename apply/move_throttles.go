@@ -201,12 +201,17 @@ func (t *throttles) temporary(wanted wantedSettings) {
 	}
 }
 
-// keepThrottles keeps all throttles that a copy between some brokers can depend on.
-func keepThrottles(wanted wantedSettings, topic string, brokers []state.BrokerID) {
-	wanted.keep(temporary.TopicKey(topic, state.FollowerList))
-	wanted.keep(temporary.TopicKey(topic, state.LeaderList))
+// throttleKeys returns all throttles that a copy between some brokers can depend on.
+func throttleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
+	keys := []temporary.Key{temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList)}
 	for _, id := range brokers {
-		wanted.keep(temporary.BrokerKey(id, state.FollowerRate))
-		wanted.keep(temporary.BrokerKey(id, state.LeaderRate))
+		keys = append(keys, temporary.BrokerKey(id, state.FollowerRate), temporary.BrokerKey(id, state.LeaderRate))
+	}
+	return keys
+}
+
+func keepThrottles(wanted wantedSettings, topic string, brokers []state.BrokerID) {
+	for _, key := range throttleKeys(topic, brokers) {
+		wanted.keep(key)
 	}
 }

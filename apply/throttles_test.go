@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -277,4 +278,43 @@ func TestAMoveOfAnotherToolIsNotThrottled(t *testing.T) {
 	if !strings.HasSuffix(during, state.LeaderList+"=1:1") {
 		t.Errorf("during the other move:\n%s", during)
 	}
+}
+
+func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
+	startMove := func(l *lab) {
+		l.StallMove("orders", 0)
+		l.must(l.ForeignReassignment("orders", 0, 1, 2))
+	}
+	tryToClear := func(l *lab, atPrompt func()) {
+		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, followers, new("5")))
+		l.journal(func(j *journal.Journal) {
+			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) {
+				atPrompt()
+				return true, nil
+			})
+			if err == nil || l.throttles() == "" {
+				l.Errorf("the throttle of a move was cleared: %v", err)
+			}
+		})
+	}
+	simulate(t, "a move starts while ballast asks", func(l *lab) {
+		tryToClear(l, func() { startMove(l) })
+	}, stored("orders", mb, list(1)))
+	simulate(t, "the moves cannot be listed", func(l *lab) {
+		startMove(l)
+		l.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+		tryToClear(l, func() {})
+	}, stored("orders", mb, list(1)))
+}
+
+func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
+	l := newLabOf(t, twoDisks, stored("orders", mb, list(2)))
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.LogDirRate, new("5")))
+	l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
+	l.journal(func(j *journal.Journal) {
+		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		if err == nil || len(l.Writes()) > 0 {
+			t.Errorf("the throttle was cleared: %v", err)
+		}
+	})
 }
