@@ -70,6 +70,26 @@ func TestACopyIsCancelledBeforeItFillsADisk(t *testing.T) {
 	l.done(nil)
 }
 
+// Broker 3 has joined the ISR of "orders" and broker 2 has left it, so a cancel would stop its
+// producers. Only one of the two copies to broker 5 still fits.
+func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
+	l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"), stored("logs", 280*mb, list(4)))
+	d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"), pinned("logs", list(5)))
+	d.Apply.StallTimeout = 0
+	l.once(func(e apply.Event) bool { return copying(e) && e.Progress.InFlight == 2 }, func() {
+		l.must(l.StopBroker(5))
+		l.after(5*time.Minute, func() {
+			l.must(l.StopBroker(2))
+			l.must(l.RestartBroker(5))
+			l.must(l.SetDisk(5, 400*mb))
+		})
+	})
+	res := l.stopped(l.plan(d))
+	if len(res.Failed) != 1 || res.Failed[0].Topic != "logs" {
+		t.Errorf("%+v\n%s", res.Failed, l.story())
+	}
+}
+
 func TestACopyLeavesRoomForThatOfAnotherTool(t *testing.T) {
 	l := newLab(t, stored("orders", 300*mb, list(1)), stored("theirs", 300*mb, list(3)))
 	l.must(l.SetDisk(2, 500*mb))

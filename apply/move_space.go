@@ -9,6 +9,7 @@ import (
 
 	"ballast/internal/phrase"
 	"ballast/planner/schedule"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -129,30 +130,29 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	return filter(fitting, func(m *move) bool { return !failed[m.partition()] }), err
 }
 
-// check looks at each new reading. It corrects log dirs, and returns the moves of ballast's that
-// must be cancelled, with the reason. Of the copies into one log dir, it gives up those with the
-// most left to copy, until the others fit. The rate is the throttle, or 0.
+// check looks at each new reading of the log dirs. It redirects copies that are in the wrong
+// one, and returns the moves that must be cancelled, with the reason. The rate is the throttle
+// in bytes per second, or 0.
 func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil
 	}
 	g.checked = g.meter.measured
-	copies := filter(slices.Collect(maps.Keys(g.flying)), func(r replica) bool { return g.flying[r] != nil && g.claims[r] != nil })
-	slices.SortFunc(copies, func(a, b replica) int {
-		return cmp.Or(cmp.Compare(g.claims[b].left, g.claims[a].left), a.Compare(b.TopicPartition), cmp.Compare(a.broker, b.broker))
-	})
+	copies := g.cancelOrder()
 	ours := filter(copies, func(r replica) bool { return g.startedByBallast(g.flying[r].task) })
 	if err := g.correct(ours); err != nil {
 		return nil, err
 	}
-	doomed := map[*move]string{}
+	reasons := map[*move]string{}
 	for _, r := range ours {
-		if why := g.dangerTo(r, rate); why != "" {
-			m := g.flying[r]
-			doomed[m] = why
-			for _, id := range m.receivers {
-				g.release(replica{r.TopicPartition, id})
-			}
+		why := g.dangerTo(r, rate)
+		if why == "" {
+			continue
+		}
+		m := g.flying[r]
+		reasons[m] = why
+		for _, id := range m.receivers {
+			g.release(replica{r.TopicPartition, id}) // the copies after it may fit now
 		}
 	}
 	for _, r := range copies {
@@ -161,7 +161,36 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 			g.warn("Another tool is moving %s, and %s. Free space, or stop apply and run: ballast cancel -all", r.TopicPartition, why)
 		}
 	}
-	return doomed, nil
+	return reasons, nil
+}
+
+// cancelOrder returns the plan's copies in flight, in the order in which they make way for
+// the others. Those with the most left to copy come first, and those that producers need last.
+func (g *spaceGuard) cancelOrder() []replica {
+	copies := filter(slices.Collect(maps.Keys(g.flying)), func(r replica) bool { return g.flying[r] != nil && g.claims[r] != nil })
+	slices.SortFunc(copies, func(a, b replica) int {
+		return cmp.Or(
+			cmp.Compare(g.claims[b].left, g.claims[a].left),
+			a.Compare(b.TopicPartition),
+			cmp.Compare(a.broker, b.broker),
+		)
+	})
+	var first, last []replica
+	for _, r := range copies {
+		if g.producersNeed(g.flying[r]) {
+			last = append(last, r)
+		} else {
+			first = append(first, r)
+		}
+	}
+	return append(first, last...)
+}
+
+// producersNeed reports whether a partition accepts writes only because of a replica that its
+// move has added.
+func (g *spaceGuard) producersNeed(m *move) bool {
+	submitted := plans.Move{Before: m.sources, After: m.move.After}
+	return g.view.cancelStopsWrites(submitted, g.view.Partition(m.partition()), g.health.minISR[m.topic])
 }
 
 // dangerTo says why a copy cannot go on, or returns "".

@@ -215,11 +215,15 @@ func (k *reassign) cancelUnsafe() (bool, error) {
 	if len(reasons) == 0 {
 		return k.cancelStalled()
 	}
-	doomed := filter(k.moves, func(m *move) bool { return reasons[m] != "" })
-	for _, m := range doomed {
+	unsafe := filter(k.moves, func(m *move) bool { return reasons[m] != "" })
+	for _, m := range unsafe {
 		k.warn("Cancelling the %s: %s", m.task, reasons[m])
+		if k.space.producersNeed(m) { // a full disk would stop the producers of many partitions
+			k.warn("After the cancel, %s can refuse writes with acks=all. Start its brokers %v, or lower its min.insync.replicas",
+				m.partition(), m.sources)
+		}
 	}
-	return true, k.cancel(doomed, func(m *move) string { return reasons[m] })
+	return true, k.cancel(unsafe, func(m *move) string { return reasons[m] })
 }
 
 // cancelStalled cancels the moves that make no progress, if on_failed_gate says so. It
