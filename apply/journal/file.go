@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -30,19 +31,20 @@ func OpenFile(dir, clusterID string) (Log, error) {
 		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -", clusterID)
 	}
 	base := filepath.Join(dir, LocalDir, clusterID)
-	f := &file{path: base + ".journal", lock: flock.New(base + ".lock")}
+	f := &file{path: base + ".journal", holderPath: base + ".holder", lock: flock.New(base + ".lock")}
 	if err := f.checkPaths(); err != nil {
 		return nil, err
 	}
 	return f, nil
 }
 
-// file is a log with a line per record. Its lock file names the holder.
+// file is a log with a line per record.
 type file struct {
-	path string
-	lock *flock.Flock
-	held fs.FileInfo // the lock file that is locked
-	out  *os.File    // open for appending, or nil
+	path       string
+	holderPath string // names the last holder. On Windows, others cannot read a locked file
+	lock       *flock.Flock
+	held       fs.FileInfo // the lock file that is locked
+	out        *os.File    // open for appending, or nil
 }
 
 func (f *file) Name() string { return f.path }
@@ -63,6 +65,7 @@ func (f *file) checkPaths() error {
 		{filepath.Dir(f.path), fs.ModeDir, "directory"},
 		{f.path, 0, "regular file"},
 		{f.lock.Path(), 0, "regular file"},
+		{f.holderPath, 0, "regular file"},
 	} {
 		if info, err := os.Lstat(expected.path); err == nil && info.Mode().Type() != expected.mode {
 			return fmt.Errorf("%s is not a %s, and the journal follows no links. Remove what is in its place, and keep %s out of version control", expected.path, expected.name, LocalDir)
@@ -89,10 +92,10 @@ func (f *file) Lock(_ context.Context, holder []byte) error {
 		return fmt.Errorf("cannot lock the journal: %w", err)
 	}
 	if !ok {
-		other, _ := os.ReadFile(f.lock.Path()) // nobody is named if it cannot be read
+		other, _ := os.ReadFile(f.holderPath) // nobody is named if it cannot be read
 		return heldBy(other)
 	}
-	if err := os.WriteFile(f.lock.Path(), append(holder, '\n'), 0o644); err != nil {
+	if err := os.WriteFile(f.holderPath, append(holder, '\n'), 0o644); err != nil {
 		return errors.Join(fmt.Errorf("cannot write the journal's lock: %w", err), f.lock.Unlock())
 	}
 	f.held, err = os.Stat(f.lock.Path())
@@ -111,10 +114,10 @@ func (f *file) Held(context.Context) error {
 	return nil
 }
 
-// Holder tries the lock only if the process that its file names may still run: to try it
-// takes it for an instant, shared.
+// Holder probes the lock only if its last holder may still be running. A probe takes a shared
+// lock for an instant, which could refuse a run that starts right then.
 func (f *file) Holder(context.Context) (holder []byte, held bool, err error) {
-	holder, _ = os.ReadFile(f.lock.Path())
+	holder, _ = os.ReadFile(f.holderPath)
 	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
 		return nil, false, nil
 	}
@@ -154,11 +157,22 @@ func (f *file) Begin(_ context.Context, record []byte) error {
 	if err := f.closeFile(); err != nil {
 		return err
 	}
-	write := func(w io.Writer) error { _, err := w.Write(append(record, '\n')); return err }
+	write := func(w io.Writer) error {
+		_, err := w.Write(append(record, '\n'))
+		return err
+	}
 	if err := state.ReplaceFile(f.path, 0o600, write); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(f.path))
+	return syncDir(filepath.Dir(f.path))
+}
+
+// syncDir makes a rename in a directory survive a loss of power. Windows refuses that call.
+func syncDir(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
@@ -187,13 +201,12 @@ func (f *file) open() error {
 	if err != nil {
 		return err
 	}
-	if f.out, err = os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND, 0); err != nil {
+	// By its path, since Windows cannot truncate a file that is open for appending.
+	if err := os.Truncate(f.path, int64(completeLength(text))); err != nil {
 		return err
 	}
-	if err := f.out.Truncate(int64(completeLength(text))); err != nil {
-		return errors.Join(err, f.closeFile())
-	}
-	return nil
+	f.out, err = os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND, 0)
+	return err
 }
 
 func (f *file) closeFile() error {
