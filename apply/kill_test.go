@@ -177,7 +177,7 @@ func (l *lab) unfinished() (is bool) {
 	l.journal(func(j *journal.Journal) {
 		records, err := j.Records(l.Context())
 		l.must(err)
-		is = journal.Remember(records).Unfinished()
+		is = journal.Replay(records).Unfinished()
 	})
 	return is
 }

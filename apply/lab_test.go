@@ -181,7 +181,7 @@ func (l *lab) plan(d *config.Desired) *plans.Plan {
 	l.journal(func(j *journal.Journal) {
 		records, err := j.Records(l.Context())
 		l.must(err)
-		ours = journal.Remember(records).Moves
+		ours = journal.Replay(records).Moves
 	})
 	p := planner.Make(d, snap, planner.Options{Tool: "test", Ours: func(topic string, partition int32) bool {
 		_, ok := ours[state.TopicPartition{Topic: topic, Partition: partition}]

@@ -18,7 +18,7 @@ import (
 // session is one command at work. It reads the cluster, and writes to it and to the journal.
 type session struct {
 	Env
-	journalState *journal.Memory
+	journalState *journal.State
 	view         *view // the cluster as it was last read
 	began        time.Time
 	maxDuration  time.Duration // 0: no limit
@@ -56,7 +56,7 @@ func newSession(ctx context.Context, e Env) *session {
 		case <-soft.Done():
 		}
 	}()
-	return &session{Env: e, journalState: journal.Remember(nil), began: e.Clock.Now(),
+	return &session{Env: e, journalState: journal.Replay(nil), began: e.Clock.Now(),
 		ctx: ctx, soft: soft, writes: writes, interrupt: interrupt, end: endWrites}
 }
 
@@ -72,7 +72,7 @@ func lockAndObserve(ctx context.Context, e Env) (*session, error) {
 // Lock takes the journal's lock, and returns what earlier runs have left. Use it to plan under
 // the lock; Run then goes on with the same journal. The error is a *Refusal if another run
 // holds the lock for longer than LockTimeout.
-func Lock(ctx context.Context, e Env) (*journal.Memory, error) {
+func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s := newSession(ctx, e)
 	defer s.end()
 	err := s.lock()
@@ -113,7 +113,7 @@ func (s *session) lock() error {
 	if err != nil {
 		return err
 	}
-	s.journalState = journal.Remember(records)
+	s.journalState = journal.Replay(records)
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (s *session) begin(b *journal.Begin) error {
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was written to the cluster", err)
 	}
-	s.journalState = journal.Remember([]journal.Record{r})
+	s.journalState = journal.Replay([]journal.Record{r})
 	return nil
 }
 

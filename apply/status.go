@@ -44,12 +44,12 @@ type Report struct {
 
 // Holder is a journal.Holder with the names that the document has.
 type Holder struct {
-	Who    string    `json:"user,omitempty"`
-	Host   string    `json:"host,omitempty"`
-	PID    int       `json:"pid,omitempty"`
-	Verb   string    `json:"verb,omitempty"`
-	Since  time.Time `json:"since,omitzero"`
-	Commit string    `json:"commit,omitempty"`
+	User    string    `json:"user,omitempty"`
+	Host    string    `json:"host,omitempty"`
+	PID     int       `json:"pid,omitempty"`
+	Command string    `json:"verb,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+	Commit  string    `json:"commit,omitempty"`
 }
 
 func (h Holder) String() string { return journal.Holder(h).String() }
@@ -150,13 +150,13 @@ func Status(ctx context.Context, e Env, previous *Report) (*Report, error) {
 }
 
 // readJournal returns what was ours while the cluster was read, which began at the given time.
-func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.Memory {
+func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	records, err := j.Records(ctx)
 	if err != nil {
 		rep.JournalError = err.Error()
 	}
-	mem := journal.Remember(records)
+	mem := journal.Replay(records)
 	rep.Unfinished = mem.Unfinished()
 	rep.Note = mem.Note
 	if rep.Unfinished {
@@ -167,13 +167,13 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		return mem
 	}
 	// The snapshot can still show moves and throttles that the run has just finished with.
-	return journal.Remember(slices.DeleteFunc(records, func(r journal.Record) bool {
+	return journal.Replay(slices.DeleteFunc(records, func(r journal.Record) bool {
 		finishes := r.Kind == journal.KindEnded || r.Kind == journal.KindReleased
 		return finishes && r.At.After(began)
 	}))
 }
 
-func heldTopics(mem *journal.Memory) (topics []string) {
+func heldTopics(mem *journal.State) (topics []string) {
 	for _, s := range mem.SortedSettings() {
 		if s.Name == state.MinISRConfig {
 			topics = append(topics, s.Resource().Name)
@@ -237,7 +237,7 @@ func (rep *Report) addHealth(v *view) {
 	}
 }
 
-func (rep *Report) addMoves(v *view, mem *journal.Memory, sizes map[replica]int64) {
+func (rep *Report) addMoves(v *view, mem *journal.State, sizes map[replica]int64) {
 	for tp, p := range v.Partitions {
 		if !p.InFlight() {
 			continue
@@ -292,7 +292,7 @@ func (rep *Report) addRates(previous *Report) {
 
 // addThrottles lists the throttles of all brokers, then those of all topics. It skips
 // Kafka's built-in defaults.
-func (rep *Report) addThrottles(snap *state.Snapshot, mem *journal.Memory) {
+func (rep *Report) addThrottles(snap *state.Snapshot, mem *journal.State) {
 	add := func(k temporary.Key, config map[string]state.ConfigValue) {
 		v, ok := config[k.Name]
 		if !ok || v.Source == state.SourceDefault || v.Value == "" {

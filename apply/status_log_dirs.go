@@ -31,7 +31,7 @@ type LogDirMoveStatus struct {
 }
 
 // addLogDirs adds the log dirs of the report's brokers, and the moves between them.
-func (rep *Report) addLogDirs(snap *state.Snapshot, mem *journal.Memory) {
+func (rep *Report) addLogDirs(snap *state.Snapshot, mem *journal.State) {
 	replicas := map[state.ReplicaDir]int{}
 	for _, p := range snap.Partitions {
 		for _, dir := range p.LogDirs {

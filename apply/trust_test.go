@@ -95,7 +95,7 @@ func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", mb, list(1)))
 	first := l.shared()
-	l.must(first.Lock(t.Context(), journal.Holder{Who: "ann", Host: "runner-1", PID: 42, Verb: "apply"}))
+	l.must(first.Lock(t.Context(), journal.Holder{User: "ann", Host: "runner-1", PID: 42, Command: "apply"}))
 	p := l.plan(limited(0, pinned("orders", list(2))))
 	l.run = func(o *apply.Options) { o.Journal = l.shared() }
 	text := l.refused(p, "locked")
@@ -112,7 +112,7 @@ func TestWaitingForALock(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", mb, list(1)))
 	first := l.shared()
-	l.must(first.Lock(t.Context(), journal.Holder{Who: "ann"}))
+	l.must(first.Lock(t.Context(), journal.Holder{User: "ann"}))
 	l.after(3*time.Second, func() { l.must(first.Close()) })
 	l.run = func(o *apply.Options) { o.Journal, o.LockTimeout = l.shared(), time.Minute }
 	l.done(l.plan(limited(0, pinned("orders", list(2)))))

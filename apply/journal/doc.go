@@ -3,5 +3,5 @@
 // keeps other runs out.
 //
 // journal.go writes records (record.go) to a Log: a file (file.go) or a topic of the
-// cluster. memory.go sums the records up.
+// cluster. state.go replays the records.
 package journal

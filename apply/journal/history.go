@@ -95,7 +95,7 @@ func (h *history) add(r Record) {
 
 func (h *history) start(r Record) {
 	h.holder = *cmp.Or(r.Holder, &Holder{})
-	run := Run{Started: r.At, Command: h.holder.Verb, User: h.holder.Who, Host: h.holder.Host, Commit: h.holder.Commit, Plan: *h.plan, Result: Aborted}
+	run := Run{Started: r.At, Command: h.holder.Command, User: h.holder.User, Host: h.holder.Host, Commit: h.holder.Commit, Plan: *h.plan, Result: Aborted}
 	if r.Kind == KindResume {
 		run.Command += " -resume"
 	}
@@ -119,11 +119,11 @@ func (h *history) end(r Record) {
 }
 
 func (h Holder) isSame(other Holder) bool {
-	return h.Host == other.Host && h.PID == other.PID && h.Verb == other.Verb && h.Since.Equal(other.Since)
+	return h.Host == other.Host && h.PID == other.PID && h.Command == other.Command && h.Since.Equal(other.Since)
 }
 
 // History returns the runs that the next begin record must repeat, oldest first.
-func (m *Memory) History() []Run { return m.history.runs }
+func (m *State) History() []Run { return m.history.runs }
 
 // History reads the last MaxHistory runs, newest first. It does not take the lock. Its errors
 // are those of Records and HeldBy.
@@ -132,7 +132,7 @@ func (j *Journal) History(ctx context.Context) ([]Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := Remember(records).history
+	h := Replay(records).history
 	slices.Reverse(h.runs)
 	if h.plan == nil || h.runs[0].Result != Aborted {
 		return h.runs, nil

@@ -8,11 +8,11 @@ import (
 )
 
 func TestHistoryKeepsTheLastHundredApplies(t *testing.T) {
-	memory := journal.Remember(nil)
+	memory := journal.Replay(nil)
 	for i := range 250 {
 		for _, plan := range []*journal.Outline{{Digest: fmt.Sprint(i)}, nil} { // an apply and an election
 			begin := &journal.Begin{History: memory.History(), Outline: plan}
-			memory = journal.Remember([]journal.Record{{Kind: journal.KindBegin, Begin: begin}, {Kind: journal.KindEnd}})
+			memory = journal.Replay([]journal.Record{{Kind: journal.KindBegin, Begin: begin}, {Kind: journal.KindEnd}})
 		}
 	}
 	runs := memory.History()

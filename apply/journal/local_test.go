@@ -40,7 +40,7 @@ func written(t testing.TB) (dir string, text []byte) {
 	t.Helper()
 	dir = t.TempDir()
 	j := open(t, dir, "c1")
-	must(t, j.Lock(t.Context(), Holder{Who: "ann", Host: "runner-1"}))
+	must(t, j.Lock(t.Context(), Holder{User: "ann", Host: "runner-1"}))
 	_, err := j.Begin(t.Context(), Record{Begin: &Begin{}})
 	must(t, err)
 	m := plans.Move{Topic: "orders", Before: []state.BrokerID{1}, After: []state.BrokerID{1, 2}}
@@ -62,7 +62,7 @@ func TestASecondRunIsToldWhoHoldsTheLock(t *testing.T) {
 	dir := t.TempDir()
 	first, second := open(t, dir, "c1"), open(t, dir, "c1")
 	since := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	must(t, first.Lock(t.Context(), Holder{Who: "ann", Host: "runner-1", PID: 42, Verb: "apply", Since: since}))
+	must(t, first.Lock(t.Context(), Holder{User: "ann", Host: "runner-1", PID: 42, Command: "apply", Since: since}))
 	err := second.Lock(t.Context(), Holder{})
 	if !errors.As(err, new(*LockedError)) || !strings.Contains(err.Error(), "apply by ann on runner-1 (process 42) since 2026-01-02T03:04:05Z") {
 		t.Fatal(err)
@@ -94,10 +94,10 @@ func TestALockWhoseFileWasDeletedIsNotHeld(t *testing.T) {
 func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	begin := Record{Kind: KindBegin, Begin: &Begin{Plan: []byte("{}")}}
 	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}} // by `throttle clear`, which was killed
-	if m := Remember([]Record{begin, {Kind: KindEnd}, later}); m.Unfinished() || !m.Complete() {
+	if m := Replay([]Record{begin, {Kind: KindEnd}, later}); m.Unfinished() || !m.Complete() {
 		t.Error("it could be resumed")
 	}
-	if m := Remember([]Record{begin, {Kind: KindStop}, {Kind: KindResume}, later}); !m.Unfinished() {
+	if m := Replay([]Record{begin, {Kind: KindStop}, {Kind: KindResume}, later}); !m.Unfinished() {
 		t.Error("a run that was killed has ended")
 	}
 }
@@ -210,7 +210,7 @@ func FuzzRecords(f *testing.F) {
 		if (err == nil) != (len(records) > 0) {
 			t.Fatalf("%d records, %v", len(records), err)
 		}
-		Remember(records)
+		Replay(records)
 		for _, r := range records {
 			line, err := Encode(r)
 			must(t, err)

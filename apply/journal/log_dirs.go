@@ -14,7 +14,7 @@ func LogDirItem(m *plans.LogDirMove) Item {
 }
 
 // addLogDirs adds what a record says about moves between log dirs, and about cordons.
-func (m *Memory) addLogDirs(r Record) {
+func (m *State) addLogDirs(r Record) {
 	var started []plans.LogDirMove
 	switch {
 	case r.Begin != nil:
@@ -43,12 +43,12 @@ func (m *Memory) addLogDirs(r Record) {
 
 // HasLogDirMove reports whether ballast has sent a request to move a replica to another log
 // dir, and that move is not known to have ended.
-func (m *Memory) HasLogDirMove(request state.AlterLogDir) bool {
+func (m *State) HasLogDirMove(request state.AlterLogDir) bool {
 	_, ok := m.LogDirMoves[request]
 	return ok
 }
 
 // SortedLogDirMoves lists those moves by broker and partition.
-func (m *Memory) SortedLogDirMoves() []plans.LogDirMove {
+func (m *State) SortedLogDirMoves() []plans.LogDirMove {
 	return slices.SortedFunc(maps.Values(m.LogDirMoves), plans.CompareLogDirMoves)
 }

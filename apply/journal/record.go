@@ -44,7 +44,7 @@ type Record struct {
 	Answer      *Answer                   `json:"answer,omitempty"`
 	Moves       []plans.Move              `json:"moves,omitempty"`         // of ended and lost
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // of ended and lost
-	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see Memory.Cordons
+	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
 	Released    []temporary.Key           `json:"released,omitempty"`
 	Approvals   []Approval                `json:"approvals,omitempty"`
 	Note        string                    `json:"note,omitempty"` // of stop: why
@@ -64,7 +64,7 @@ type Begin struct {
 	Outline     *Outline                  `json:"outline,omitempty"`       // of Plan
 	History     []Run                     `json:"history,omitempty"`       // the earlier runs, oldest first
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // like Moves
-	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see Memory.Cordons
+	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
 
 	Approvals []Approval  `json:"approvals,omitempty"` // of this run and of earlier ones
 	Approved  bool        `json:"approved,omitempty"`  // the plan carries out open approvals
@@ -122,21 +122,21 @@ type Answer struct {
 
 // Holder is who holds the lock, from where and since when.
 type Holder struct {
-	Who    string    `json:"who,omitempty"`
-	Host   string    `json:"host,omitempty"`
-	PID    int       `json:"pid,omitempty"`
-	Verb   string    `json:"verb,omitempty"` // the command
-	Since  time.Time `json:"since"`
-	Commit string    `json:"commit,omitempty"` // of the configuration; ends in "-dirty" if its files differ
+	User    string    `json:"who,omitempty"`
+	Host    string    `json:"host,omitempty"`
+	PID     int       `json:"pid,omitempty"`
+	Command string    `json:"verb,omitempty"` // the command
+	Since   time.Time `json:"since"`
+	Commit  string    `json:"commit,omitempty"` // of the configuration; ends in "-dirty" if its files differ
 }
 
 func (h Holder) String() string {
-	s := h.Verb
+	s := h.Command
 	if s == "" {
 		s = "a run"
 	}
-	if h.Who != "" {
-		s += " by " + h.Who
+	if h.User != "" {
+		s += " by " + h.User
 	}
 	if h.Host != "" {
 		s += " on " + h.Host

@@ -89,11 +89,11 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 
 // holder describes this process to others that wait for the lock, and to the history.
 func holder(c *cli.Context) journal.Holder {
-	h := journal.Holder{PID: os.Getpid(), Verb: c.Command.Name, Commit: commitOf(c), Since: time.Now().UTC().Truncate(time.Second)}
+	h := journal.Holder{PID: os.Getpid(), Command: c.Command.Name, Commit: commitOf(c), Since: time.Now().UTC().Truncate(time.Second)}
 	if u, err := user.Current(); err == nil {
-		h.Who = u.Username
+		h.User = u.Username
 	}
-	h.Who = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.Who) // all jobs run as one user
+	h.User = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.User) // all jobs run as one user
 	if host, err := os.Hostname(); err == nil {
 		h.Host = host
 	}
@@ -101,7 +101,7 @@ func holder(c *cli.Context) journal.Holder {
 }
 
 // readJournal returns what a journal's records add up to. With an error, that is nothing.
-func readJournal(ctx context.Context, j *journal.Journal) (*journal.Memory, error) {
+func readJournal(ctx context.Context, j *journal.Journal) (*journal.State, error) {
 	records, err := j.Records(ctx)
-	return journal.Remember(records), err
+	return journal.Replay(records), err
 }

@@ -10,9 +10,9 @@ import (
 	"ballast/state"
 )
 
-// Memory is what a journal's records add up to. A run adds each record that it
+// State is what a journal's records add up to. A run adds each record that it
 // writes, so that it knows the same as the next run would read.
-type Memory struct {
+type State struct {
 	Begin    *Begin
 	Note     string // why the last run stopped
 	Moves    map[state.TopicPartition]plans.Move
@@ -65,9 +65,9 @@ func (a *Answer) of(i int) Outcome {
 
 const opReassign = Op(plans.Reassign)
 
-// Remember adds records up.
-func Remember(records []Record) *Memory {
-	m := &Memory{
+// Replay adds records up.
+func Replay(records []Record) *State {
+	m := &State{
 		Moves:    map[state.TopicPartition]plans.Move{},
 		Settings: map[temporary.Key]temporary.Setting{},
 		Ended:    map[state.TopicPartition]bool{},
@@ -84,20 +84,20 @@ func Remember(records []Record) *Memory {
 }
 
 // Unfinished reports whether the journal is about an apply that has not ended.
-func (m *Memory) Unfinished() bool {
+func (m *State) Unfinished() bool {
 	return m.Begin != nil && !m.ended && len(m.Begin.Plan) > 0
 }
 
 // Complete reports whether the journal says that nothing is left to do.
-func (m *Memory) Complete() bool { return m.ended }
+func (m *State) Complete() bool { return m.ended }
 
 // Outstanding reports whether something of ours may be left in the cluster.
-func (m *Memory) Outstanding() bool {
+func (m *State) Outstanding() bool {
 	return len(m.Moves) > 0 || len(m.LogDirMoves) > 0 || len(m.Settings) > 0
 }
 
 // Add adds a record.
-func (m *Memory) Add(r Record) {
+func (m *State) Add(r Record) {
 	switch r.Kind {
 	case KindBegin:
 		m.Begin = r.Begin
@@ -148,7 +148,7 @@ func (m *Memory) Add(r Record) {
 	m.Last = r
 }
 
-func (m *Memory) addWrite(w *Write) {
+func (m *State) addWrite(w *Write) {
 	for _, item := range w.Items {
 		m.Outcomes[Request{w.Op, item}] = Unanswered
 	}
@@ -171,7 +171,7 @@ func (m *Memory) addWrite(w *Write) {
 	}
 }
 
-func (m *Memory) addAnswer(w *Write, a *Answer) {
+func (m *State) addAnswer(w *Write, a *Answer) {
 	for i, item := range w.Items {
 		m.Outcomes[Request{w.Op, item}] = a.of(i)
 	}
@@ -195,7 +195,7 @@ func (m *Memory) addAnswer(w *Write, a *Answer) {
 }
 
 // Setting returns the record of a temporary setting, or nil.
-func (m *Memory) Setting(key temporary.Key) *temporary.Setting {
+func (m *State) Setting(key temporary.Key) *temporary.Setting {
 	if s, ok := m.Settings[key]; ok {
 		return &s
 	}
@@ -203,17 +203,17 @@ func (m *Memory) Setting(key temporary.Key) *temporary.Setting {
 }
 
 // SortedMoves lists the moves of ours by topic and partition.
-func (m *Memory) SortedMoves() []plans.Move {
+func (m *State) SortedMoves() []plans.Move {
 	return slices.SortedFunc(maps.Values(m.Moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
 }
 
 // SortedSettings lists the temporary settings, brokers' before topics'.
-func (m *Memory) SortedSettings() []temporary.Setting {
+func (m *State) SortedSettings() []temporary.Setting {
 	return slices.SortedFunc(maps.Values(m.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
 }
 
 // HasMove reports whether ballast has started a move of a partition that is not known to have ended.
-func (m *Memory) HasMove(topic string, partition int32) bool {
+func (m *State) HasMove(topic string, partition int32) bool {
 	_, ok := m.Moves[state.TopicPartition{Topic: topic, Partition: partition}]
 	return ok
 }
