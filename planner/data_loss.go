@@ -18,6 +18,11 @@ func markDataLoss(c *cluster, t *topic) {
 	for i := range t.change.Config {
 		k := &t.change.Config[i]
 		k.DataLoss = transition.LostRecords(k.Name)
+		// The topic shows the default of one broker. If others differ, consent must be for
+		// an unknown value.
+		if _, known := transition.Before(k.Name); !known && k.DataLoss != "" {
+			k.Before = nil
+		}
 	}
 	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss
 }

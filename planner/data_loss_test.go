@@ -166,6 +166,7 @@ func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 	}
 	unreadable := inherits(7)
 	unreadable.Topics[0].Config = nil
+	brokersDiffer := brokerRetention(cluster(2, 0, topic("t", on(1))), 30, 90)
 	twoWeeks := want("t", 1, 1, "retention.ms", days(14))
 	reset := want("t", 1, 1)
 	for name, test := range map[string]struct {
@@ -173,14 +174,16 @@ func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 		planned, now *state.Snapshot
 		refused      bool
 	}{
-		"as planned":               {twoWeeks, inherits(30), inherits(30), false},
-		"a raise has become a cut": {twoWeeks, inherits(7), inherits(90), true},
-		"a cut has become deeper":  {twoWeeks, inherits(30), inherits(90), true},
-		"a cut has become smaller": {twoWeeks, inherits(30), inherits(20), false},
-		"already applied":          {twoWeeks, inherits(7), overrides(14, 90), false},
-		"unreadable now":           {twoWeeks, inherits(7), unreadable, true},
-		"a reset leads lower":      {reset, overrides(30, 7), overrides(30, 1), true},
-		"already reset":            {reset, overrides(30, 7), inherits(1), false},
+		"as planned":                {twoWeeks, inherits(30), inherits(30), false},
+		"a raise has become a cut":  {twoWeeks, inherits(7), inherits(90), true},
+		"a cut has become deeper":   {twoWeeks, inherits(30), inherits(90), true},
+		"one broker keeps more now": {twoWeeks, inherits(30), brokersDiffer, true},
+		"a cut, and unreadable now": {twoWeeks, inherits(30), unreadable, true},
+		"a cut has become smaller":  {twoWeeks, inherits(30), inherits(20), false},
+		"already applied":           {twoWeeks, inherits(7), overrides(14, 90), false},
+		"unreadable now":            {twoWeeks, inherits(7), unreadable, true},
+		"a reset leads lower":       {reset, overrides(30, 7), overrides(30, 1), true},
+		"already reset":             {reset, overrides(30, 7), inherits(1), false},
 	} {
 		test.want.AllowDataLoss = true
 		c := change(t, planOf(desired(test.want), test.planned), "t")

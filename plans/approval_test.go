@@ -234,3 +234,15 @@ func TestANewTopicLosesADefaultOnlyAfterAReview(t *testing.T) {
 	approved.Add(&Plan{}, nil)
 	wantOnly(t, "reviewed", approved.Exceeded(now)["topic.a"], "")
 }
+
+// Both limits read "10 GB" in the description of the loss.
+func TestConsentDoesNotCoverASlightlyLowerLimit(t *testing.T) {
+	resetTo := func(limit string) *ConfigChange {
+		return &ConfigChange{Name: state.RetentionBytes, After: &limit, DataLoss: beyond(state.RetentionBytes, limit)}
+	}
+	reviewed := resetTo("10400000000")
+	now := resetTo("10000000000")
+	if reviewed.coversLoss(now) || unapprovedLoss(reviewed, now) == "" {
+		t.Error("the lower limit needs no new consent")
+	}
+}

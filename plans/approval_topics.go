@@ -277,15 +277,17 @@ func (a *Approved) newWarnings(now *Plan) map[string][]string {
 	return unseen
 }
 
-// unapprovedLoss describes the records that a config change deletes and that
-// nobody agreed to lose. If somebody has raised a retention since the review,
-// these are the records kept since then.
-func unapprovedLoss(was, is *ConfigChange) string {
-	if was != nil && was.coversLoss(is) {
+// unapprovedLoss describes the records that a config change deletes beyond a reviewed change,
+// which can be nil. If somebody has raised a retention since the review, these are the
+// records beyond the old retention.
+func unapprovedLoss(reviewed, now *ConfigChange) string {
+	switch {
+	case reviewed == nil:
+		return now.DataLoss
+	case reviewed.coversLoss(now):
 		return ""
+	case reviewed.DataLoss == now.DataLoss && now.limitBefore() > reviewed.limitBefore():
+		return beyond(now.Name, *reviewed.Before)
 	}
-	if was != nil && was.DataLoss == is.DataLoss { // the limit before is higher now
-		return beyond(is.Name, *was.Before)
-	}
-	return is.DataLoss
+	return now.DataLoss
 }

@@ -207,14 +207,31 @@ func (t ConfigTransition) Describe(key string) ConfigChange {
 	return k
 }
 
-// coversLoss reports whether whoever agreed to this change's loss has also agreed to that
-// of the same change as it is now.
+// coversLoss reports whether consent to the loss that this change shows also covers what
+// the change would delete now. Consent to an unknown loss covers any loss.
 func (c *ConfigChange) coversLoss(now *ConfigChange) bool {
 	if now.DataLoss == "" || strings.Contains(c.DataLoss, unknownLoss) {
 		return true
 	}
-	keepsMoreNow := c.Before != nil && now.Before != nil && Limit(*now.Before) > Limit(*c.Before)
-	return c.DataLoss == now.DataLoss && !keepsMoreNow
+	startsHigher := now.limitBefore() > c.limitBefore()
+	endsLower := now.limitAfter() < c.limitAfter() // DataLoss has only rounded sizes
+	return c.DataLoss == now.DataLoss && !startsHigher && !endsLower
+}
+
+// limitBefore returns the limit before the change. An unknown one could keep everything.
+func (c *ConfigChange) limitBefore() int64 {
+	if c.Before == nil {
+		return math.MaxInt64
+	}
+	return Limit(*c.Before)
+}
+
+// limitAfter returns the limit after the change. An unknown one could keep nothing.
+func (c *ConfigChange) limitAfter() int64 {
+	if c.After == nil {
+		return 0
+	}
+	return Limit(*c.After)
 }
 
 // isAppliedTo reports whether a topic is known to have the override that the change leads to.
