@@ -19,12 +19,13 @@ func (l *loader) value(e hclsyntax.Expression, ctx *hcl.EvalContext, topic strin
 	if !l.checkReferences(e, topic) {
 		return cty.NilVal, false
 	}
+	l.credentials.fileWasRead = false
 	v, diags := l.budget.evaluate(e, ctx)
 	if l.budget.err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
-	for _, d := range fromHCL(withoutSecrets(diags, e, ctx, private), "invalid_expression") {
+	for _, d := range fromHCL(l.withoutSecrets(diags, e, ctx, private), "invalid_expression") {
 		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && !private {
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}

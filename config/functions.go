@@ -113,6 +113,7 @@ func (l *loader) fileFunction() function.Function {
 			text := cty.StringVal(string(src))
 			if credentialText.Match(src) {
 				text = text.Mark(sensitiveMark)
+				l.credentials.fileWasRead = true
 			}
 			return text, checkText(string(src))
 		},

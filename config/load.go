@@ -118,7 +118,7 @@ type loader struct {
 	variables   map[string]*variable
 	defaults    *layer // the defaults block without a name
 	budget      *budget
-	credentials map[envMark]bool // environment variables that hold secrets
+	credentials *credentials
 }
 
 func newLoader(dir string, o Options) *loader {
@@ -129,7 +129,7 @@ func newLoader(dir string, o Options) *loader {
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}
 	l.budget = &budget{left: totalBudget}
-	l.credentials = map[envMark]bool{}
+	l.credentials = &credentials{variables: map[envMark]bool{}}
 	l.ctx = &hcl.EvalContext{Functions: l.functions(), Variables: map[string]cty.Value{}}
 	return l
 }

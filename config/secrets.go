@@ -35,6 +35,12 @@ var credentialText = regexp.MustCompile(`PRIVATE KEY-----|sasl\.jaas\.config|ssl
 // credentialName matches the usual names of environment variables with credentials.
 var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCESS_KEY|API_KEY|PRIVATE_KEY)$`)
 
+// credentials records which inputs of a configuration hold secrets.
+type credentials struct {
+	variables   map[envMark]bool // of the environment
+	fileWasRead bool             // by the expression that was evaluated last
+}
+
 // isSecret reports whether a plan must not show a value.
 func (l *loader) isSecret(v cty.Value) bool {
 	if !v.ContainsMarked() {
@@ -43,7 +49,7 @@ func (l *loader) isSecret(v cty.Value) bool {
 	_, marks := v.UnmarkDeep()
 	for m := range marks {
 		name, fromEnv := m.(envMark)
-		if !fromEnv || l.credentials[name] || credentialName.MatchString(string(name)) {
+		if !fromEnv || l.credentials.variables[name] || credentialName.MatchString(string(name)) {
 			return true
 		}
 	}
@@ -55,7 +61,7 @@ func (l *loader) noteCredentials(secret cty.Value) {
 	_, marks := secret.UnmarkDeep()
 	for m := range marks {
 		if name, fromEnv := m.(envMark); fromEnv {
-			l.credentials[name] = true
+			l.credentials.variables[name] = true
 		}
 	}
 }
@@ -113,11 +119,11 @@ const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
 // withoutSecrets removes what a diagnostic of hcl says about the values in an
 // expression, if the block is private or a value is marked.
-func withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, ctx *hcl.EvalContext, private bool) hcl.Diagnostics {
+func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, ctx *hcl.EvalContext, private bool) hcl.Diagnostics {
 	if len(diags) == 0 {
 		return nil
 	}
-	if !private && !usesMarkedValue(e, ctx, nil) {
+	if !private && !l.credentials.fileWasRead && !usesMarkedValue(e, ctx, nil) {
 		return diags
 	}
 	out := make(hcl.Diagnostics, len(diags))
@@ -125,7 +131,7 @@ func withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, ctx *hcl.Eval
 		hidden := *d
 		hidden.Expression = nil
 		hidden.EvalContext = nil
-		if !namesOnlyItsInput(d, e, ctx) {
+		if l.credentials.fileWasRead || !namesOnlyItsInput(d, e, ctx) {
 			hidden.Detail = hiddenDetail
 		}
 		out[i] = &hidden

@@ -227,3 +227,17 @@ func TestOtherValuesFromTheEnvironmentCanBePlanned(t *testing.T) {
 func TestAKeyInPlaceOfItsPathIsNotShown(t *testing.T) {
 	checkHidden(t, "cluster \"a\" {\n tls {\n cert_file = \"c.pem\"\n key_file = \"-----BEGIN PRIVATE KEY----- hunter2\"\n }\n}\n")
 }
+
+func TestErrorsDoNotQuoteAFileWithCredentials(t *testing.T) {
+	for _, expression := range []string{
+		`tonumber(file("client.properties"))`,
+		`file(file("client.properties"))`,
+		`env(file("client.properties"))`,
+		`[for name in ["client.properties"] : tonumber(file(name))]`,
+	} {
+		dir := write(t, "client.properties", "ssl.key.password=hunter2", "main.hcl", `topic "a" { partitions = `+expression+` }`)
+		if out := printed(t, Load(dir, Options{Offline: true})); out == "" || strings.Contains(out, "hunter2") {
+			t.Errorf("%s gives\n%s", expression, out)
+		}
+	}
+}

@@ -61,7 +61,7 @@ func (l *loader) readVariables() {
 		}
 		if v.sensitive {
 			v.value = v.value.Mark(sensitiveMark)
-			l.credentials[envMark("BALLAST_VAR_"+name)] = true
+			l.credentials.variables[envMark("BALLAST_VAR_"+name)] = true
 		}
 		values[name] = v.value
 	}
