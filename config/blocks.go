@@ -23,6 +23,7 @@ import (
 func (l *loader) readCluster() Cluster {
 	b := l.single("cluster")
 	if l.options.Offline {
+		b.allowsUnknown = true
 		b.ctx = l.ctx.NewChild()
 		unknown := func(string) (cty.Value, error) { return cty.UnknownVal(cty.String), nil }
 		b.ctx.Functions = map[string]function.Function{"env": l.envFunction(unknown)}

@@ -69,8 +69,9 @@ func (d Diagnostic) evaluating(e hcl.Expression, ctx *hcl.EvalContext) Diagnosti
 
 // findings collects diagnostics, each once.
 type findings struct {
-	list []Diagnostic
-	seen map[string]bool
+	list           []Diagnostic
+	seen           map[string]bool
+	hasGlobalError bool // an error is not about one topic, so it stops every plan
 }
 
 func (f *findings) add(d Diagnostic) {
@@ -82,6 +83,9 @@ func (f *findings) add(d Diagnostic) {
 		f.seen = map[string]bool{}
 	}
 	f.seen[key] = true
+	if d.Severity == SeverityError && d.Topic == "" {
+		f.hasGlobalError = true
+	}
 	f.list = append(f.list, d)
 }
 

@@ -13,25 +13,42 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 )
 
-// value evaluates an expression. If that fails, it reports why and returns
-// false. Messages do not quote a private expression.
-func (l *loader) value(e hclsyntax.Expression, ctx *hcl.EvalContext, topic string, private bool) (cty.Value, bool) {
-	if !l.checkReferences(e, topic) {
+// scope says what an expression sees, and how its errors are reported.
+type scope struct {
+	ctx           *hcl.EvalContext
+	topic         string // the topic that diagnostics are about, or ""
+	private       bool   // the expression can have secrets, so messages must not quote it
+	allowsUnknown bool   // an unknown value is expected, and not an error
+}
+
+// value evaluates an expression, and reports its errors. It returns false unless the
+// whole value is known.
+func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
+	if !l.checkReferences(e, in.topic) {
 		return cty.NilVal, false
 	}
 	l.credentials.fileWasRead = false
-	v, diags := l.budget.evaluate(e, ctx)
+	v, diags := l.budget.evaluate(e, in.ctx)
 	if l.budget.err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
-	for _, d := range fromHCL(l.withoutSecrets(diags, e, ctx, private), "invalid_expression") {
-		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && !private {
+	for _, d := range fromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
+		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && !in.private {
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}
-		l.add(d.about(topic))
+		l.add(d.about(in.topic))
 	}
-	return v, !diags.HasErrors() && v.IsWhollyKnown()
+	if diags.HasErrors() {
+		return cty.NilVal, false
+	}
+	known := v.IsWhollyKnown()
+	// A variable or local with an error is unknown, too, but one message about it is enough.
+	if !known && !in.allowsUnknown && !l.hasGlobalError {
+		const detail = "It passes null to a function, or uses a sensitive variable that is not set. Give that input a value."
+		l.add(errorAt("invalid_expression", "The expression has no value", detail, e.Range()).about(in.topic))
+	}
+	return v, known
 }
 
 // checkReferences reports variables and locals that are not declared. If a file
@@ -85,18 +102,18 @@ func attributeOf(t hcl.Traversal) string {
 
 // condition evaluates the condition and, if that is false, the error_message of
 // a block. It returns the message, or "" if the condition holds.
-func (l *loader) condition(condition, message hclsyntax.Expression, ctx *hcl.EvalContext, topic string) string {
+func (l *loader) condition(condition, message hclsyntax.Expression, in scope) string {
 	if condition == nil {
 		return "" // reported as missing
 	}
-	v, ok := l.value(condition, ctx, topic, false)
+	v, ok := l.value(condition, in)
 	if !ok {
 		return ""
 	}
 	v, _ = v.UnmarkDeep()
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
-		l.add(errorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).about(topic))
+		l.add(errorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).about(in.topic))
 		return ""
 	}
 	if holds.True() {
@@ -106,7 +123,7 @@ func (l *loader) condition(condition, message hclsyntax.Expression, ctx *hcl.Eva
 	if message == nil {
 		return otherwise
 	}
-	v, ok = l.value(message, ctx, topic, false)
+	v, ok = l.value(message, in)
 	if !ok || v.IsNull() {
 		return otherwise
 	}
@@ -181,7 +198,7 @@ func (l *loader) evaluateLocal(x *local, path []string) {
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": cty.ObjectVal(needs)}
-	if v, ok := l.value(x.attr.Expr, ctx, "", false); ok {
+	if v, ok := l.value(x.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		x.value = v
 	}
 }

@@ -135,7 +135,7 @@ func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 	}
 	before := len(l.list)
 	for _, e := range expressions {
-		l.value(e, ctx, "", false)
+		l.value(e, scope{ctx: ctx, allowsUnknown: true})
 	}
 	return len(l.list) == before
 }
@@ -152,7 +152,7 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	l.budget.reported = false // a policy that cannot be evaluated never passes
 	once := *l
 	once.findings = findings{}
-	if text := once.condition(condition, message, ctx, topic); text != "" {
+	if text := once.condition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
 		once.add(newDiagnostic(p.Severity, "policy", "Policy "+quote(p.Name), text, condition.Range()).about(topic).evaluating(condition, ctx))
 	}
 	return once.list

@@ -125,3 +125,25 @@ policy "x" {
 		t.Error(b.String())
 	}
 }
+
+// For cty, contains(list, null) is neither true, false nor an error.
+func TestAnUnknownValueIsAnError(t *testing.T) {
+	const prelude = `
+variable "unset" { sensitive = true }
+locals { unknown = contains([1], null) }
+`
+	for _, value := range []string{"contains([1], null)", "local.unknown", "var.unset"} {
+		loadWith := func(block string) *Loaded {
+			return Load(write(t, "main.hcl", prelude+strings.ReplaceAll(block, "VALUE", value)), Options{Offline: true})
+		}
+		for _, block := range []string{`topic "a" { keyed = VALUE }`, `unmanaged { exclude = VALUE ? ["a"] : ["b"] }`} {
+			if !HasErrors(loadWith(block).Diagnostics) {
+				t.Errorf("%s is valid with %s", block, value)
+			}
+		}
+		policy := loadWith("policy \"p\" {\n condition = VALUE\n error_message = \"no\"\n}").Desired.Policies[0]
+		if !HasErrors(policy.Evaluate(PolicyInput{})) {
+			t.Errorf("the condition %s passes", value)
+		}
+	}
+}

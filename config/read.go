@@ -11,22 +11,28 @@ import (
 // block is a block of the configuration from which Go code reads attributes by
 // their names. schema.go declares which names it can have.
 type block struct {
-	l       *loader
-	body    *hclsyntax.Body
-	at      hcl.Range // of its header; empty if there is no such block
-	labels  []string  // of a block inside of another
-	path    string    // for instance "topic.replicas"
-	ctx     *hcl.EvalContext
-	topic   string            // the topic that diagnostics are about, or ""
-	private bool              // it can have secrets: messages must not quote it
-	prefix  string            // of the keys of lines
-	lines   map[string]Source // of the attributes that were read and are not null
-	failed  *bool             // something in it is wrong
+	scope
+	l      *loader
+	body   *hclsyntax.Body
+	at     hcl.Range         // of its header; empty if there is no such block
+	labels []string          // of a block inside of another
+	path   string            // for instance "topic.replicas"
+	prefix string            // of the keys of lines
+	lines  map[string]Source // of the attributes that were read and are not null
+	failed *bool             // something in it is wrong
 }
 
 // open starts to read a top-level block.
 func (l *loader) open(x *hcl.Block, ctx *hcl.EvalContext) *block {
-	b := &block{l: l, body: x.Body.(*hclsyntax.Body), at: x.DefRange, path: x.Type, ctx: ctx, lines: map[string]Source{}, failed: new(bool)}
+	b := &block{
+		scope:  scope{ctx: ctx},
+		l:      l,
+		body:   x.Body.(*hclsyntax.Body),
+		at:     x.DefRange,
+		path:   x.Type,
+		lines:  map[string]Source{},
+		failed: new(bool),
+	}
 	b.checkNames()
 	return b
 }
@@ -133,7 +139,7 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	if a == nil {
 		return
 	}
-	v, ok := b.l.value(a.Expr, b.ctx, b.topic, b.private)
+	v, ok := b.l.value(a.Expr, b.scope)
 	if ok && !b.private && b.l.isSecret(v) {
 		b.fail("sensitive_value", "Sensitive value for "+name, "Plans show this attribute, but its value is sensitive. Use a value that can be shown.", a.Expr.Range())
 		ok = false

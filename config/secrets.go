@@ -119,11 +119,11 @@ const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
 // withoutSecrets removes what a diagnostic of hcl says about the values in an
 // expression, if the block is private or a value is marked.
-func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, ctx *hcl.EvalContext, private bool) hcl.Diagnostics {
+func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, in scope) hcl.Diagnostics {
 	if len(diags) == 0 {
 		return nil
 	}
-	if !private && !l.credentials.fileWasRead && !usesMarkedValue(e, ctx, nil) {
+	if !in.private && !l.credentials.fileWasRead && !usesMarkedValue(e, in.ctx, nil) {
 		return diags
 	}
 	out := make(hcl.Diagnostics, len(diags))
@@ -131,7 +131,7 @@ func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, c
 		hidden := *d
 		hidden.Expression = nil
 		hidden.EvalContext = nil
-		if l.credentials.fileWasRead || !namesOnlyItsInput(d, e, ctx) {
+		if l.credentials.fileWasRead || !namesOnlyItsInput(d, e, in.ctx) {
 			hidden.Detail = hiddenDetail
 		}
 		out[i] = &hidden

@@ -274,7 +274,7 @@ func (l *loader) instances(x *hcl.Block) []*declaration {
 
 // elements returns the keys and values of a for_each.
 func (l *loader) elements(e hclsyntax.Expression) ([]map[string]cty.Value, bool) {
-	v, ok := l.value(e, l.ctx, "", false)
+	v, ok := l.value(e, scope{ctx: l.ctx})
 	if !ok {
 		return nil, false
 	}

@@ -66,10 +66,11 @@ func (l *loader) readVariables() {
 		values[name] = v.value
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(values)
+	in := scope{ctx: l.ctx, allowsUnknown: l.options.Offline} // offline, sensitive variables need no value
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
-			if message := l.condition(condition, b.expression("error_message"), l.ctx, ""); message != "" {
+			if message := l.condition(condition, b.expression("error_message"), in); message != "" {
 				l.add(errorAt("invalid_variable", "Invalid value for variable "+quote(name), message, condition.Range()))
 			}
 		}
