@@ -87,7 +87,11 @@ func readLayer(b *block) *layer {
 	}
 	config := b.expression("config")
 	out.clearsConfig = config != nil && isNull(config)
-	for key, c := range readConfig(b) {
+	configs, keysKnown := readConfig(b)
+	if !keysKnown {
+		out.broken = true
+	}
+	for key, c := range configs {
 		path := "config." + key
 		out.stated[path] = sourceOf(c.at)
 		if c.wrong {

@@ -121,45 +121,55 @@ type configValue struct {
 
 const minISRKey = "min.insync.replicas"
 
-// readConfig reads config and min_insync_replicas of a block.
-func readConfig(b *block) map[string]configValue {
-	out := map[string]configValue{}
-	unlisted := *b
-	b = &unlisted
-	b.lines = map[string]Source{} // readLayer notes each key
-	read(b, "config", &out, func(v cty.Value) (map[string]configValue, error) {
-		if !v.Type().IsObjectType() && !v.Type().IsMapType() {
-			return nil, errors.New(`use a map such as { "retention.ms" = "7d" }`)
-		}
-		a := b.find("config")
-		out := map[string]configValue{}
-		places := b.keyPlaces(a.Expr)
-		for it := v.ElementIterator(); it.Next(); {
-			key, value := it.Element()
-			c := configValue{at: a.SrcRange}
-			if at, ok := places[key.AsString()]; ok {
-				c.at = at
-			}
-			if !value.IsNull() {
-				c.text, c.wrong = b.configText(key.AsString(), value, c.at)
-			}
-			out[key.AsString()] = c
-		}
-		return out, nil
-	})
-	n := 0
-	read(b, "min_insync_replicas", &n, integer(1, maxReplicas))
-	if a := b.find("min_insync_replicas"); a != nil {
-		if before, ok := out[minISRKey]; ok {
-			b.fail("duplicate_config", "Duplicate min.insync.replicas", fmt.Sprintf("It is also at %s. Remove one of them.", place(before.at)), a.SrcRange)
-		}
-		c := configValue{at: a.SrcRange, wrong: n == 0 && b.has("min_insync_replicas")}
-		if n > 0 {
-			c.text = strconv.Itoa(n)
-		}
-		out[minISRKey] = c
+// readConfig reads config and min_insync_replicas of a block. It returns false if config
+// is invalid as a whole, so that its keys are unknown.
+func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
+	b := *original
+	b.lines = map[string]Source{} // Topic.Lines has each key, not these two attributes
+	read(&b, "config", &configs, b.asConfigs)
+	keysKnown = configs != nil || !b.has("config")
+	if configs == nil {
+		configs = map[string]configValue{}
 	}
-	return out
+
+	attribute := b.find("min_insync_replicas")
+	if attribute == nil {
+		return configs, keysKnown
+	}
+	var minISR int
+	read(&b, "min_insync_replicas", &minISR, integer(1, maxReplicas))
+	if first, twice := configs[minISRKey]; twice {
+		b.fail("duplicate_config", "Duplicate min.insync.replicas", fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
+	}
+	c := configValue{at: attribute.SrcRange, wrong: minISR == 0 && b.has("min_insync_replicas")}
+	if minISR > 0 {
+		c.text = strconv.Itoa(minISR)
+	}
+	configs[minISRKey] = c
+	return configs, keysKnown
+}
+
+// asConfigs takes the value of the block's config attribute. It reports each invalid entry
+// at its own line.
+func (b *block) asConfigs(v cty.Value) (map[string]configValue, error) {
+	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
+		return nil, errors.New(`use a map such as { "retention.ms" = "7d" }`)
+	}
+	attribute := b.find("config")
+	places := b.keyPlaces(attribute.Expr)
+	configs := map[string]configValue{}
+	for it := v.ElementIterator(); it.Next(); {
+		key, value := it.Element()
+		c := configValue{at: attribute.SrcRange}
+		if at, ok := places[key.AsString()]; ok {
+			c.at = at
+		}
+		if !value.IsNull() {
+			c.text, c.wrong = b.configText(key.AsString(), value, c.at)
+		}
+		configs[key.AsString()] = c
+	}
+	return configs, nil
 }
 
 // keyPlaces returns the places of the keys in an object, as far as they are

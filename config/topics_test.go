@@ -1,10 +1,11 @@
 package config
 
 import (
-	"ballast/state"
 	"fmt"
 	"strings"
 	"testing"
+
+	"ballast/state"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -278,6 +279,16 @@ func TestAllMistakesInAPinAreReportedTogether(t *testing.T) {
 	for _, want := range []string{`"x" is not a partition`, "Partition 1: the list is empty", "Partition 2: "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in %q", want, text)
+		}
+	}
+}
+
+// Otherwise the plan would show a reset of each config that the defaults were meant to set.
+func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
+	for _, value := range []string{`{ "retention.ms" = local.typo }`, `"7d"`} {
+		d := load(t, "defaults { config = "+value+" }\ntopic \"a\" {}").Desired
+		if len(d.Topics) != 0 || len(d.Broken) != 1 {
+			t.Errorf("config = %s gives %+v", value, d.Topics)
 		}
 	}
 }
