@@ -122,7 +122,17 @@ func (d *Desired) DefaultsOf(topic string) (defaults Topic, ambiguous []string) 
 	for _, c := range matches.conflicts() {
 		ambiguous = append(ambiguous, c.path)
 	}
-	return matches.over(d.Defaults), ambiguous
+	return inheritedBy(topic, matches.over(d.Defaults)), ambiguous
+}
+
+// inheritedBy returns the part of some defaults that a topic takes. Kafka's own topics take
+// neither partitions nor configs, because the brokers have chosen these.
+func inheritedBy(topic string, defaults Topic) Topic {
+	if IsKafkasOwn(topic) {
+		defaults.Partitions = 0
+		defaults.Config = nil
+	}
+	return defaults
 }
 
 // appliesToUndeclared reports whether undeclared topics take an attribute from patterns.

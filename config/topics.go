@@ -88,12 +88,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	own := readLayer(t.block)
 	matches := d.patternsOf(t.name)
 
-	defaults := matches.over(l.defaults.Settings)
-	if IsKafkasOwn(t.name) { // the brokers have chosen these for it
-		defaults.Partitions = 0
-		defaults.Config = nil
-	}
-	topic := overlay(defaults, own)
+	topic := overlay(inheritedBy(t.name, matches.over(l.defaults.Settings)), own)
 	topic.Name = t.name
 	topic.Source = own.Settings.Source
 	topic.AllowDataLoss = allowDataLoss

@@ -316,3 +316,9 @@ func TestTheClusterBlockSurvivesADeadBroker(t *testing.T) {
 		t.Errorf("%v, want one address per rack: %v", got, want)
 	}
 }
+
+func TestKafkasOwnTopicKeepsAConfigThatTheDefaultsAlsoHave(t *testing.T) {
+	const existing = `defaults { config = { "cleanup.policy" = "compact" } }`
+	s := cluster(liveTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact"}, []state.BrokerID{1, 3, 5}))
+	checkImported(t, s, Write(load(t, existing), s, Options{Internal: true}).Files, "main.hcl", existing)
+}
