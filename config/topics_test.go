@@ -292,3 +292,11 @@ func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 		}
 	}
 }
+
+func TestSizesWithFractionsAreExact(t *testing.T) {
+	for size, want := range map[string]int64{"4.1MB": 4_100_000, "1.5 KiB": 1536, "010kB": 10_000, "7": 7} {
+		if got, err := ParseBytes(size); got != want {
+			t.Errorf("%s: got %d, %v", size, got, err)
+		}
+	}
+}

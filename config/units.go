@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -14,17 +13,19 @@ import (
 	"ballast/state"
 )
 
-// sizePattern is stricter than humanize: 50Mb are megabits.
-var sizePattern = regexp.MustCompile(`^\s*[0-9]+(\.[0-9]+)? ?([kKMGTP]i?B|B)?\s*$`)
+// sizePattern is stricter than humanize, which reads the megabits of "50Mb" as megabytes.
+var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?B|B)?\s*$`)
 
 // ParseBytes reads a size in bytes: "500GB" is decimal, "500GiB" binary, a bare
 // number is bytes.
 func ParseBytes(s string) (int64, error) {
-	n, err := humanize.ParseBytes(s)
-	if err != nil || n > math.MaxInt64 || !sizePattern.MatchString(s) {
-		return 0, fmt.Errorf(`invalid size %s; use one such as "500GB" or "64MiB"`, quote(s))
+	if sizePattern.MatchString(s) {
+		// humanize.ParseBytes would round through a float64.
+		if n, err := humanize.ParseBigBytes(s); err == nil && n.IsInt64() {
+			return n.Int64(), nil
+		}
 	}
-	return int64(n), nil
+	return 0, fmt.Errorf(`invalid size %s; use one such as "500GB" or "64MiB"`, quote(s))
 }
 
 // ParseRate reads a rate in bytes per second: a size followed by "/s".

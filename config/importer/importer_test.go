@@ -322,3 +322,10 @@ func TestKafkasOwnTopicKeepsAConfigThatTheDefaultsAlsoHave(t *testing.T) {
 	s := cluster(liveTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact"}, []state.BrokerID{1, 3, 5}))
 	checkImported(t, s, Write(load(t, existing), s, Options{Internal: true}).Files, "main.hcl", existing)
 }
+
+func TestVeryLargeLimitsAreImportedExactly(t *testing.T) {
+	for _, limit := range []string{"31536000000000", "9223372036854775000", "9223372036854000000"} {
+		s := cluster(liveTopic("a", map[string]string{"retention.ms": limit, "retention.bytes": limit}, []state.BrokerID{1, 3, 5}))
+		checkImported(t, s, Write(&config.Desired{}, s, Options{}).Files)
+	}
+}

@@ -81,7 +81,7 @@ func literal(key, value string) cty.Value {
 	n, err := strconv.ParseInt(value, 10, 64)
 	isInteger := err == nil && (info.Type == state.TypeInt || info.Type == state.TypeLong)
 	switch {
-	case isInteger && n > 0 && strings.HasSuffix(key, ".ms"):
+	case isInteger && n > 0 && n <= longestDurationMs && strings.HasSuffix(key, ".ms"):
 		return withUnit(n, 10_000, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
 	case isInteger && n >= 0 && strings.HasSuffix(key, ".bytes"):
 		return withUnit(n, 1<<20, []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}})
@@ -96,6 +96,9 @@ func literal(key, value string) cty.Value {
 	}
 	return cty.StringVal(value)
 }
+
+// longestDurationMs is 99,999 days, the most that config.ParseDuration reads.
+const longestDurationMs = 99_999 * 86_400_000
 
 type unit struct {
 	name string
