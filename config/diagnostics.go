@@ -131,7 +131,7 @@ func fromHCL(diags hcl.Diagnostics, other string) []Diagnostic {
 		} else if d.Context != nil {
 			at = *d.Context
 		}
-		n := newDiagnostic(severity, code, d.Summary, d.Detail, at)
+		n := newDiagnostic(severity, code, d.Summary, withoutStackTrace(d.Detail), at)
 		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") { // the manual calls them attributes
 			n.Summary = strings.ReplaceAll(n.Summary, "argument", "attribute")
 			n.Detail = strings.ReplaceAll(n.Detail, "argument", "attribute")
@@ -142,4 +142,13 @@ func fromHCL(diags hcl.Diagnostics, other string) []Diagnostic {
 		out = append(out, n)
 	}
 	return out
+}
+
+// withoutStackTrace shortens the error of a function that panics, as log does for a negative
+// number. It searches the text, because try keeps nothing else of its arguments' errors.
+func withoutStackTrace(detail string) string {
+	if call, _, panicked := strings.Cut(detail, "panic in function implementation"); panicked {
+		return call + "an argument is out of range."
+	}
+	return detail
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -110,5 +111,13 @@ func TestVariablesAreInTheDigestUnlessSensitive(t *testing.T) {
 	}
 	if digest(secret, "a") != digest(secret, "b") {
 		t.Error("it follows a sensitive variable")
+	}
+}
+
+func TestAFailedFunctionShowsNoStackTrace(t *testing.T) {
+	for _, call := range []string{`log(-1, 2)`, `try(indent(-1, "a"))`} {
+		if out := printed(t, load(t, `topic "a" { partitions = `+call+` }`)); out == "" || strings.Contains(out, "goroutine") {
+			t.Errorf("%s gives\n%.300s", call, out)
+		}
 	}
 }
