@@ -18,6 +18,8 @@ func ConfigWords(key, value string) string {
 	switch {
 	case err != nil:
 		return value
+	case n == -2 && strings.HasPrefix(key, "local.retention."): // KIP-405
+		return "the same as " + strings.TrimPrefix(key, "local.")
 	case n < 0 && strings.Contains(key, "retention."):
 		return "unlimited"
 	case strings.HasSuffix(key, ".bytes") && n >= 0:

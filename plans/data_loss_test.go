@@ -166,3 +166,9 @@ func TestATransitionInventsNoValues(t *testing.T) {
 		}
 	}
 }
+
+func TestALocalRetentionOfMinusTwoIsNotUnlimited(t *testing.T) {
+	if got := ConfigWords("local.retention.ms", "-2"); got != "the same as retention.ms" {
+		t.Errorf("got %q", got)
+	}
+}
