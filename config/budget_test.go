@@ -1,6 +1,9 @@
 package config
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestShortFilesCannotAskForUnlimitedWork(t *testing.T) {
 	const prelude = `
@@ -53,5 +56,13 @@ topic "all" {
 `)
 	if len(l.Diagnostics) > 0 || len(l.Desired.Topics) != 10_000 {
 		t.Errorf("%.500s", printed(t, l))
+	}
+}
+
+// The budget does not count the comparison, whose work grows with the product of the lengths.
+func TestVeryLongNamesGetNoSuggestion(t *testing.T) {
+	long := strings.Repeat("a", 1000)
+	if Nearest("x"+long, []string{"y" + long}) != "" {
+		t.Error("the names were compared")
 	}
 }

@@ -228,8 +228,7 @@ var units = map[string]string{
 // SuggestKey returns the topic config that was probably meant by an unknown key,
 // or "". It knows the names of broker configs and common units.
 func SuggestKey(key string) string {
-	const longestGuess = 100 // to compare longer keys takes long, and finds nothing
-	if _, known := kafkaKeys[key]; known || len(key) > longestGuess {
+	if _, known := kafkaKeys[key]; known {
 		return ""
 	}
 	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))

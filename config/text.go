@@ -54,15 +54,22 @@ func sourceOf(at hcl.Range) Source { return Source{File: at.Filename, Line: at.S
 
 // Nearest returns the candidate that was probably meant, or "".
 func Nearest(given string, candidates []string) string {
-	best := ""
-	limit := max(2, len(given)/4)
-	if len(given) < 4 {
-		limit = 1
+	const maxLength = 100 // the work of a comparison is the product of the lengths
+	if len(given) > maxLength {
+		return ""
 	}
-	for _, c := range slices.Sorted(slices.Values(candidates)) {
-		if d := levenshtein.Distance(strings.ToLower(given), strings.ToLower(c), nil); c != given && d <= limit {
-			best = c
-			limit = d - 1
+	maxEdits := max(2, len(given)/4)
+	if len(given) < 4 {
+		maxEdits = 1
+	}
+	best := ""
+	for _, candidate := range slices.Sorted(slices.Values(candidates)) {
+		if candidate == given || len(candidate) > maxLength {
+			continue
+		}
+		if edits := levenshtein.Distance(strings.ToLower(given), strings.ToLower(candidate), nil); edits <= maxEdits {
+			best = candidate
+			maxEdits = edits - 1
 		}
 	}
 	return best

@@ -135,10 +135,12 @@ func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Va
 func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) ([]T, error) {
 		list, err := as[[]T](v, cty.List(t), use)
-		for i, x := range list {
-			if slices.Contains(list[:i], x) {
-				return nil, fmt.Errorf("%s is in the list twice", quote(fmt.Sprint(x)))
+		seen := map[T]bool{}
+		for _, item := range list {
+			if seen[item] {
+				return nil, fmt.Errorf("%s is in the list twice", quote(fmt.Sprint(item)))
 			}
+			seen[item] = true
 		}
 		return list, err
 	}
