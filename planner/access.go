@@ -58,8 +58,10 @@ func warnOfFirstACLs(changes []plans.AccessChange, s *state.Snapshot, r *report)
 		}
 	}
 	if len(names) > 0 {
-		r.warn("first_acl", "", config.Source{}, "This plan adds the first ACL to "+phrase.List("%s", slices.Sorted(maps.Keys(names))),
-			"If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, also ballast. Declare every principal that needs access.")
+		r.warn("first_acl", "", config.Source{},
+			"This plan adds the first ACL to "+phrase.List("%s", slices.Sorted(maps.Keys(names))),
+			"If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, "+
+				"also ballast. Declare every principal that needs access.")
 	}
 }
 
@@ -73,7 +75,8 @@ func warnOfRemainingAccess(changes []plans.AccessChange, s *state.Snapshot, r *r
 	for _, c := range changes {
 		others := slices.Concat(staying[c.Principal], staying[state.AnyUser])
 		for _, revoked := range c.Revocations {
-			if i := slices.IndexFunc(others, func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }); i >= 0 {
+			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
+			if i := slices.IndexFunc(others, allowsSame); i >= 0 {
 				r.warn("access_remains", "", c.Source, fmt.Sprintf("Principal %q keeps %s through another ACL", c.Principal, revoked),
 					fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]))
 			}

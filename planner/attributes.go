@@ -23,11 +23,12 @@ func placementRules(d *config.Desired, want *config.Topic) map[string]string {
 	}
 	rules := map[string]string{}
 	for block, fields := range blocks {
-		doc, _ := json.Marshal(fields) // lists, maps, texts and bools
+		doc, _ := json.Marshal(fields) // cannot fail for lists, maps, strings and bools
 		values := map[string]json.RawMessage{}
 		_ = json.Unmarshal(doc, &values)
 		for name, value := range values {
-			if name != "balance" || string(value) != `"keep"` {
+			isDefault := name == "balance" && string(value) == `"keep"`
+			if !isDefault {
 				rules[block+"."+name] = string(value)
 			}
 		}

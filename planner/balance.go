@@ -24,11 +24,11 @@ type measure struct {
 
 // measures are in the order in which plans show them.
 var measures = []measure{
-	{placement.DiskUse, config.ByDisk, plans.DiskUse},
-	{placement.NetworkIn, config.ByNetwork, plans.NetworkIn},
-	{placement.NetworkOut, config.ByNetwork, plans.NetworkOut},
-	{placement.ReplicaCount, config.ByReplicas, plans.ReplicaCount},
-	{placement.LeaderCount, config.ByLeaders, plans.LeaderCount},
+	{Measure: placement.DiskUse, declared: config.ByDisk, shown: plans.DiskUse},
+	{Measure: placement.NetworkIn, declared: config.ByNetwork, shown: plans.NetworkIn},
+	{Measure: placement.NetworkOut, declared: config.ByNetwork, shown: plans.NetworkOut},
+	{Measure: placement.ReplicaCount, declared: config.ByReplicas, shown: plans.ReplicaCount},
+	{Measure: placement.LeaderCount, declared: config.ByLeaders, shown: plans.LeaderCount},
 }
 
 func shownMeasure(m placement.Measure) plans.Measure {
@@ -40,7 +40,8 @@ func balanceCanMove(c *cluster, t *topic) bool {
 	if c.config.Balance == nil || !t.planned() || t.want == nil {
 		return false
 	}
-	return t.role == declared || c.config.Unmanaged.Replicas == config.UnmanagedPlace || c.config.Topic(t.name) != nil
+	hasBlock := t.role == roleDeclared || c.config.Topic(t.name) != nil // also outside of the scope
+	return hasBlock || c.config.Unmanaged.Replicas == config.UnmanagedPlace
 }
 
 // isMeasured reports whether a partition's load is known for all of these measures.
@@ -127,8 +128,10 @@ func checkCapacities(c *cluster, r *report) bool {
 	if len(unknown) == 0 || len(unknown) == len(eligible) {
 		return true
 	}
-	r.warn("balance_unknown", "", c.config.Balance.Source, "The disk capacity is unknown for broker "+phrase.List("%d", c.ids(unknown)),
-		fmt.Sprintf("This plan does not balance disk. Declare the capacity, for instance: broker \"%d\" { disk = \"4TB\" }", c.brokers[unknown[0]].ID))
+	r.warn("balance_unknown", "", c.config.Balance.Source,
+		"The disk capacity is unknown for broker "+phrase.List("%d", c.ids(unknown)),
+		fmt.Sprintf("This plan does not balance disk. Declare the capacity, for instance: broker \"%d\" { disk = \"4TB\" }",
+			c.brokers[unknown[0]].ID))
 	return false
 }
 
@@ -142,7 +145,8 @@ func summarizeBalance(c *cluster, topics []*topic, result *placement.BalanceRepo
 	out := &plans.Balance{TolerancePercent: percentOf(block.Tolerance), Measures: []plans.MeasureBalance{}}
 	if len(result.PausedFor) > 0 {
 		out.PausedFor = c.ids(result.PausedFor)
-		r.warn("balance_paused", "", block.Source, fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", out.PausedFor)),
+		r.warn("balance_paused", "", block.Source,
+			fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", out.PausedFor)),
 			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
 	}
 	for _, t := range topics {
@@ -159,15 +163,15 @@ func summarizeBalance(c *cluster, topics []*topic, result *placement.BalanceRepo
 			Obstacle:      string(m.Obstacle),
 		})
 	}
-	warnUneven(c, topics, result.Measures, r)
+	warnBeyondTolerance(c, topics, result.Measures, r)
 	return out
 }
 
 // percentOf returns the magnitude of a fraction in percent, to one decimal place.
 func percentOf(fraction float64) float64 { return math.Round(math.Abs(fraction)*1000) / 10 }
 
-// warnUneven says which brokers stay beyond the tolerance, with one warning per reason.
-func warnUneven(c *cluster, topics []*topic, results []placement.MeasureReport, r *report) {
+// warnBeyondTolerance says which brokers stay beyond the tolerance, with one warning per reason.
+func warnBeyondTolerance(c *cluster, topics []*topic, results []placement.MeasureReport, r *report) {
 	var reasons []obstacle
 	remains := map[obstacle][]string{}
 	for _, m := range results {
@@ -195,25 +199,32 @@ type obstacle struct{ code, summary, advice string }
 
 func describeObstacle(c *cluster, topics []*topic, m *placement.MeasureReport) obstacle {
 	outOfReach := func(why, advice string) obstacle {
-		return obstacle{"balance_out_of_reach", "Balance is out of reach: " + why, advice}
+		return obstacle{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: advice}
 	}
 	switch m.Obstacle {
 	case placement.CopyLimit:
-		return obstacle{"balance_limited", "Balance is limited by max_copy = " + phrase.Bytes(*c.config.Balance.MaxCopy),
-			"Each plan copies at most that much for balance. To get further in one plan, raise max_copy."}
+		return obstacle{
+			code:    "balance_limited",
+			summary: "Balance is limited by max_copy = " + phrase.Bytes(*c.config.Balance.MaxCopy),
+			advice:  "Each plan copies at most that much for balance. To get further in one plan, raise max_copy.",
+		}
 	case placement.HeavyPartition:
 		name := state.TopicPartition{Topic: topics[m.Topic].name, Partition: m.Partition}
 		return outOfReach(fmt.Sprintf("partition %s alone exceeds a broker's share", name),
 			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
 	case placement.UnequalRacks:
 		return outOfReach("the rack rules give some racks more load per broker",
-			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.", c.byRack(c.eligible(nil))))
+			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.",
+				c.byRack(c.eligible(nil))))
 	case placement.ImmovableLoad:
 		return outOfReach("too much load cannot move", immovableAdvice(c, topics))
 	case placement.TopicRules:
-		return outOfReach("rules keep load on some brokers", "Topics are restricted to some brokers, racks or classes, or prefer them as leaders. Balance evens out the load within these rules.")
+		return outOfReach("rules keep load on some brokers",
+			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. "+
+				"Balance evens out the load within these rules.")
 	case placement.DiskSpace:
-		return outOfReach("brokers lack the disk space for more copies", "Free some space. If this plan frees some, plan again after it is applied.")
+		return outOfReach("brokers lack the disk space for more copies",
+			"Free some space. If this plan frees some, plan again after it is applied.")
 	case placement.NoUsefulStep:
 	}
 	advice := "Partitions are too large for a finer split, or the measures conflict. Raise tolerance, or list fewer measures in by."
@@ -235,5 +246,7 @@ func immovableAdvice(c *cluster, topics []*topic) string {
 	if len(names) == 0 {
 		return advice
 	}
-	return fmt.Sprintf("These undeclared topics stay: %s. Declare them, or set unmanaged { replicas = \"place\" } without excluding them. %s", phrase.List("%q", names), advice)
+	return fmt.Sprintf("These undeclared topics stay: %s. "+
+		"Declare them, or set unmanaged { replicas = \"place\" } without excluding them. %s",
+		phrase.List("%q", names), advice)
 }

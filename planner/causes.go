@@ -7,6 +7,9 @@ import (
 	"ballast/state"
 )
 
+// This file says why partitions change. Causes are addresses, for scopes and approvals. Reasons are
+// rules, for the readers of a plan.
+
 // causesOf charges each copy of an assignment to its first cause: a broker, then the topic,
 // then the balance. An assignment without copies has one cause. The topic is not listed,
 // see plans.Assignment.
@@ -70,4 +73,47 @@ func causeInFlight(c *cluster, t *topic, p *state.Partition, ours bool) plans.Ad
 		return plans.BalanceAddress
 	}
 	return ""
+}
+
+// reasonsFor says why an existing partition gets another replica list, in a fixed order. Placement
+// does not record its reasons, so they are derived from the two lists.
+func reasonsFor(c *cluster, t *topic, p *state.Partition, before, after []state.BrokerID) []plans.Reason {
+	removed := state.Without(before, after)
+	added := state.Without(after, before)
+	var drained, disallowed int
+	for _, id := range removed {
+		if b := c.broker(id); b.drains || b.evicts(p) {
+			drained++
+		} else if !c.allows(t.want, b) {
+			disallowed++
+		}
+	}
+	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
+	balanced, byBalance := t.balanced[p.ID]
+	sameBrokers := len(added)+len(removed) == 0
+	reordered := sameBrokers || (slices.Contains(after, before[0]) && after[0] != before[0])
+	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
+
+	// A replaced replica that nothing above explains is due to the first of these rules that applies.
+	replaced := min(len(added), len(removed))
+	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies
+	forRack := unexplained && breaksRacks(c.topology, t, p.ID, before, len(after))
+	forLeader := unexplained && !forRack && t.want != nil && t.want.Leaders.Required
+	forEvenTopic := unexplained && !forRack && !forLeader
+
+	reasons := []plans.Reason{}
+	addIf := func(applies bool, reason plans.Reason) {
+		if applies {
+			reasons = append(reasons, reason)
+		}
+	}
+	addIf(p.InFlight(), plans.ReasonInFlight)
+	addIf(pinned, plans.ReasonPin)
+	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
+	addIf(drained > 0, plans.ReasonDrain)
+	addIf(disallowed > 0, plans.ReasonBrokerSet)
+	addIf(forRack, plans.ReasonRack)
+	addIf(forBalance || forEvenTopic, plans.ReasonBalance)
+	addIf(forLeader || (reordered && !pinned), plans.ReasonLeader)
+	return reasons
 }

@@ -3,13 +3,12 @@ package planner
 import (
 	"slices"
 
-	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// changes compares every topic with its declaration and its placement, sets the change of
-// those that differ, and returns all of them.
+// changes compares every topic with its declaration and its placement. It returns the changes,
+// and points each topic to its own.
 func changes(c *cluster, topics []*topic) []plans.Change {
 	out := make([]plans.Change, 0, len(topics)) // large enough for the pointers to stay valid
 	for _, t := range topics {
@@ -17,25 +16,21 @@ func changes(c *cluster, topics []*topic) []plans.Change {
 		var change *plans.Change
 		switch {
 		case t.isDeleted() && t.live != nil:
-			change = &plans.Change{
-				Topic: t.name, Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: len(t.live.Partitions)},
-				ReplicationFactor: &plans.BeforeAfter{Before: usualFactor(t.live)}, MaxBytes: &t.absent.MaxBytes, AllowRemote: t.absent.AllowRemote,
-				HeldBytes: t.live.Size().Bytes,
-			}
+			change = deletionOf(t)
 		case t.changeable():
 			change = changeOf(c, t)
 		}
 		if change == nil {
-			t.configs = configsAfter(c, t, nil)
+			t.configs = c.configs.after(t, nil)
 			continue
 		}
-		if at := t.source(""); at.File != "" || t.role == absent {
+		if at := t.source(""); at.File != "" || t.role == roleAbsent {
 			change.Source = &at
 		}
 		change.TopicID = orEmpty(t.live).ID
 		out = append(out, *change)
 		t.change = &out[len(out)-1]
-		t.configs = configsAfter(c, t, change.Config)
+		t.configs = c.configs.after(t, change.Config)
 		markDataLoss(c, t)
 		if t.want != nil {
 			t.change.Rules = placementRules(c.config, t.want)
@@ -45,15 +40,31 @@ func changes(c *cluster, topics []*topic) []plans.Change {
 	return out
 }
 
-// changeOf returns how a topic is created or updated, or nil if it is as wanted.
+func deletionOf(t *topic) *plans.Change {
+	return &plans.Change{
+		Topic:             t.name,
+		Action:            plans.Delete,
+		Partitions:        &plans.BeforeAfter{Before: len(t.live.Partitions)},
+		ReplicationFactor: &plans.BeforeAfter{Before: usualFactor(t.live)},
+		MaxBytes:          &t.absent.MaxBytes,
+		AllowRemote:       t.absent.AllowRemote,
+		HeldBytes:         t.live.Size().Bytes,
+	}
+}
+
+// changeOf returns how a topic is created or updated, or nil if it needs no change.
 func changeOf(c *cluster, t *topic) *plans.Change {
-	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: configChanges(c, t)}
-	had := len(orEmpty(t.live).Partitions)
+	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: c.configs.changes(t)}
+	existing := len(t.livePartitions())
 	for i, after := range t.after {
-		if i >= had {
+		if i >= existing {
 			out.Assignments = append(out.Assignments, plans.Assignment{
-				Partition: int32(i), Before: []state.BrokerID{}, After: after, Reasons: []plans.Reason{plans.ReasonNew},
-				LeaderBefore: state.NoLeader, LeaderAfter: c.firstAlive(after),
+				Partition:    int32(i),
+				Before:       []state.BrokerID{},
+				After:        after,
+				LeaderBefore: state.NoLeader,
+				LeaderAfter:  c.firstAlive(after),
+				Reasons:      []plans.Reason{plans.ReasonNew},
 			})
 		} else if a, ok := newAssignment(c, t, &t.live.Partitions[i], after); ok {
 			a.Causes = causesOf(c, t, &a)
@@ -70,8 +81,8 @@ func changeOf(c *cluster, t *topic) *plans.Change {
 	if len(out.Assignments)+len(out.Config) == 0 {
 		return nil
 	}
-	if len(t.after) != had {
-		out.Partitions = &plans.BeforeAfter{Before: had, After: len(t.after)}
+	if len(t.after) != existing {
+		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.after)}
 	}
 	if was := usualFactor(t.live); was != t.factor() && t.hasSettings() {
 		out.ReplicationFactor = &plans.BeforeAfter{Before: was, After: t.factor()}
@@ -88,98 +99,20 @@ func newAssignment(c *cluster, t *topic, p *state.Partition, after []state.Broke
 			a.Reasons = append(a.Reasons, plans.ReasonInFlight)
 		}
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		return a, needsElection(c, t, p)
+		return a, needsElection(c.topology, t, p)
 	}
 	if added := state.Without(after, before); p.Size.Known && len(added) > 0 {
-		n := p.Size.Bytes * int64(len(added))
-		a.Bytes = &n
+		a.Bytes = new(p.Size.Bytes * int64(len(added)))
 	}
 	a.Reasons = reasonsFor(c, t, p, before, after)
 	return a, true
 }
 
-// needsElection reports whether the preferred leader of a partition that does not move must
-// be elected: the topic says where leaders belong, or the leader must leave its broker, and
-// the preferred one can take over. The leader of a partition in flight is the one that it
-// has once the move has ended (KIP-455).
-func needsElection(c *cluster, t *topic, p *state.Partition) bool {
-	target := p.Target()
-	first := target[0]
-	leader := p.Leader
-	if p.InFlight() && !slices.Contains(c.alive(target), leader) {
-		leader = c.firstAlive(target)
-	}
-	wanted := t.choosesLeaders() || c.broker(leader).noLeaders
-	online := c.broker(first).Alive && !slices.Contains(p.Offline, first)
-	inSyncThen := p.InFlight() || slices.Contains(p.ISR, first)
-	return wanted && online && inSyncThen && p.Leader != first && leader != first
-}
-
-// choosesLeaders reports whether the topic's leaders block asks for balance or a place.
-func (t *topic) choosesLeaders() bool {
-	return t.hasSettings() && (t.want.Leaders.Balance == config.BalanceTopic || len(t.want.Leaders.Racks)+len(t.want.Leaders.Brokers) > 0)
-}
-
-// reasonsFor says why a partition that exists gets another list: which rules its old list does
-// not meet, in a fixed order.
-func reasonsFor(c *cluster, t *topic, p *state.Partition, was, is []state.BrokerID) []plans.Reason {
-	removed := state.Without(was, is)
-	added := state.Without(is, was)
-	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
-	drains := 0
-	outside := 0
-	for _, id := range removed {
-		if b := c.broker(id); b.drains || b.evicts(p) {
-			drains++
-		} else if !c.allows(t.want, b) {
-			outside++
-		}
-	}
-	balanced, byBalance := t.balanced[p.ID]
-	sameBrokers := len(added)+len(removed) == 0
-	reordered := sameBrokers || (slices.Contains(is, was[0]) && is[0] != was[0])
-	unexplained := !pinned && min(len(added), len(removed)) > drains+outside+balanced.Copies
-	forRack := unexplained && breaksRacks(c, t, p.ID, was, len(is))
-	forLeader := unexplained && !forRack && t.want != nil && t.want.Leaders.Required
-	forEvenTopic := unexplained && !forRack && !forLeader
-	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
-	out := []plans.Reason{}
-	for _, r := range []struct {
-		applies bool
-		reason  plans.Reason
-	}{
-		{p.InFlight(), plans.ReasonInFlight},
-		{pinned, plans.ReasonPin},
-		{len(was) != len(is), plans.ReasonReplicationFactor},
-		{drains > 0, plans.ReasonDrain},
-		{outside > 0, plans.ReasonBrokerSet},
-		{forRack, plans.ReasonRack},
-		{forBalance || forEvenTopic, plans.ReasonBalance},
-		{forLeader || (reordered && !pinned), plans.ReasonLeader},
-	} {
-		if r.applies {
-			out = append(out, r.reason)
-		}
-	}
-	return out
-}
-
-func assignmentsOf(c *plans.Change) []plans.Assignment {
-	if c == nil {
-		return nil
-	}
-	return c.Assignments
-}
-
-func partitionName(topic string, p int32) string {
-	return state.TopicPartition{Topic: topic, Partition: p}.String()
-}
-
 // brokerChanges returns the brokers whose cordon changes. The broker table replaces this list
-// once the steps have been played through.
-func brokerChanges(c *cluster) (out []plans.Broker) {
-	for i := range c.brokers {
-		if b := &c.brokers[i]; b.cordons != nil {
+// once the steps are verified.
+func brokerChanges(topo *topology) (out []plans.Broker) {
+	for i := range topo.brokers {
+		if b := &topo.brokers[i]; b.cordons != nil {
 			out = append(out, plans.Broker{ID: b.ID, Cordons: b.cordons})
 		}
 	}
@@ -193,7 +126,7 @@ func minISRHolds(c *cluster, topics []*topic) (holds []plans.MinISRHold) {
 		if t.change == nil || t.live == nil {
 			continue
 		}
-		if h := plans.MinISRHoldFor(t.change, c.snapshot, minISROf(c, t.live.Config)); h != nil {
+		if h := plans.MinISRHoldFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
 			holds = append(holds, *h)
 			t.change.Risks = append(t.change.Risks, h.Risk())
 		}

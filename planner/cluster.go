@@ -13,38 +13,38 @@ import (
 // with what both say about them. No stage changes it. Its methods say which brokers a topic
 // can use; the stages are functions.
 type cluster struct {
-	topology
-	config      *config.Desired
-	snapshot    *state.Snapshot
-	scope       plans.Scope // config has no drains and no balance outside of it
-	inheritance *state.Inheritance
-	shownKeys   func() []string // the snapshot's ShownConfigKeys, computed once
+	*topology
+	config    *config.Desired
+	snapshot  *state.Snapshot
+	scope     plans.Scope // config has no drains and no balance outside of it
+	configs   configResolver
+	shownKeys func() []string // the snapshot's ShownConfigKeys, computed once
 }
 
 func newCluster(d *config.Desired, s *state.Snapshot) *cluster {
 	return &cluster{
-		topology:    newTopology(d, s),
-		config:      d,
-		snapshot:    s,
-		inheritance: state.NewInheritance(s),
-		shownKeys:   sync.OnceValue(s.ShownConfigKeys),
+		topology:  newTopology(d, s),
+		config:    d,
+		snapshot:  s,
+		configs:   configResolver{inheritance: state.NewInheritance(s)},
+		shownKeys: sync.OnceValue(s.ShownConfigKeys),
 	}
 }
 
-// allows reports whether a topic's racks, brokers and class include a broker. A topic that
-// nobody declared allows all.
+// allows reports whether a topic's racks, brokers and class include a broker. An undeclared
+// topic (nil) allows all.
 func (c *cluster) allows(want *config.Topic, b *broker) bool {
 	if want == nil {
 		return true
 	}
-	r := &want.Replicas
-	if r.Racks != nil && !slices.Contains(r.Racks, b.Rack) {
+	rules := &want.Replicas
+	if rules.Racks != nil && !slices.Contains(rules.Racks, b.Rack) {
 		return false
 	}
-	if r.Brokers != nil && !slices.Contains(r.Brokers, b.ID) {
+	if rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID) {
 		return false
 	}
-	if r.Class == "" {
+	if rules.Class == "" {
 		return true
 	}
 	class := classOf(c.config, want)
@@ -73,7 +73,7 @@ func (c *cluster) unusable(want *config.Topic, b *broker) string {
 	return ""
 }
 
-// eligible returns the brokers that a topic can have new replicas on.
+// eligible returns the indexes of the brokers that a topic can have new replicas on.
 func (c *cluster) eligible(want *config.Topic) []int16 {
 	return c.where(func(b *broker) bool { return c.unusable(want, b) == "" })
 }
@@ -85,7 +85,7 @@ type EligibleBroker struct {
 	Weight int    // 1 is an even share
 }
 
-// Eligible returns the brokers that a topic can have new replicas on, by id.
+// Eligible returns the brokers that a topic can have new replicas on, sorted by id.
 func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleBroker {
 	c := newCluster(d, s)
 	out := []EligibleBroker{}
@@ -94,4 +94,14 @@ func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleB
 		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Weight: int(b.weight)})
 	}
 	return out
+}
+
+// classOf returns the broker class that a topic names, or nil.
+func classOf(d *config.Desired, want *config.Topic) *config.BrokerClass {
+	for i := range d.Classes {
+		if want != nil && d.Classes[i].Name == want.Replicas.Class {
+			return &d.Classes[i]
+		}
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"ballast/config"
@@ -9,95 +10,83 @@ import (
 	"ballast/state"
 )
 
-// configChanges returns the changes of a topic's overrides, sorted by name. A topic
-// block declares all overrides: others are reset, except foreign ones.
-func configChanges(c *cluster, t *topic) []plans.ConfigChange {
-	if !t.hasSettings() || (t.live != nil && t.live.Config == nil) {
-		return nil
-	}
-	var out []plans.ConfigChange
-	live := orEmpty(t.live).Config
-	for key, value := range t.want.Config {
-		k := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
-		now, known := live[key]
-		if known {
-			k.Before = &now.Value
-			k.BeforeSource = now.Source
-		} else if t.live == nil {
-			now, known = c.inheritance.Inherited(key)
-		}
-		same := known && config.SameValue(key, now.Value, value)
-		k.Pins = same && now.Source != state.SourceTopic
-		if !same || k.Pins {
-			out = append(out, k)
-		}
-	}
-	for key, now := range live {
-		if _, ok := t.want.Config[key]; !ok && now.Source == state.SourceTopic && !config.IsForeignKey(key, t.ignoredKeys()) {
-			k := plans.ConfigChange{Name: key, Before: &now.Value, BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}
-			if v, ok := c.inheritance.Inherited(key); ok {
-				k.After = &v.Value
-				k.AfterSource = v.Source
-			}
-			out = append(out, k)
-		}
-	}
-	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
-	return out
-}
+// configResolver finds the effective values of topic configs: a topic's override, or else the value
+// that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
+type configResolver struct{ inheritance *state.Inheritance }
 
-// configValue returns the effective value of a key among a topic's configs, or false if it is
-// unknown.
-func configValue(c *cluster, configs map[string]state.ConfigValue, key string) (string, bool) {
+// value returns the effective value of a key, or false if it is unknown.
+func (r configResolver) value(configs map[string]state.ConfigValue, key string) (string, bool) {
 	if configs == nil {
 		return "", false
 	}
-	v, ok := configs[key]
-	if !ok {
-		v, ok = c.inheritance.Inherited(key)
+	v, known := configs[key]
+	if !known {
+		v, known = r.inheritance.Inherited(key)
 	}
-	return v.Value, ok
+	return v.Value, known
 }
 
-// presumedValue is like configValue, but takes an unknown value for Kafka's default. Use it for
-// warnings, not for facts.
-func presumedValue(c *cluster, configs map[string]state.ConfigValue, key string) string {
-	v, ok := configValue(c, configs, key)
-	if !ok && configs != nil {
+// valueOrDefault is like value, but assumes Kafka's default for a key that no topic shows. That is a
+// guess, so it must never prove that a change is safe.
+func (r configResolver) valueOrDefault(configs map[string]state.ConfigValue, key string) string {
+	v, known := r.value(configs, key)
+	if !known && configs != nil {
 		info, _ := config.KnownKey(key)
 		return info.Default
 	}
 	return v
 }
 
-// minISROf returns min.insync.replicas among a topic's configs, 0 if they are unknown.
-func minISROf(c *cluster, configs map[string]state.ConfigValue) int {
-	return config.IntValue(presumedValue(c, configs, state.MinISRConfig))
+// minISR returns min.insync.replicas, or 0 if the configs are unreadable.
+func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
+	return config.IntValue(r.valueOrDefault(configs, state.MinISRConfig))
 }
 
-// withConfigChanges returns a topic's configs after a step that changes them.
-func withConfigChanges(c *cluster, configs map[string]state.ConfigValue, changes []plans.StepConfig) map[string]state.ConfigValue {
-	if len(changes) == 0 {
-		return configs
+// declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
+func (r configResolver) declaredMinISR(t *topic) int { return r.minISR(r.after(t, r.changes(t))) }
+
+// changes returns the changes of a topic's overrides, sorted by name. A topic block declares all
+// overrides, so others are reset unless they belong to another tool.
+func (r configResolver) changes(t *topic) []plans.ConfigChange {
+	unreadable := t.live != nil && t.live.Config == nil
+	if !t.hasSettings() || unreadable {
+		return nil
 	}
-	out := make(map[string]state.ConfigValue, len(configs)+len(changes))
-	for key, v := range configs {
-		out[key] = v
-	}
-	for _, k := range changes {
-		if k.After != nil {
-			out[k.Name] = state.ConfigValue{Value: *k.After, Source: state.SourceTopic}
-		} else if v, ok := c.inheritance.Inherited(k.Name); ok {
-			out[k.Name] = v
-		} else {
-			delete(out, k.Name)
+	var out []plans.ConfigChange
+	live := orEmpty(t.live).Config
+	for key, value := range t.want.Config {
+		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
+		now, known := live[key]
+		if known {
+			set.Before = &now.Value
+			set.BeforeSource = now.Source
+		} else if t.live == nil {
+			now, known = r.inheritance.Inherited(key)
+		}
+		same := known && config.SameValue(key, now.Value, value)
+		set.Pins = same && now.Source != state.SourceTopic
+		if !same || set.Pins {
+			out = append(out, set)
 		}
 	}
+	for key, now := range live {
+		_, isDeclared := t.want.Config[key]
+		if isDeclared || now.Source != state.SourceTopic || config.IsForeignKey(key, t.ignoredKeys()) {
+			continue
+		}
+		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}
+		if inherited, known := r.inheritance.Inherited(key); known {
+			reset.After = &inherited.Value
+			reset.AfterSource = inherited.Source
+		}
+		out = append(out, reset)
+	}
+	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
-// configsAfter returns a topic's configs after the plan; nil if they are unreadable.
-func configsAfter(c *cluster, t *topic, changes []plans.ConfigChange) map[string]state.ConfigValue {
+// after returns a topic's configs after some changes.
+func (r configResolver) after(t *topic, changes []plans.ConfigChange) map[string]state.ConfigValue {
 	live := map[string]state.ConfigValue{}
 	if t.live != nil {
 		live = t.live.Config
@@ -106,5 +95,24 @@ func configsAfter(c *cluster, t *topic, changes []plans.ConfigChange) map[string
 	for i := range changes {
 		steps[i] = changes[i].Step()
 	}
-	return withConfigChanges(c, live, steps)
+	return r.afterStep(live, steps)
+}
+
+// afterStep returns a topic's configs after a step. It does not modify its arguments.
+func (r configResolver) afterStep(configs map[string]state.ConfigValue, changes []plans.StepConfig) map[string]state.ConfigValue {
+	if len(changes) == 0 {
+		return configs
+	}
+	out := make(map[string]state.ConfigValue, len(configs)+len(changes))
+	maps.Copy(out, configs)
+	for _, change := range changes {
+		if change.After != nil {
+			out[change.Name] = state.ConfigValue{Value: *change.After, Source: state.SourceTopic}
+		} else if inherited, known := r.inheritance.Inherited(change.Name); known {
+			out[change.Name] = inherited
+		} else {
+			delete(out, change.Name)
+		}
+	}
+	return out
 }

@@ -14,7 +14,7 @@ func markDataLoss(c *cluster, t *topic) {
 	if t.change.Action != plans.Update {
 		return
 	}
-	transition := plans.NewConfigTransition(t.live, t.change.Config, c.inheritance)
+	transition := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance)
 	for i := range t.change.Config {
 		k := &t.change.Config[i]
 		k.DataLoss = transition.LostRecords(k.Name)

@@ -13,17 +13,7 @@ import (
 // as `deletes topic "a"`, or returns "". Which of the allowed brokers get the replicas is up
 // to the plan, since that depends on the cluster.
 func Undeclared(d *config.Desired, p *plans.Plan) string {
-	before := &state.Snapshot{}
-	for _, b := range p.Bound.Brokers { // apply refuses the plan if the cluster has others
-		before.Brokers = append(before.Brokers, state.Broker{ID: b.ID, Rack: b.Rack})
-	}
-	for _, c := range p.Changes {
-		t := state.Topic{Name: c.Topic}
-		for _, a := range c.Assignments {
-			t.Partitions = append(t.Partitions, state.Partition{ID: a.Partition, Replicas: a.Before})
-		}
-		before.Topics = append(before.Topics, t)
-	}
+	before := snapshotBefore(p)
 	c := newCluster(d, before)
 	topics := map[string]*topic{}
 	for _, t := range selectTopics(d, before) {
@@ -53,19 +43,35 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 	return undeclaredAccess(d, p.Access)
 }
 
+// snapshotBefore returns the brokers and the changed partitions as the plan found them.
+func snapshotBefore(p *plans.Plan) *state.Snapshot {
+	s := &state.Snapshot{}
+	for _, b := range p.Bound.Brokers { // apply refuses the plan if the cluster has others
+		s.Brokers = append(s.Brokers, state.Broker{ID: b.ID, Rack: b.Rack})
+	}
+	for _, change := range p.Changes {
+		t := state.Topic{Name: change.Topic}
+		for _, a := range change.Assignments {
+			t.Partitions = append(t.Partitions, state.Partition{ID: a.Partition, Replicas: a.Before})
+		}
+		s.Topics = append(s.Topics, t)
+	}
+	return s
+}
+
 // undeclaredChange says what a change does that the configuration does not ask for, or "".
 func undeclaredChange(c *cluster, t *topic, change *plans.Change) string {
 	if config.IsKafkasOwn(t.name) && (change.Action != plans.Update || change.Partitions != nil) {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
-		withinLimit := t.role == absent && change.MaxBytes != nil && *change.MaxBytes <= t.absent.MaxBytes
+		withinLimit := t.role == roleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.absent.MaxBytes
 		if !withinLimit || (change.AllowRemote && !t.absent.AllowRemote) {
 			return "deletes"
 		}
 		return ""
 	}
-	if t.role != declared && (change.Action == plans.Create || change.Partitions != nil) {
+	if t.role != roleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
 		return "changes"
 	}
 	if !t.hasSettings() && len(change.Config) > 0 {
@@ -97,31 +103,37 @@ func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
 	if len(added)+len(removed) == 0 {
 		return "" // only the leader changes
 	}
-	switch n := len(a.After); {
-	case t.want == nil: // nobody declared it: its replicas can only leave brokers that drain
-		leaves := slices.ContainsFunc(removed, func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 })
-		if !leaves || len(added) != len(removed) || (t.role != drained && t.role != rescued && t.role != absent) {
+	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
+	switch {
+	case t.want == nil: // without rules, replicas can only leave brokers that drain
+		canMove := t.role == roleLeavesDraining || t.role == roleLeavesDead || t.role == roleAbsent
+		if !canMove || len(added) != len(removed) || !slices.ContainsFunc(removed, isBeingEmptied) {
 			return "moves replicas of"
 		}
-	case t.want.Replicas.Pin[a.Partition] != nil: // no other rule counts for it
+	case t.want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
 		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
-	case n != len(a.Before) && n != t.want.ReplicationFactor && (t.want.ReplicationFactor > 0 || len(a.Before) > 0):
+	case len(a.Before) == 0 && t.want.ReplicationFactor == 0: // a new partition follows partition 0
+	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}
-	inRackBefore := c.countRacks(c.places(a.Before)) // a drain does not repair a topic outside of its scope
-	inRack := c.countRacks(c.places(a.After))
+	inRackBefore := c.countRacks(c.indexes(a.Before))
+	inRackAfter := c.countRacks(c.indexes(a.After))
 	for _, id := range added {
-		if b := c.broker(id); !b.registered || b.drains || !c.allows(t.want, b) || int(inRack[b.rackAt]) > max(mostInRack(t.want, b.Rack), int(inRackBefore[b.rackAt])) {
+		b := c.broker(id)
+		isAllowed := b.registered && !b.drains && c.allows(t.want, b)
+		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
+		rackLimit := max(mostInRack(t.want, b.Rack), int(inRackBefore[b.rackIndex]))
+		if !isAllowed || int(inRackAfter[b.rackIndex]) > rackLimit {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
 	return ""
 }
 
-// mostInRack returns how many replicas of a partition a rack may have by the declaration
+// mostInRack returns how many replicas of a partition a rack can have by the declaration
 // alone. An even spread also depends on the cluster.
 func mostInRack(want *config.Topic, rack string) int {
 	switch {
@@ -140,5 +152,5 @@ func (t *topic) asksFor(k *plans.ConfigChange) bool {
 	if override := k.Step().After; override != nil {
 		return isDeclared && config.SameValue(k.Name, *override, value)
 	}
-	return !isDeclared && t.role == declared && !config.IsForeignKey(k.Name, t.ignoredKeys())
+	return !isDeclared && t.role == roleDeclared && !config.IsForeignKey(k.Name, t.ignoredKeys())
 }

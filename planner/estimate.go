@@ -12,160 +12,173 @@ import (
 	"ballast/state"
 )
 
-// move is an existing partition's new list, as the schedule sees it.
+// move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
-	topic *topic
-	*plans.Assignment
+	topic      *topic
+	assignment *plans.Assignment
 }
 
-// playedMoves is the moves of a plan, and how they go if nothing goes wrong.
-type playedMoves struct {
-	moves []*move
-	disks []schedule.Broker
+// simulation is how apply would schedule the moves of a plan if nothing went wrong.
+type simulation struct {
+	moves   []*move
+	brokers []schedule.Broker // before the first move
 	schedule.Simulation
 }
 
-// play plays the moves of a plan through as apply schedules them.
-func play(c *cluster, topics []*topic, s config.Apply) *playedMoves {
-	p := &playedMoves{moves: scheduledMoves(c, topics), disks: scheduleDisks(c, topics)}
-	scheduled := make([]*schedule.Move, len(p.moves))
-	for i, v := range p.moves {
-		scheduled[i] = &v.Move
+func simulateMoves(c *cluster, topics []*topic) *simulation {
+	sim := &simulation{moves: scheduledMoves(c.topology, topics), brokers: scheduleDisks(c, topics)}
+	scheduled := make([]*schedule.Move, len(sim.moves))
+	for i, m := range sim.moves {
+		scheduled[i] = &m.Move
 	}
-	countOldThrottles(c, p, s)
-	p.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(s), p.disks)
-	return p
+	addExistingThrottles(c, sim)
+	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
+	return sim
 }
 
-// countOldThrottles lowers the speed of brokers on which replication throttles are set
-// already, such as those that another tool has left, and which apply does not replace.
-func countOldThrottles(c *cluster, p *playedMoves, s config.Apply) {
-	replacesIn := s.Highest() > 0
-	replacesOut := replacesIn && s.ThrottleSide == config.BothSides
-	for _, v := range p.moves {
-		for _, b := range v.To {
-			if !replacesIn {
-				p.disks[b].In = max(p.disks[b].In, oldThrottle(c, v, int(b), state.FollowerRate, state.FollowerList))
-			}
-			if v.Source != schedule.None && !replacesOut {
-				p.disks[v.Source].Out = max(p.disks[v.Source].Out, oldThrottle(c, v, int(v.Source), state.LeaderRate, state.LeaderList))
-			}
-		}
-	}
-}
-
-// oldThrottle is the rate that is set on a broker, if a topic's list has it hold the
-// partition of a move; otherwise 0.
-func oldThrottle(c *cluster, v *move, broker int, rateName, listName string) int64 {
-	b := c.brokers[broker]
-	rate := b.Config[rateName].Value
-	if rate == "" {
-		return 0
-	}
-	held := strings.Split(strings.ReplaceAll(v.topic.live.Config[listName].Value, " ", ""), ",")
-	if !slices.Contains(held, "*") && !slices.Contains(held, fmt.Sprintf("%d:%d", v.Partition, b.ID)) {
-		return 0
-	}
-	return int64(config.IntValue(rate))
-}
-
-// estimate returns how long the moves of a plan take. It fills in the peak and the traffic of
-// each broker, and reports disks without enough space.
-func estimate(c *cluster, topics []*topic, s config.Apply, brokers []plans.Broker, played *playedMoves, r *report) plans.Estimate {
-	moves := played.moves
-	out := plans.Estimate{Seconds: int64(math.Ceil(max(played.Seconds, electionSeconds(topics, s)))) + int64(len(moves)/movesPerSecond)}
-	if slices.ContainsFunc(moves, func(v *move) bool { return v.Live < len(v.Before) }) {
-		out.RestoredSeconds = int64(math.Ceil(played.Restored))
-	}
-	for _, m := range moves {
-		v := &m.Move
-		if len(v.To) > 0 {
-			out.WriteRate += v.WriteRate
-		}
-		if v.Bytes < 0 {
-			out.UnknownSizes += min(len(v.To), 1)
-			continue
-		}
-		for _, b := range v.To {
-			out.Bytes += v.Bytes
-			brokers[b].BytesIn += v.Bytes
-			if v.Source != schedule.None {
-				brokers[v.Source].BytesOut += v.Bytes
-			}
-		}
-	}
-	busiest := int64(0)
-	for i := range brokers {
-		b := &brokers[i]
-		if n := max(b.BytesIn, b.BytesOut); n > busiest {
-			busiest = n
-			out.BottleneckBroker = &b.ID
-		}
-		b.Peak = plans.Load{
-			Bytes:    max(b.Before.Bytes+played.Peak[i], b.After.Bytes),
-			Replicas: max(b.Before.Replicas+played.Copies[i], b.After.Replicas),
-			Leaders:  max(b.Before.Leaders, b.After.Leaders),
-		}
-	}
-	failDiskFull(c, moves, &played.Simulation, s.DiskHeadroom, r)
-	checkDisks(c, topics, brokers, played.disks, played.Tight, r)
-	return out
-}
-
-// movesPerSecond is how many partitions without data Kafka moves in a second.
-const movesPerSecond = 200
-
-// scheduledMoves returns the moves of a plan in the order in which they begin: those of partitions
-// short of replicas first, then the largest.
-func scheduledMoves(c *cluster, topics []*topic) []*move {
-	places := func(list []state.BrokerID) []int32 {
-		out := make([]int32, len(list))
-		for i, b := range list {
-			out[i] = int32(c.at[b])
-		}
-		return out
-	}
+// scheduledMoves returns the moves of a plan in the order in which they start: partitions that
+// lack replicas first, then the largest.
+func scheduledMoves(topo *topology, topics []*topic) []*move {
 	var out []*move
 	for _, t := range topics {
-		for i := range assignmentsOf(t.change) {
+		for i := range t.assignments() {
 			a := &t.change.Assignments[i]
-			if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
-				continue
+			if len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
+				out = append(out, newMove(topo, t, a))
 			}
-			p := &t.live.Partitions[a.Partition]
-			v := &move{topic: t, Assignment: a, Move: schedule.Move{
-				Bytes: -1, Source: schedule.None, To: places(state.Without(a.After, a.Before)), From: places(state.Without(a.Before, a.After)),
-				NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
-				Live:      len(c.online(p, a.Before)),
-				WriteRate: p.WriteRate.BytesPerSecond,
-			}}
-			v.Urgent = len(c.online(p, a.After)) > v.Live
-			if p.Size.Known {
-				v.Move.Bytes = p.Size.Bytes
-			}
-			if c.broker(p.Leader).Alive {
-				v.Source = int32(c.at[p.Leader])
-			}
-			out = append(out, v)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *move) int { return schedule.Compare(&a.Move, &b.Move) })
 	return out
 }
 
-// electionSeconds returns how long leaders take to change, as far apart as the apply
-// block has them.
-func electionSeconds(topics []*topic, s config.Apply) float64 {
-	changes := 0
-	for _, t := range topics {
-		for _, a := range assignmentsOf(t.change) {
-			if len(a.Before) > 0 && a.LeaderBefore != a.LeaderAfter && a.LeaderBefore != state.NoLeader {
-				changes++
+func newMove(topo *topology, t *topic, a *plans.Assignment) *move {
+	p := &t.live.Partitions[a.Partition]
+	m := schedule.Move{
+		Bytes:     -1,
+		Source:    schedule.None,
+		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
+		Live:      len(topo.online(p, a.Before)),
+		WriteRate: p.WriteRate.BytesPerSecond,
+	}
+	for _, id := range state.Without(a.After, a.Before) {
+		m.To = append(m.To, int32(topo.indexOf[id]))
+	}
+	for _, id := range state.Without(a.Before, a.After) {
+		m.From = append(m.From, int32(topo.indexOf[id]))
+	}
+	m.Urgent = len(topo.online(p, a.After)) > m.Live
+	if p.Size.Known {
+		m.Bytes = p.Size.Bytes
+	}
+	if topo.broker(p.Leader).Alive {
+		m.Source = int32(topo.indexOf[p.Leader])
+	}
+	return &move{Move: m, topic: t, assignment: a}
+}
+
+// addExistingThrottles limits the speed of brokers that have a throttle which apply does not
+// replace, such as one that another tool has left.
+func addExistingThrottles(c *cluster, sim *simulation) {
+	replacesIn := c.config.Apply.Highest() > 0
+	replacesOut := replacesIn && c.config.Apply.ThrottleSide == config.BothSides
+	for _, m := range sim.moves {
+		for _, to := range m.To {
+			if !replacesIn {
+				receiver := &sim.brokers[to]
+				receiver.In = max(receiver.In, m.existingThrottle(&c.brokers[to], state.FollowerRate, state.FollowerList))
+			}
+			if !replacesOut && m.Source != schedule.None {
+				sender := &sim.brokers[m.Source]
+				sender.Out = max(sender.Out, m.existingThrottle(&c.brokers[m.Source], state.LeaderRate, state.LeaderList))
 			}
 		}
 	}
-	return float64(max(changes-1, 0)/max(s.Elections.Count, 1)) * float64(s.Elections.Every)
+}
+
+// existingThrottle returns the bytes per second to which a broker limits the move, or 0. A rate
+// applies only to the replicas in the topic's list (KIP-73).
+func (m *move) existingThrottle(b *broker, rateKey, listKey string) int64 {
+	rate := b.Config[rateKey].Value
+	if rate == "" {
+		return 0
+	}
+	throttled := strings.Split(strings.ReplaceAll(m.topic.live.Config[listKey].Value, " ", ""), ",")
+	replica := fmt.Sprintf("%d:%d", m.assignment.Partition, b.ID)
+	if !slices.Contains(throttled, "*") && !slices.Contains(throttled, replica) {
+		return 0
+	}
+	return int64(config.IntValue(rate))
+}
+
+// addTransfers adds to the broker table the bytes that each broker sends and receives, and its peak load.
+func addTransfers(table []plans.Broker, sim *simulation) {
+	for _, m := range sim.moves {
+		if m.Bytes < 0 {
+			continue
+		}
+		for _, to := range m.To {
+			table[to].BytesIn += m.Bytes
+			if m.Source != schedule.None {
+				table[m.Source].BytesOut += m.Bytes
+			}
+		}
+	}
+	for i := range table {
+		b := &table[i]
+		b.Peak = plans.Load{
+			Bytes:    max(b.Before.Bytes+sim.Peak[i], b.After.Bytes),
+			Replicas: max(b.Before.Replicas+sim.Copies[i], b.After.Replicas),
+			Leaders:  max(b.Before.Leaders, b.After.Leaders),
+		}
+	}
+}
+
+// movesPerSecond is how many partitions without data Kafka moves per second.
+const movesPerSecond = 200
+
+// estimate returns how long the moves between brokers take. Call addTransfers first.
+func estimate(p *plans.Plan, sim *simulation) plans.Estimate {
+	seconds := max(sim.Seconds, electionSeconds(p))
+	overheadSeconds := len(sim.moves) / movesPerSecond
+	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
+	for _, m := range sim.moves {
+		if m.Live < len(m.assignment.Before) {
+			out.RestoredSeconds = int64(math.Ceil(sim.Restored))
+		}
+		if len(m.To) == 0 {
+			continue
+		}
+		out.WriteRate += m.WriteRate
+		if m.Bytes < 0 {
+			out.UnknownSizes++
+		}
+	}
+	var mostBytes int64
+	for i := range p.Brokers {
+		b := &p.Brokers[i]
+		out.Bytes += b.BytesIn
+		if bytes := max(b.BytesIn, b.BytesOut); bytes > mostBytes {
+			mostBytes = bytes
+			out.BottleneckBroker = &b.ID
+		}
+	}
+	return out
+}
+
+// electionSeconds returns the sum of the pauses between the plan's batches of elections.
+func electionSeconds(p *plans.Plan) float64 {
+	elections := 0
+	for _, change := range p.Changes {
+		for _, a := range change.Assignments {
+			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
+				elections++
+			}
+		}
+	}
+	pauses := max(elections-1, 0) / max(p.Apply.Elections.Count, 1)
+	return float64(pauses) * float64(p.Apply.Elections.Every)
 }
 
 // estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They follow the

@@ -45,20 +45,20 @@ type Alternative struct {
 	Verdict string         `json:"verdict"` // the rule against it, or what it would cost
 }
 
-// ParsePartition reads topic.NAME[PARTITION], as -explain takes it.
+// ParsePartition reads topic.NAME[PARTITION], as -explain takes it. Its error shows that form.
 func ParsePartition(arg string) (topic string, partition int32, err error) {
-	name, ok := strings.CutPrefix(arg, "topic.")
-	name, number, bracket := strings.Cut(name, "[")
-	digits, closed := strings.CutSuffix(number, "]")
-	n, bad := strconv.ParseInt(digits, 10, 32)
-	if !ok || !bracket || !closed || bad != nil || n < 0 || name == "" {
+	rest, hasPrefix := strings.CutPrefix(arg, "topic.")
+	rest, hasSuffix := strings.CutSuffix(rest, "]")
+	name, digits, _ := strings.Cut(rest, "[")
+	n, err := strconv.ParseInt(digits, 10, 32)
+	if !hasPrefix || !hasSuffix || name == "" || err != nil || n < 0 {
 		return "", 0, fmt.Errorf("%q is not a partition: write topic.NAME[PARTITION], such as topic.orders[0]", arg)
 	}
 	return name, int32(n), nil
 }
 
 // Explain makes a plan and explains the placement of one partition: which rules it follows,
-// and what every other broker would have cost.
+// and what every other broker would have cost. It returns an error if the plan does not place it.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	r := &report{}
 	scope, _ := ScopeOf(d, s, o)
@@ -77,54 +77,55 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 }
 
 func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *Explanation {
-	e := &Explanation{Topic: t.name, Partition: partition, Before: []state.BrokerID{}, After: t.after[partition], Reasons: []plans.Reason{}, Rules: rulesOf(c, t, partition), Replicas: []ExplainedReplica{}, Failed: t.errors}
-	if t.live != nil && int(partition) < len(t.live.Partitions) {
+	e := &Explanation{
+		Topic:     t.name,
+		Partition: partition,
+		Before:    []state.BrokerID{},
+		After:     t.after[partition],
+		Reasons:   []plans.Reason{},
+		Rules:     rulesOf(c, t, partition),
+		Replicas:  []ExplainedReplica{},
+		Failed:    t.errors,
+	}
+	if int(partition) < len(t.livePartitions()) {
 		e.Before = t.live.Partitions[partition].Target()
 	}
 	if !t.planned() {
 		return e
 	}
-	for _, a := range assignmentsOf(t.change) {
+	for _, a := range t.assignments() {
 		if a.Partition == partition {
 			e.Reasons = a.Reasons
 		}
 	}
-	var served *servedLoad
+	loadIfMoved := replicaCountsIfMoved(topics, t)
 	if balanced, ok := t.balanced[partition]; ok {
-		served = newServedLoad(c, topics, t, partition)
 		e.Serves = shownMeasure(balanced.Serves)
+		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
-	ofTopic := replicasAfter(t)
-	ofAll := replicasAfter(topics...)
-	for _, b := range e.After {
-		r := ExplainedReplica{Broker: b, Rack: c.broker(b).Rack, Kept: slices.Contains(e.Before, b), Others: []Alternative{}}
-		choice := false // another broker costs no more copies
+	for _, id := range e.After {
+		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
 		for i := range c.brokers {
 			other := &c.brokers[i]
 			if !other.registered || slices.Contains(e.After, other.ID) {
 				continue
 			}
-			a := alternativeOn(c, t, e, b, other)
-			if a.Allowed && a.Copies <= 0 {
-				choice = true
-				if served != nil {
-					a.Verdict += served.instead(c.at[b], c.at[other.ID])
-				} else {
-					a.Verdict += fmt.Sprintf("the topic would have %s there and %d on broker %d (all topics: %d and %d)",
-						phrase.Count(ofTopic[other.ID]+1, "replica"), ofTopic[b]-1, b, ofAll[other.ID]+1, ofAll[b]-1)
-				}
+			a := alternativeOn(c, t, e, id, other)
+			if a.needsNoExtraCopy() { // so the load has decided
+				a.Verdict += loadIfMoved(id, other.ID)
 			}
-			r.Others = append(r.Others, a)
+			replica.Others = append(replica.Others, a)
 		}
-		r.Why = whyThere(c, t, &r, partition, choice)
-		e.Replicas = append(e.Replicas, r)
+		replica.Why = whyThere(c, t, &replica, partition)
+		e.Replicas = append(e.Replicas, replica)
 	}
 	return e
 }
 
-// whyThere says why a replica is on its broker. choice means that it could be on another one
-// without more copies.
-func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32, choice bool) string {
+func (a Alternative) needsNoExtraCopy() bool { return a.Allowed && a.Copies <= 0 }
+
+// whyThere says why a replica is on its broker.
+func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32) string {
 	balanced, byBalance := t.balanced[partition]
 	switch {
 	case t.rules.Partitions[partition].Pin != nil:
@@ -135,7 +136,7 @@ func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32, choice
 		return "it is already there, so nothing has to be copied"
 	case byBalance:
 		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Words()
-	case choice:
+	case slices.ContainsFunc(r.Others, Alternative.needsNoExtraCopy):
 		return "it is the best place for an even load of replicas, leaders and bytes, among brokers with enough disk space"
 	}
 	return "every other allowed broker would need more copies"
@@ -145,7 +146,7 @@ func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32, choice
 func rulesOf(c *cluster, t *topic, partition int32) []string {
 	p := &t.rules.Partitions[partition]
 	switch {
-	case t.role == left && !t.leftOut:
+	case t.role == roleUnmanaged && !t.outOfScope:
 		return []string{"the topic is not declared, so it stays as it is"}
 	case !t.planned():
 		return []string{"the topic stays as it is"}
@@ -154,8 +155,9 @@ func rulesOf(c *cluster, t *topic, partition int32) []string {
 	case p.Frozen && !p.Movable:
 		return []string{"it stays as it is, because the rack of a broker that is down is unknown or none of its brokers drains"}
 	}
-	rules := []string{fmt.Sprintf("%s on eligible brokers %s", phrase.Count(int(p.RF), "replica"), phrase.List("%d", c.ids(t.rules.Eligible)))}
-	for rack, b := range rackBounds(c, t, p, int(p.RF)) {
+	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
+	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
+	for rack, b := range rackBounds(c.topology, t, p, int(p.RF)) {
 		replicas := fmt.Sprintf("%d to %d replicas", b.Lo, b.Hi)
 		if b.Lo == b.Hi {
 			replicas = phrase.Count(int(b.Lo), "replica")
@@ -187,13 +189,18 @@ func replicasAfter(topics ...*topic) map[state.BrokerID]int {
 // alternativeOn returns what another broker for the replica on b would cost, or the rule against it.
 func alternativeOn(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *broker) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
-	if a.Allowed = a.Verdict == ""; !a.Allowed || len(e.Before) == 0 {
+	a.Allowed = a.Verdict == ""
+	if !a.Allowed || len(e.Before) == 0 {
 		return a
 	}
-	a.Copies = len(state.Without([]state.BrokerID{other.ID}, e.Before)) - len(state.Without([]state.BrokerID{b}, e.Before))
+	if !slices.Contains(e.Before, other.ID) {
+		a.Copies++
+	}
+	if !slices.Contains(e.Before, b) {
+		a.Copies--
+	}
 	if size := t.live.Partitions[e.Partition].Size; a.Copies != 0 && size.Known {
-		bytes := int64(a.Copies) * size.Bytes
-		a.Bytes = &bytes
+		a.Bytes = new(int64(a.Copies) * size.Bytes)
 	}
 	switch a.Copies {
 	case 1:
@@ -206,7 +213,6 @@ func alternativeOn(c *cluster, t *topic, e *Explanation, b state.BrokerID, other
 
 // ruleAgainst returns the rule against another broker for the replica on b, or "".
 func ruleAgainst(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *broker) string {
-	rules := t.rules
 	p := &t.rules.Partitions[e.Partition]
 	if p.Pin != nil {
 		return "is not in the pin"
@@ -218,57 +224,60 @@ func ruleAgainst(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *
 		return "is " + why
 	}
 	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)
-	if rules.LeaderRequired && !slices.ContainsFunc(c.alive(list), func(id state.BrokerID) bool { return rules.LeaderRank[c.at[id]] < rules.LeaderRanks }) {
+	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
 		return "no replica would be in the required place for leaders"
 	}
-	held := c.countRacks(c.places(list))
-	bounds := rackBounds(c, t, p, int(p.RF))
-	from := c.broker(b).rackAt
-	to := other.rackAt
-	if int(to) < len(bounds) && to != from && held[to] > bounds[to].Hi {
-		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, held[to]-1, bounds[to].Hi)
+	inRack := c.countRacks(c.indexes(list))
+	bounds := rackBounds(c.topology, t, p, int(p.RF))
+	from := c.broker(b).rackIndex
+	to := other.rackIndex
+	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Hi {
+		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Hi)
 	}
-	if int(from) < len(bounds) && held[from] < bounds[from].Lo {
+	if int(from) < len(bounds) && inRack[from] < bounds[from].Lo {
 		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Lo)
 	}
 	return ""
 }
 
-// servedLoad is the measure that the balance block changes a partition for, after the plan.
-type servedLoad struct {
-	cluster *cluster
-	measure placement.Measure
-	total   []int64 // by broker
-	own     []int64 // by broker: the partition's part of total
+// loadDescriber says what load two brokers would have if a replica moved from one to the other.
+type loadDescriber func(from, to state.BrokerID) string
+
+func replicaCountsIfMoved(topics []*topic, t *topic) loadDescriber {
+	ofTopic := replicasAfter(t)
+	ofAll := replicasAfter(topics...)
+	return func(from, to state.BrokerID) string {
+		return fmt.Sprintf("the topic would have %s there and %d on broker %d (all topics: %d and %d)",
+			phrase.Count(ofTopic[to]+1, "replica"), ofTopic[from]-1, from, ofAll[to]+1, ofAll[from]-1)
+	}
 }
 
-func newServedLoad(c *cluster, topics []*topic, of *topic, partition int32) *servedLoad {
-	s := &servedLoad{cluster: c, measure: of.balanced[partition].Serves, total: make([]int64, len(c.brokers)), own: make([]int64, len(c.brokers))}
-	add := func(sums []int64, t *topic, id int) {
-		list := c.places(t.after[id])
-		for _, at := range list {
-			sums[at] += t.rules.Partitions[id].LoadOn(at, list, s.measure)
-		}
+// measureIfMoved describes the measure for which the balance block changes a partition.
+func measureIfMoved(c *cluster, topics []*topic, explained *topic, partition int32) loadDescriber {
+	measure := explained.balanced[partition].Serves
+	loadOn := func(id state.BrokerID, t *topic, partition int) int64 {
+		return t.rules.Partitions[partition].LoadOn(c.indexOf[id], c.indexes(t.after[partition]), measure)
 	}
-	add(s.own, of, int(partition))
+	total := map[state.BrokerID]int64{}
 	for _, t := range topics {
-		for id := range t.after {
-			if t.rules != nil {
-				add(s.total, t, id)
+		if t.rules == nil {
+			continue
+		}
+		for i, replicas := range t.after {
+			for _, id := range replicas {
+				total[id] += loadOn(id, t, i)
 			}
 		}
 	}
-	return s
+	return func(from, to state.BrokerID) string {
+		moved := loadOn(from, explained, int(partition))
+		return fmt.Sprintf("%s would be %s there and %s on broker %d",
+			shownMeasure(measure).Words(), formatLoad(measure, total[to]+moved), formatLoad(measure, total[from]-moved), from)
+	}
 }
 
-// instead says what two brokers would carry if the second one had the replica of the first.
-func (s *servedLoad) instead(from, to int16) string {
-	return fmt.Sprintf("%s would be %s there and %s on broker %d", shownMeasure(s.measure).Words(),
-		s.format(s.total[to]+s.own[from]), s.format(s.total[from]-s.own[from]), s.cluster.brokers[from].ID)
-}
-
-func (s *servedLoad) format(load int64) string {
-	switch s.measure {
+func formatLoad(measure placement.Measure, load int64) string {
+	switch measure {
 	case placement.DiskUse:
 		return phrase.Bytes(load)
 	case placement.NetworkIn, placement.NetworkOut:

@@ -15,7 +15,8 @@ func (b *broker) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // the snapshot keeps its own
 	for i := range b.LogDirs {
-		// A drain appends to somebody else's list, so its first entry stays.
+		// A drain appends to an existing list of cordoned log dirs, and apply restores that list.
+		// Only the journal has its length, but it includes at least the first entry.
 		b.LogDirs[i].Cordoned = strings.HasPrefix(b.Config[state.CordonConfig].Value, b.LogDirs[i].Path+",")
 	}
 }
@@ -69,9 +70,9 @@ func findOverflow(c *cluster, topics []*topic) {
 		if l == nil {
 			continue
 		}
-		l.of.overflow = map[*state.Partition]bool{}
+		l.owner.overflow = map[*state.Partition]bool{}
 		for _, r := range placeIn(c, l) {
-			l.of.overflow[c.snapshot.Partition(r.TopicPartition)] = true
+			l.owner.overflow[c.snapshot.Partition(r.TopicPartition)] = true
 		}
 	}
 }
@@ -82,10 +83,10 @@ func (b *broker) evicts(p *state.Partition) bool {
 }
 
 // awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. It must
-// then stay as it is: there is nothing to copy from, and the disk can come back.
-func awaitsFailedDisk(c *cluster, p *state.Partition) bool {
-	if len(c.alive(p.Offline)) == 0 {
+// then not move: there is nothing to copy from, and the disk can come back.
+func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
+	if len(topo.alive(p.Offline)) == 0 {
 		return false
 	}
-	return !c.broker(p.Leader).Alive || len(c.online(p, p.Target())) == 0
+	return !topo.broker(p.Leader).Alive || len(topo.online(p, p.Target())) == 0
 }

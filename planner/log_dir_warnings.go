@@ -26,7 +26,7 @@ func checkLogDirs(c *cluster, topics []*topic, layouts []*layout, p *plans.Plan,
 		l.warnSharedVolume(r)
 		l.warnNearlyFull(r)
 		if balancesLogDirs(c, l, p) && !l.Even(c.config.Balance.Tolerance) {
-			uneven = append(uneven, l.of.ID)
+			uneven = append(uneven, l.owner.ID)
 		}
 	}
 	if len(uneven) > 0 {
@@ -35,8 +35,10 @@ func checkLogDirs(c *cluster, topics []*topic, layouts []*layout, p *plans.Plan,
 	}
 	wouldChoose := p.Summary.ReplicasAdded > 0 || c.config.Balance.Uses(config.ByDisk)
 	if c.snapshot.FixedLogDirs && wouldChoose {
-		r.warn("log_dirs_fixed", "", config.Source{}, "This cluster does not let ballast choose log dirs",
-			"It does not support AlterReplicaLogDirs. Kafka puts each copy into the log dir with the fewest replicas. Apply cancels a copy that does not fit there.")
+		r.warn("log_dirs_fixed", "", config.Source{},
+			"This cluster does not let ballast choose log dirs",
+			"It does not support AlterReplicaLogDirs. Kafka puts each copy into the log dir with the fewest replicas. "+
+				"Apply cancels a copy that does not fit there.")
 	}
 }
 
@@ -52,8 +54,10 @@ func checkLogDirBlocks(b *broker, r *report) {
 			r.fail("log_dirs_unknown", "", block.Source, fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),
 				"ballast cannot see which replicas must move. It needs Describe on the cluster.")
 		case dir == nil:
-			r.warn("log_dir_not_found", "", block.Source, fmt.Sprintf("Broker %d has no log dir %q", b.ID, block.Path),
-				fmt.Sprintf("It has %s. The path must match exactly. If the disk is gone for good, remove its block.", phrase.List("%q", paths)))
+			r.warn("log_dir_not_found", "", block.Source,
+				fmt.Sprintf("Broker %d has no log dir %q", b.ID, block.Path),
+				fmt.Sprintf("It has %s. The path must match exactly. If the disk is gone for good, remove its block.",
+					phrase.List("%q", paths)))
 		case block.Dead && !dir.Offline:
 			r.fail("log_dir_alive", "", block.Source, fmt.Sprintf("Log dir %q of broker %d works, but is declared dead", block.Path, b.ID),
 				"Remove dead = true. To move its replicas away, declare drain = true.")
@@ -75,7 +79,8 @@ func warnFailedLogDirs(b *broker, topics []*topic, r *report) {
 		case block.Empties():
 			detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
 		default:
-			detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", b.ID, dir.Path)
+			detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n"+
+				"  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", b.ID, dir.Path)
 		}
 		r.warn("log_dir_failed", "", block.Source, fmt.Sprintf("Log dir %q of broker %d has failed", dir.Path, b.ID), detail)
 	}
@@ -84,7 +89,7 @@ func warnFailedLogDirs(b *broker, topics []*topic, r *report) {
 // offlineAfter names the partitions that still have an offline replica on a broker after the plan.
 func offlineAfter(id state.BrokerID, topics []*topic) (names []string) {
 	for _, t := range topics {
-		for i := range orEmpty(t.live).Partitions {
+		for i := range t.livePartitions() {
 			if p := &t.live.Partitions[i]; slices.Contains(p.Offline, id) && t.keeps(p, id) {
 				names = append(names, partitionName(t.name, p.ID))
 			}
@@ -100,41 +105,50 @@ func (l *layout) failUnplaced(r *report) {
 		return
 	}
 	smallest := l.unplaced[len(l.unplaced)-1].Size
-	r.fail("disk_full", "", config.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", l.of.ID),
-		fmt.Sprintf("A replica must fit into one log dir, and none has %s left (disk_headroom = %g). Blocked: %s. Free some space, or allow other brokers.",
+	r.fail("disk_full", "", config.Source{},
+		fmt.Sprintf("Broker %d has too little disk space for this plan", l.owner.ID),
+		fmt.Sprintf("A replica must fit into one log dir, and none has %s left (disk_headroom = %g). Blocked: %s. "+
+			"Free some space, or allow other brokers.",
 			phrase.Bytes(int64(float64(smallest)*l.Headroom)), l.Headroom, phrase.List("%s", l.unplaced)))
 }
 
 func (l *layout) warnNotEmptied(c *cluster, r *report) {
-	if !l.of.drainsLogDir() {
+	if !l.owner.drainsLogDir() {
 		return
 	}
-	summary := fmt.Sprintf("A draining log dir of broker %d will not be empty", l.of.ID)
-	hasReplicas := slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(l.of.ID) })
+	summary := fmt.Sprintf("A draining log dir of broker %d will not be empty", l.owner.ID)
+	hasReplicas := slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) })
 	switch {
 	case len(l.stays) > 0:
-		r.warn("drain_incomplete", "", l.of.source, summary, fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them. "+
-			"To move them to other brokers, declare the topics, or set unmanaged { replicas = \"drain\" }.", phrase.List("%s", l.stays)))
+		r.warn("drain_incomplete", "", l.owner.source,
+			summary,
+			fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them. "+
+				"To move them to other brokers, declare the topics, or set unmanaged { replicas = \"drain\" }.",
+				phrase.List("%s", l.stays)))
 	case len(l.stored) == 0 && hasReplicas:
-		r.warn("drain_incomplete", "", l.of.source, summary, "The snapshot does not have the log dir of each replica. Take a new one: ballast snapshot -out FILE")
+		r.warn("drain_incomplete", "", l.owner.source,
+			summary,
+			"The snapshot does not have the log dir of each replica. Take a new one: ballast snapshot -out FILE")
 	}
 }
 
 // warnSharedVolume warns if copies fit only if log dirs with identical figures are separate
 // disks. Two log dirs on one file system each report all of its space.
 func (l *layout) warnSharedVolume(r *report) {
-	for i, first := range l.of.LogDirs {
+	for i, first := range l.owner.LogDirs {
 		var paths []string
 		var arriving int64
 		for j := i; j < len(l.Dirs); j++ {
-			if d := l.of.LogDirs[j]; d.Usable.Known && d.Usable == first.Usable && d.Total == first.Total {
+			if d := l.owner.LogDirs[j]; d.Usable.Known && d.Usable == first.Usable && d.Total == first.Total {
 				paths = append(paths, d.Path)
 				arriving += l.Dirs[j].Peak() - l.usedBefore(j)
 			}
 		}
 		if len(paths) > 1 && arriving > first.Usable.Bytes {
-			r.warn("log_dirs_may_share", "", config.Source{}, fmt.Sprintf("Log dirs of broker %d may share a file system", l.of.ID),
-				fmt.Sprintf("%s each report %s free, and together they get %s. That fits only if they are separate disks. Check this before you apply.",
+			r.warn("log_dirs_may_share", "", config.Source{},
+				fmt.Sprintf("Log dirs of broker %d may share a file system", l.owner.ID),
+				fmt.Sprintf("%s each report %s free, and together they get %s. That fits only if they are separate disks. "+
+					"Check this before you apply.",
 					phrase.List("%q", paths), phrase.Bytes(first.Usable.Bytes), phrase.Bytes(arriving)))
 			return
 		}
@@ -146,8 +160,10 @@ func (l *layout) warnNearlyFull(r *report) {
 	for i, d := range l.Dirs {
 		after := state.LogDir{Total: state.KnownSize(d.Total), Usable: state.KnownSize(d.Total - d.Used)}
 		if d.Used > l.usedBefore(i) && after.NearlyFull() {
-			r.warn("log_dir_nearly_full", "", config.Source{}, fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, l.of.ID),
-				fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.", phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.Total)))
+			r.warn("log_dir_nearly_full", "", config.Source{},
+				fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, l.owner.ID),
+				fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",
+					phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.Total)))
 		}
 	}
 }

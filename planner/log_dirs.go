@@ -18,38 +18,38 @@ import (
 // layout is what the log dirs of one broker hold.
 type layout struct {
 	logdirs.Broker
-	of       *broker
+	owner    *broker
 	stored   map[*logdirs.Dir]int64 // bytes of the replicas that are there now
 	stays    []state.TopicPartition // replicas in draining log dirs that cannot be moved
 	unplaced []*logdirs.Replica     // copies that fit into no log dir
 	inFlight []plans.LogDirMove
 }
 
-// newLayouts returns the log dirs of some brokers, by their places, with the replicas that
+// newLayouts returns the log dirs of some brokers, by broker index, with the replicas that
 // they have after the plan; nil for the other brokers. Nothing is placed or moved yet.
 func newLayouts(c *cluster, topics []*topic, wanted func(*broker) bool) []*layout {
-	places := c.where(wanted)
-	if len(places) == 0 {
+	chosen := c.where(wanted)
+	if len(chosen) == 0 {
 		return nil
 	}
 	layouts := make([]*layout, len(c.brokers))
-	for _, at := range places {
+	for _, at := range chosen {
 		layouts[at] = newLayout(c, &c.brokers[at])
 	}
 	for _, t := range topics {
-		for i := range orEmpty(t.live).Partitions {
+		for i := range t.livePartitions() {
 			p := &t.live.Partitions[i]
 			for _, id := range p.Replicas {
-				if l := layouts[c.at[id]]; l != nil {
+				if l := layouts[c.indexOf[id]]; l != nil {
 					addReplica(c, l, t, p)
 				}
 			}
 		}
-		for _, a := range assignmentsOf(t.change) {
+		for _, a := range t.assignments() {
 			addArrivals(c, layouts, t, &a)
 		}
 	}
-	for _, at := range places {
+	for _, at := range chosen {
 		l := layouts[at]
 		for i, d := range l.Dirs {
 			d.Used += l.usedBefore(i)
@@ -59,7 +59,7 @@ func newLayouts(c *cluster, topics []*topic, wanted func(*broker) bool) []*layou
 }
 
 func newLayout(c *cluster, b *broker) *layout {
-	l := &layout{of: b, stored: map[*logdirs.Dir]int64{}}
+	l := &layout{owner: b, stored: map[*logdirs.Dir]int64{}}
 	l.Headroom = max(1, c.config.Apply.DiskHeadroom)
 	l.ByShare = c.config.Balance.Uses(config.ByDisk)
 	for _, d := range b.LogDirs {
@@ -77,7 +77,7 @@ func newLayout(c *cluster, b *broker) *layout {
 
 // usedBefore returns the bytes that are in use now in the log dir with an index.
 func (l *layout) usedBefore(i int) int64 {
-	if d := l.of.LogDirs[i]; d.Total.Known && d.Usable.Known {
+	if d := l.owner.LogDirs[i]; d.Total.Known && d.Usable.Known {
 		return d.Total.Bytes - d.Usable.Bytes
 	}
 	return l.stored[l.Dirs[i]]
@@ -95,8 +95,8 @@ func (l *layout) dir(path string) *logdirs.Dir {
 
 // addReplica adds a replica that a broker has now. Copies in flight count as complete.
 func addReplica(c *cluster, l *layout, t *topic, p *state.Partition) {
-	id := l.of.ID
-	dir := l.dir(l.of.LogDirOf(p))
+	id := l.owner.ID
+	dir := l.dir(l.owner.LogDirOf(p))
 	if dir == nil || slices.Contains(p.Offline, id) {
 		return
 	}
@@ -121,7 +121,7 @@ func addReplica(c *cluster, l *layout, t *topic, p *state.Partition) {
 		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
-	case dir.Drains && t.role != declared && config.MatchesAny(c.config.Unmanaged.Exclude, t.name):
+	case dir.Drains && t.role != roleDeclared && config.MatchesAny(c.config.Unmanaged.Exclude, t.name):
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c, t)
@@ -139,8 +139,9 @@ func (t *topic) keeps(p *state.Partition, id state.BrokerID) bool {
 func addArrivals(c *cluster, layouts []*layout, t *topic, a *plans.Assignment) {
 	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
-		l := layouts[c.at[id]]
-		if l == nil || (len(a.Before) == 0 && !slices.ContainsFunc(l.of.LogDirs, mustBeAvoided)) {
+		l := layouts[c.indexOf[id]]
+		isNew := len(a.Before) == 0
+		if l == nil || (isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided)) {
 			continue
 		}
 		l.Replicas = append(l.Replicas, &logdirs.Replica{TopicPartition: tp, Size: a.CopySize().Bytes, Movable: true})
@@ -150,9 +151,9 @@ func addArrivals(c *cluster, layouts []*layout, t *topic, a *plans.Assignment) {
 func mustBeAvoided(d state.LogDir) bool { return d.Cordoned || d.NearlyFull() }
 
 func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state.Size) plans.LogDirMove {
-	move := plans.LogDirMove{TopicPartition: tp, Broker: l.of.ID, From: from.Path, To: to.Path, Cause: plans.BalanceAddress}
+	move := plans.LogDirMove{TopicPartition: tp, Broker: l.owner.ID, From: from.Path, To: to.Path, Cause: plans.BalanceAddress}
 	if from.Drains {
-		move.Cause = plans.BrokerAddress(l.of.ID)
+		move.Cause = plans.BrokerAddress(l.owner.ID)
 	}
 	if size.Known {
 		move.Bytes = &size.Bytes
@@ -195,7 +196,7 @@ func placeInLogDirs(c *cluster, topics []*topic, p *plans.Plan, ours func(state.
 }
 
 // placeIn places the replicas of a layout, and returns those that have no place. If the cluster
-// does not let ballast choose, these are all in draining log dirs.
+// does not let ballast choose, it returns all replicas in draining log dirs.
 func placeIn(c *cluster, l *layout) []*logdirs.Replica {
 	if !c.snapshot.FixedLogDirs {
 		return l.Place()
@@ -206,7 +207,7 @@ func placeIn(c *cluster, l *layout) []*logdirs.Replica {
 // balancesLogDirs reports whether the plan evens out the log dirs of a broker.
 func balancesLogDirs(c *cluster, l *layout, p *plans.Plan) bool {
 	balancing := c.config.Balance.Uses(config.ByDisk) && p.Balance != nil && len(p.Balance.PausedFor) == 0
-	return balancing && !c.snapshot.FixedLogDirs && !l.of.drains
+	return balancing && !c.snapshot.FixedLogDirs && !l.owner.drains
 }
 
 // copyBudgetLeft returns the bytes of max_copy that the balance between brokers has not used.
@@ -225,7 +226,7 @@ func recordLayout(c *cluster, l *layout, topics []*topic, p *plans.Plan) {
 			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, c.snapshot.Partition(r.TopicPartition).Size))
 		case r.From == nil && r.To != nil:
 			a := assignmentOf(topics, r.TopicPartition)
-			a.LogDirs = append(a.LogDirs, state.ReplicaDir{Broker: l.of.ID, Path: r.To.Path})
+			a.LogDirs = append(a.LogDirs, state.ReplicaDir{Broker: l.owner.ID, Path: r.To.Path})
 		}
 	}
 }
@@ -239,15 +240,15 @@ func assignmentOf(topics []*topic, tp state.TopicPartition) *plans.Assignment {
 // summarizeLogDirs adds the log dirs to the plan's brokers.
 func summarizeLogDirs(c *cluster, layouts []*layout, p *plans.Plan) {
 	for _, l := range layouts {
-		b := &p.Brokers[c.at[l.of.ID]]
+		b := &p.Brokers[c.indexOf[l.owner.ID]]
 		for i, d := range l.Dirs {
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
 				Path:       d.Path,
 				TotalBytes: d.Total,
 				UsedBefore: max(0, l.usedBefore(i)),
 				UsedAfter:  max(0, d.Used),
-				Offline:    l.of.LogDirs[i].Offline,
-				Closed:     slices.Contains(l.of.emptiedDirs, d.Path),
+				Offline:    l.owner.LogDirs[i].Offline,
+				Closed:     slices.Contains(l.owner.emptiedDirs, d.Path),
 			})
 		}
 	}

@@ -33,10 +33,12 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Changes = changes(c, topics)
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
-	played := make(chan *playedMoves, 1)
-	go func() { played <- play(c, topics, p.Apply) }() // for large plans that takes as long as to verify the steps
+
+	// For a large plan, the simulation takes as long as the verification. Both only read the topics.
+	simulated := make(chan *simulation, 1)
+	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
-	p.Brokers = brokerChanges(c)
+	p.Brokers = brokerChanges(c.topology)
 	p.Steps = plans.Order(p)
 	after := verify(c, topics, p.Steps, r)
 
@@ -44,19 +46,24 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = brokerTable(c, after)
 	p.Takeover = takeover(c, after)
-	p.Estimate = estimate(c, topics, p.Apply, p.Brokers, <-played, r)
+	sim := <-simulated
+	addTransfers(p.Brokers, sim)
+	p.Estimate = estimate(p, sim)
 	addUsage(c, after, p.Brokers)
 	estimateLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
 	p.Bound = basis(c, topics)
 
+	failDiskFull(c, sim, r)
+	checkDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, topics, layouts, p, r)
 	warnings(c, topics, p, r)
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
 	checkPolicies(c, topics, p, after, r)
-	checkBuiltinPolicies(c, warnedTopics(topics, o), p.Brokers, after, r)
+	checkBuiltinPolicies(c, warnedTopics(topics, o), after, r)
+	checkBrokerLoad(c.config.Builtin, p.Brokers, r)
 	for _, t := range topics {
 		r.list = append(r.list, t.errors...)
 	}
@@ -65,7 +72,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 
 // Options has the other input of Make.
 type Options struct {
-	Tool string // e.g. "ballast 0.1.0"
+	Tool string // such as "ballast 0.1.0"
 	// Scope is what the plan can change.
 	Scope plans.Scope
 	// Targets are globs of addresses. They add to a limited Scope, and replace an unlimited one.
@@ -73,7 +80,7 @@ type Options struct {
 	// WarnOfUnchanged gives built-in warnings also for topics that do not change.
 	WarnOfUnchanged bool
 	// ConfigDiagnostics are what loading the configuration and the snapshot
-	// found; they open the plan's diagnostics.
+	// found; they come first in the plan's diagnostics.
 	ConfigDiagnostics []config.Diagnostic
 	// Ours reports whether ballast began a move in flight; nil: it began none.
 	Ours func(topic string, partition int32) bool
@@ -86,17 +93,25 @@ type Options struct {
 // Errored returns the plan of a run that could not even begin: nothing was loaded,
 // and the diagnostics say why. Its digest is that of a plan without changes.
 func Errored(o Options, diags []config.Diagnostic) *plans.Plan {
-	return finish(newPlan(nil, nil, o), o, &report{diags})
+	return finish(newPlan(nil, nil, o), o, &report{list: diags})
 }
 
 // newPlan returns a plan without changes. Its lists are empty, not null.
 func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := &plans.Plan{
-		Format: plans.Format, Version: plans.Version, Tool: o.Tool, Errored: d == nil,
-		Config: plans.ConfigRef{Files: []string{}}, Apply: config.DefaultApply(),
-		Changes: []plans.Change{}, InFlight: []plans.InFlight{}, Brokers: []plans.Broker{}, Steps: []plans.Step{}, Diagnostics: []config.Diagnostic{},
-		Targets: slices.Sorted(slices.Values(o.Targets)),
-		Bound:   plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}},
+		Format:      plans.Format,
+		Version:     plans.Version,
+		Tool:        o.Tool,
+		Errored:     d == nil,
+		Config:      plans.ConfigRef{Files: []string{}},
+		Apply:       config.DefaultApply(),
+		Changes:     []plans.Change{},
+		InFlight:    []plans.InFlight{},
+		Brokers:     []plans.Broker{},
+		Steps:       []plans.Step{},
+		Diagnostics: []config.Diagnostic{},
+		Targets:     slices.Sorted(slices.Values(o.Targets)),
+		Bound:       plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}},
 	}
 	if s != nil {
 		p.Cluster = plans.Cluster{ID: s.ClusterID, TakenAt: s.TakenAt.UTC().Format(time.RFC3339Nano)}
@@ -110,42 +125,29 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return p
 }
 
-// maxBrokers is how many brokers the planner can count.
+// maxBrokers is the largest number of brokers that an int16 can index.
 const maxBrokers = math.MaxInt16
 
 // checkCluster reports whether a plan can be made at all.
 func checkCluster(c *cluster, r *report) bool {
 	want := c.config.Cluster.ClusterID
-	is := c.snapshot.ClusterID
+	actual := c.snapshot.ClusterID
 	switch {
 	case len(c.brokers) > maxBrokers:
-		r.fail("too_many_brokers", "", config.Source{}, "The cluster has too many brokers", fmt.Sprintf("It has %d; the limit is %d.", len(c.brokers), maxBrokers))
-	case want != "" && want != is:
+		r.fail("too_many_brokers", "", config.Source{},
+			"The cluster has too many brokers",
+			fmt.Sprintf("It has %d; the limit is %d.", len(c.brokers), maxBrokers))
+	case want != "" && want != actual:
 		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is another cluster",
-			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, is))
+			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
 	}
 	return len(r.list) == 0
-}
-
-// report collects errors and warnings.
-type report struct{ list []config.Diagnostic }
-
-func (r *report) fail(code, topic string, at config.Source, summary, detail string) {
-	r.list = append(r.list, diagnostic(config.SeverityError, code, topic, at, summary, detail))
-}
-
-func (r *report) warn(code, topic string, at config.Source, summary, detail string) {
-	r.list = append(r.list, diagnostic(config.SeverityWarning, code, topic, at, summary, detail))
-}
-
-func diagnostic(severity config.Severity, code, topic string, at config.Source, summary, detail string) config.Diagnostic {
-	return config.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail}
 }
 
 // finish adds the diagnostics, and the digest over the changes.
 func finish(p *plans.Plan, o Options, r *report) *plans.Plan {
 	for _, d := range o.ConfigDiagnostics {
-		if reportsOn(p, &d) && !r.knowsBetter(&d) {
+		if reportsOn(p, &d) && !r.supersedes(&d) {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
@@ -156,12 +158,4 @@ func finish(p *plans.Plan, o Options, r *report) *plans.Plan {
 	p.Errored = p.Errored || config.HasErrors(p.Diagnostics)
 	p.Digest = plans.Digest(p)
 	return p
-}
-
-// knowsBetter reports whether the brokers refuse a config of which the configuration only
-// warned.
-func (r *report) knowsBetter(d *config.Diagnostic) bool {
-	return (d.Code == "unknown_config_key" || d.Code == "vendor_config_key") && slices.ContainsFunc(r.list, func(e config.Diagnostic) bool {
-		return e.Code == "config_key_unknown" && e.File == d.File && e.Line == d.Line
-	})
 }

@@ -17,7 +17,7 @@ func placementBrokers(c *cluster, topics []*topic) []placement.Broker {
 	for i := range c.brokers {
 		b := &c.brokers[i]
 		out[i] = placement.Broker{
-			Rack:         b.rackAt,
+			Rack:         b.rackIndex,
 			Alive:        b.Alive,
 			Drains:       b.drains || b.closed,
 			NoLeaders:    b.noLeaders || b.noNewLeaders,
@@ -37,12 +37,12 @@ func placementTopic(c *cluster, t *topic, balance *placement.Balance) placement.
 	if !t.planned() {
 		out := placement.Topic{Fixed: true, Partitions: make([]placement.Partition, len(t.after))}
 		for i := range out.Partitions {
-			out.Partitions[i] = livePartition(c, &t.live.Partitions[i], t.after[i])
+			out.Partitions[i] = livePartition(c.topology, &t.live.Partitions[i], t.after[i])
 		}
 		return out
 	}
 	in := newTopicInput(c, t, balance)
-	in.rules.Partitions = make([]placement.Partition, t.partitions())
+	in.rules.Partitions = make([]placement.Partition, t.partitionCount())
 	for i := range in.rules.Partitions {
 		in.rules.Partitions[i] = in.partition(i)
 	}
@@ -78,14 +78,14 @@ func newTopicInput(c *cluster, t *topic, balance *placement.Balance) *topicInput
 	// draining brokers.
 	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
 		in.rules.Spread = spread
-		if balanceCanMove(c, t) && in.constraint == nil { // with a constraint, the order tells observers apart
+		if balanceCanMove(c, t) && in.constraint == nil { // with a constraint, the order decides which replicas are observers
 			in.balance = balance
 		}
 	}
 	if in.rules.Spread == placement.SpreadPerRack {
 		in.rules.PerRack = make([]int16, len(c.racks))
 		for rack, n := range in.want.Replicas.PerRack {
-			in.rules.PerRack[c.rackAt(rack)] = int16(n)
+			in.rules.PerRack[c.rackIndex(rack)] = int16(n)
 		}
 	}
 	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {
@@ -96,50 +96,34 @@ func newTopicInput(c *cluster, t *topic, balance *placement.Balance) *topicInput
 	return in
 }
 
-// leaderRanks returns each broker's place in a leader preference: brokers in their order,
-// then racks in theirs.
-func leaderRanks(brokers []broker, l *config.Leaders) []int16 {
-	ranks := make([]int16, len(brokers))
-	for i := range brokers {
-		b := &brokers[i]
-		if at := slices.Index(l.Brokers, b.ID); at >= 0 {
-			ranks[i] = int16(at)
-		} else if at := slices.Index(l.Racks, b.Rack); at >= 0 {
-			ranks[i] = int16(len(l.Brokers) + at)
-		} else {
-			ranks[i] = int16(len(l.Brokers) + len(l.Racks))
-		}
-	}
-	return ranks
-}
-
 // partition returns a live or new partition with its rules.
 func (in *topicInput) partition(id int) placement.Partition {
+	topo := in.cluster.topology
 	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: -1, Movable: in.balance != nil}
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
-	if live := orEmpty(in.topic.live).Partitions; id < len(live) {
-		pinWaits := pinned && pinWaits(in.cluster, in.topic, int32(id))
-		if pinWaits || in.topic.awaitsRack {
-			p = livePartition(in.cluster, &live[id], withAllowedLeader(in.cluster, &live[id], live[id].Target()))
+	if live := in.topic.livePartitions(); id < len(live) {
+		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
+		if awaitsBroker || in.topic.awaitsRack {
+			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
 			return p
 		}
 		p = in.existing(&live[id], pinned)
 		if pinned {
-			pin = withAllowedLeader(in.cluster, &live[id], pin)
+			pin = withAllowedLeader(topo, &live[id], pin)
 		}
 	}
 	if pinned {
-		p.Pin = in.cluster.places(pin)
+		p.Pin = topo.indexes(pin)
 		p.RF = int16(len(pin))
 		p.Movable = false
 	}
 	switch {
-	case p.Frozen && !p.Movable:
+	case p.Frozen && !p.Movable: // it needs no bounds
 	case in.constraint != nil && !in.declaresRacks():
-		p.Bounds = in.constraint.bounds(in.cluster, p.Replicas, p.RF)
+		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks():
-		p.Bounds = keptRackBounds(in.cluster, &p, in.rules.Eligible)
+		p.Bounds = keptRackBounds(topo, &p, in.rules.Eligible)
 	case in.rules.Passive && !p.Frozen && in.rules.Spread != placement.SpreadNone:
 		p.Bounds = in.relaxedRackBounds(&p)
 	}
@@ -165,9 +149,9 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	rf := len(replicas)
 	if in.want.ReplicationFactor > 0 && !pinned {
 		rf = in.want.ReplicationFactor
-		replicas = withoutSurplusDead(c, live, replicas, rf)
+		replicas = withoutSurplusDead(c.topology, live, replicas, rf)
 	}
-	p := livePartition(c, live, replicas)
+	p := livePartition(c.topology, live, replicas)
 	p.RF = int16(rf)
 	for _, at := range p.Replicas {
 		if c.brokers[at].evicts(live) {
@@ -180,35 +164,39 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	} else {
 		p.Frozen = blocked
 	}
-	if p.Frozen || isLost(c, live) || awaitsFailedDisk(c, live) {
+	if p.Frozen || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
 		p.Frozen = true
-		p.Replicas = c.places(withAllowedLeader(c, live, live.Target()))
+		p.Replicas = c.indexes(withAllowedLeader(c.topology, live, live.Target()))
 	}
 	for _, at := range p.Replicas {
-		if b := &c.brokers[at]; in.staysOn(b) && !(b.Cordoned && in.topic.leavesCordons[live.ID]) {
+		b := &c.brokers[at]
+		leavesCordon := b.Cordoned && in.topic.leavesCordons[live.ID]
+		if in.staysOn(b) && !leavesCordon {
 			p.Stays = append(p.Stays, at)
 		}
 	}
 	onCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return c.brokers[at].Cordoned })
-	p.Movable = in.balance != nil && !blocked && !onCordoned && p.Leader >= 0 && !live.InFlight() && isMeasured(live, in.balance.Measures...)
+	isStable := p.Leader >= 0 && !live.InFlight()
+	p.Movable = in.balance != nil && !blocked && !onCordoned && isStable && isMeasured(live, in.balance.Measures...)
 	return p
 }
 
-// blocksChanges reports whether a partition with a replica on a broker must stay as it is. Kafka
+// blocksChanges reports whether a partition with a replica on a broker must not change. Kafka
 // refuses new lists that name a cordoned broker. And a rule about racks cannot be followed
 // without the rack of a broker that is down.
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.Spread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
 	rackUnknown := !b.Alive && b.Rack == ""
-	cordoned := b.Cordoned && !(b.closed && in.topic.hasSettings()) // see leaveCordons
+	canLeave := b.closed && in.topic.hasSettings() // see leaveCordons
+	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && rackUnknown))
 }
 
-// mustLeave reports whether a broker makes a topic move whose own rules start nothing.
+// mustLeave reports whether a passive topic must leave a broker.
 func (in *topicInput) mustLeave(at int16) bool {
 	b := &in.cluster.brokers[at]
-	return b.dead || (b.drains && in.topic.role != rescued)
+	return b.dead || (b.drains && in.topic.role != roleLeavesDead)
 }
 
 // staysOn reports whether a replica stays on a broker that is not eligible, because the
@@ -233,10 +221,10 @@ func (in *topicInput) relaxedRackBounds(p *placement.Partition) []placement.Boun
 }
 
 // livePartition returns the state and the load of a partition, with its replicas on some brokers.
-func livePartition(c *cluster, p *state.Partition, on []state.BrokerID) placement.Partition {
+func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) placement.Partition {
 	out := placement.Partition{
 		RF:        int16(len(on)),
-		Replicas:  c.places(on),
+		Replicas:  topo.indexes(on),
 		Leader:    -1,
 		Size:      -1,
 		WriteRate: p.WriteRate.BytesPerSecond,
@@ -247,7 +235,7 @@ func livePartition(c *cluster, p *state.Partition, on []state.BrokerID) placemen
 	}
 	for i, id := range on {
 		at := out.Replicas[i]
-		if id == p.Leader && c.brokers[at].Alive {
+		if id == p.Leader && topo.brokers[at].Alive {
 			out.Leader = at
 		}
 		offline := slices.Contains(p.Offline, id)

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -35,21 +36,22 @@ func rackRule(c *cluster, want *config.Topic) (rule placement.Spread, rackless [
 	return placement.SpreadEven, rackless
 }
 
-// rackBounds returns how many replicas of a partition each rack may hold, by rack; nil if
+// rackBounds returns how many replicas of a partition each rack can hold, by rack; nil if
 // racks do not matter.
-func rackBounds(c *cluster, t *topic, p *placement.Partition, rf int) []placement.Bound {
+func rackBounds(topo *topology, t *topic, p *placement.Partition, rf int) []placement.Bound {
 	if p.Bounds != nil || t.rules.Spread == placement.SpreadNone {
 		return p.Bounds
 	}
-	return t.rules.RackBounds(int16(rf), t.inRacks)[:len(c.racks)]
+	return t.rules.RackBounds(int16(rf), t.eligibleIn)[:len(topo.racks)]
 }
 
 // breaksRacks reports whether a list of replicas breaks a partition's rack rule.
-func breaksRacks(c *cluster, t *topic, partition int32, list []state.BrokerID, rf int) bool {
-	bounds := rackBounds(c, t, &t.rules.Partitions[partition], rf)
-	held := c.countRacks(c.places(list))
+func breaksRacks(topo *topology, t *topic, partition int32, list []state.BrokerID, rf int) bool {
+	bounds := rackBounds(topo, t, &t.rules.Partitions[partition], rf)
+	inRack := topo.countRacks(topo.indexes(list))
 	for rack, b := range bounds {
-		if held[rack] > b.Hi || (len(list) >= rf && held[rack] < b.Lo) {
+		tooFew := len(list) >= rf && inRack[rack] < b.Lo // a shorter list can still fill the rack
+		if tooFew || inRack[rack] > b.Hi {
 			return true
 		}
 	}
@@ -59,19 +61,19 @@ func breaksRacks(c *cluster, t *topic, partition int32, list []state.BrokerID, r
 // keptRackBounds returns a partition's bounds by rack for rack_spread = "keep". They are
 // those of an even spread, widened just enough that no replica moves because of its rack.
 // It returns nil if an eligible broker has no rack.
-func keptRackBounds(c *cluster, p *placement.Partition, eligible []int16) []placement.Bound {
-	if len(eligible) == 0 || len(c.rackless(eligible)) > 0 {
+func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
+	if len(eligible) == 0 || len(topo.rackless(eligible)) > 0 {
 		return nil
 	}
 	var racks int16
-	for _, brokers := range c.countRacks(eligible) {
+	for _, brokers := range topo.countRacks(eligible) {
 		racks += min(brokers, 1)
 	}
 	var bounds []placement.Bound
-	for _, replicas := range evenestSpread(c, p, eligible) {
+	for _, replicas := range evenestSpread(topo, p, eligible) {
 		bounds = append(bounds, placement.Bound{
 			Lo: min(replicas, p.RF/racks),
-			Hi: max(replicas, (p.RF+racks-1)/racks),
+			Hi: max(replicas, (p.RF+racks-1)/racks), // rounded up
 		})
 	}
 	return bounds
@@ -79,38 +81,39 @@ func keptRackBounds(c *cluster, p *placement.Partition, eligible []int16) []plac
 
 // evenestSpread returns a partition's replicas by rack if all stay that can, new ones go
 // to the racks with the fewest, and surplus ones leave the racks with the most.
-func evenestSpread(c *cluster, p *placement.Partition, eligible []int16) []int16 {
+func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool {
-		b := &c.brokers[at]
+		b := &topo.brokers[at]
 		return b.drains || (b.Alive && !slices.Contains(eligible, at))
 	})
 	unused := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(staying, at) })
-	held := c.countRacks(staying)
+	inRack := topo.countRacks(staying)
 	for n := len(staying); n > int(p.RF); n-- {
-		held[slices.Index(held, slices.Max(held))]--
+		inRack[slices.Index(inRack, slices.Max(inRack))]--
 	}
+	inSameRack := func(at int16) int16 { return inRack[topo.brokers[at].rackIndex] }
 	for n := len(staying); n < int(p.RF) && len(unused) > 0; n++ {
-		next := slices.MinFunc(unused, func(a, b int16) int { return int(held[c.brokers[a].rackAt] - held[c.brokers[b].rackAt]) })
-		held[c.brokers[next].rackAt]++
+		next := slices.MinFunc(unused, func(a, b int16) int { return cmp.Compare(inSameRack(a), inSameRack(b)) })
+		inRack[topo.brokers[next].rackIndex]++
 		unused = slices.DeleteFunc(unused, func(at int16) bool { return at == next })
 	}
-	return held[:len(c.racks)]
+	return inRack[:len(topo.racks)]
 }
 
 // warnSmallRacks warns if rack rules copy replicas to a rack whose brokers then hold far more than
 // the others, such as the first broker of a new rack.
 func warnSmallRacks(c *cluster, topics []*topic, p *plans.Plan, r *report) {
-	const farMore = 1.5
+	const maxRatio = 1.5
 	if p.Summary.ReplicasAdded == 0 {
 		return
 	}
 	eligible := c.eligible(nil)
-	for rack, required := range requiredByRack(c, topics) {
+	for rack, required := range requiredByRack(c.topology, topics) {
 		var growing []state.BrokerID
 		var weight, otherWeight, otherReplicas float64
 		for _, at := range eligible {
 			b := &c.brokers[at]
-			if int(b.rackAt) != rack {
+			if int(b.rackIndex) != rack {
 				otherWeight += float64(b.weight)
 				otherReplicas += float64(p.Brokers[at].After.Replicas)
 				continue
@@ -123,17 +126,19 @@ func warnSmallRacks(c *cluster, topics []*topic, p *plans.Plan, r *report) {
 		if len(growing) == 0 || otherReplicas == 0 {
 			continue
 		}
-		if times := float64(required) * otherWeight / (weight * otherReplicas); times > farMore {
-			r.warn("small_rack", "", config.Source{}, fmt.Sprintf("Broker %s will hold %.1f times the replicas of brokers in other racks", phrase.List("%d", growing), times),
-				fmt.Sprintf("The rack rule puts %s in rack %q, which has few brokers (%s). Add brokers to the rack first, or keep topics out of it with replicas.racks.",
+		if times := float64(required) * otherWeight / (weight * otherReplicas); times > maxRatio {
+			r.warn("small_rack", "", config.Source{},
+				fmt.Sprintf("Broker %s will hold %.1f times the replicas of brokers in other racks", phrase.List("%d", growing), times),
+				fmt.Sprintf("The rack rule puts %s in rack %q, which has few brokers (%s). "+
+					"Add brokers to the rack first, or keep topics out of it with replicas.racks.",
 					phrase.Count(required, "replica"), c.racks[rack], c.byRack(eligible)))
 		}
 	}
 }
 
 // requiredByRack returns how many replicas the rack rules demand in each rack.
-func requiredByRack(c *cluster, topics []*topic) []int {
-	required := make([]int, len(c.racks))
+func requiredByRack(topo *topology, topics []*topic) []int {
+	required := make([]int, len(topo.racks))
 	for _, t := range topics {
 		if !t.planned() || !t.hasSettings() {
 			continue
@@ -142,7 +147,7 @@ func requiredByRack(c *cluster, topics []*topic) []int {
 		if rules.Spread == placement.SpreadDistinct {
 			rules.Spread = placement.SpreadEven // the same placements, but with lower bounds
 		}
-		for rack, bound := range rules.RackBounds(int16(t.factor()), t.inRacks)[:len(c.racks)] {
+		for rack, bound := range rules.RackBounds(int16(t.factor()), t.eligibleIn)[:len(topo.racks)] {
 			required[rack] += int(bound.Lo) * (len(t.after) - len(t.want.Replicas.Pin))
 		}
 	}

@@ -30,7 +30,9 @@ func checkConfigKeys(c *cluster, t *topic, r *report) {
 		if complete != nil {
 			t.reject("config_key_unknown", at, summary, "The brokers of this cluster have no such topic config. "+advice)
 		} else if seemsToLack(c, key) {
-			r.warn("config_key_unknown", t.name, at, summary, "Only some releases of Kafka have it, and no topic of the snapshot shows it. To be sure, take a new snapshot.")
+			r.warn("config_key_unknown", t.name, at,
+				summary,
+				"Only some releases of Kafka have it, and no topic of the snapshot shows it. To be sure, take a new snapshot.")
 		}
 	}
 }
@@ -42,24 +44,27 @@ func seemsToLack(c *cluster, key string) bool {
 		shown := c.shownKeys()
 		return shown != nil && !slices.Contains(shown, key)
 	}
-	_, inherited := c.inheritance.Inherited(key)
+	_, inherited := c.configs.inheritance.Inherited(key)
 	return config.IsRemovedKey(key) && !inherited
 }
 
 // checkConfigConflicts reports changes after which a topic's configs do not fit together.
 // The states between steps need no check, since one step changes all keys that matter here.
 func checkConfigConflicts(c *cluster, t *topic) {
-	changes := configChanges(c, t)
+	changes := c.configs.changes(t)
 	if len(changes) == 0 {
 		return
 	}
-	configs := plans.NewConfigTransition(t.live, changes, c.inheritance)
+	configs := plans.NewConfigTransition(t.live, changes, c.configs.inheritance)
 	for _, conflict := range state.ConfigConflicts(configs.After, configs.Before.Is(state.RemoteStorage, true)) {
-		t.reject("config_conflict", t.source("config."+conflict.Key), fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem), conflict.Advice)
+		t.reject("config_conflict", t.source("config."+conflict.Key),
+			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
+			conflict.Advice)
 	}
 	lacksTiering := func(b state.Broker) bool { return b.Config[state.TieredStorageConfig].Value == "false" }
 	if configs.After.Is(state.RemoteStorage, true) && slices.ContainsFunc(c.snapshot.Brokers, lacksTiering) {
-		t.reject("config_conflict", t.source("config."+state.RemoteStorage), fmt.Sprintf("Topic %q cannot use tiered storage in this cluster", t.name),
+		t.reject("config_conflict", t.source("config."+state.RemoteStorage),
+			fmt.Sprintf("Topic %q cannot use tiered storage in this cluster", t.name),
 			"Set "+state.TieredStorageConfig+" on all brokers first, or remove "+state.RemoteStorage+".")
 	}
 }

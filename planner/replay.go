@@ -3,44 +3,45 @@ package planner
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"ballast/plans"
 	"ballast/state"
 )
 
-// replay is a cluster with the changes of some steps laid over it, if all goes well:
-// moves have ended with every live replica in sync, and elections were won.
+// replay applies steps to a snapshot in memory, without modifying it. It assumes that all goes
+// well: moves end with every live replica in sync, and elections succeed.
 type replay struct {
-	c       *cluster
-	changed map[string]*state.Topic // copies; nil for a deleted topic
+	start    *state.Snapshot
+	topology *topology
+	configs  configResolver
+	changed  map[string]*state.Topic // copies; nil for a deleted topic
 }
 
-// newReplay begins with the cluster as it is once all moves in flight have ended.
+// newReplay begins with the state after all moves in flight.
 func newReplay(c *cluster) *replay {
-	r := &replay{c: c, changed: map[string]*state.Topic{}}
+	r := &replay{start: c.snapshot, topology: c.topology, configs: c.configs, changed: map[string]*state.Topic{}}
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		for j := range t.Partitions {
 			if p := &t.Partitions[j]; p.InFlight() {
-				r.place(&r.own(t.Name).Partitions[j], p.Target())
+				r.setReplicas(&r.mutableTopic(t.Name).Partitions[j], p.Target())
 			}
 		}
 	}
 	return r
 }
 
-// topic returns a topic as it is now, or nil. Do not change it.
+// topic returns a topic after the steps so far, or nil. Do not change it.
 func (r *replay) topic(name string) *state.Topic {
 	if t, ok := r.changed[name]; ok {
 		return t
 	}
-	return r.c.snapshot.Topic(name)
+	return r.start.Topic(name)
 }
 
-// own returns a copy of a topic that can be changed, or nil.
-func (r *replay) own(name string) *state.Topic {
+// mutableTopic returns a copy of a topic that can be changed, or nil.
+func (r *replay) mutableTopic(name string) *state.Topic {
 	t, ok := r.changed[name]
 	if !ok && r.topic(name) != nil {
 		clone := *r.topic(name)
@@ -51,13 +52,12 @@ func (r *replay) own(name string) *state.Topic {
 	return t
 }
 
-// apply carries a step out. It returns what makes that impossible, and then does what is
-// possible.
+// apply carries out as much of a step as it can. It returns why the rest is impossible, or "".
 func (r *replay) apply(s *plans.Step) (problem string) {
 	if s.Topic == "" {
 		return ""
 	}
-	t := r.own(s.Topic)
+	t := r.mutableTopic(s.Topic)
 	if t == nil && s.Kind != plans.CreateTopic {
 		return "the topic does not exist"
 	}
@@ -66,13 +66,13 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 		if t != nil {
 			problem = "the topic exists"
 		}
-		t = &state.Topic{Name: s.Topic, Config: withConfigChanges(r.c, map[string]state.ConfigValue{}, s.Config)}
+		t = &state.Topic{Name: s.Topic, Config: r.configs.afterStep(map[string]state.ConfigValue{}, s.Config)}
 		r.changed[s.Topic] = t
-		r.add(t, s.Moves)
+		r.addPartitions(t, s.Moves)
 	case plans.AddPartitions:
-		problem = r.add(t, s.Moves)
+		problem = r.addPartitions(t, s.Moves)
 	case plans.SetConfig:
-		t.Config = withConfigChanges(r.c, t.Config, s.Config)
+		t.Config = r.configs.afterStep(t.Config, s.Config)
 	case plans.DeleteTopic:
 		r.changed[s.Topic] = nil
 	case plans.Reassign, plans.ElectLeaders:
@@ -86,7 +86,7 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 				problem = fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Replicas, m.Before)
 			}
 			if s.Kind == plans.Reassign {
-				r.place(p, m.After)
+				r.setReplicas(p, m.After)
 			} else if slices.Contains(p.ISR, p.Replicas[0]) {
 				p.Leader = p.Replicas[0]
 			}
@@ -96,30 +96,30 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 	return problem
 }
 
-// add adds partitions that the topic does not have yet.
-func (r *replay) add(t *state.Topic, moves []plans.Move) (problem string) {
+// addPartitions adds partitions that the topic does not have yet.
+func (r *replay) addPartitions(t *state.Topic, moves []plans.Move) (problem string) {
 	for _, m := range moves {
 		if int(m.Partition) != len(t.Partitions) {
 			problem = fmt.Sprintf("partition %d does not follow the %d that exist", m.Partition, len(t.Partitions))
 			continue
 		}
 		p := state.Partition{ID: m.Partition, Leader: state.NoLeader, Size: state.KnownSize(0)}
-		r.place(&p, m.After)
+		r.setReplicas(&p, m.After)
 		t.Partitions = append(t.Partitions, p)
 	}
 	return problem
 }
 
-// place puts a partition on brokers. The leader stays if it can, or else is the first that
+// setReplicas puts a partition on brokers. The leader stays if it can, or else is the first that
 // is alive (KIP-455).
-func (r *replay) place(p *state.Partition, on []state.BrokerID) {
+func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Replicas = on
 	p.ISR = on
 	p.Adding = nil
 	p.Removing = nil
 	p.ELR = nil
-	if len(p.Offline) > 0 || slices.ContainsFunc(on, func(b state.BrokerID) bool { return !r.c.broker(b).Alive }) {
-		p.ISR = r.c.online(p, on)
+	if len(p.Offline) > 0 || slices.ContainsFunc(on, func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }) {
+		p.ISR = r.topology.online(p, on)
 		p.Offline = state.Without(on, p.ISR)
 	}
 	if len(p.ISR) == 0 {
@@ -131,9 +131,12 @@ func (r *replay) place(p *state.Partition, on []state.BrokerID) {
 
 // snapshot returns the cluster after all steps so far.
 func (r *replay) snapshot() *state.Snapshot {
-	out := *r.c.snapshot
-	out.Topics = slices.DeleteFunc(slices.Clone(out.Topics), func(t state.Topic) bool { _, ok := r.changed[t.Name]; return ok })
-	for _, t := range slices.Collect(maps.Values(r.changed)) {
+	out := *r.start
+	out.Topics = slices.DeleteFunc(slices.Clone(out.Topics), func(t state.Topic) bool {
+		_, isChanged := r.changed[t.Name]
+		return isChanged
+	})
+	for _, t := range r.changed {
 		if t != nil {
 			out.Topics = append(out.Topics, *t)
 		}

@@ -27,6 +27,7 @@ var riskRules = []func(c *cluster, t *topic, add addRisk){
 	riskTopicDeleted,
 }
 
+// addRisk adds a risk to the change that a rule checks.
 type addRisk func(code, format string, args ...any)
 
 // risks returns what a reviewer should know about a topic's change.
@@ -47,8 +48,9 @@ func riskNewPartitions(c *cluster, t *topic, add addRisk) {
 	if t.change.Action != plans.Update || n == nil || t.want == nil {
 		return
 	}
-	const latest = "Consumers with auto.offset.reset=latest skip records that are written before they see the new partitions, which takes up to 5 minutes (metadata.max.age.ms)."
-	compacted := strings.Contains(presumedValue(c, t.configs, "cleanup.policy"), "compact")
+	const latest = "Consumers with auto.offset.reset=latest skip records that are written before they see the new partitions, " +
+		"which takes up to 5 minutes (metadata.max.age.ms)."
+	compacted := strings.Contains(c.configs.valueOrDefault(t.configs, state.CleanupPolicy), "compact")
 	if !t.want.Keyed && !compacted {
 		add("new_partitions", "New partitions can lose their first records for some consumers. %s", latest)
 		return
@@ -57,7 +59,10 @@ func riskNewPartitions(c *cluster, t *topic, add addRisk) {
 	if compacted {
 		more = " The topic is compacted, so the old partitions also keep the last value of each of these keys."
 	}
-	add("keys_remapped", "With %d instead of %d partitions, existing keys map to different partitions. Per-key ordering breaks at the change, and stateful consumers may lose track of keys.%s %s", n.After, n.Before, more, latest)
+	add("keys_remapped",
+		"With %d instead of %d partitions, existing keys map to different partitions. "+
+			"Per-key ordering breaks at the change, and stateful consumers may lose track of keys.%s %s",
+		n.After, n.Before, more, latest)
 }
 
 // riskMinISR compares min.insync.replicas with the replication factor.
@@ -65,17 +70,23 @@ func riskMinISR(c *cluster, t *topic, add addRisk) {
 	if t.change.Action == plans.Delete || !t.hasSettings() {
 		return
 	}
-	after := minISROf(c, t.configs)
+	after := c.configs.minISR(t.configs)
 	rf := t.factor()
 	touched := t.change.Changed(state.MinISRConfig) != nil || t.change.ReplicationFactor != nil
 	switch {
 	case after > rf:
-		add("rf_below_min_isr", "min.insync.replicas is %d, but partitions have %s: producers with acks=all will fail.", after, phrase.Count(rf, "replica"))
+		add("rf_below_min_isr",
+			"min.insync.replicas is %d, but partitions have %s: producers with acks=all will fail.",
+			after, phrase.Count(rf, "replica"))
 	case touched && after == rf && rf > 1:
-		add("min_isr_equals_rf", "min.insync.replicas equals the replication factor (%d): if one broker is down, producers with acks=all will fail.", rf)
+		add("min_isr_equals_rf",
+			"min.insync.replicas equals the replication factor (%d): if one broker is down, producers with acks=all will fail.",
+			rf)
 	}
-	if was := minISROf(c, orEmpty(t.live).Config); after < was && after > 0 {
-		add("min_isr_lowered", "min.insync.replicas is lowered from %d to %d: Kafka then confirms writes with acks=all even if fewer replicas have them.", was, after)
+	if was := c.configs.minISR(orEmpty(t.live).Config); after < was && after > 0 {
+		add("min_isr_lowered",
+			"min.insync.replicas is lowered from %d to %d: Kafka then confirms writes with acks=all even if fewer replicas have them.",
+			was, after)
 	}
 }
 
@@ -90,19 +101,23 @@ func riskDataLoss(c *cluster, t *topic, add addRisk) {
 		if !t.change.AllowDataLoss {
 			consent = " apply refuses this until the topic's block has allow_data_loss = true."
 		}
-		effective := plans.NewConfigTransition(t.live, t.change.Config, c.inheritance).Describe(k.Name)
+		effective := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance).Describe(k.Name)
 		add(lossCode(k), "Deletes %s: %s.%s", k.DataLoss, effective.Words(), consent)
 	}
 }
 
 // riskUncleanElection warns if a replica that is out of sync can become leader.
 func riskUncleanElection(_ *cluster, t *topic, add addRisk) {
-	k := t.change.Changed("unclean.leader.election.enable")
+	k := t.change.Changed(state.UncleanElection)
 	if k == nil || k.DataLoss != "" {
 		return
 	}
-	if was, is := k.Values(); strings.EqualFold(is, "true") && !(t.change.Action == plans.Update && strings.EqualFold(was, "true")) {
-		add("unclean_leader_election", "unclean.leader.election.enable is switched on: after a failure, a replica that lacks records can become leader. Those records are then lost.")
+	before, after := k.Values()
+	wasOn := t.change.Action == plans.Update && strings.EqualFold(before, "true")
+	if strings.EqualFold(after, "true") && !wasOn {
+		add("unclean_leader_election",
+			"unclean.leader.election.enable is switched on: after a failure, a replica that lacks records can become leader. "+
+				"Those records are then lost.")
 	}
 }
 
@@ -112,8 +127,8 @@ func riskMessageSize(_ *cluster, t *topic, add addRisk) {
 	if k == nil || t.change.Action != plans.Update {
 		return
 	}
-	if was, is := k.Values(); plans.Limit(is) < plans.Limit(was) {
-		add("max_message_bytes_lowered", "max.message.bytes is lowered from %s to %s: Kafka will refuse larger batches.", was, is)
+	if before, after := k.Values(); plans.Limit(after) < plans.Limit(before) {
+		add("max_message_bytes_lowered", "max.message.bytes is lowered from %s to %s: Kafka will refuse larger batches.", before, after)
 	}
 }
 
@@ -130,14 +145,15 @@ func riskRedundancy(_ *cluster, t *topic, add addRisk) {
 	add("redundancy_lowered", "The replication factor is lowered from %d to %d.%s", rf.Before, rf.After, more)
 }
 
-// partitionsThat counts the existing partitions of a change for which a condition holds, for
-// a message: "3 partitions (the first is orders-2)". It returns "" if there are none.
-func partitionsThat(t *topic, holds func(a *plans.Assignment) bool) string {
+// countPartitions counts the existing partitions of a change for which a condition holds, for
+// a message: "3 partitions (the first is orders-2)". It returns "" for zero.
+func countPartitions(t *topic, holds func(a *plans.Assignment) bool) string {
 	n := 0
 	first := ""
 	for i := range t.change.Assignments {
 		if a := &t.change.Assignments[i]; len(a.Before) > 0 && holds(a) {
-			if n++; n == 1 {
+			n++
+			if n == 1 {
 				first = partitionName(t.name, a.Partition)
 			}
 		}
@@ -159,7 +175,8 @@ func riskRackDiversity(c *cluster, t *topic, add addRisk) {
 		delete(seen, "")
 		return len(seen)
 	}
-	if which := partitionsThat(t, func(a *plans.Assignment) bool { return racks(a.After) < min(racks(a.Before), len(a.After)) }); which != "" {
+	losesRack := func(a *plans.Assignment) bool { return racks(a.After) < min(racks(a.Before), len(a.After)) }
+	if which := countPartitions(t, losesRack); which != "" {
 		add("rack_diversity_lowered", "%s will span fewer racks than now, so fewer rack failures can make data unavailable.", which)
 	}
 }
@@ -168,32 +185,38 @@ func riskRackDiversity(c *cluster, t *topic, add addRisk) {
 // sync. Before Kafka 4.3 they hang; since then they can end with fewer live copies.
 func riskMayNotComplete(c *cluster, t *topic, add addRisk) {
 	broker := state.NoLeader
-	which := partitionsThat(t, func(a *plans.Assignment) bool {
+	which := countPartitions(t, func(a *plans.Assignment) bool {
 		if state.SameSet(a.Before, a.After) {
 			return false
 		}
 		p := &t.live.Partitions[a.Partition]
-		lost := slices.IndexFunc(a.After, func(b state.BrokerID) bool {
-			return slices.Contains(a.Before, b) && !slices.Contains(p.Adding, b) && (!c.broker(b).Alive || !slices.Contains(p.ISR, b))
+		lagging := slices.IndexFunc(a.After, func(b state.BrokerID) bool {
+			isKept := slices.Contains(a.Before, b) && !slices.Contains(p.Adding, b)
+			inSync := c.broker(b).Alive && slices.Contains(p.ISR, b)
+			return isKept && !inSync
 		})
-		if lost >= 0 && broker == state.NoLeader {
-			broker = a.After[lost]
+		if lagging >= 0 && broker == state.NoLeader {
+			broker = a.After[lagging]
 		}
-		return lost >= 0
+		return lagging >= 0
 	})
 	if which != "" {
-		add("may_not_complete", "%s will keep a replica on broker %d that is dead or out of sync. The move may not finish until that replica is in sync.", which, broker)
+		add("may_not_complete",
+			"%s will keep a replica on broker %d that is dead or out of sync. The move may not finish until that replica is in sync.",
+			which, broker)
 	}
 }
 
 // riskNoSource warns of partitions without a live leader, since Kafka copies from
 // the leader.
 func riskNoSource(c *cluster, t *topic, add addRisk) {
-	which := partitionsThat(t, func(a *plans.Assignment) bool {
-		return len(state.Without(a.After, a.Before)) > 0 && !c.broker(a.LeaderBefore).Alive
+	which := countPartitions(t, func(a *plans.Assignment) bool {
+		return a.Copies() > 0 && !c.broker(a.LeaderBefore).Alive
 	})
 	if which != "" {
-		add("no_leader", "%s without a live leader cannot be copied. The move waits until an in-sync replica is back. Moving does not rescue data that is only on brokers that are down.", which)
+		add("no_leader",
+			"%s without a live leader cannot be copied. The move waits until an in-sync replica is back. "+
+				"Moving does not rescue data that is only on brokers that are down.", which)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 	all := map[plans.Address]any{}
 	for _, t := range selectTopics(d, s) {
-		if t.want != nil || t.absent != nil || t.role == broken || len(t.errors) > 0 {
+		if t.want != nil || t.absent != nil || t.role == roleBroken || len(t.errors) > 0 {
 			all[plans.TopicAddress(t.name)] = []any{t.role, t.want, t.absent, classOf(d, t.want)}
 		}
 	}
@@ -33,16 +33,6 @@ func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 		all[plans.AccessAddress(a.Grantee)] = []any{a.Declared, a.Broken, a.Block.Folder}
 	}
 	return all
-}
-
-// classOf returns the broker class that a topic names, or nil.
-func classOf(d *config.Desired, want *config.Topic) *config.BrokerClass {
-	for i := range d.Classes {
-		if want != nil && d.Classes[i].Name == want.Replicas.Class {
-			return &d.Classes[i]
-		}
-	}
-	return nil
 }
 
 // Changed returns the addresses that a pull request touches, sorted: those whose evaluated
@@ -60,7 +50,8 @@ func Changed(base, head *config.Desired, s *state.Snapshot) []plans.Address {
 	}
 	changed = slices.AppendSeq(changed, maps.Keys(before)) // no longer declared
 
-	movesOtherTopics := base.Unmanaged.Replicas != head.Unmanaged.Replicas || !slices.Equal(base.Unmanaged.Exclude, head.Unmanaged.Exclude)
+	movesOtherTopics := base.Unmanaged.Replicas != head.Unmanaged.Replicas ||
+		!slices.Equal(base.Unmanaged.Exclude, head.Unmanaged.Exclude)
 	for _, b := range head.Brokers {
 		if movesOtherTopics && b.Drain {
 			changed = append(changed, plans.BrokerAddress(b.ID))
@@ -118,7 +109,8 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []co
 		}
 		if len(addresses) == before {
 			r.fail("target_unknown", "", config.Source{}, fmt.Sprintf("Nothing matches the target %q", target),
-				"A target is something that the configuration declares: topic.NAME with the topic's Kafka name, broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
+				"A target is something that the configuration declares: topic.NAME with the topic's Kafka name, "+
+					"broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
 		}
 	}
 	return plans.Only(addresses...), r.list
@@ -168,13 +160,13 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 // leaveOut keeps a topic's own declaration from starting anything. Brokers and the balance
 // can still move its replicas, within its rules.
 func leaveOut(c *cluster, t *topic) {
-	if !t.hasSettings() && t.role != absent {
+	if !t.hasSettings() && t.role != roleAbsent {
 		return
 	}
-	t.leftOut = true
+	t.outOfScope = true
 	if len(t.errors) > 0 {
 		t.errors = nil
-		t.role = broken
+		t.role = roleBroken
 		return
 	}
 	onChangedBroker := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
@@ -182,15 +174,15 @@ func leaveOut(c *cluster, t *topic) {
 	})
 	switch {
 	case t.live == nil || (!onChangedBroker && c.config.Balance == nil):
-		t.role = left
+		t.role = roleUnmanaged
 		t.want = nil
-	case t.role == absent:
-		t.role = drained
+	case t.role == roleAbsent:
+		t.role = roleLeavesDraining
 	default:
 		rules := *t.want
 		rules.Partitions = 0
 		rules.ReplicationFactor = 0
-		t.role = passive
+		t.role = rolePassive
 		t.want = &rules
 	}
 }
@@ -203,7 +195,7 @@ func leaveCordons(c *cluster, t *topic) (again bool) {
 	if !c.scope.Limited {
 		return false
 	}
-	for i := range orEmpty(t.live).Partitions {
+	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		if t.leavesCordons[p.ID] || state.SameSet(p.Target(), t.after[i]) || !slices.ContainsFunc(t.after[i], isCordoned) {
 			continue
@@ -227,7 +219,7 @@ func warnPartial(c *cluster, topics []*topic, p *plans.Plan, r *report) {
 	detail := fmt.Sprintf("It covers only %s. For the whole plan, leave out -target.", strings.Join(p.Targets, ", "))
 	var kept []string
 	for _, t := range topics {
-		if t.leftOut && t.absent != nil && t.live != nil {
+		if t.outOfScope && t.absent != nil && t.live != nil {
 			kept = append(kept, t.name)
 		}
 	}

@@ -1,27 +1,20 @@
 package planner
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 
-	"github.com/dustin/go-humanize/english"
-
-	"ballast/config"
-	"ballast/internal/phrase"
 	"ballast/planner/placement"
 	"ballast/planner/schedule"
-	"ballast/plans"
 	"ballast/state"
 )
 
-// This file has the disk space of brokers. Placement and the check of the finished plan count it
+// This file has the disk space of brokers. Placement and space_checks.go count it
 // in the same way. log_dirs.go checks whether each copy also fits into one log dir.
 
 // placementDisks returns the disk space of each broker, or nil for one whose space is unknown.
 func placementDisks(c *cluster, topics []*topic) []*placement.Disk {
 	out := make([]*placement.Disk, len(c.brokers))
-	for i, use := range diskUses(c, topics) {
+	for i, use := range diskUses(c.topology, topics) {
 		space := spaceOf(c, &c.brokers[i])
 		free, known := space.freeAfterArrivals(use)
 		if !known {
@@ -55,7 +48,7 @@ func (b *broker) cordonedCapacity() (sum int64) {
 // scheduleDisks returns the disk space that the copies of a plan can count on, per broker.
 func scheduleDisks(c *cluster, topics []*topic) []schedule.Broker {
 	out := make([]schedule.Broker, len(c.brokers))
-	for i, use := range diskUses(c, topics) {
+	for i, use := range diskUses(c.topology, topics) {
 		b := &c.brokers[i]
 		out[i] = schedule.Broker{Free: -1, Frees: len(b.LogDirs) <= 1 || !c.snapshot.FixedLogDirs}
 		free, known := spaceOf(c, b).freeAfterArrivals(use)
@@ -89,7 +82,7 @@ func spaceOf(c *cluster, b *broker) brokerSpace {
 }
 
 // sumOfLogDirs adds up a size of the log dirs that accept replicas, and also returns the largest.
-// If Kafka chooses among them, it deals replicas out evenly, so each counts as the smallest.
+// If Kafka chooses among them, it gives each the same number of replicas, so each counts as the smallest.
 func sumOfLogDirs(c *cluster, b *broker, size func(state.LogDir) state.Size) (sum state.Size, largest int64) {
 	var sizes []int64
 	for _, dir := range b.LogDirs {
@@ -138,14 +131,14 @@ type diskUse struct {
 }
 
 // diskUses returns the diskUse of each broker, without log dirs that accept no replicas.
-func diskUses(c *cluster, topics []*topic) []diskUse {
-	uses := make([]diskUse, len(c.brokers))
+func diskUses(topo *topology, topics []*topic) []diskUse {
+	uses := make([]diskUse, len(topo.brokers))
 	for _, t := range topics {
-		for i := range orEmpty(t.live).Partitions {
+		for i := range t.livePartitions() {
 			p := &t.live.Partitions[i]
 			for _, id := range p.Replicas {
-				at := c.at[id]
-				dir := c.brokers[at].LogDir(p.LogDirs.On(id))
+				at := topo.indexOf[id]
+				dir := topo.brokers[at].LogDir(p.LogDirs.On(id))
 				if !slices.Contains(p.Offline, id) && (dir == nil || dir.AcceptsReplicas()) {
 					uses[at].add(p, id, t.isDeleted())
 				}
@@ -166,92 +159,5 @@ func (u *diskUse) add(p *state.Partition, id state.BrokerID, deleted bool) {
 		u.leaving += p.Size.Bytes
 	} else if deleted {
 		u.deleted += p.Size.Bytes
-	}
-}
-
-// warnNoRoom warns of topics with balance = "topic" that stay uneven for lack of disk space.
-func warnNoRoom(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	names := make([][]string, len(c.brokers))
-	for _, t := range topics {
-		for _, at := range t.noRoom {
-			names[at] = append(names[at], t.name)
-		}
-	}
-	for at, list := range names {
-		if b := &c.brokers[at]; len(list) > 0 {
-			r.warn("no_room", "", b.source, fmt.Sprintf("Broker %d has too little disk space for its share of %s", b.ID, phrase.Count(len(list), "topic")),
-				fmt.Sprintf("These stay uneven despite balance = \"topic\": %s. Free some space, or give the other brokers a higher weight.", phrase.List("%q", list)))
-		}
-	}
-}
-
-// failDiskFull reports the broker that has no disk space for the replicas that move there,
-// in any order.
-func failDiskFull(c *cluster, moves []*move, played *schedule.Simulation, headroom float64, r *report) {
-	full := int32(schedule.None)
-	least := int64(0)
-	var names []string
-	for _, i := range played.Blocked {
-		for _, b := range moves[i].To {
-			needs := int64(float64(moves[i].Move.Bytes) * headroom)
-			fits := played.Free[b] < 0 || played.Free[b] >= needs
-			isAnother := full != schedule.None && full != b
-			if fits || isAnother {
-				continue
-			}
-			if full == schedule.None || needs < least {
-				full = b
-				least = needs
-			}
-			names = append(names, partitionName(moves[i].topic.name, moves[i].Partition))
-		}
-	}
-	if full != schedule.None {
-		r.fail("disk_full", "", config.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", c.brokers[full].ID),
-			fmt.Sprintf("It has %s free, but the smallest copy needs %s (disk_headroom = %g), in any order of the moves. Blocked: %s. Free some space, or allow other brokers.",
-				phrase.Bytes(played.Free[full]), phrase.Bytes(least), headroom, phrase.List("%s", names)))
-	}
-}
-
-// tight is the share of a broker's capacity, in percent, below which little free
-// space is a risk.
-const tight = 10
-
-// checkDisks adds a risk to each topic that copies to a broker with little disk space left
-// at the worst moment, and warns of brokers whose disk space is unknown.
-func checkDisks(c *cluster, topics []*topic, brokers []plans.Broker, disks []schedule.Broker, waits []bool, r *report) {
-	low := map[state.BrokerID]string{}
-	var unknown []state.BrokerID
-	for i := range brokers {
-		b := &brokers[i]
-		grows := b.Peak.Bytes - b.Before.Bytes
-		left := disks[i].Free - grows
-		total := spaceOf(c, &c.brokers[i]).capacity
-		switch {
-		case b.BytesIn == 0:
-		case disks[i].Free < 0:
-			unknown = append(unknown, b.ID)
-		case waits[i] || left < 0 || left < total/100*tight:
-			low[b.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more.", b.ID, phrase.Bytes(disks[i].Free), phrase.Bytes(grows))
-		}
-	}
-	for _, t := range topics {
-		risky := map[state.BrokerID]bool{}
-		for i := range assignmentsOf(t.change) {
-			if a := &t.change.Assignments[i]; a.Bytes != nil {
-				for _, b := range state.Without(a.After, a.Before) {
-					risky[b] = low[b] != ""
-				}
-			}
-		}
-		for _, b := range slices.Sorted(maps.Keys(risky)) {
-			if risky[b] {
-				t.change.Risks = append(t.change.Risks, plans.Risk{Code: "disk_headroom", Severity: config.SeverityWarning, Message: low[b]})
-			}
-		}
-	}
-	if len(unknown) > 0 {
-		r.warn("disk_unchecked", "", config.Source{}, fmt.Sprintf("Unknown free disk space on %s %s", english.PluralWord(len(unknown), "broker", ""), phrase.List("%d", unknown)),
-			"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")
 	}
 }

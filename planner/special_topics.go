@@ -33,12 +33,14 @@ func checkKafkasOwn(t *topic) {
 		t.reject("internal_topic", t.source(attribute), fmt.Sprintf("Topic %q belongs to Kafka and %s", t.name, what), detail)
 	}
 	switch {
-	case t.role == absent:
+	case t.role == roleAbsent:
 		refuse("", "cannot be deleted", kind.LostRecords+" Remove the absent_topic block.")
 	case t.live == nil:
-		refuse("", "does not exist yet", "The brokers create it with the right settings when a client first needs it. Remove the block until then.")
-	case t.partitions() > len(t.live.Partitions):
-		refuse("partitions", "cannot get more partitions", fmt.Sprintf("%s Remove the line, or declare partitions = %d.", kind.MorePartitions, len(t.live.Partitions)))
+		refuse("", "does not exist yet",
+			"The brokers create it with the right settings when a client first needs it. Remove the block until then.")
+	case t.partitionCount() > len(t.live.Partitions):
+		refuse("partitions", "cannot get more partitions",
+			fmt.Sprintf("%s Remove the line, or declare partitions = %d.", kind.MorePartitions, len(t.live.Partitions)))
 	case kind.Compacted && strings.Contains(t.want.Config[state.CleanupPolicy], "delete"):
 		refuse("config."+state.CleanupPolicy, "must stay compacted", kind.LostRecords+" Remove cleanup.policy from the block.")
 	}
@@ -60,7 +62,7 @@ func harmToOwner(c *cluster, t *topic, kind *config.SpecialTopic) (harm []string
 		harm = append(harm, kind.LostRecords)
 	}
 	setsPolicy := created || change.Changed(state.CleanupPolicy) != nil
-	if kind.Compacted && setsPolicy && presumedValue(c, t.configs, state.CleanupPolicy) != "compact" {
+	if kind.Compacted && setsPolicy && c.configs.valueOrDefault(t.configs, state.CleanupPolicy) != "compact" {
 		harm = append(harm, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
 	}
 	return harm
@@ -85,7 +87,8 @@ func warnSinglePartition(_ *cluster, topics []*topic, _ *plans.Plan, r *report) 
 			continue
 		}
 		if kind, _ := config.SpecialTopicOf(t.name); kind != nil && kind.SinglePartition {
-			r.warn("single_partition", t.name, t.source("partitions"), fmt.Sprintf("Topic %q needs exactly one partition if it belongs to %s", t.name, kind.Owner),
+			r.warn("single_partition", t.name, t.source("partitions"),
+				fmt.Sprintf("Topic %q needs exactly one partition if it belongs to %s", t.name, kind.Owner),
 				"Declare partitions = 1 in its block.")
 		}
 	}

@@ -15,12 +15,12 @@ func summarize(topics []*topic) (s plans.Summary) {
 		switch {
 		case t.change != nil:
 			s.Add(t.change)
-		case t.leftOut:
-		case t.role == declared:
+		case t.outOfScope:
+		case t.role == roleDeclared:
 			if len(t.errors) == 0 {
 				s.TopicsUnchanged++
 			}
-		case t.role != absent && t.role != broken && t.role != journal:
+		case t.role != roleAbsent && t.role != roleBroken && t.role != roleJournal:
 			s.TopicsUnmanaged++
 		}
 	}
@@ -28,17 +28,17 @@ func summarize(topics []*topic) (s plans.Summary) {
 }
 
 // optimality returns how much a plan copies, with the least that any plan needs.
-func optimality(c *cluster, changes []plans.Change, s *plans.Summary, least *placement.Solution) plans.Optimality {
-	leaders := least.LeaderMovesBound
+func optimality(c *cluster, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
+	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
 			if c.broker(a.LeaderBefore).noLeaders && slices.Contains(a.After, a.LeaderBefore) {
-				leaders++
+				leaders++ // placement counts only leaders whose replica leaves
 			}
 		}
 	}
 	return plans.Optimality{
-		ReplicaCopies: plans.Against{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, least.CopiesBound)},
+		ReplicaCopies: plans.Against{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, solution.CopiesBound)},
 		LeaderMoves:   plans.Against{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, leaders)},
 	}
 }
@@ -47,13 +47,19 @@ func optimality(c *cluster, changes []plans.Change, s *plans.Summary, least *pla
 func movesInFlight(c *cluster, topics []*topic, ours func(topic string, partition int32) bool) []plans.InFlight {
 	out := []plans.InFlight{}
 	for _, t := range topics {
-		for i := range orEmpty(t.live).Partitions {
+		for i := range t.livePartitions() {
 			p := &t.live.Partitions[i]
 			if !p.InFlight() {
 				continue
 			}
-			move := plans.InFlight{Topic: t.name, Partition: p.ID, Target: p.Target(), Adding: append([]state.BrokerID{}, p.Adding...), Removing: p.Removing}
-			move.Ours = ours != nil && ours(t.name, p.ID)
+			move := plans.InFlight{
+				Topic:     t.name,
+				Partition: p.ID,
+				Target:    p.Target(),
+				Adding:    append([]state.BrokerID{}, p.Adding...),
+				Removing:  p.Removing,
+				Ours:      ours != nil && ours(t.name, p.ID),
+			}
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
 			out = append(out, move)
@@ -93,23 +99,23 @@ func basis(c *cluster, topics []*topic) plans.Bound {
 // brokerTable compares the brokers before and after the plan.
 func brokerTable(c *cluster, after *state.Snapshot) []plans.Broker {
 	out := make([]plans.Broker, len(c.brokers))
-	was := brokerLoads(c, c.snapshot)
-	is := brokerLoads(c, after)
+	loadsBefore := brokerLoads(c.topology, c.snapshot)
+	loadsAfter := brokerLoads(c.topology, after)
 	for i := range c.brokers {
 		b := &c.brokers[i]
-		out[i] = plans.Broker{ID: b.ID, Rack: b.Rack, Drains: b.drains, Cordons: b.cordons, Before: was[i], After: is[i]}
+		out[i] = plans.Broker{ID: b.ID, Rack: b.Rack, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i]}
 	}
 	return out
 }
 
 // brokerLoads returns what each broker holds once all moves in flight have ended.
-func brokerLoads(c *cluster, s *state.Snapshot) []plans.Load {
-	out := make([]plans.Load, len(c.brokers))
+func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
+	out := make([]plans.Load, len(topo.brokers))
 	for i := range s.Topics {
 		for j := range s.Topics[i].Partitions {
 			p := &s.Topics[i].Partitions[j]
 			for k, b := range p.Target() {
-				load := &out[c.at[b]]
+				load := &out[topo.indexOf[b]]
 				load.Replicas++
 				if p.Size.Known {
 					load.Bytes += p.Size.Bytes

@@ -2,74 +2,90 @@ package planner
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"ballast/config"
-	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// topic is a topic on its way through the planner. Each stage fills in its part.
+// topic is a topic on its way through the planner.
 type topic struct {
-	name   string
-	role   role
-	live   *state.Topic        // nil if it does not exist
-	want   *config.Topic       // of a declared or placed topic
-	absent *config.AbsentTopic // of an absent one
+	// Set by selectTopics and newScoped.
+	name       string
+	role       role
+	live       *state.Topic        // nil if it does not exist
+	want       *config.Topic       // its block, or the rules for undeclared topics; nil without either
+	absent     *config.AbsentTopic // nil without an absent_topic block
+	outOfScope bool                // its declaration is outside of the scope
 
-	awaitsRack bool // its rules name a rack that can be down, so its replicas stay
-	leftOut    bool // it has a declaration, which is outside of the scope
+	// Set by validate. Later stages can add errors.
+	errors     []config.Diagnostic // the plan does not change a topic with errors
+	awaitsRack bool                // its rules name a rack that may be down, so its replicas stay
 
-	leavesCordons map[int32]bool // by partition, see leaveCordons
+	// Set by place.
+	topicPlacement
 
-	errors  []config.Diagnostic          // if there are any, nothing is planned for it
+	// Set by changes.
 	configs map[string]state.ConfigValue // after the plan; nil if they are unreadable
-	rules   *placement.Topic             // what the placement had to follow; nil for the journal and for topics that are deleted
-	inRacks []int16                      // by rack, how many brokers these rules allow
-	after   [][]state.BrokerID           // by partition: its replicas after the plan
 	change  *plans.Change                // nil if nothing changes
-
-	balanced map[int32]placement.Balanced // by partition: what the balance block changes
-	noRoom   []int16                      // brokers without the disk space for their share of it
 }
 
-// role is what a plan may do with a topic.
+// role is what a plan can do with a topic.
 type role int
 
 const (
-	left     role = iota // undeclared, or outside of the scope: load that stays
-	declared             // planned
-	drained              // nobody declared it, and it leaves draining brokers
-	rescued              // nobody declared it, and it leaves brokers that are dead for good
-	placed               // nobody declared it, and it follows config.Desired.UndeclaredRules
-	absent               // to be deleted
-	broken               // declared with errors: load that stays
-	passive              // outside of the scope: brokers and the balance move it, within its rules
-	journal              // what runs write their records to: no load, and it stays until one of its brokers drains
+	roleUnmanaged       role = iota // undeclared or outside of the scope: it only counts as load
+	roleDeclared                    // follows its topic block
+	roleLeavesDraining              // undeclared: only leaves draining and dead brokers
+	roleLeavesDead                  // undeclared: only leaves dead brokers and dead log dirs
+	roleFollowsDefaults             // undeclared: follows config.Desired.UndeclaredRules
+	roleAbsent                      // must be deleted
+	roleBroken                      // its declaration has errors: it only counts as load
+	rolePassive                     // outside of the scope: drains and the balance move it, within its rules
+	roleJournal                     // ballast's journal: it does not count as load
 )
 
 // planned reports whether the plan places the topic's replicas.
 func (t *topic) planned() bool {
-	return len(t.errors) == 0 && (t.role == declared || t.role == drained || t.role == rescued || t.role == placed || t.role == passive)
+	onlyLeavesBrokers := t.role == roleLeavesDraining || t.role == roleLeavesDead
+	return len(t.errors) == 0 && (t.hasSettings() || onlyLeavesBrokers || t.role == rolePassive)
 }
 
-// changeable reports whether the plan may change the topic. The leaders of a topic that
-// nobody declared can leave brokers with leaders = false.
+// changeable reports whether the plan can change the topic. That includes topics whose replicas
+// stay, because their leaders must leave brokers with leaders = false.
 func (t *topic) changeable() bool {
-	return t.planned() || (t.live != nil && (t.role == left || t.role == journal))
+	onlyLeadersMove := t.role == roleUnmanaged || t.role == roleJournal
+	return t.planned() || (t.live != nil && onlyLeadersMove)
 }
 
 // hasSettings reports whether the plan brings the topic's replication factor and configs
 // in line with want.
-func (t *topic) hasSettings() bool { return t.role == declared || t.role == placed }
+func (t *topic) hasSettings() bool { return t.role == roleDeclared || t.role == roleFollowsDefaults }
+
+// livePartitions returns the partitions that exist now.
+func (t *topic) livePartitions() []state.Partition {
+	if t.live == nil {
+		return nil
+	}
+	return t.live.Partitions
+}
+
+// assignments returns the partitions that the plan changes or adds.
+func (t *topic) assignments() []plans.Assignment {
+	if t.change == nil {
+		return nil
+	}
+	return t.change.Assignments
+}
 
 // reject reports an error of a topic, which the plan then does not change.
 func (t *topic) reject(code string, at config.Source, summary, detail string) {
 	t.errors = append(t.errors, diagnostic(config.SeverityError, code, t.name, at, summary, detail))
 }
 
-// source returns where an attribute of the topic is declared.
+// source returns the line that declares an attribute, or for "" the first line of the block.
 func (t *topic) source(attribute string) config.Source {
 	switch {
 	case t.want != nil:
@@ -80,8 +96,7 @@ func (t *topic) source(attribute string) config.Source {
 	return config.Source{}
 }
 
-// selectTopics returns every topic, live or declared, by name, with what the plan may do
-// with it.
+// selectTopics returns every topic, live or declared, with its role, sorted by name.
 func selectTopics(d *config.Desired, s *state.Snapshot) []*topic {
 	known := map[string]*topic{}
 	find := func(name string) *topic {
@@ -95,40 +110,40 @@ func selectTopics(d *config.Desired, s *state.Snapshot) []*topic {
 	}
 	for i := range d.Topics {
 		t := find(d.Topics[i].Name)
-		t.role = declared
+		t.role = roleDeclared
 		t.want = &d.Topics[i]
 	}
 	for i := range d.Absent {
 		t := find(d.Absent[i].Name)
-		t.role = absent
+		t.role = roleAbsent
 		t.absent = &d.Absent[i]
 	}
 	for _, name := range d.Broken {
-		find(name).role = broken
+		find(name).role = roleBroken
 	}
 	out := make([]*topic, 0, len(known))
 	for _, t := range known {
-		t.takeRole(d)
+		t.assignRole(d)
 		out = append(out, t)
 	}
 	slices.SortFunc(out, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
 	return out
 }
 
-// takeRole decides on a topic that nobody declared.
-func (t *topic) takeRole(d *config.Desired) {
+// assignRole sets the role of the journal or of an undeclared topic.
+func (t *topic) assignRole(d *config.Desired) {
+	isJournal := d.Journal.Topic != "" && t.name == d.Journal.Topic
 	switch {
-	case d.Journal.Topic != "" && t.name == d.Journal.Topic:
-		t.role = journal
-	case t.role == left && !config.MatchesAny(d.Unmanaged.Exclude, t.name):
-		t.manage(d)
+	case isJournal:
+		t.role = roleJournal
+	case t.role == roleUnmanaged && !config.MatchesAny(d.Unmanaged.Exclude, t.name):
+		t.useUndeclaredRules(d)
 	}
-	if (t.role == left || t.role == journal) && t.onDeadBroker(d) {
-		t.role = rescued
+	if (t.role == roleUnmanaged || t.role == roleJournal) && t.onDeadBroker(d) {
+		t.role = roleLeavesDead
 	}
-	isJournal := t.name == d.Journal.Topic
 	if isJournal && slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) }) {
-		t.role = drained
+		t.role = roleLeavesDraining
 	}
 }
 
@@ -138,24 +153,24 @@ func (t *topic) onDeadBroker(d *config.Desired) bool {
 	return slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) })
 }
 
-// manage applies the unmanaged block and the rules by pattern to a topic that nobody declared.
-func (t *topic) manage(d *config.Desired) {
+// useUndeclaredRules applies the unmanaged block and the rules by pattern to an undeclared topic.
+func (t *topic) useUndeclaredRules(d *config.Desired) {
 	t.want, t.errors = d.UndeclaredRules(t.name)
 	switch {
 	case t.want != nil:
-		t.role = placed
+		t.role = roleFollowsDefaults
 	case d.Unmanaged.Replicas == config.UnmanagedDrain:
-		t.role = drained
+		t.role = roleLeavesDraining
 	}
 }
 
 // isDeleted reports whether the plan deletes the topic, if it exists.
-func (t *topic) isDeleted() bool { return t.role == absent && len(t.errors) == 0 }
+func (t *topic) isDeleted() bool { return t.role == roleAbsent && len(t.errors) == 0 }
 
-// partitions returns how many partitions a topic has after the plan.
-func (t *topic) partitions() int {
-	n := len(orEmpty(t.live).Partitions)
-	if t.role == declared {
+// partitionCount returns how many partitions a topic has after the plan.
+func (t *topic) partitionCount() int {
+	n := len(t.livePartitions())
+	if t.role == roleDeclared {
 		n = max(n, t.want.Partitions)
 	}
 	return n
@@ -173,7 +188,7 @@ func (t *topic) factor() int {
 // newFactor returns the replication factor of new partitions. If none is declared, it is
 // that of partition 0, as Kafka demands.
 func (t *topic) newFactor() int {
-	if t.want == nil || t.want.ReplicationFactor > 0 || t.live == nil || len(t.live.Partitions) == 0 {
+	if t.want == nil || t.want.ReplicationFactor > 0 || len(t.livePartitions()) == 0 {
 		return t.factor()
 	}
 	if pin, ok := t.want.Replicas.Pin[0]; ok {
@@ -185,14 +200,26 @@ func (t *topic) newFactor() int {
 // usualFactor returns the number of replicas that most partitions have, the larger one if
 // two are as frequent; 0 for a topic that does not exist.
 func usualFactor(t *state.Topic) (usual int) {
-	n := map[int]int{}
+	partitionsWith := map[int]int{}
 	for i := range orEmpty(t).Partitions {
-		n[len(t.Partitions[i].Target())]++
+		partitionsWith[len(t.Partitions[i].Target())]++
 	}
-	for rf := range n {
-		if usual == 0 || n[rf] > n[usual] || (n[rf] == n[usual] && rf > usual) {
-			usual = rf
+	for _, factor := range slices.Sorted(maps.Keys(partitionsWith)) {
+		if partitionsWith[factor] >= partitionsWith[usual] {
+			usual = factor
 		}
 	}
 	return usual
+}
+
+// orEmpty returns a topic without partitions and configs instead of nil.
+func orEmpty(t *state.Topic) *state.Topic {
+	if t == nil {
+		return &state.Topic{}
+	}
+	return t
+}
+
+func partitionName(topic string, p int32) string {
+	return state.TopicPartition{Topic: topic, Partition: p}.String()
 }

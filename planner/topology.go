@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,29 +11,29 @@ import (
 	"ballast/state"
 )
 
-// topology is the brokers and racks of a cluster. Package placement knows both by their place in
+// topology is the brokers and racks of a cluster. Package placement knows both by their index in
 // these lists.
 type topology struct {
-	brokers []broker                 // by id: those in the snapshot, and those that only replica lists name
-	at      map[state.BrokerID]int16 // the place of each
-	racks   []string                 // by name
+	brokers []broker                 // sorted by id: those in the snapshot, and those that only replica lists name
+	indexOf map[state.BrokerID]int16 // into brokers
+	racks   []string                 // sorted
 }
 
 // broker is what the snapshot and the configuration say about one broker.
 type broker struct {
 	state.Broker       // as in the snapshot, with the declared rack if that has none
-	rackAt       int16 // its place in racks; len(racks) without one
-	registered   bool
-	drains       bool  // no replica may stay on it
-	dead         bool  // it never comes back, so it drains even topics that nobody declared
+	rackIndex    int16 // into racks; len(racks) without one
+	registered   bool  // false if only replica lists name it
+	drains       bool  // all replicas must leave it
+	dead         bool  // it never comes back, so it drains even undeclared topics
 	noLeaders    bool  // it leads nothing
-	cordons      *bool // apply cordons it, or with false, removes its cordon
+	cordons      *bool // true: apply cordons it; false: apply removes its cordon
 	weight       int64
 	disk         int64         // its declared capacity in bytes, or 0
 	source       config.Source // of its block
 
 	logDirBlocks config.LogDirs
-	emptiedDirs  []string                  // by blocks, also by those outside of the scope
+	emptiedDirs  []string                  // paths that blocks empty, also blocks outside of the scope
 	overflow     map[*state.Partition]bool // see findOverflow
 
 	// A block outside of the scope takes nothing away from the broker, but still keeps new load off it.
@@ -40,24 +41,22 @@ type broker struct {
 	noNewLeaders bool // it gets no new leaders
 }
 
-func newTopology(d *config.Desired, s *state.Snapshot) topology {
-	t := topology{brokers: knownBrokers(s), at: map[state.BrokerID]int16{}}
+func newTopology(d *config.Desired, s *state.Snapshot) *topology {
+	t := &topology{brokers: knownBrokers(s), indexOf: map[state.BrokerID]int16{}}
 	for i := range t.brokers {
-		t.at[t.brokers[i].ID] = int16(i)
+		t.indexOf[t.brokers[i].ID] = int16(i)
 	}
 	for i := range d.Brokers {
-		if at, known := slices.BinarySearchFunc(t.brokers, d.Brokers[i].ID, compareBrokerID); known {
+		if at, known := t.indexOf[d.Brokers[i].ID]; known {
 			t.brokers[at].declare(&d.Brokers[i])
 		}
 	}
 	t.racks = knownRacks(d, t.brokers)
 	for i := range t.brokers {
-		t.brokers[i].rackAt = t.rackAt(t.brokers[i].Rack)
+		t.brokers[i].rackIndex = t.rackIndex(t.brokers[i].Rack)
 	}
 	return t
 }
-
-func compareBrokerID(b broker, id state.BrokerID) int { return int(b.ID) - int(id) }
 
 // knownBrokers returns the brokers that are registered or have a replica, by id.
 func knownBrokers(s *state.Snapshot) []broker {
@@ -72,7 +71,7 @@ func knownBrokers(s *state.Snapshot) []broker {
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(known), func(a, b broker) int { return compareBrokerID(a, b.ID) })
+	return slices.SortedFunc(maps.Values(known), func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // knownRacks returns the racks that brokers are in or that a per_rack names, sorted.
@@ -114,23 +113,23 @@ func (b *broker) declare(d *config.Broker) {
 	}
 }
 
-// broker returns a broker by id. One that nobody knows is not registered.
+// broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
 func (t *topology) broker(id state.BrokerID) *broker {
-	if i, ok := t.at[id]; ok {
+	if i, ok := t.indexOf[id]; ok {
 		return &t.brokers[i]
 	}
 	return &broker{Broker: state.Broker{ID: id}}
 }
 
-// rackAt returns a rack's place in racks, or len(racks).
-func (t *topology) rackAt(rack string) int16 {
+// rackIndex returns a rack's index in racks, or len(racks).
+func (t *topology) rackIndex(rack string) int16 {
 	if i, ok := slices.BinarySearch(t.racks, rack); ok {
 		return int16(i)
 	}
 	return int16(len(t.racks))
 }
 
-// where returns the places of the brokers for which a condition holds.
+// where returns the indexes of the brokers for which a condition holds.
 func (t *topology) where(holds func(b *broker) bool) []int16 {
 	out := []int16{}
 	for i := range t.brokers {
@@ -141,24 +140,25 @@ func (t *topology) where(holds func(b *broker) bool) []int16 {
 	return out
 }
 
-// ids returns the ids of brokers by their places, and places does the reverse.
-func (t *topology) ids(places []int16) []state.BrokerID {
-	out := make([]state.BrokerID, len(places))
-	for i, at := range places {
+// ids returns the ids of brokers by their indexes.
+func (t *topology) ids(indexes []int16) []state.BrokerID {
+	out := make([]state.BrokerID, len(indexes))
+	for i, at := range indexes {
 		out[i] = t.brokers[at].ID
 	}
 	return out
 }
 
-func (t *topology) places(ids []state.BrokerID) []int16 {
+// indexes is the reverse of ids. All brokers must be known.
+func (t *topology) indexes(ids []state.BrokerID) []int16 {
 	out := make([]int16, len(ids))
 	for i, id := range ids {
-		out[i] = t.at[id]
+		out[i] = t.indexOf[id]
 	}
 	return out
 }
 
-// alive returns those of a list that are alive, in its order.
+// alive returns the brokers of a list that are alive, in its order.
 func (t *topology) alive(list []state.BrokerID) []state.BrokerID {
 	out := make([]state.BrokerID, 0, len(list))
 	for _, id := range list {
@@ -189,16 +189,16 @@ func (t *topology) usedRacks() []string {
 	})
 }
 
-// rackless returns those of some brokers that have no rack.
-func (t *topology) rackless(places []int16) []state.BrokerID {
-	return t.ids(slices.DeleteFunc(slices.Clone(places), func(at int16) bool { return t.brokers[at].Rack != "" }))
+// rackless returns the ids of the given brokers that have no rack.
+func (t *topology) rackless(indexes []int16) []state.BrokerID {
+	return t.ids(slices.DeleteFunc(slices.Clone(indexes), func(at int16) bool { return t.brokers[at].Rack != "" }))
 }
 
 // countRacks counts brokers by rack. One more entry at the end is for those without one.
-func (t *topology) countRacks(places []int16) []int16 {
+func (t *topology) countRacks(indexes []int16) []int16 {
 	out := make([]int16, len(t.racks)+1)
-	for _, at := range places {
-		out[t.brokers[at].rackAt]++
+	for _, at := range indexes {
+		out[t.brokers[at].rackIndex]++
 	}
 	return out
 }
@@ -209,10 +209,10 @@ func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.Bro
 	return slices.DeleteFunc(t.alive(list), func(id state.BrokerID) bool { return slices.Contains(p.Offline, id) })
 }
 
-// byRack counts brokers by rack: "rack "r1": 2, rack "r2": 0".
-func (t *topology) byRack(places []int16) string {
+// byRack counts brokers for a message: `rack "r1": 2, rack "r2": 0`.
+func (t *topology) byRack(indexes []int16) string {
 	var parts []string
-	counts := t.countRacks(places)
+	counts := t.countRacks(indexes)
 	for i, rack := range t.racks {
 		parts = append(parts, fmt.Sprintf("rack %q: %d", rack, counts[i]))
 	}

@@ -12,8 +12,8 @@ func addUsage(c *cluster, after *state.Snapshot, table []plans.Broker) {
 	networkBefore := c.snapshot.NetworkUsage(c.snapshot)
 	networkAfter := c.snapshot.NetworkUsage(after)
 	unpredictable := movesUnknownSizes(c.snapshot, after)
-	lostBefore := onFailedDisks(c, c.snapshot)
-	lostAfter := onFailedDisks(c, after)
+	lostBefore := onFailedDisks(c.topology, c.snapshot)
+	lostAfter := onFailedDisks(c.topology, after)
 	for i := range table {
 		row := &table[i]
 		now := loadsBefore[row.ID]
@@ -54,10 +54,10 @@ func movesUnknownSizes(before, after *state.Snapshot) map[state.BrokerID]bool {
 
 // onFailedDisks returns the bytes of each live broker's offline replicas. Removing them frees
 // nothing on the disks that work.
-func onFailedDisks(c *cluster, s *state.Snapshot) map[state.BrokerID]int64 {
+func onFailedDisks(topo *topology, s *state.Snapshot) map[state.BrokerID]int64 {
 	bytes := map[state.BrokerID]int64{}
 	for _, p := range s.Partitions {
-		for _, id := range c.alive(p.Offline) {
+		for _, id := range topo.alive(p.Offline) {
 			bytes[id] += p.Size.Bytes
 		}
 	}

@@ -7,32 +7,33 @@ import (
 	"slices"
 	"strconv"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// validate reports errors of the configuration that only show beside the cluster. The plan
+// validate reports errors of the configuration that depend on the cluster. The plan
 // does not change a topic with errors.
 func validate(c *cluster, topics []*topic, refused map[string]string, r *report) {
 	checkPlanSize(topics, r)
 	checkBrokers(c, r)
 	for _, t := range topics {
-		if t.role != declared && t.role != placed && t.role != absent {
+		if !t.hasSettings() && t.role != roleAbsent {
 			continue
 		}
 		checkKafkasOwn(t)
 		switch {
 		case len(t.errors) > 0:
-		case t.live == nil && whyUnread(c, "topic", t.name) != "":
-			t.reject("topic_hidden", t.source(""), fmt.Sprintf("No permission to describe topic %q", t.name),
-				"ballast cannot see whether the topic exists, so the plan does not change it. Grant ballast's principal the right:\n  kafka-acls --add --allow-principal User:NAME --operation Describe --topic "+t.name)
-		case t.role == absent:
+		case t.live == nil && whyUnread(c.snapshot, "topic", t.name) != "":
+			t.reject("topic_hidden", t.source(""),
+				fmt.Sprintf("No permission to describe topic %q", t.name),
+				"ballast cannot see whether the topic exists, so the plan does not change it. Grant ballast's principal the right:\n"+
+					"  kafka-acls --add --allow-principal User:NAME --operation Describe --topic "+t.name)
+		case t.role == roleAbsent:
 			checkDeletion(t)
 		default:
 			checkNames(c, t, r)
 			checkPartitions(t)
-			checkConfigs(c, t, r)
+			checkConfigsReadable(c, t, r)
 			checkConfigKeys(c, t, r)
 			checkConfigConflicts(c, t)
 			checkRefusal(t, refused[t.name])
@@ -43,9 +44,9 @@ func validate(c *cluster, topics []*topic, refused map[string]string, r *report)
 	}
 }
 
-// whyUnread returns why a part of the snapshot is missing, "" if nobody said so.
-func whyUnread(c *cluster, what, name string) string {
-	for _, u := range c.snapshot.Unread {
+// whyUnread returns why a part of the snapshot is missing, or "" if it is not listed as missing.
+func whyUnread(s *state.Snapshot, what, name string) string {
+	for _, u := range s.Unread {
 		if u.What == what && u.Name == name {
 			return cmp.Or(u.Reason, "unknown reason")
 		}
@@ -53,18 +54,21 @@ func whyUnread(c *cluster, what, name string) string {
 	return ""
 }
 
-// checkBrokers checks the broker blocks. A broker with replicas that ballast may not see
-// must not drain: the plan would leave them there without a word.
+// checkBrokers checks the broker blocks. A broker with replicas that ballast cannot see
+// must not drain: the plan would silently leave them there.
 func checkBrokers(c *cluster, r *report) {
 	for _, b := range c.config.Brokers {
 		live := c.broker(b.ID)
-		if why := whyUnread(c, "replicas", strconv.Itoa(int(b.ID))); b.Drain && why != "" {
-			r.fail("drain_hidden", "", b.Source, fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
-				fmt.Sprintf("On broker %d, %s. Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.", b.ID, why))
+		if why := whyUnread(c.snapshot, "replicas", strconv.Itoa(int(b.ID))); b.Drain && why != "" {
+			r.fail("drain_hidden", "", b.Source,
+				fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
+				fmt.Sprintf("On broker %d, %s. "+
+					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
+					b.ID, why))
 		}
-		if _, known := c.at[b.ID]; !known && (b.Drain || b.Dead || b.NoLeaders) {
+		if _, known := c.indexOf[b.ID]; !known && (b.Drain || b.Dead || b.NoLeaders) {
 			r.warn("broker_not_registered", "", b.Source, fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
-				listBrokers(c)+" If the broker is gone for good, remove its block.")
+				listBrokers(c.topology)+" If the broker is gone for good, remove its block.")
 		}
 		if b.Dead && live.Alive {
 			r.fail("broker_alive", "", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
@@ -77,83 +81,18 @@ func checkBrokers(c *cluster, r *report) {
 	}
 }
 
-func listBrokers(c *cluster) string {
-	return "The cluster has brokers " + phrase.List("%d", c.ids(c.where(func(b *broker) bool { return b.registered }))) + "."
-}
-
-// listRacks lists the cluster's racks and suggests one.
-func listRacks(c *cluster, given string) string {
-	racks := c.usedRacks()
-	if len(racks) == 0 {
-		return "No broker has a rack."
-	}
-	out := "The cluster's racks are " + phrase.List("%q", racks) + "."
-	if near := config.Nearest(given, racks); near != "" {
-		out += fmt.Sprintf(" Did you mean %q?", near)
-	}
-	return out
-}
-
-// checkNames reports racks and brokers in a topic's rules that the cluster does not have. In
-// a rule for replicas that is an error, so that a typo cannot move data, unless a broker
-// block declares them.
-func checkNames(c *cluster, t *topic, r *report) {
-	racks := c.usedRacks()
-	rules := &t.want.Replicas
-	leaders := &t.want.Leaders
-	unknown := func(rule string, at config.Source, what, kind, code, thereAre string, harmless bool) {
-		if harmless {
-			r.warn(code, t.name, at, fmt.Sprintf("%s names %s, which the cluster does not have", rule, what), thereAre)
-		} else {
-			t.reject("no_such_"+kind, at, fmt.Sprintf("Unknown %s in %s", what, rule),
-				thereAre+" The plan does not change the topic, since replicas could move to the wrong place. If the broker is new or down, declare it with a broker block.")
-		}
-	}
-	check := func(rule string, at config.Source, names []string, brokers []state.BrokerID, places bool) {
-		for _, rack := range names {
-			if !slices.Contains(racks, rack) {
-				declared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Rack == rack })
-				if places && !declared && canAwaitRack(c, t) {
-					t.awaitsRack = true
-					r.warn("rack_down", t.name, at, fmt.Sprintf("%s names rack %q, which no live broker has", rule, rack),
-						listRacks(c, rack)+" Brokers with an unknown rack are down, so the topic's replicas stay where they are. To move them, declare these racks in broker blocks.")
-					continue
-				}
-				unknown(rule, at, fmt.Sprintf("rack %q", rack), "rack", "rack_without_brokers", listRacks(c, rack), declared || !places)
-			}
-		}
-		for _, id := range brokers {
-			if _, known := c.at[id]; !known {
-				declared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.ID == id })
-				unknown(rule, at, fmt.Sprintf("broker %d", id), "broker", "broker_not_registered", listBrokers(c), declared || !places)
-			}
-		}
-	}
-	check("replicas.racks", t.source("replicas.racks"), rules.Racks, nil, true)
-	check("replicas.brokers", t.source("replicas.brokers"), nil, rules.Brokers, true)
-	for _, rack := range slices.Sorted(maps.Keys(rules.PerRack)) {
-		if rules.PerRack[rack] > 0 {
-			check("replicas.per_rack", t.source("replicas.per_rack"), []string{rack}, nil, true)
-		}
-	}
-	check("leaders.racks", t.source("leaders.racks"), leaders.Racks, nil, false)
-	check("leaders.brokers", t.source("leaders.brokers"), nil, leaders.Brokers, false)
-	for _, class := range c.config.Classes {
-		if class.Name == rules.Class {
-			check(fmt.Sprintf("broker_class %q", class.Name), class.Source, class.Racks, class.Brokers, true)
-		}
-	}
-}
-
 // checkRacks reports a topic whose rack rule cannot be followed because brokers have no
 // rack.
 func checkRacks(c *cluster, t *topic) {
-	if !t.planned() || (len(t.want.Replicas.Pin) > 0 && len(t.want.Replicas.Pin) >= t.partitions()) {
+	allPinned := len(t.want.Replicas.Pin) > 0 && len(t.want.Replicas.Pin) >= t.partitionCount()
+	if !t.planned() || allPinned {
 		return
 	}
 	if _, rackless := rackRule(c, t.want); len(rackless) > 0 {
-		t.reject("rack_missing", t.source("replicas.rack_spread"), "Brokers without a rack: "+phrase.List("%d", rackless),
-			"Without racks for these brokers, the topic's replicas cannot be spread over racks. Set broker.rack on the brokers, or declare rack_spread = \"none\".")
+		t.reject("rack_missing", t.source("replicas.rack_spread"),
+			"Brokers without a rack: "+phrase.List("%d", rackless),
+			"Without racks for these brokers, the topic's replicas cannot be spread over racks. "+
+				"Set broker.rack on the brokers, or declare rack_spread = \"none\".")
 	}
 }
 
@@ -169,7 +108,7 @@ func checkPlanSize(topics []*topic, r *report) {
 	var growing []*topic
 	replicas := 0
 	for _, t := range topics {
-		if added := t.partitions() - len(orEmpty(t.live).Partitions); added > 0 && added <= maxNewPartitions {
+		if added := t.partitionCount() - len(t.livePartitions()); added > 0 && added <= maxNewPartitions {
 			growing = append(growing, t)
 			replicas += added * max(t.newFactor(), 1)
 		}
@@ -177,46 +116,57 @@ func checkPlanSize(topics []*topic, r *report) {
 	if replicas <= maxNewReplicas {
 		return
 	}
-	r.fail("plan_too_large", "", growing[0].source("partitions"), fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
-		fmt.Sprintf("The limit is %s. Declare fewer partitions, or create the topics in several runs with -target.", phrase.Count(maxNewReplicas, "replica")))
+	r.fail("plan_too_large", "", growing[0].source("partitions"),
+		fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
+		fmt.Sprintf("The limit is %s. Declare fewer partitions, or create the topics in several runs with -target.",
+			phrase.Count(maxNewReplicas, "replica")))
 	for _, t := range growing {
-		t.role = broken
+		t.role = roleBroken
 	}
 }
 
+// checkPartitions checks that Kafka can give the topic its declared number of partitions.
 func checkPartitions(t *topic) {
-	had := len(orEmpty(t.live).Partitions)
+	existing := len(t.livePartitions())
 	switch {
 	case t.live == nil && t.want.Partitions <= 0:
-		t.reject("partitions_missing", t.want.Source, fmt.Sprintf("New topic %q has no number of partitions", t.name), "Add partitions = N.")
+		t.reject("partitions_missing", t.want.Source,
+			fmt.Sprintf("New topic %q has no number of partitions", t.name),
+			"Add partitions = N.")
 	case t.live == nil && t.want.ReplicationFactor <= 0:
 		t.reject("replication_factor_missing", t.want.Source, fmt.Sprintf("New topic %q has no replication factor", t.name),
 			"Add replication_factor = N to the topic or to defaults.")
-	case t.want.Partitions-had > maxNewPartitions:
-		t.reject("partitions_too_many", t.source("partitions"), fmt.Sprintf("Topic %q needs %d new partitions at once", t.name, t.want.Partitions-had),
-			fmt.Sprintf("Kafka creates at most %d per request. Declare fewer, apply, and then raise the number again.", maxNewPartitions))
-	case t.want.Partitions > 0 && t.want.Partitions < had:
-		t.reject("partitions_lowered", t.source("partitions"), fmt.Sprintf("Topic %q has %d partitions, but %d are declared", t.name, had, t.want.Partitions),
-			fmt.Sprintf("Kafka cannot remove partitions. Declare partitions = %d or more. For fewer, create a new topic and copy the data.", had))
+	case t.want.Partitions-existing > maxNewPartitions:
+		t.reject("partitions_too_many", t.source("partitions"),
+			fmt.Sprintf("Topic %q needs %d new partitions at once", t.name, t.want.Partitions-existing),
+			fmt.Sprintf("Kafka creates at most %d per request. Declare fewer, apply, and then raise the number again.",
+				maxNewPartitions))
+	case t.want.Partitions > 0 && t.want.Partitions < existing:
+		t.reject("partitions_lowered", t.source("partitions"),
+			fmt.Sprintf("Topic %q has %d partitions, but %d are declared", t.name, existing, t.want.Partitions),
+			fmt.Sprintf("Kafka cannot remove partitions. Declare partitions = %d or more. "+
+				"For fewer, create a new topic and copy the data.", existing))
 	}
 }
 
-// checkConfigs reports configs that cannot be compared.
-func checkConfigs(c *cluster, t *topic, r *report) {
-	if t.role == placed && len(t.want.Config) == 0 {
+// checkConfigsReadable reports configs that cannot be compared.
+func checkConfigsReadable(c *cluster, t *topic, r *report) {
+	if t.role == roleFollowsDefaults && len(t.want.Config) == 0 {
 		return
 	}
 	keys := slices.Sorted(maps.Keys(t.want.Config))
 	if t.live != nil && t.live.Config == nil {
 		summary := fmt.Sprintf("The configs of topic %q could not be read", t.name)
-		if why := whyUnread(c, "topic_config", t.name); why != "" {
+		if why := whyUnread(c.snapshot, "topic_config", t.name); why != "" {
 			summary += ": " + why
 		}
 		if len(keys) == 0 {
 			r.warn("config_unreadable", t.name, t.want.Source, summary, "It can have undeclared configs, which stay as they are.")
 		} else {
-			t.reject("config_unreadable", t.source("config."+keys[0]), summary,
-				"ballast cannot compare them with the declared configs, so the plan does not change this topic. Grant ballast's principal DescribeConfigs on the topic.")
+			t.reject("config_unreadable", t.source("config."+keys[0]),
+				summary,
+				"ballast cannot compare them with the declared configs, so the plan does not change this topic. "+
+					"Grant ballast's principal DescribeConfigs on the topic.")
 		}
 	}
 }
@@ -228,7 +178,7 @@ func checkMinISR(c *cluster, t *topic) {
 	if !t.planned() || !t.hasSettings() || rf == 0 {
 		return
 	}
-	minimum := minISROf(c, configsAfter(c, t, configChanges(c, t)))
+	minimum := c.configs.declaredMinISR(t)
 	attribute := "replication_factor"
 	if _, declares := t.want.Config[state.MinISRConfig]; declares {
 		attribute = "config." + state.MinISRConfig
@@ -236,46 +186,44 @@ func checkMinISR(c *cluster, t *topic) {
 		return // nothing in the declaration makes it worse
 	}
 	if minimum > rf {
-		t.reject("rf_below_min_isr", t.source(attribute), fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, phrase.Count(rf, "replica"), minimum),
+		t.reject("rf_below_min_isr", t.source(attribute),
+			fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, phrase.Count(rf, "replica"), minimum),
 			fmt.Sprintf("Producers with acks=all would fail. Declare min_insync_replicas = %d or less, or more replicas.", rf))
 	}
 }
 
 // checkPins checks the brokers and partitions that a topic pins replicas to.
 func checkPins(c *cluster, t *topic) {
-	if !t.planned() || t.role != declared {
+	if !t.planned() || t.role != roleDeclared {
 		return
 	}
 	at := t.source("replicas.pin")
-	n := t.partitions()
+	n := t.partitionCount()
 	unusable := map[state.BrokerID][]string{} // partitions whose pins use the broker
 	for _, p := range slices.Sorted(maps.Keys(t.want.Replicas.Pin)) {
 		if int(p) >= n {
-			t.reject("pin_no_partition", at, fmt.Sprintf("Topic %q pins partition %d, which does not exist", t.name, p), fmt.Sprintf("It has partitions 0 to %d.", n-1))
+			t.reject("pin_no_partition", at,
+				fmt.Sprintf("Topic %q pins partition %d, which does not exist", t.name, p),
+				fmt.Sprintf("It has partitions 0 to %d.", n-1))
 		}
-		if pinWaits(c, t, p) {
+		if pinWaits(c.topology, t, p) {
 			continue
 		}
 		for _, b := range t.want.Replicas.Pin[p] {
-			restarts := !c.broker(b).Alive && !c.broker(b).drains
-			if c.unusable(t.want, c.broker(b)) != "" && !(restarts && t.isOnItsPin(p)) {
+			if c.unusable(t.want, c.broker(b)) != "" {
 				unusable[b] = append(unusable[b], partitionName(t.name, p))
 			}
 		}
 	}
 	for _, b := range slices.Sorted(maps.Keys(unusable)) {
-		t.reject("pin_not_eligible", at, fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.unusable(t.want, c.broker(b))),
+		t.reject("pin_not_eligible", at,
+			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.unusable(t.want, c.broker(b))),
 			"Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class.")
 	}
 }
 
-// isOnItsPin reports whether a live partition already has the brokers that it is pinned to.
-func (t *topic) isOnItsPin(partition int32) bool {
-	live := orEmpty(t.live).Partitions
-	return int(partition) < len(live) && state.SameSet(live[partition].Target(), t.want.Replicas.Pin[partition])
-}
-
-// checkDeletion checks the limits for deleting a topic that is declared absent.
+// checkDeletion checks the limits for deleting a topic that is declared absent. Apply checks them
+// again right before the deletion, and also refuses if the configs are unreadable then.
 func checkDeletion(t *topic) {
 	if t.live == nil {
 		return
@@ -284,22 +232,18 @@ func checkDeletion(t *topic) {
 	a := t.absent
 	switch {
 	case !held.Known:
-		t.reject("absent_topic_size_unknown", a.Source, fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
-			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. ballast needs Describe on the cluster (DescribeLogDirs).", a.MaxBytes))
+		t.reject("absent_topic_size_unknown", a.Source,
+			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
+			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
+				"ballast needs Describe on the cluster (DescribeLogDirs).", a.MaxBytes))
 	case held.Bytes > a.MaxBytes:
-		t.reject("absent_topic_too_large", a.Source, fmt.Sprintf("Topic %q is not empty (%s), so it will not be deleted", t.name, phrase.Bytes(held.Bytes)),
+		t.reject("absent_topic_too_large", a.Source,
+			fmt.Sprintf("Topic %q is not empty (%s), so it will not be deleted", t.name, phrase.Bytes(held.Bytes)),
 			fmt.Sprintf("To delete it anyway, raise max_bytes from %d to %d or more.", a.MaxBytes, held.Bytes))
-	case t.live.Config["remote.storage.enable"].Value == "true" && !a.AllowRemote:
+	case t.live.Tiered() && !a.AllowRemote:
 		t.reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
 			"max_bytes does not cover that data. To delete it, too, set allow_remote = true.")
 	}
-}
-
-func orEmpty(t *state.Topic) *state.Topic {
-	if t == nil {
-		return &state.Topic{}
-	}
-	return t
 }
 
 // checkWaitingPartitions refuses a min.insync.replicas above the replicas of a partition that
@@ -313,10 +257,11 @@ func checkWaitingPartitions(c *cluster, t *topic) {
 		if len(down) == 0 {
 			continue
 		}
-		minISR := minISROf(c, configsAfter(c, t, configChanges(c, t)))
-		if minISR > minISROf(c, t.live.Config) && minISR > len(replicas) {
+		minISR := c.configs.declaredMinISR(t)
+		if minISR > c.configs.minISR(t.live.Config) && minISR > len(replicas) {
 			t.reject("rf_below_min_isr", t.source("config."+state.MinISRConfig),
-				fmt.Sprintf("Partition %s keeps %s, but min.insync.replicas would be %d", partitionName(t.name, int32(partition)), phrase.Count(len(replicas), "replica"), minISR),
+				fmt.Sprintf("Partition %s keeps %s, but min.insync.replicas would be %d",
+					partitionName(t.name, int32(partition)), phrase.Count(len(replicas), "replica"), minISR),
 				fmt.Sprintf("Broker %d is down, so producers with acks=all would fail. Start or drain that broker first.", down[0]))
 			return
 		}

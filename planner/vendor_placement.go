@@ -13,7 +13,7 @@ import (
 // constraintKey is the topic config with which Confluent's brokers keep replicas in racks.
 const constraintKey = "confluent.placement.constraints"
 
-// rackConstraint is how many replicas, observers included, a vendor's config wants in each
+// rackConstraint is how many replicas, observers included, a vendor's config requires in each
 // rack. It is empty if the config cannot be understood: then all replicas keep their racks.
 type rackConstraint map[string]int16
 
@@ -42,15 +42,15 @@ func (t *topic) vendorConstraint() rackConstraint {
 }
 
 // bounds returns by rack how many replicas a partition can have: as many as now, as many as
-// the constraint wants, or a number in between. So it starts no move, and allows none against it.
+// the constraint requires, or a number in between. So it starts no move, and allows none against it.
 // It returns nil if rf replicas do not fit.
-func (constraint rackConstraint) bounds(c *cluster, replicas []int16, rf int16) []placement.Bound {
+func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	var bounds []placement.Bound
 	var total placement.Bound
-	for rack, now := range c.countRacks(replicas)[:len(c.racks)] {
+	for rack, now := range topo.countRacks(replicas)[:len(topo.racks)] {
 		wanted := now
 		if len(constraint) > 0 {
-			wanted = constraint[c.racks[rack]]
+			wanted = constraint[topo.racks[rack]]
 		}
 		bounds = append(bounds, placement.Bound{Lo: min(now, wanted), Hi: max(now, wanted)})
 		total.Lo += bounds[rack].Lo
@@ -64,7 +64,7 @@ func (constraint rackConstraint) bounds(c *cluster, replicas []int16, rf int16) 
 
 // checkVendorConstraint rejects a topic whose declared rules lead against its vendor's
 // constraint. It reports whether the placement is acceptable.
-func checkVendorConstraint(c *cluster, t *topic) bool {
+func checkVendorConstraint(topo *topology, t *topic) bool {
 	constraint := t.vendorConstraint()
 	if constraint == nil {
 		return true
@@ -72,14 +72,17 @@ func checkVendorConstraint(c *cluster, t *topic) bool {
 	withinBound := func(b placement.Bound, n int16) bool { return b.Lo <= n && n <= b.Hi }
 	for i, after := range t.after {
 		var before []state.BrokerID
-		if i < len(orEmpty(t.live).Partitions) {
+		if i < len(t.livePartitions()) {
 			before = t.live.Partitions[i].Target()
 		}
-		bounds := constraint.bounds(c, c.places(before), int16(len(after)))
-		inRacks := c.countRacks(c.places(after))[:len(c.racks)]
+		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
+		inRacks := topo.countRacks(topo.indexes(after))[:len(topo.racks)]
 		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, withinBound) {
-			t.reject("placement_constraint", t.source(""), fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
-				fmt.Sprintf("%s would be on brokers %v. Declare a replication factor and rules that match the constraint, or change the constraint.", partitionName(t.name, int32(i)), after))
+			t.reject("placement_constraint", t.source(""),
+				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
+				fmt.Sprintf("%s would be on brokers %v. "+
+					"Declare a replication factor and rules that match the constraint, or change the constraint.",
+					partitionName(t.name, int32(i)), after))
 			return false
 		}
 	}

@@ -11,64 +11,84 @@ import (
 	"ballast/state"
 )
 
-// verify plays the steps of a plan through in memory and returns the cluster in the end.
-// It reports an error if the plan passes a state that is not safe, or does not end as it
-// is declared. That would be a bug, and must not cost anybody's data.
+// maxViolations is how many violations of its own safety check a plan shows.
+const maxViolations = 5
+
+// violation is a failure of that check.
+type violation struct{ topic, problem string }
+
+// verify runs the steps of a plan in memory and returns the resulting cluster. It reports an error
+// if the plan passes through an unsafe state, or does not end as declared. That would be a bug in
+// the planner, and must not cost any data.
 func verify(c *cluster, topics []*topic, steps []plans.Step, r *report) *state.Snapshot {
-	play := newReplay(c)
-	failures := 0
-	fail := func(topic, format string, args ...any) {
-		if failures++; failures <= 5 {
-			r.fail("internal_proof", topic, config.Source{}, "This plan fails its own safety check: "+fmt.Sprintf(format, args...),
-				"This is a bug in ballast, not in your configuration. The plan cannot be applied. Please report it with the configuration and the output of `ballast snapshot`.")
+	replayed := newReplay(c)
+	violations := verifySteps(replayed, steps)
+	for _, t := range topics {
+		if problem := remainingDifference(c, t, replayed.topic(t.name)); problem != "" {
+			violations = append(violations, violation{topic: t.name, problem: problem})
 		}
 	}
-	var atTheEnd []func()
+	for _, v := range violations[:min(len(violations), maxViolations)] {
+		r.fail("internal_proof", v.topic, config.Source{},
+			"This plan fails its own safety check: "+v.problem,
+			"This is a bug in ballast, not in your configuration. The plan cannot be applied. "+
+				"Please report it with the configuration and the output of `ballast snapshot`.")
+	}
+	return replayed.snapshot()
+}
+
+// verifySteps applies the steps, and checks the state after each one.
+func verifySteps(replayed *replay, steps []plans.Step) (violations []violation) {
+	fail := func(s *plans.Step, problem string) {
+		violations = append(violations, violation{topic: s.Topic, problem: fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)})
+	}
+	type drop struct {
+		step      *plans.Step
+		partition int
+	}
+	var belowMinISR []drop
 	for i := range steps {
 		s := &steps[i]
-		before := play.inSync(s.Topic)
-		if problem := play.apply(s); problem != "" {
-			fail(s.Topic, "step %d (%s) is impossible: %s", s.ID, s.Kind, problem)
+		before := replayed.isrSizes(s.Topic)
+		if problem := replayed.apply(s); problem != "" {
+			fail(s, "is impossible: "+problem)
 		}
-		after := play.inSync(s.Topic)
-		for p := range min(len(before.replicas), len(after.replicas)) {
-			if before.replicas[p] > 0 && after.replicas[p] == 0 {
-				fail(s.Topic, "step %d (%s) leaves partition %d without a live replica", s.ID, s.Kind, p)
-			} else if before.replicas[p] >= before.needed && after.replicas[p] < after.needed {
-				atTheEnd = append(atTheEnd, func() {
-					if end := play.inSync(s.Topic); p < len(end.replicas) && end.replicas[p] >= end.needed { // else it is declared so
-						fail(s.Topic, "step %d (%s) leaves partition %d with fewer in-sync replicas than min.insync.replicas", s.ID, s.Kind, p)
-					}
-				})
+		after := replayed.isrSizes(s.Topic)
+		for p := range min(len(before.byPartition), len(after.byPartition)) {
+			if before.byPartition[p] > 0 && after.byPartition[p] == 0 {
+				fail(s, fmt.Sprintf("leaves partition %d without a live replica", p))
+			} else if before.meetsMinISR(p) && !after.meetsMinISR(p) {
+				belowMinISR = append(belowMinISR, drop{step: s, partition: p})
 			}
 		}
 	}
-	for _, check := range atTheEnd {
-		check()
-	}
-	for _, t := range topics {
-		if why := remainingDifference(c, t, play.topic(t.name)); why != "" {
-			fail(t.name, "%s", why)
+	// A drop that a later step repairs means that the order is wrong. A lasting one is declared.
+	for _, d := range belowMinISR {
+		if replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition) {
+			fail(d.step, fmt.Sprintf("leaves partition %d with fewer in-sync replicas than min.insync.replicas", d.partition))
 		}
 	}
-	return play.snapshot()
+	return violations
 }
 
-// inSync is how many replicas of each partition are alive and in sync, and how many writes
-// with acks=all need.
-type inSync struct {
-	replicas []int
-	needed   int
+// isrSizes is how many replicas of a topic are alive and in sync.
+type isrSizes struct {
+	byPartition []int
+	minISR      int
 }
 
-func (r *replay) inSync(topic string) (out inSync) {
+func (s isrSizes) meetsMinISR(partition int) bool {
+	return partition < len(s.byPartition) && s.byPartition[partition] >= s.minISR
+}
+
+func (r *replay) isrSizes(topic string) (sizes isrSizes) {
 	if t := r.topic(topic); t != nil {
-		out.needed = max(1, minISROf(r.c, t.Config))
+		sizes.minISR = max(1, r.configs.minISR(t.Config))
 		for i := range t.Partitions {
-			out.replicas = append(out.replicas, len(r.c.alive(t.Partitions[i].ISR)))
+			sizes.byPartition = append(sizes.byPartition, len(r.topology.alive(t.Partitions[i].ISR)))
 		}
 	}
-	return out
+	return sizes
 }
 
 // remainingDifference says how a topic differs from its declaration after the plan, or "".
@@ -82,37 +102,36 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 		return "it does not create the topic"
 	}
 	ended := *t
-	if ended.live = end; changeOf(c, &ended) != nil {
+	ended.live = end
+	if changeOf(c, &ended) != nil {
 		return "after its steps, the topic is not as declared"
 	}
-	for i := range t.after {
-		if !t.planned() {
-			break
-		}
-		if why := brokenPlacement(c, t, int32(i)); why != "" {
-			return fmt.Sprintf("partition %d ends on %v, which %s", i, t.after[i], why)
+	if t.planned() {
+		for i, replicas := range t.after {
+			if why := brokenPlacement(c.topology, t, int32(i)); why != "" {
+				return fmt.Sprintf("partition %d ends on %v, which %s", i, replicas, why)
+			}
 		}
 	}
-	if t.change != nil {
-		for _, a := range t.change.Assignments {
-			if a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive && end.Partitions[a.Partition].Leader != a.LeaderAfter {
-				return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, end.Partitions[a.Partition].Leader, a.LeaderAfter)
-			}
+	for _, a := range t.assignments() {
+		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
+		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
+			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
 	}
 	return ""
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can
-// wait for dead brokers, and then racks do not count.
-func brokenPlacement(c *cluster, t *topic, partition int32) string {
+// wait for brokers that are down, and then racks do not count.
+func brokenPlacement(topo *topology, t *topic, partition int32) string {
 	p := &t.rules.Partitions[partition]
 	list := t.after[partition]
 	switch {
 	case p.Frozen:
-		return worsePlacement(c, t, p, list)
+		return worsePlacement(topo, t, p, list)
 	case p.Pin != nil:
-		if !slices.Equal(list, c.ids(p.Pin)) {
+		if !slices.Equal(list, topo.ids(p.Pin)) {
 			return "is not its pin"
 		}
 		return ""
@@ -121,14 +140,14 @@ func brokenPlacement(c *cluster, t *topic, partition int32) string {
 	}
 	waits := false
 	for _, id := range list {
-		switch b := c.broker(id); {
-		case slices.Contains(p.Stays, c.at[id]), !b.Alive && !b.drains:
+		switch b := topo.broker(id); {
+		case slices.Contains(p.Stays, topo.indexOf[id]), b.isDown():
 			waits = true
-		case !slices.Contains(t.rules.Eligible, c.at[id]):
+		case !slices.Contains(t.rules.Eligible, topo.indexOf[id]):
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	if !waits && breaksRacks(c, t, partition, list, len(list)) {
+	if !waits && breaksRacks(topo, t, partition, list, len(list)) {
 		return "breaks the rack rule"
 	}
 	return ""
@@ -136,8 +155,8 @@ func brokenPlacement(c *cluster, t *topic, partition int32) string {
 
 // worsePlacement says how a list is further from the rules than the present one, or "". It is for
 // partitions that only the balance block can move.
-func worsePlacement(c *cluster, t *topic, p *placement.Partition, list []state.BrokerID) string {
-	before := c.ids(p.Replicas)
+func worsePlacement(topo *topology, t *topic, p *placement.Partition, list []state.BrokerID) string {
+	before := topo.ids(p.Replicas)
 	if state.SameSet(before, list) {
 		return ""
 	}
@@ -145,17 +164,17 @@ func worsePlacement(c *cluster, t *topic, p *placement.Partition, list []state.B
 		return "changes replicas that must stay"
 	}
 	for _, id := range state.Without(list, before) {
-		if !slices.Contains(t.rules.Eligible, c.at[id]) {
+		if !slices.Contains(t.rules.Eligible, topo.indexOf[id]) {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
 	if len(p.Stays) > 0 {
 		return "" // their racks count for the spread, too
 	}
-	was := c.countRacks(p.Replicas)
-	is := c.countRacks(c.places(list))
-	for rack, bound := range rackBounds(c, t, p, len(list)) {
-		if is[rack] > max(bound.Hi, was[rack]) || is[rack] < min(bound.Lo, was[rack]) {
+	inRackBefore := topo.countRacks(p.Replicas)
+	inRackAfter := topo.countRacks(topo.indexes(list))
+	for rack, bound := range rackBounds(topo, t, p, len(list)) {
+		if inRackAfter[rack] > max(bound.Hi, inRackBefore[rack]) || inRackAfter[rack] < min(bound.Lo, inRackBefore[rack]) {
 			return "breaks the rack rule"
 		}
 	}

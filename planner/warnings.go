@@ -14,22 +14,22 @@ import (
 )
 
 // warningRules are the checks of the plan as a whole and of problems that it does
-// not solve. To add one, write a function here and add it to the list.
+// not solve. To add one, write a function and add it to the list.
 var warningRules = []func(c *cluster, topics []*topic, p *plans.Plan, r *report){
-	warnGrowth,
+	warnNewPartitionFactor,
 	warnSinglePartition,
-	warnDrains,
-	warnStays,
-	warnLost,
-	warnLeaders,
+	warnIncompleteDrains,
+	warnStayingPartitions,
+	warnLostPartitions,
+	warnLeaderNotPreferred,
 	warnLeaderPlaces,
 	warnUnread,
-	warnSizes,
-	warnBytes,
+	warnUnknownSizes,
+	warnUnevenBytes,
 	warnNoRoom,
 	warnSmallRacks,
-	warnLeadersAway,
-	warnThrottles,
+	warnBrokersWithoutLeaders,
+	warnExistingThrottles,
 }
 
 func warnings(c *cluster, topics []*topic, p *plans.Plan, r *report) {
@@ -48,182 +48,24 @@ func (t *topic) partitionsWhere(holds func(partition int) bool) (names []string)
 	return names
 }
 
-// warnGrowth warns if new partitions get another replication factor than most
+// warnNewPartitionFactor warns if new partitions get another replication factor than most
 // existing ones.
-func warnGrowth(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
+func warnNewPartitionFactor(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	for _, t := range topics {
-		if !t.planned() || t.live == nil || t.partitions() == len(t.live.Partitions) {
+		if !t.planned() || t.live == nil || t.partitionCount() == len(t.live.Partitions) {
 			continue
 		}
-		if n, usual := t.newFactor(), t.factor(); n != usual {
-			r.warn("growth_factor", t.name, t.source("partitions"), fmt.Sprintf("New partitions of topic %q get %s, but most have %d", t.name, phrase.Count(n, "replica"), usual),
+		if t.newFactor() != t.factor() {
+			r.warn("growth_factor", t.name, t.source("partitions"),
+				fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
+					t.name, phrase.Count(t.newFactor(), "replica"), t.factor()),
 				"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
 		}
 	}
 }
 
-// warnDrains warns of draining brokers that will not be empty, and says how to move the
-// topics that stay.
-func warnDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	for _, b := range c.config.Brokers {
-		var stay, failed []string
-		var others bool
-		for _, t := range topics {
-			if !b.Drain || t.planned() || t.isDeleted() || !t.live.HasReplicasOn(b.ID) {
-				continue
-			}
-			stay = append(stay, t.name)
-			switch {
-			case len(t.errors) > 0 || t.role == broken:
-				failed = append(failed, t.name)
-			default:
-				others = true
-			}
-		}
-		if len(stay) == 0 {
-			continue
-		}
-		detail := fmt.Sprintf("The broker is draining, but this plan does not move these topics away: %s.", phrase.List("%q", stay))
-		if others {
-			detail += " Declare them, or set unmanaged { replicas = \"drain\" }."
-		}
-		if len(failed) > 0 {
-			detail += fmt.Sprintf(" Fix the errors of %s.", phrase.List("%q", failed))
-		}
-		r.warn("drain_incomplete", "", b.Source, fmt.Sprintf("Broker %d will not be empty", b.ID), detail)
-	}
-}
-
-// brokerWarnings are about partitions that stay on a broker although somebody could expect
-// them to leave it. To add one, say which brokers it is about and which partitions stay there.
-var brokerWarnings = []struct {
-	code    string
-	about   func(b *broker) bool
-	stays   func(c *cluster, t *topic, partition int, b *broker) bool
-	summary string // with the broker and the number of partitions
-	detail  string // with their names
-}{
-	{
-		"dead_replica_stays", func(b *broker) bool { return !b.Alive && !b.dead },
-		func(_ *cluster, t *topic, p int, b *broker) bool {
-			return t.planned() && slices.Contains(t.after[p], b.ID)
-		},
-		"Broker %d is down and keeps replicas of %s",
-		"It may come back with them: %s. To rebuild them on other brokers, set drain = true for the broker.",
-	}, {
-		"rack_unknown", func(b *broker) bool { return !b.Alive && !b.drains && b.Rack == "" },
-		func(_ *cluster, t *topic, p int, b *broker) bool {
-			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
-		},
-		"Broker %d is down and its rack is unknown, so ballast cannot move %s",
-		"They have a replica on it: %s. Declare the broker's rack, or drain it.",
-	}, {
-		"leaders_stay", func(b *broker) bool { return b.Alive && b.noLeaders },
-		func(c *cluster, t *topic, p int, b *broker) bool { return c.firstAlive(t.after[p]) == b.ID },
-		"Broker %d will still lead %s",
-		"No other broker has an in-sync replica, or this plan does not change the topic: %s. They are unavailable while the broker is down.",
-	}, {
-		"broker_cordoned", func(b *broker) bool { return b.Cordoned && !b.drains && !b.closed },
-		func(_ *cluster, t *topic, p int, b *broker) bool {
-			return t.planned() && p < len(orEmpty(t.live).Partitions) && slices.Contains(t.live.Partitions[p].Replicas, b.ID)
-		},
-		"Broker %d is cordoned, so ballast cannot change %s",
-		"They have a replica on it: %s. To move them away, declare drain = true for the broker. To remove the cordon, declare drain = false.",
-	},
-}
-
-func warnStays(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	for _, w := range brokerWarnings {
-		for i := range c.brokers {
-			b := &c.brokers[i]
-			if !w.about(b) {
-				continue
-			}
-			var names []string
-			for _, t := range topics {
-				names = append(names, t.partitionsWhere(func(p int) bool { return w.stays(c, t, p, b) })...)
-			}
-			if len(names) > 0 {
-				r.warn(w.code, "", b.source, fmt.Sprintf(w.summary, b.ID, phrase.Count(len(names), "partition")), fmt.Sprintf(w.detail, phrase.List("%s", names)))
-			}
-		}
-	}
-}
-
-// warnLost names the partitions whose data was only on brokers that are dead for good.
-func warnLost(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	warn := func(names []string, advice string) {
-		if len(names) > 0 {
-			r.warn("partitions_lost", "", config.Source{}, fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(names), "partition"), phrase.List("%s", names)),
-				"No live broker has an in-sync replica, so they stay unavailable unless a dead one comes back. "+advice)
-		}
-	}
-	var ordinary []string
-	for _, t := range topics {
-		var names []string
-		for i := range orEmpty(t.live).Partitions {
-			if p := &t.live.Partitions[i]; isLost(c, p) {
-				names = append(names, partitionName(t.name, p.ID))
-			}
-		}
-		if kind, _ := config.SpecialTopicOf(t.name); kind != nil {
-			warn(names, "Keep the topic: "+kind.Owner+" needs its other partitions. To continue without the lost data, start an empty broker with the id of the dead one.")
-		} else {
-			ordinary = append(ordinary, names...)
-		}
-	}
-	warn(ordinary, "To continue without their data, delete the topic and create it again.")
-}
-
-// warnLeaders warns of partitions not led by their preferred leader, if the topic
-// does not ask for preferred leaders. Otherwise the plan elects them.
-func warnLeaders(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	for _, t := range topics {
-		if !t.planned() || t.live == nil || t.role != declared || t.choosesLeaders() {
-			continue
-		}
-		changes := map[int]bool{}
-		for _, a := range assignmentsOf(t.change) {
-			changes[int(a.Partition)] = true
-		}
-		names := t.partitionsWhere(func(i int) bool {
-			if i >= len(t.live.Partitions) || changes[i] || t.live.Partitions[i].InFlight() {
-				return false
-			}
-			first := t.after[i][0]
-			leader := t.live.Partitions[i].Leader
-			return leader != first && c.broker(first).Alive && c.broker(leader).Alive
-		})
-		if len(names) > 0 {
-			r.warn("leader_not_preferred", t.name, t.source(""), fmt.Sprintf("Topic %q: %s not led by the preferred leader", t.name, phrase.Count(len(names), "partition")),
-				fmt.Sprintf("%s. To elect preferred leaders, run `ballast elect` or declare leaders { balance = \"topic\" }.", phrase.List("%s", names)))
-		}
-	}
-}
-
-// warnLeaderPlaces warns of partitions without a replica where their leader is preferred:
-// a preference copies nothing.
-func warnLeaderPlaces(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	for _, t := range topics {
-		if !t.planned() || t.leftOut || t.rules.LeaderRank == nil {
-			continue
-		}
-		names := t.partitionsWhere(func(i int) bool {
-			return !slices.ContainsFunc(t.after[i], func(b state.BrokerID) bool { return t.rules.LeaderRank[c.at[b]] < t.rules.LeaderRanks })
-		})
-		attribute := "leaders.racks"
-		if len(t.want.Leaders.Brokers) > 0 {
-			attribute = "leaders.brokers"
-		}
-		if len(names) > 0 {
-			r.warn("leaders_no_replica", t.name, t.source(attribute), fmt.Sprintf("Topic %q: %s without a replica in the preferred place for leaders", t.name, phrase.Count(len(names), "partition")),
-				fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. A preference copies no data. To copy replicas for it, declare required = true.", preferredPlaces(&t.want.Leaders), phrase.List("%s", names)))
-		}
-	}
-}
-
-// isOfDeadBroker reports whether something could not be read because its broker is down.
-func isOfDeadBroker(s *state.Snapshot, u state.Unread) bool {
+// isOfDownBroker reports whether something could not be read because its broker is down.
+func isOfDownBroker(s *state.Snapshot, u state.Unread) bool {
 	id, err := strconv.Atoi(u.Name)
 	isOfBroker := u.What == "broker_config" || u.What == "log_dirs"
 	if err != nil || !isOfBroker {
@@ -239,7 +81,7 @@ func warnUnread(c *cluster, _ []*topic, _ *plans.Plan, r *report) {
 	names := map[string][]string{}
 	why := map[string]string{}
 	for _, u := range c.snapshot.Unread {
-		if u.What != "topic_config" && u.What != "replicas" && !isOfDeadBroker(c.snapshot, u) {
+		if u.What != "topic_config" && u.What != "replicas" && !isOfDownBroker(c.snapshot, u) {
 			names[u.What] = append(names[u.What], u.Name)
 			why[u.What] = max(why[u.What], u.Reason)
 		}
@@ -257,12 +99,12 @@ func warnUnread(c *cluster, _ []*topic, _ *plans.Plan, r *report) {
 	}
 }
 
-// warnSizes warns of copies of unknown size.
-func warnSizes(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
+// warnUnknownSizes warns of copies of unknown size.
+func warnUnknownSizes(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	copied := 0
 	for _, t := range topics {
-		for _, a := range assignmentsOf(t.change) {
-			if len(a.Before) > 0 && a.Bytes == nil && len(state.Without(a.After, a.Before)) > 0 {
+		for _, a := range t.assignments() {
+			if a.Copies() > 0 && a.Bytes == nil {
 				copied++
 			}
 		}
@@ -273,13 +115,12 @@ func warnSizes(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	}
 }
 
-// uneven is how much less than the fullest broker the emptiest may hold, in percent,
-// before the plan says that their bytes are uneven.
-const uneven = 20
+// unevenBytesPercent is the gap between the fullest and the emptiest broker that gets a warning.
+const unevenBytesPercent = 20
 
-// warnBytes points out the balance block if a plan evens out numbers of replicas and
+// warnUnevenBytes points out the balance block if a plan evens out numbers of replicas and
 // leaves bytes uneven. If some topics are kept to some brokers, that is intended.
-func warnBytes(c *cluster, topics []*topic, p *plans.Plan, r *report) {
+func warnUnevenBytes(c *cluster, topics []*topic, p *plans.Plan, r *report) {
 	if p.Summary.ReplicasAdded == 0 || p.Balance != nil {
 		return
 	}
@@ -300,58 +141,37 @@ func warnBytes(c *cluster, topics []*topic, p *plans.Plan, r *report) {
 	for _, at := range all {
 		held = append(held, p.Brokers[at].After.Bytes/c.brokers[at].weight)
 	}
-	if least, most := slices.Min(held), slices.Max(held); (most-least)*100 > most*uneven {
-		r.warn("bytes_uneven", "", config.Source{}, fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
+	least := slices.Min(held)
+	most := slices.Max(held)
+	if (most-least)*100 > most*unevenBytesPercent {
+		r.warn("bytes_uneven", "", config.Source{},
+			fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
 			"The plan balances the number of replicas. To balance bytes, too, add the block: balance { by = [\"disk\"] }")
 	}
 }
 
-// warnLeadersAway warns of brokers that could lead their share but lead nothing, such as new
-// brokers or after leaders = false was removed. Topics that prefer leaders elsewhere explain that by themselves.
-func warnLeadersAway(c *cluster, topics []*topic, p *plans.Plan, r *report) {
-	leaders := 0
-	alive := len(c.where(func(b *broker) bool { return b.Alive }))
-	for i := range p.Brokers {
-		leaders += p.Brokers[i].After.Leaders
-	}
-	if slices.ContainsFunc(topics, func(t *topic) bool { return t.planned() && t.rules.LeaderRank != nil }) {
-		return
-	}
-	var idle []state.BrokerID
-	for i := range p.Brokers {
-		b := &c.brokers[i]
-		load := p.Brokers[i].After
-		if b.Alive && !b.drains && !b.noLeaders && load.Leaders == 0 && leaders >= 2*alive && load.Replicas >= leaders/alive {
-			idle = append(idle, b.ID)
+// warnExistingThrottles warns of replication throttles that are already set on brokers that copy,
+// such as those that another tool has left.
+func warnExistingThrottles(c *cluster, _ []*topic, p *plans.Plan, r *report) {
+	var found []string
+	addRate := func(b *broker, key string) {
+		if rate := b.Config[key].Value; rate != "" {
+			found = append(found, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(config.IntValue(rate))), b.ID, key))
 		}
 	}
-	if len(idle) == 0 {
-		return
-	}
-	title := fmt.Sprintf("Broker %d leads no partitions", idle[0])
-	if len(idle) > 1 {
-		title = fmt.Sprintf("%d brokers lead no partitions: %s", len(idle), phrase.List("%d", idle))
-	}
-	r.warn("leaders_away", "", config.Source{}, title,
-		"None of their replicas is a preferred leader, so `ballast elect` does not change that. To give them leaders, declare leaders { balance = \"topic\" } for topics or in defaults.")
-}
-
-// warnThrottles warns of replication throttles that are already set on brokers that copy,
-// such as those that another tool has left.
-func warnThrottles(c *cluster, _ []*topic, p *plans.Plan, r *report) {
-	var found []string
-	for i := range p.Brokers {
-		for _, side := range []struct {
-			key   string
-			bytes int64
-		}{{state.FollowerRate, p.Brokers[i].BytesIn}, {state.LeaderRate, p.Brokers[i].BytesOut}} {
-			if rate := c.brokers[i].Config[side.key].Value; rate != "" && side.bytes > 0 {
-				found = append(found, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(config.IntValue(rate))), c.brokers[i].ID, side.key))
-			}
+	for i, row := range p.Brokers {
+		if row.BytesIn > 0 {
+			addRate(&c.brokers[i], state.FollowerRate)
+		}
+		if row.BytesOut > 0 {
+			addRate(&c.brokers[i], state.LeaderRate)
 		}
 	}
 	if len(found) > 0 {
-		r.warn("throttles_present", "", config.Source{}, "Replication throttles are already set", phrase.List("%s", found)+
-			". Apply replaces them while it copies, and restores them afterwards. With throttle = \"none\" they stay, and the estimate counts with them. `ballast throttle clear` removes what is left over.")
+		r.warn("throttles_present", "", config.Source{},
+			"Replication throttles are already set",
+			phrase.List("%s", found)+". Apply replaces them while it copies, and restores them afterwards. "+
+				"With throttle = \"none\" they stay, and the estimate counts with them. "+
+				"`ballast throttle clear` removes what is left over.")
 	}
 }

@@ -1,0 +1,129 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// warnIncompleteDrains warns of draining brokers that will not be empty, and says how to move the
+// topics that stay.
+func warnIncompleteDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
+	for _, b := range c.config.Brokers {
+		var stay, failed []string
+		for _, t := range topics {
+			if !b.Drain || t.planned() || t.isDeleted() || !t.live.HasReplicasOn(b.ID) {
+				continue
+			}
+			stay = append(stay, t.name)
+			if len(t.errors) > 0 || t.role == roleBroken {
+				failed = append(failed, t.name)
+			}
+		}
+		if len(stay) == 0 {
+			continue
+		}
+		detail := fmt.Sprintf("The broker is draining, but this plan does not move these topics away: %s.", phrase.List("%q", stay))
+		if len(stay) > len(failed) {
+			detail += " Declare them, or set unmanaged { replicas = \"drain\" }."
+		}
+		if len(failed) > 0 {
+			detail += fmt.Sprintf(" Fix the errors of %s.", phrase.List("%q", failed))
+		}
+		r.warn("drain_incomplete", "", b.Source, fmt.Sprintf("Broker %d will not be empty", b.ID), detail)
+	}
+}
+
+// brokerWarnings are about partitions that stay on a broker although somebody could expect
+// them to leave it. To add one, say which brokers it is about and which partitions stay there.
+var brokerWarnings = []struct {
+	code    string
+	about   func(b *broker) bool
+	stays   func(c *cluster, t *topic, partition int, b *broker) bool
+	summary string // a format for the broker's id and the number of partitions
+	detail  string // a format for their names
+}{
+	{
+		code:  "dead_replica_stays",
+		about: func(b *broker) bool { return !b.Alive && !b.dead },
+		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
+			return t.planned() && slices.Contains(t.after[p], b.ID)
+		},
+		summary: "Broker %d is down and keeps replicas of %s",
+		detail:  "It may come back with them: %s. To rebuild them on other brokers, set drain = true for the broker.",
+	}, {
+		code:  "rack_unknown",
+		about: func(b *broker) bool { return b.isDown() && b.Rack == "" },
+		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
+			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
+		},
+		summary: "Broker %d is down and its rack is unknown, so ballast cannot move %s",
+		detail:  "They have a replica on it: %s. Declare the broker's rack, or drain it.",
+	}, {
+		code:    "leaders_stay",
+		about:   func(b *broker) bool { return b.Alive && b.noLeaders },
+		stays:   func(c *cluster, t *topic, p int, b *broker) bool { return c.firstAlive(t.after[p]) == b.ID },
+		summary: "Broker %d will still lead %s",
+		detail: "No other broker has an in-sync replica, or this plan does not change the topic: %s. " +
+			"They are unavailable while the broker is down.",
+	}, {
+		code:  "broker_cordoned",
+		about: func(b *broker) bool { return b.Cordoned && !b.drains && !b.closed },
+		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
+			return t.planned() && p < len(t.livePartitions()) && slices.Contains(t.live.Partitions[p].Replicas, b.ID)
+		},
+		summary: "Broker %d is cordoned, so ballast cannot change %s",
+		detail: "They have a replica on it: %s. To move them away, declare drain = true for the broker. " +
+			"To remove the cordon, declare drain = false.",
+	},
+}
+
+func warnStayingPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
+	for _, w := range brokerWarnings {
+		for i := range c.brokers {
+			b := &c.brokers[i]
+			if !w.about(b) {
+				continue
+			}
+			var names []string
+			for _, t := range topics {
+				names = append(names, t.partitionsWhere(func(p int) bool { return w.stays(c, t, p, b) })...)
+			}
+			if len(names) > 0 {
+				r.warn(w.code, "", b.source,
+					fmt.Sprintf(w.summary, b.ID, phrase.Count(len(names), "partition")),
+					fmt.Sprintf(w.detail, phrase.List("%s", names)))
+			}
+		}
+	}
+}
+
+// warnLostPartitions names the partitions whose data was only on brokers that are dead for good.
+func warnLostPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
+	warn := func(names []string, advice string) {
+		if len(names) > 0 {
+			r.warn("partitions_lost", "", config.Source{},
+				fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(names), "partition"), phrase.List("%s", names)),
+				"No live broker has an in-sync replica, so they stay unavailable unless a dead one comes back. "+advice)
+		}
+	}
+	var ordinary []string
+	for _, t := range topics {
+		var names []string
+		for i := range t.livePartitions() {
+			if p := &t.live.Partitions[i]; isLost(c.topology, p) {
+				names = append(names, partitionName(t.name, p.ID))
+			}
+		}
+		if kind, _ := config.SpecialTopicOf(t.name); kind != nil {
+			warn(names, "Keep the topic: "+kind.Owner+" needs its other partitions. "+
+				"To continue without the lost data, start an empty broker with the id of the dead one.")
+		} else {
+			ordinary = append(ordinary, names...)
+		}
+	}
+	warn(ordinary, "To continue without their data, delete the topic and create it again.")
+}
