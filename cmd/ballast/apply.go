@@ -47,7 +47,7 @@ func applyCommand() *cli.Command {
 			boolFlag("resume", "continue the run that stopped"),
 			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)", ""),
 			stringFlag("report", "write the result to `FILE` as Markdown", ""),
-			durationFlag("max-duration", "start only work that can finish within `TIME`, such as 5h, then exit with 3"),
+			timeLimitFlag("max-duration", "start only work that can finish within `TIME`, such as 5h, then exit with 3"),
 			listFlag("target", "apply only `ADDRESS`, such as topic.NAME, team.NAME, broker.ID or balance; * matches any text (repeatable)"),
 			trafficFlag(),
 			fullFlag(),

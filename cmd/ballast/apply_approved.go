@@ -30,7 +30,7 @@ const mergeTrafficWindow = 15 * time.Second
 
 // usesApprovals reports whether -approved is set. An empty environment variable is not.
 func usesApprovals(c *cli.Context) bool {
-	return given(c, "approved") || strings.Join(c.StringSlice("approved"), "") != ""
+	return strings.Join(c.StringSlice("approved"), "") != ""
 }
 
 // planApproved plans what the files of -approved approve and earlier runs have left open.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strconv"
@@ -62,13 +63,45 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 	return nil
 }
 
+// givenFlags yields the name and the value of each flag on the command line. A flag without a
+// value has "true".
+func givenFlags(c *cli.Context) iter.Seq2[string, string] {
+	line := c.Lineage()[1].Args().Tail() // in the order of reorderArgs
+	return func(yield func(name, value string) bool) {
+		for _, arg := range line[:slices.Index(line, "--")] {
+			name, value, hasValue := strings.Cut(strings.TrimPrefix(arg, "-"), "=")
+			if !hasValue {
+				value = "true"
+			}
+			if !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
 // given reports whether a flag is on the command line, not only in the environment.
-func given(c *cli.Context, name string) bool {
-	line := c.Lineage()[1].Args().Slice() // as arranged
-	return slices.ContainsFunc(line[:slices.Index(line, "--")], func(arg string) bool {
-		flag, _, _ := strings.Cut(arg, "=")
-		return flag == "-"+name
-	})
+func given(c *cli.Context, flag string) bool {
+	for name := range givenFlags(c) {
+		if name == flag {
+			return true
+		}
+	}
+	return false
+}
+
+// refuseEmptyFlags checks the command line before an action. An empty value usually comes from a
+// shell variable that is not set. If it counted as no flag, -target "" would apply everything,
+// and -sandbox "" would change the real cluster.
+func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		for name, value := range givenFlags(c) {
+			if len(addresses(value)) == 0 {
+				return fail("-"+name+" is empty", "Nothing was written. Give the flag a value, or leave it out.")
+			}
+		}
+		return action(c)
+	}
 }
 
 // unknownCommand reports that the command of the first argument does not exist.

@@ -43,6 +43,18 @@ func durationFlag(name, usage string) *cli.GenericFlag {
 	return &cli.GenericFlag{Name: name, Usage: usage, Value: new(duration), EnvVars: variable(name)}
 }
 
+// timeLimitFlag is a durationFlag that refuses 0, which would mean no limit at all.
+func timeLimitFlag(name, usage string) cli.Flag {
+	f := durationFlag(name, usage)
+	f.Action = func(c *cli.Context, _ any) error {
+		if c.Duration(name) == 0 {
+			return fail("Invalid -"+name, "Use a time above 0. For no limit, leave out the flag.")
+		}
+		return nil
+	}
+	return f
+}
+
 // duration is the value of a flag such as "90s" or "7d".
 type duration time.Duration
 
@@ -146,7 +158,7 @@ func snapshotFlag() cli.Flag {
 }
 
 func maxSnapshotAgeFlag() cli.Flag {
-	return durationFlag("max-snapshot-age", "refuse a snapshot older than `AGE`, such as 24h")
+	return timeLimitFlag("max-snapshot-age", "refuse a snapshot older than `AGE`, such as 24h")
 }
 
 func configFlag() cli.Flag {

@@ -184,14 +184,11 @@ func skipInvalidNames(c *cli.Context, snap *state.Snapshot) {
 
 // importDir returns the directory to write to, from -out-dir or the argument.
 func importDir(c *cli.Context) (string, error) {
-	if !c.IsSet("out-dir") {
+	if c.String("out-dir") == "" {
 		return directory(c), nil
 	}
 	if c.NArg() > 0 {
 		return "", fail("-out-dir and DIR cannot be used together", "Leave out one of them.")
-	}
-	if c.String("out-dir") == "" {
-		return "", fail("-out-dir is empty", "Leave it out to use the current directory.")
 	}
 	return c.String("out-dir"), nil
 }

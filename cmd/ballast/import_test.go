@@ -76,8 +76,8 @@ func TestAnImportHasNoChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { box.Close() })
-		importsToNoChanges(t, box.Bootstrap(), "")
-		importsToNoChanges(t, box.Bootstrap(), ".")
+		importsToNoChanges(t, box.Bootstrap())
+		importsToNoChanges(t, box.Bootstrap(), "-separator", ".")
 	}
 }
 
@@ -109,10 +109,10 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 	if err := live.AwaitTopics(t.Context(), names...); err != nil {
 		t.Fatal(err)
 	}
-	importsToNoChanges(t, live.Bootstrap(), "")
+	importsToNoChanges(t, live.Bootstrap())
 }
 
-func importsToNoChanges(t *testing.T, bootstrap []string, separator string) {
+func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "prod")
 	verb := func(args ...string) string {
@@ -123,9 +123,9 @@ func importsToNoChanges(t *testing.T, bootstrap []string, separator string) {
 		}
 		return out
 	}
-	verb("import", "-bootstrap", strings.Join(bootstrap, ","), "-separator", separator)
+	verb(append([]string{"import", "-bootstrap", strings.Join(bootstrap, ",")}, flags...)...)
 	verb("fmt", "-check")
 	if plan := verb("plan", "-detailed-exitcode"); !strings.Contains(plan, "No changes. 200 topics match their declarations") {
-		t.Errorf("separator %q:\n%s", separator, plan)
+		t.Errorf("with %q:\n%s", flags, plan)
 	}
 }

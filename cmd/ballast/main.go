@@ -57,6 +57,7 @@ func newApp() *cli.App {
 		OnUsageError:              explainFlagError,
 	}
 	for _, c := range app.Commands {
+		c.Action = refuseEmptyFlags(c.Action)
 		c.HideHelpCommand = true
 		c.CustomHelpTemplate = commandHelp
 		c.OnUsageError = explainFlagError

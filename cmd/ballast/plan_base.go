@@ -41,7 +41,7 @@ func planFromBase(c *cli.Context, dir, baseDir string) *planning {
 // checkBase refuses a -base that is not a directory: a typo must not widen the scope.
 func checkBase(c *cli.Context) error {
 	dir := c.String("base")
-	if dir == "" && !given(c, "base") {
+	if dir == "" {
 		return nil
 	}
 	if _, err := os.ReadDir(dir); err != nil {
