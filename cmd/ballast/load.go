@@ -50,12 +50,22 @@ func loadAll(c *cli.Context, dir string) (*config.Loaded, error) {
 	return l, nil
 }
 
-// loadAny is loadAll for commands that work without a configuration, too.
+// loadAny is loadAll for commands that work without a configuration, too. The directory must
+// exist: a typo must not skip the policies and the cluster_id.
 func loadAny(c *cli.Context, dir string) (*config.Loaded, error) {
-	if files, _ := hclFiles(dir); len(files) == 0 {
-		return noConfiguration(), nil
+	if hasConfiguration(dir) {
+		return loadAll(c, dir)
 	}
-	return loadAll(c, dir)
+	createsDir := c.Command.Name == "import"
+	if _, err := os.ReadDir(dir); err != nil && !createsDir {
+		return nil, fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
+	}
+	return noConfiguration(), nil
+}
+
+func hasConfiguration(dir string) bool {
+	_, err := hclFiles(dir)
+	return err == nil
 }
 
 // loadForCluster is loadAll for commands that only need a cluster. If flags name it, they work
