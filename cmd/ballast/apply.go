@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,26 +68,51 @@ type applyRun struct {
 }
 
 func runApply(c *cli.Context) error {
-	dir, file, err := planArgument(c)
-	if err != nil {
+	if err := reportOutput.check(c.String("report")); err != nil {
 		return err
 	}
-	r := &applyRun{planning: &planning{}, c: c, dir: dir}
-	if err := r.checkFlags(); err != nil {
-		return err
-	}
+	r := &applyRun{planning: &planning{}, c: c, throttle: throttleOf(c)}
 	defer r.close()
-	switch {
-	case c.Bool("resume") && file != "":
-		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
-	case given(c, "traffic") && (c.Bool("resume") || file != ""):
-		return fail("-traffic cannot be used with -resume or a PLAN_FILE", "The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
-	case c.Bool("resume"):
-		return r.resume()
-	case file == "":
-		return r.planAndApply()
+	result, err := r.execute()
+	if err != nil {
+		return r.endRefused(err)
 	}
-	return r.applyFile(file)
+	return r.end(result)
+}
+
+// execute finds the plan, checks it and applies it. An error means that nothing was written.
+func (r *applyRun) execute() (apply.Result, error) {
+	dir, file, err := planArgument(r.c)
+	if err != nil {
+		return apply.Result{}, err
+	}
+	r.dir = dir
+	if err := r.prepare(file); err != nil {
+		return apply.Result{}, err
+	}
+	if err := r.useJournal(); err != nil {
+		return apply.Result{}, err
+	}
+	result, err := runInterruptibly(r.c, &r.live, eventView(r.c), r.applyPlan)
+	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
+		r.printDifferences()
+		refusal.Next = "Plan again, review the new plan, and apply it: " + planAgain(r.plan, file, r.dir)
+	}
+	return result, err
+}
+
+// prepare connects to the cluster and gets the plan. file is the PLAN_FILE, or "".
+func (r *applyRun) prepare(file string) error {
+	if err := checkApplyFlags(r.c, file); err != nil {
+		return err
+	}
+	switch {
+	case r.c.Bool("resume"):
+		return r.connect() // the plan is in the journal, and approve gets it
+	case file != "":
+		return r.prepareSavedPlan(file)
+	}
+	return r.prepareNewPlan()
 }
 
 func (r *applyRun) close() {
@@ -98,30 +122,45 @@ func (r *applyRun) close() {
 	}
 }
 
-// checkFlags checks the flags that can be checked alone.
-func (r *applyRun) checkFlags() error {
-	c := r.c
-	if text := c.String("throttle"); text != "" {
-		t, _ := config.ParseThrottle(text) // the flag has checked it
-		r.throttle = &t
-	}
+// checkApplyFlags refuses flags that contradict each other or the PLAN_FILE.
+func checkApplyFlags(c *cli.Context, file string) error {
+	rehearses := c.String("sandbox") != ""
+	resumes := c.Bool("resume")
+	hasTargets := len(targets(c)) > 0
 	switch {
 	case given(c, "bootstrap") && given(c, "sandbox"):
 		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
-	case given(c, "speed") && c.String("sandbox") == "":
+	case given(c, "speed") && !rehearses:
 		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
-	case c.Bool("resume") && c.String("sandbox") != "":
+	case resumes && rehearses:
 		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
-	case c.Bool("resume") && given(c, "approved"):
+	case resumes && given(c, "approved"):
 		return fail("-resume and -approved cannot be used together", "-resume continues a plan that was approved when it began. To plan again, leave out -resume.")
-	case c.Bool("resume") && len(targets(c)) > 0:
+	case resumes && hasTargets:
 		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
+	case resumes && file != "":
+		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
+	case given(c, "traffic") && (resumes || file != ""):
+		return fail("-traffic cannot be used with -resume or a PLAN_FILE", "The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
+	case file != "" && given(c, "approved"):
+		return fail("-approved cannot be used with a PLAN_FILE", "A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shellWord(file))
+	case file != "" && hasTargets:
+		return fail("-target cannot be used with a PLAN_FILE", "A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shellWord(file))
 	}
-	return reportOutput.check(c.String("report"))
+	return nil
 }
 
-// planAndApply plans from a configuration, asks, and applies the plan.
-func (r *applyRun) planAndApply() error {
+// throttleOf returns the value of -throttle, or nil if it is not set.
+func throttleOf(c *cli.Context) *config.Throttle {
+	if c.String("throttle") == "" {
+		return nil
+	}
+	throttle, _ := config.ParseThrottle(c.String("throttle")) // the flag has checked it
+	return &throttle
+}
+
+// prepareNewPlan plans from the configuration, shows the plan, and gets its approval.
+func (r *applyRun) prepareNewPlan() error {
 	c := r.c
 	if err := r.startRehearsal(); err != nil {
 		return err
@@ -140,37 +179,24 @@ func (r *applyRun) planAndApply() error {
 	}
 	fmt.Fprintln(c.App.Writer)
 	r.printDiagnostics(c, formatText)
-	return runInOrder(r.checkPlan, r.checkApproval, r.run)
+	if err := r.checkPlan(); err != nil {
+		return err
+	}
+	return r.checkApproval()
 }
 
-// applyFile applies a saved plan. It was reviewed, so nobody is asked.
-func (r *applyRun) applyFile(file string) (err error) {
-	if given(r.c, "approved") {
-		return fail("-approved cannot be used with a PLAN_FILE", "A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shellWord(file))
-	}
-	if len(targets(r.c)) > 0 {
-		return fail("-target cannot be used with a PLAN_FILE", "A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", file)
-	}
+// prepareSavedPlan reads a saved plan. It was reviewed, so nobody is asked.
+func (r *applyRun) prepareSavedPlan(file string) (err error) {
 	if r.plan, err = readPlan(file); err != nil {
 		return err
 	}
-	err = runInOrder(r.checkPlan, r.connect, r.useJournalOfPlan, r.run)
-	var refusal *apply.Refusal
-	if errors.As(err, &refusal) && refusal.Code == "stale_plan" {
-		r.printDifferences()
-		refusal.Next = "Plan again, review the new plan, and apply it: " + planAgain(r.plan, file, r.dir)
+	if err := r.checkPlan(); err != nil {
+		return err
 	}
-	return err
-}
-
-// runInOrder runs steps until one fails.
-func runInOrder(steps ...func() error) error {
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := r.connect(); err != nil {
+		return err
 	}
-	return nil
+	return r.useJournalOfPlan()
 }
 
 // printDifferences shows how a new plan would differ from the reviewed one.
@@ -215,24 +241,29 @@ func (r *applyRun) connect() error {
 	return err
 }
 
-// resume continues with the journal's plan, which run gives to approve.
-func (r *applyRun) resume() error { return runInOrder(r.connect, r.run) }
+// end reports how a run has ended, and returns its exit code.
+func (r *applyRun) end(result apply.Result) error {
+	leftOut := r.leftOut(result.Wrote)
+	switch {
+	case leftOut == nil:
+		return afterWrites(r.c, result.Exit, r.writeReport(result, nil), r.printResult(result))
+	case result.Exit == apply.ExitDone && !result.Wrote:
+		return r.endRefused(leftOut)
+	}
+	return afterWrites(r.c, apply.ExitStopped, r.printResult(result), leftOut, r.writeReport(result, leftOut))
+}
 
-// run applies the plan, or the journal's, and prints how it ended.
-func (r *applyRun) run() error {
-	c := r.c
-	if err := r.useJournal(); err != nil {
+// endRefused reports why nothing was written. Every refusal replaces the file of -report, which
+// could otherwise show the success of an earlier run.
+func (r *applyRun) endRefused(reason error) error {
+	report(r.c.App, reason)
+	if errors.Is(reason, exit(exitError)) { // the errors are already printed
+		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
+	}
+	if err := r.writeReport(apply.Result{Exit: apply.ExitRefused}, reason); err != nil {
 		return err
 	}
-	result, err := runInterruptibly(c, &r.live, eventView(c), r.applyPlan)
-	if err != nil {
-		result.Exit = apply.ExitRefused
-		return cmp.Or(r.writeReport(result, err), err)
-	}
-	if refusal := r.leftOut(result.Wrote); refusal != nil {
-		return r.endWithRefusal(result, refusal)
-	}
-	return afterWrites(c, result.Exit, r.writeReport(result, nil), r.printResult(result))
+	return exit(exitError)
 }
 
 // useJournal opens the journal that the run writes to. That of a saved plan or a rehearsal can

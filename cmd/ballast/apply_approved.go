@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -159,14 +158,4 @@ func (r *applyRun) leftOut(wrote bool) error {
 	first := slices.Min(slices.Collect(maps.Keys(d.Refused)))
 	return fail("Some changes ask for more than was approved", "%s\nThey count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
 		strings.Join(lines, "\n"), commandLine(r.dir, "ballast", "apply", "-target", string(first)))
-}
-
-// endWithRefusal reports the addresses that were left out, after the others were applied.
-func (r *applyRun) endWithRefusal(result apply.Result, refusal error) error {
-	if result.Exit == apply.ExitDone && !result.Wrote {
-		result.Exit = apply.ExitRefused
-		report(r.c.App, refusal)
-		return cmp.Or[error](r.writeReport(result, refusal), exit(exitError))
-	}
-	return afterWrites(r.c, apply.ExitStopped, r.printResult(result), refusal, r.writeReport(result, refusal))
 }

@@ -266,7 +266,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, again stri
 	}
 	var b, result bytes.Buffer
 	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
-	if p != nil {
+	if p != nil && p.Cluster.ID != "" {
 		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n", code(p.Digest), escapeMarkdown(p.Cluster.Name), escapeMarkdown(p.Cluster.ID), escapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
