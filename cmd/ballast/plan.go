@@ -51,7 +51,7 @@ func runPlan(c *cli.Context) error {
 	dir := directory(c)
 	format := formatOf(c)
 	out := c.String("out")
-	if err := errors.Join(planOutput.check(out), checkSource(c), checkBase(c)); err != nil {
+	if err := errors.Join(planOutput.check(out), checkSource(c), checkBase(c), checkExplain(c)); err != nil {
 		return err
 	}
 	var m *planning
@@ -124,13 +124,26 @@ func nextAfterPlan(p *plans.Plan, file, dir string) string {
 	return "To apply exactly this plan: " + commandLine(".", "ballast", "apply", file)
 }
 
+// checkExplain refuses flags that -explain would ignore.
+func checkExplain(c *cli.Context) error {
+	if c.String("explain") == "" {
+		return nil
+	}
+	for _, name := range []string{"out", "check", "detailed-exitcode"} {
+		if given(c, name) {
+			return fail("-"+name+" has no effect with -explain", "Leave out one of them.")
+		}
+	}
+	if format := formatOf(c); format != formatText && format != formatJSON {
+		return fail("-explain supports only text and json", "Leave out -format.")
+	}
+	return nil
+}
+
 // explain prints the reasons for the placement of one partition.
 func (m *planning) explain(c *cli.Context) error {
-	switch format := formatOf(c); {
-	case format != formatText && format != formatJSON:
-		return fail("-explain supports only text and json", "Leave out -format.")
-	case m.snapshot == nil:
-		m.printDiagnostics(c, format)
+	if m.snapshot == nil {
+		m.printDiagnostics(c, formatOf(c))
 		return exit(exitError)
 	}
 	topic, partition, err := planner.ParsePartition(c.String("explain"))
