@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -60,7 +59,7 @@ func applyCommand() *cli.Command {
 type applyRun struct {
 	*planning // the plan is nil with -resume until the journal is read
 	c         *cli.Context
-	dir       string           // that has the configuration
+
 	throttle  *config.Throttle // of -throttle, or nil
 	rehearsal *rehearsal       // of -sandbox, or nil
 	decision  *review.Decision // of -approved, or nil
@@ -96,7 +95,7 @@ func (r *applyRun) execute() (apply.Result, error) {
 	result, err := runInterruptibly(r.c, &r.live, eventView(r.c), r.applyPlan)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
 		r.printDifferences()
-		refusal.Next = "Plan again, review the new plan, and apply it: " + planAgain(r.plan, file, r.dir)
+		refusal.Next = "Plan again, review the new plan, and apply it: " + r.planAgain(file)
 	}
 	return result, err
 }
@@ -204,7 +203,7 @@ func (r *applyRun) printDifferences() {
 	m := newPlanning(r.c, r.dir, nil, nil)
 	defer m.close()
 	m.options.Scope = r.plan.Scope
-	if !m.observe(r.c, r.dir) {
+	if !m.observe(r.c) {
 		return
 	}
 	m.plan = m.planWithin(r.c, m.loaded.Desired, r.plan.Scope)
@@ -217,16 +216,16 @@ func (r *applyRun) printDifferences() {
 	fmt.Fprintln(r.c.App.ErrWriter)
 }
 
-// planAgain returns the command that makes a saved plan again.
-func planAgain(p *plans.Plan, file, dir string) string {
-	words := []string{"ballast", "plan"}
-	if p.Review != nil {
-		words = append(words, "-base", "BASE_DIR")
+// planAgain returns the command that makes the plan again, and saves it to a file.
+func (r *applyRun) planAgain(file string) string {
+	var flags []string
+	if r.plan.Review != nil {
+		flags = append(flags, "-base", "BASE_DIR")
 	}
-	for _, t := range p.Targets {
-		words = append(words, "-target", t)
+	for _, target := range r.plan.Targets {
+		flags = append(flags, "-target", target)
 	}
-	return commandLine(dir, append(words, "-out", file)...)
+	return r.suggest(r.c, "plan", append(flags, "-out", file)...)
 }
 
 // connect connects to the cluster of the configuration, or to the rehearsal's.
@@ -243,6 +242,10 @@ func (r *applyRun) connect() error {
 
 // end reports how a run has ended, and returns its exit code.
 func (r *applyRun) end(result apply.Result) error {
+	if r.rehearsal != nil {
+		result.CanResume = false
+		result.CanCancel = false
+	}
 	leftOut := r.leftOut(result.Wrote)
 	switch {
 	case leftOut == nil:
@@ -268,31 +271,20 @@ func (r *applyRun) endRefused(reason error) error {
 
 // useJournal opens the journal that the run writes to. That of a saved plan or a rehearsal can
 // differ from the configuration's.
-func (r *applyRun) useJournal() (err error) {
-	declared := r.loaded.Desired.Journal
-	dir := r.dir
+func (r *applyRun) useJournal() error {
 	switch {
 	case r.rehearsal != nil:
-		declared = config.Journal{}
-		dir = r.rehearsal.dir
+		return r.openLocalJournal(r.rehearsal.dir)
 	case r.decision != nil:
-		return nil // it is locked since before the plan was made
+		return nil // it was locked before the plan was made
 	}
-	if r.journal != nil {
-		r.journal.Close()
-	}
-	r.journal, err = openJournal(r.c, declared, dir, r.Client, leavingBrokers(r.loaded.Desired, r.plan))
-	return err
+	return r.openJournal(r.c, r.plan)
 }
 
 // printResult prints how the run ended.
 func (r *applyRun) printResult(result apply.Result) error {
 	c := r.c
-	if r.rehearsal != nil {
-		result.CanResume = false
-		result.CanCancel = false
-	}
-	if err := render.Result(c.App.Writer, result, r.resumeArgs(), view(c)); err != nil {
+	if err := render.Result(c.App.Writer, result, r.view(c)); err != nil {
 		return err
 	}
 	if r.rehearsal != nil {
@@ -355,21 +347,5 @@ func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) 
 
 // writeReport writes the file of -report.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
-	return reportOutput.write(r.c, r.c.String("report"), func(w io.Writer) error { return render.Report(w, r.plan, result, failed, r.resumeArgs()) })
-}
-
-// resumeArgs returns the flags and the directory that commands which continue this run need.
-func (r *applyRun) resumeArgs() string {
-	var words []string
-	if r.rehearsal == nil {
-		words = connectionArgs(r.c)
-	}
-	for _, file := range r.c.StringSlice("var-file") {
-		words = append(words, "-var-file", file)
-	}
-	for _, v := range r.c.StringSlice("var") {
-		name, _, _ := strings.Cut(v, "=") // the value can be a secret
-		words = append(words, "-var", name+"=…")
-	}
-	return commandLine(r.dir, words...)
+	return reportOutput.write(r.c, r.c.String("report"), func(w io.Writer) error { return render.Report(w, r.plan, result, failed, r.view(r.c)) })
 }

@@ -39,7 +39,7 @@ func (r *applyRun) planApproved() {
 	r.trafficWindow = mergeTrafficWindow
 	merge := &review.Merge{Desired: r.loaded.Desired, Drift: &plans.Plan{}}
 	r.beforeRead = func() error { return r.readApprovals(merge) }
-	if !r.observe(c, r.dir) {
+	if !r.observe(c) {
 		return
 	}
 	within, unknownTargets := planner.ScopeOf(merge.Desired, r.snapshot, planner.Options{Targets: targets(c)})
@@ -157,5 +157,5 @@ func (r *applyRun) leftOut(wrote bool) error {
 	}
 	first := slices.Min(slices.Collect(maps.Keys(d.Refused)))
 	return fail("Some changes ask for more than was approved", "%s\nThey count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
-		strings.Join(lines, "\n"), commandLine(r.dir, "ballast", "apply", "-target", string(first)))
+		strings.Join(lines, "\n"), r.suggest(r.c, "apply", "-target", string(first)))
 }

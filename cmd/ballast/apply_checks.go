@@ -38,7 +38,7 @@ func (r *applyRun) approve(p *plans.Plan, live *state.Snapshot) error {
 func (r *applyRun) checkPlan() error {
 	p := r.plan
 	if want := r.c.String("expect-digest"); want != "" && want != p.Digest {
-		return fail("This is not the expected plan", "Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s", p.Digest, config.Safe(want), commandLine(r.dir, "ballast", "plan"))
+		return fail("This is not the expected plan", "Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s", p.Digest, config.Safe(want), r.suggest(r.c, "plan"))
 	}
 	return apply.CheckPlan(p)
 }
@@ -63,7 +63,7 @@ func (r *applyRun) checkDeclared(resumed bool) error {
 		}
 	}
 	if what := planner.Undeclared(d, p); what != "" {
-		return fail(name+what+", but the configuration does not", "Nothing was written. To make a new plan: %s", commandLine(r.dir, "ballast", "apply"))
+		return fail(name+what+", but the configuration does not", "Nothing was written. To make a new plan: %s", r.suggest(r.c, "apply"))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	diags := planner.Judge(r.loaded.Desired, r.plan, snap)
 	r.loaded.Print(r.c.App.ErrWriter, render.Alike(diags), diagnosticView(r.c))
 	if config.HasErrors(diags) {
-		return fail("This plan fails policies and cannot be applied", "Nothing was written. Correct the configuration and plan again: ballast plan -out FILE")
+		return fail("This plan fails policies and cannot be applied", "Nothing was written. Correct the configuration and plan again: %s", r.planAgain("FILE"))
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (r *applyRun) useJournalOfPlan() error {
 	planned := r.plan.Journal
 	declared := &r.loaded.Desired.Journal
 	if len(r.loaded.Desired.Files) > 0 && (declared.Backend != planned.Backend || declared.Topic != planned.Topic) {
-		return fail("The journal has moved since the plan was made", "The plan uses %s, the configuration %s. Nothing was written. Plan again: ballast plan -out FILE", describeJournal(planned), describeJournal(*declared))
+		return fail("The journal has moved since the plan was made", "The plan uses %s, the configuration %s. Nothing was written. Plan again: %s", describeJournal(planned), describeJournal(*declared), r.planAgain("FILE"))
 	}
 	declared.Backend = planned.Backend
 	declared.Topic = planned.Topic

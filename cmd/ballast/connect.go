@@ -15,7 +15,8 @@ import (
 
 // live is a cluster with the configuration and the journal that belong to it.
 type live struct {
-	*kafka.Client // nil until it is connected
+	*kafka.Client        // nil until it is connected
+	dir           string // of the configuration
 	loaded        *config.Loaded
 	journal       *journal.Journal // nil until it is opened
 }
@@ -35,7 +36,7 @@ func openLive(c *cli.Context, dir string) (*live, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.journal, err = openJournal(c, l.loaded.Desired.Journal, dir, l.Client, leavingBrokers(l.loaded.Desired, nil)); err != nil {
+	if err := l.openJournal(c, nil); err != nil {
 		l.close()
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func connect(c *cli.Context, dir string) (*live, error) {
 	if err != nil {
 		return nil, inSource(loaded, err)
 	}
-	return &live{Client: client, loaded: loaded}, nil
+	return &live{Client: client, dir: dir, loaded: loaded}, nil
 }
 
 // dial connects to the cluster of a configuration, or to the one of -bootstrap.

@@ -16,25 +16,13 @@ import (
 	"ballast/state/kafka/credentials"
 )
 
-// connectionFlags are the flags that say how to reach a cluster.
-var connectionFlags = []string{"bootstrap", "command-config"}
-
 func commandConfigFlag() cli.Flag {
 	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`", "")
 }
 
 // flagsNameCluster reports whether a command can connect without a configuration.
-func flagsNameCluster(c *cli.Context) bool { return len(connectionArgs(c)) > 0 }
-
-// connectionArgs returns the connectionFlags that are set, for a command to suggest.
-func connectionArgs(c *cli.Context) []string {
-	var args []string
-	for _, flag := range connectionFlags {
-		if value := c.String(flag); value != "" {
-			args = append(args, "-"+flag, value)
-		}
-	}
-	return args
+func flagsNameCluster(c *cli.Context) bool {
+	return c.String("bootstrap") != "" || c.String("command-config") != ""
 }
 
 // clusterOfFlags returns a cluster block for a new configuration in a directory. It connects

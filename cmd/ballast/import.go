@@ -122,7 +122,7 @@ func addBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snapsho
 		}
 	}
 	fmt.Fprintf(c.App.ErrWriter, "Imported %s into %s. Next: `%s`, which has no changes.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), planAfterImport(c, dir, len(l.Desired.Files) > 0))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, l))
 	return nil
 }
 
@@ -156,7 +156,7 @@ func updateBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snap
 	left := importer.Update(after, snap, o).Warnings // with the lines of the new texts
 	after.Print(c.App.ErrWriter, left, diagnosticView(c))
 	fmt.Fprintf(c.App.ErrWriter, "Updated %s in %s. Next: `%s`, which shows what still differs.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), planAfterImport(c, dir, true))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, l))
 	return nil
 }
 
@@ -210,14 +210,8 @@ func writeImported(c *cli.Context, dir string, f importer.File) error {
 	return err
 }
 
-// planAfterImport returns the command that plans with the same source. A new
-// configuration has the addresses of -bootstrap itself.
-func planAfterImport(c *cli.Context, dir string, existed bool) string {
-	words := []string{"ballast", "plan"}
-	if file := c.String("snapshot"); file != "" {
-		words = append(words, "-snapshot", file)
-	} else if existed {
-		words = append(words, connectionArgs(c)...)
-	}
-	return commandLine(dir, words...)
+// suggestPlan returns the command that plans what import or init has written.
+func suggestPlan(c *cli.Context, dir string, loaded *config.Loaded) string {
+	written := live{dir: dir, loaded: loaded}
+	return written.suggest(c, "plan")
 }

@@ -40,7 +40,7 @@ func runInit(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, config.Safe(file))
-	fmt.Fprintln(c.App.ErrWriter, "Next: declare topics in it, then run `ballast plan`.")
+	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", suggestPlan(c, directory(c), noConfiguration()))
 	return nil
 }
 

@@ -21,51 +21,64 @@ func localJournalFlag() cli.Flag {
 	return stringFlag("local-journal", "use a journal in `DIR` instead of the configured one; it locks out no other machine", "")
 }
 
-// openJournal opens the journal that a configuration declares, or the file next to the
-// configuration, unless -local-journal names another. It writes nothing. A journal's topic
-// is not created on the brokers that are leaving.
-func openJournal(c *cli.Context, j config.Journal, dir string, client *kafka.Client, leaving []state.BrokerID) (*journal.Journal, error) {
-	ctx := c.Context
-	if j.Backend != config.KafkaJournal && c.String("sandbox") == "" {
-		// CI jobs keep it outside of the checkout, where a pull request cannot plant one.
-		dir = cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), dir)
+// openJournal opens the journal that the configuration declares, unless -local-journal names
+// another. It writes nothing. p is the plan to apply, or nil.
+func (l *live) openJournal(c *cli.Context, p *plans.Plan) error {
+	declared := l.loaded.Desired.Journal
+	switch {
+	case c.String("local-journal") != "":
+		return l.openLocalJournal(c.String("local-journal"))
+	case declared.Backend != config.KafkaJournal:
+		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
+		return l.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), l.dir))
 	}
-	if local := c.String("local-journal"); local != "" && c.String("sandbox") == "" {
-		j = config.Journal{Backend: config.LocalJournal}
-		dir = local
-	}
-	if _, err := os.Stat(dir); err != nil { // a lock would create it
-		return nil, fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration, which also has the journal.", err)
-	}
-	var log journal.Log
-	var err error
-	if j.Backend == config.KafkaJournal {
-		log, err = client.OpenLog(ctx, kafka.LogOptions{Topic: j.Topic, Avoid: leaving, Advice: localJournalAdvice(c, dir)})
-	} else {
-		log, err = journal.OpenFile(dir, client.ClusterID())
-	}
-	if ctx.Err() != nil {
-		return nil, interrupted()
+	log, err := l.OpenLog(c.Context, kafka.LogOptions{
+		Topic:  declared.Topic,
+		Avoid:  leavingBrokers(l.loaded.Desired, p),
+		Advice: l.localJournalAdvice(c),
+	})
+	if c.Err() != nil {
+		return interrupted()
 	}
 	if err != nil {
-		return nil, fail("Cannot open the journal", "%v", err)
+		return fail("Cannot open the journal", "%v", err)
 	}
-	return journal.Open(log, client.ClusterID()), nil
+	l.setJournal(log)
+	return nil
+}
+
+func (l *live) openLocalJournal(dir string) error {
+	if _, err := os.Stat(dir); err != nil { // a lock would create it
+		return fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
+	}
+	log, err := journal.OpenFile(dir, l.ClusterID())
+	if err != nil {
+		return fail("Cannot open the journal", "%v", err)
+	}
+	l.setJournal(log)
+	return nil
+}
+
+// setJournal replaces the journal that is open, if any.
+func (l *live) setJournal(log journal.Log) {
+	if l.journal != nil {
+		l.journal.Close()
+	}
+	l.journal = journal.Open(log, l.ClusterID())
 }
 
 // localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
-func localJournalAdvice(c *cli.Context, dir string) string {
-	words := append([]string{"ballast", "apply", "-local-journal", dir}, connectionArgs(c)...)
-	for _, flag := range []string{"var-file", "target"} {
-		for _, value := range c.StringSlice(flag) {
-			words = append(words, "-"+flag, value)
-		}
+func (l *live) localJournalAdvice(c *cli.Context) string {
+	flags := []string{"-local-journal", l.dir}
+	for _, target := range targets(c) {
+		flags = append(flags, "-target", target)
 	}
-	appliesDir := c.Command.Name == "apply" && directory(c) == dir && !c.Bool("resume")
-	if appliesDir && c.Bool("auto-approve") {
-		words = append(words, "-auto-approve")
+	// Confirmation is skipped only if the suggested command does the same as this one.
+	plansTheSame := c.Command.Name == "apply" && directory(c) == l.dir && !c.Bool("resume") && !usesApprovals(c)
+	if plansTheSame && c.Bool("auto-approve") {
+		flags = append(flags, "-auto-approve")
 	}
-	return "Start its brokers, or repair the cluster with a local journal:\n  " + commandLine(dir, words...) +
+	return "Start its brokers, or repair the cluster with a local journal:\n  " + l.suggest(c, "apply", flags...) +
 		"\nA local journal locks nobody out. First make sure that no other run is active"
 }
 

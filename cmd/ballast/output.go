@@ -15,7 +15,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
 	"ballast/state"
 )
 
@@ -148,28 +147,4 @@ func printJSON(c *cli.Context, document any) error {
 	e := json.NewEncoder(render.Visible(c.App.Writer))
 	e.SetIndent("", "  ")
 	return e.Encode(document)
-}
-
-// simpleWord matches words that a shell does not change.
-var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
-
-// shellWord quotes a word for a POSIX shell, if needed.
-func shellWord(text string) string {
-	if simpleWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(config.Safe(text), "'", `'\''`) + "'"
-}
-
-// commandLine returns a command that a user can type. A directory is its last argument,
-// unless it is the current one.
-func commandLine(dir string, words ...string) string {
-	if dir != "." {
-		words = append(words, dir)
-	}
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		quoted[i] = shellWord(word)
-	}
-	return strings.Join(quoted, " ")
 }

@@ -77,7 +77,7 @@ func runPlan(c *cli.Context) error {
 	}
 	m.printDiagnostics(c, format)
 	if out != "" && m.snapshot != nil {
-		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterPlan(m.plan, out, dir))
+		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), m.nextAfterSaving(c, out))
 	} else if out != "" {
 		fmt.Fprintf(c.App.ErrWriter, "\nNo plan was made, so %s was not written.\n", strconv.Quote(out))
 	}
@@ -110,18 +110,17 @@ func (m *planning) printDiagnostics(c *cli.Context, format string) {
 	}
 }
 
-func nextAfterPlan(p *plans.Plan, file, dir string) string {
+// nextAfterSaving says what to do with a saved plan.
+func (m *planning) nextAfterSaving(c *cli.Context, file string) string {
 	switch {
-	case p.Errored:
-		return "It has errors and cannot be applied. To see it again: " + commandLine(".", "ballast", "show", file)
-	case p.Empty():
-		return "To see it again: " + commandLine(".", "ballast", "show", file)
-	case len(plans.Unconfirmed(p)) > 0:
+	case m.plan.Errored:
+		return "It has errors and cannot be applied. To see it again: " + shellLine("ballast", "show", file)
+	case m.plan.Empty():
+		return "To see it again: " + shellLine("ballast", "show", file)
+	case len(plans.Unconfirmed(m.plan)) > 0:
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
-	case dir != ".":
-		return "To apply exactly this plan: " + commandLine(".", "ballast", "apply", "-config", dir, file)
 	}
-	return "To apply exactly this plan: " + commandLine(".", "ballast", "apply", file)
+	return "To apply exactly this plan: " + m.suggestApplyOf(c, file)
 }
 
 // checkExplain refuses flags that -explain would ignore.

@@ -29,7 +29,7 @@ func planFromBase(c *cli.Context, dir, baseDir string) *planning {
 		m.options.Scope = review.Scope(base, m.loaded, &state.Snapshot{})
 		return nil
 	}
-	if !m.observe(c, dir) {
+	if !m.observe(c) {
 		return m
 	}
 	d := m.loaded.Desired

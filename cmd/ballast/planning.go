@@ -30,7 +30,7 @@ type planning struct {
 // one, unless it is nil.
 func makePlan(c *cli.Context, dir string, targets []string, throttle *config.Throttle) *planning {
 	m := newPlanning(c, dir, targets, throttle)
-	if m.observe(c, dir) {
+	if m.observe(c) {
 		m.plan = m.planWithin(c, m.loaded.Desired, plans.Scope{})
 	}
 	return m
@@ -38,7 +38,7 @@ func makePlan(c *cli.Context, dir string, targets []string, throttle *config.Thr
 
 // newPlanning is the first part of makePlan: it loads the configuration.
 func newPlanning(c *cli.Context, dir string, targets []string, throttle *config.Throttle) *planning {
-	m := &planning{live: live{loaded: load(c, dir)}, trafficWindow: defaultTrafficWindow}
+	m := &planning{live: live{dir: dir, loaded: load(c, dir)}, trafficWindow: defaultTrafficWindow}
 	m.options = planner.Options{
 		Tool:              tool(),
 		Targets:           targets,
@@ -53,12 +53,12 @@ func newPlanning(c *cli.Context, dir string, targets []string, throttle *config.
 
 // observe reads the state to plan from. If that fails, it sets a plan with the errors and
 // returns false.
-func (m *planning) observe(c *cli.Context, dir string) bool {
+func (m *planning) observe(c *cli.Context) bool {
 	if m.loaded.Desired == nil {
 		m.plan = planner.Errored(m.options, nil)
 		return false
 	}
-	snap, err := m.read(c, dir)
+	snap, err := m.read(c)
 	if err != nil {
 		m.plan = planner.Errored(m.options, []config.Diagnostic{diagnosticOf(err, "cluster_unreadable")})
 		return false
@@ -80,7 +80,7 @@ func (m *planning) planWithin(c *cli.Context, d *config.Desired, scope plans.Sco
 }
 
 // read reads the snapshot of the flags, or else the cluster and its journal.
-func (m *planning) read(c *cli.Context, dir string) (*state.Snapshot, error) {
+func (m *planning) read(c *cli.Context) (*state.Snapshot, error) {
 	traffic, err := trafficOf(c)
 	if err != nil {
 		return nil, withCode("traffic_invalid", err)
@@ -97,7 +97,7 @@ func (m *planning) read(c *cli.Context, dir string) (*state.Snapshot, error) {
 	if m.Client, err = dial(c, d); err != nil {
 		return nil, withCode("cluster_unreachable", err)
 	}
-	if m.journal, err = openJournal(c, d.Journal, dir, m.Client, leavingBrokers(d, nil)); err != nil {
+	if err := m.openJournal(c, nil); err != nil {
 		return nil, withCode("journal_unusable", err)
 	}
 	if m.beforeRead != nil {

@@ -20,6 +20,7 @@ func interrupted() error { return fail("Interrupted", "Nothing was written.") }
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
 func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error)) (result T, err error) {
+	o.CompleteCommands = l.view(c).CompleteCommands
 	view := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{Cluster: l.Client, Journal: l.journal, Stop: c.Done(), Events: view.Event, Holder: holder(c), LockTimeout: c.Duration("lock-timeout")}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))
@@ -43,6 +44,9 @@ func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do 
 		}
 	}()
 	result, err = do(ctx, env)
+	if refusal, ok := errors.AsType[*apply.Refusal](err); ok {
+		refusal.Next = l.completeCommands(c, refusal.Next)
+	}
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)

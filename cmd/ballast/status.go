@@ -60,7 +60,7 @@ func runStatus(c *cli.Context) error {
 	defer l.close()
 	env := apply.Env{Cluster: measuredCluster{l.Client, traffic}, Journal: l.journal}
 	if c.Bool("watch") {
-		return watchStatus(c, env, l.loaded.Desired)
+		return watchStatus(c, l, env)
 	}
 	r, err := apply.Status(c.Context, env, nil)
 	if err == nil && len(r.Moves) > 0 {
@@ -71,13 +71,12 @@ func runStatus(c *cli.Context) error {
 	if err != nil {
 		return notRead(c, err)
 	}
-	r.UseDeclaredDisks(l.loaded.Desired)
-	return printStatus(c, r)
+	return printStatus(c, l, r)
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster
 // cannot be read for a while.
-func watchStatus(c *cli.Context, env apply.Env, declared *config.Desired) error {
+func watchStatus(c *cli.Context, l *live, env apply.Env) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
 	_, clear := terminal(c.App.Writer)
 	var previous *apply.Report
@@ -89,11 +88,10 @@ func watchStatus(c *cli.Context, env apply.Env, declared *config.Desired) error 
 		case err != nil:
 			fmt.Fprintf(c.App.ErrWriter, "Cannot read the cluster: %s\n", config.Safe(err.Error()))
 		default:
-			r.UseDeclaredDisks(declared)
 			if clear && formatOf(c) == formatText {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")
 			}
-			if err := printStatus(c, r); err != nil {
+			if err := printStatus(c, l, r); err != nil {
 				return err
 			}
 			previous = r
@@ -111,10 +109,11 @@ type statusDocument struct {
 	*apply.Report
 }
 
-func printStatus(c *cli.Context, r *apply.Report) error {
+func printStatus(c *cli.Context, l *live, r *apply.Report) error {
+	r.UseDeclaredDisks(l.loaded.Desired)
 	switch formatOf(c) {
 	case formatText:
-		return render.Status(c.App.Writer, r, view(c))
+		return render.Status(c.App.Writer, r, l.view(c))
 	case formatHTML:
 		return render.StatusHTML(c.App.Writer, tool(), r)
 	}

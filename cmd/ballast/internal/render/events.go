@@ -72,7 +72,7 @@ func (v *Events) Event(e apply.Event) {
 	case apply.EventProgress:
 		message = progressWords(e)
 	case apply.EventWarning:
-		message = "Warning: " + message
+		message = "Warning: " + v.complete(message)
 	case apply.EventGateWaiting:
 		message, holds = v.waiting(e)
 	default:
@@ -164,7 +164,7 @@ func (t *text) holds(indent string, list []apply.Hold) {
 		}
 		t.wrapped(indent, line)
 		if i+1 == n || reasons[i+1][0].Do != holds[0].Do {
-			t.wrapped(indent+"  ", holds[0].Do)
+			t.advice(indent+"  ", holds[0].Do)
 		}
 	}
 	t.folded(indent, len(reasons)-n, "reason", "reasons")

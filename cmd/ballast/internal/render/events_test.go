@@ -54,7 +54,7 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 
 // A drain of thousands of partitions fits on a screen, and always ends with its verdict.
 func TestRoutineEventsAreFolded(t *testing.T) {
-	for o, want := range map[EventOptions]int{
+	for o, want := range map[*EventOptions]int{
 		{Bar: true}:                     1,
 		{Options: Options{Quiet: true}}: 1,
 		{}:                              routineLines + 2,
@@ -62,7 +62,7 @@ func TestRoutineEventsAreFolded(t *testing.T) {
 		{JSON: true}:                    1001,
 	} {
 		var b strings.Builder
-		v := NewEvents(&b, o)
+		v := NewEvents(&b, *o)
 		for range 1000 {
 			v.Event(apply.Event{Kind: apply.EventStepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
 		}

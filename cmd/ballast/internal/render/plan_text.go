@@ -77,7 +77,11 @@ func (t *text) notice(d config.Diagnostic) {
 		colour = red
 	}
 	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+at(d.File, d.Line))
-	if d.Detail != "" {
+	if d.Code == codeUnfinished {
+		for line := range strings.SplitSeq(d.Detail, "\n") {
+			t.advice("  ", line)
+		}
+	} else if d.Detail != "" {
 		t.wrapped("  ", d.Detail)
 	}
 	t.line("")

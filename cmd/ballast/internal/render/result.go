@@ -18,12 +18,12 @@ import (
 )
 
 // Result writes how a run of apply ended. If it stopped early, that is what is left,
-// what continues, and what to type next. The flags in again belong to these commands.
-func Result(w io.Writer, r apply.Result, again string, o Options) error {
+// what continues, and what to type next.
+func Result(w io.Writer, r apply.Result, o Options) error {
 	return write(w, o, func(t *text) {
 		switch {
 		case r.Exit != apply.ExitDone:
-			t.stopped(r, again)
+			t.stopped(r)
 		case counts(r.Counts) == "" && len(r.Applied) == 0:
 			t.line("%s", t.paint(green, "Nothing to do."))
 		case r.Applied[plans.MoveLogDir] > 0:
@@ -58,7 +58,7 @@ func counts(s plans.Summary) string {
 	), ", ")
 }
 
-func (t *text) stopped(r apply.Result, again string) {
+func (t *text) stopped(r apply.Result) {
 	t.painted(red, "", "", "Stopped: "+r.Reason)
 	if done := counts(r.Counts); done != "" {
 		t.wrapped("  ", "Done so far, in "+elapsed(r.Elapsed)+": "+done+".")
@@ -98,14 +98,11 @@ func (t *text) stopped(r apply.Result, again string) {
 	if r.CanResume || r.CanCancel {
 		t.line("")
 	}
-	if again != "" {
-		again = " " + again
-	}
 	if r.CanResume {
-		t.verbatim("To continue:         ballast apply -resume%s", again)
+		t.advice("", "To continue:         ballast apply -resume")
 	}
 	if r.CanCancel {
-		t.verbatim("To cancel the moves: ballast cancel%s", again)
+		t.advice("", "To cancel the moves: ballast cancel")
 	}
 }
 
@@ -118,7 +115,7 @@ func (t *text) heldMinISR(holds []apply.HeldMinISR) {
 			why = " (" + h.Why + ")"
 		}
 		t.wrapped("  ", fmt.Sprintf("min.insync.replicas of topic %q stays lowered%s. The next run restores it. To do that by hand, once all replicas are in sync:", h.Topic, why))
-		t.line("    %s", config.Safe(h.Undo))
+		t.advice("    ", h.Undo)
 	}
 	t.folded("  ", len(holds)-n, "topic", "topics")
 }
@@ -223,7 +220,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 			t.wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+", because a move continues or a broker is down. Run `ballast cancel` again afterwards.")
 		}
 		if n := len(r.Others); n > 0 {
-			t.wrapped("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+". To cancel them, too: ballast cancel -all")
+			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+". To cancel them, too: ballast cancel -all")
 		}
 		if n := len(r.Unordered); n > 0 {
 			t.wrapped("", english.Plural(n, "partition can have", "partitions can have")+" another preferred leader than before, because another tool started the move.")
@@ -254,7 +251,7 @@ func (t *text) reason(reason string) {
 
 // Report writes how a run of apply ended as Markdown, for a comment or the summary of
 // a job. The plan can be nil. Failed is the error of a run that was refused, wholly or in part.
-func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, again string) error {
+func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o Options) error {
 	title := "Applied"
 	switch {
 	case r.Exit == apply.ExitStopped:
@@ -273,7 +270,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, again stri
 		result.WriteString(config.Safe(failed.Error()) + "\n\n")
 	}
 	if failed == nil || r.Exit != apply.ExitRefused {
-		if err := Result(&result, r, again, Options{Width: 120}); err != nil {
+		if err := Result(&result, r, Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {
 			return err
 		}
 	}

@@ -12,8 +12,17 @@ func TestReportsSayHowLongTheRunTook(t *testing.T) {
 	for exit, want := range map[apply.Exit]string{apply.ExitStopped: "Done so far, in 5m: 1 topic changed.", apply.ExitDone: "Done in 5m: 1 topic changed."} {
 		var b strings.Builder
 		r := apply.Result{Exit: exit, Reason: "interrupted", Elapsed: 300, Counts: plans.Summary{TopicsUpdate: 1}}
-		if err := Report(&b, sample(), r, nil, ""); err != nil || !strings.Contains(b.String(), want) {
+		if err := Report(&b, sample(), r, nil, Options{}); err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("it does not say %q: %v\n%s", want, err, b.String())
 		}
+	}
+}
+
+func TestCommandsToCopyAreNotWrapped(t *testing.T) {
+	undo := "kafka-configs --alter --entity-type topics --entity-name orders --delete-config min.insync.replicas"
+	r := apply.Result{Exit: apply.ExitStopped, HeldMinISR: []apply.HeldMinISR{{Topic: "orders", Undo: undo}}}
+	var b strings.Builder
+	if err := Result(&b, r, Options{Width: 60}); err != nil || !strings.Contains(b.String(), undo) {
+		t.Errorf("%v\n%s", err, &b)
 	}
 }

@@ -88,13 +88,19 @@ func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 	return out
 }
 
+// codeUnfinished marks the notice of an apply that has stopped. Its detail is a list of commands.
+const codeUnfinished = "unfinished_apply"
+
 // journalNotices warns of what an apply has left unfinished.
 func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(config.SeverityWarning, summary, detail...))
 	}
 	if d.Unfinished && d.Holder == nil {
-		warn("An apply stopped before its end"+strings.TrimSuffix(": "+d.Note, ": "), "To continue: ballast apply -resume. To cancel its moves: ballast cancel")
+		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
+		stopped := newNotice(config.SeverityWarning, summary, "To continue: ballast apply -resume", "To cancel its moves: ballast cancel")
+		stopped.Code = codeUnfinished
+		out = append(out, stopped)
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy", o.list(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")

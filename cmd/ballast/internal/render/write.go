@@ -25,6 +25,17 @@ type Options struct {
 	// ErrorsElsewhere leaves out the errors of a plan. The caller prints them
 	// with the lines of the configuration.
 	ErrorsElsewhere bool
+
+	// CompleteCommands adds the flags and the directory that the commands in a piece of advice
+	// need, such as "To continue: ballast apply -resume". If it is nil, they get none.
+	CompleteCommands func(advice string) string
+}
+
+func (o Options) complete(advice string) string {
+	if o.CompleteCommands == nil {
+		return advice
+	}
+	return o.CompleteCommands(advice)
 }
 
 func (o Options) width() int {
@@ -90,6 +101,11 @@ func (t *text) line(layout string, args ...any) {
 // verbatim is line for text that must not be wrapped, such as a command to copy.
 func (t *text) verbatim(layout string, args ...any) {
 	t.w.WriteString(format(oneLine, layout, args) + "\n")
+}
+
+// advice writes what to do. It is not wrapped, so that a command in it can be copied.
+func (t *text) advice(indent, advice string) {
+	t.verbatim("%s%s", indent, t.complete(advice))
 }
 
 // wrapped writes a message of any length behind an indent or a mark, and its further

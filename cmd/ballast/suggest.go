@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"ballast/cmd/ballast/internal/render"
+	"ballast/config"
+)
+
+// This file builds the commands that messages suggest. When they are pasted, they must reach the
+// same cluster, configuration and journal as the command that printed them.
+
+// suggest returns the line that runs a command with flags on the same configuration.
+func (l *live) suggest(c *cli.Context, command string, flags ...string) string {
+	words := slices.Concat([]string{"ballast", command}, flags, l.inheritedFlags(c, command))
+	if l.dir != "." {
+		words = append(words, l.dir)
+	}
+	return shellLine(words...)
+}
+
+// suggestApplyOf returns the line that applies a saved plan with the same configuration.
+func (l *live) suggestApplyOf(c *cli.Context, file string) string {
+	words := append([]string{"ballast", "apply"}, l.inheritedFlags(c, "apply")...)
+	if l.dir != "." {
+		words = append(words, "-config", l.dir)
+	}
+	return shellLine(append(words, file)...)
+}
+
+// inheritedFlags returns the flags of this run that another command needs, too.
+func (l *live) inheritedFlags(c *cli.Context, command string) (words []string) {
+	inherit := func(flag, value string) {
+		if value != "" && findFlag(c.App.Command(command), flag) != nil {
+			words = append(words, "-"+flag, value)
+		}
+	}
+	// After a rehearsal, apply rehearses again, and plan reads its snapshot.
+	inherit("sandbox", c.String("sandbox"))
+	inherit("snapshot", cmp.Or(c.String("snapshot"), c.String("sandbox")))
+	if isLive := len(words) == 0; isLive {
+		for _, flag := range []string{"bootstrap", "command-config", "local-journal"} {
+			inherit(flag, c.String(flag))
+		}
+	}
+	for _, file := range c.StringSlice("var-file") {
+		inherit("var-file", file)
+	}
+	for _, assignment := range c.StringSlice("var") {
+		if name, _, _ := strings.Cut(assignment, "="); l.loaded == nil || !l.loaded.CanShowVariable(name) {
+			assignment = name + "=…"
+		}
+		inherit("var", assignment)
+	}
+	return words
+}
+
+// bareCommand matches a command without arguments, at the end of a line or before a backtick.
+var bareCommand = regexp.MustCompile("(?m)ballast (apply|cancel|elect|plan|status)((?: -[a-z]+)*)(`|$)")
+
+// completeCommands adds the inherited flags and the directory to the commands in advice. Packages
+// apply and render write such advice, but know nothing of the command line.
+func (l *live) completeCommands(c *cli.Context, advice string) string {
+	return bareCommand.ReplaceAllStringFunc(advice, func(command string) string {
+		parts := bareCommand.FindStringSubmatch(command)
+		return l.suggest(c, parts[1], strings.Fields(parts[2])...) + parts[3]
+	})
+}
+
+// view returns the options for a document that suggests commands.
+func (l *live) view(c *cli.Context) render.Options {
+	o := view(c)
+	o.CompleteCommands = func(advice string) string { return l.completeCommands(c, advice) }
+	return o
+}
+
+// simpleWord matches words that a shell does not change.
+var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
+
+// shellWord quotes a word for a POSIX shell, if needed.
+func shellWord(text string) string {
+	if simpleWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(config.Safe(text), "'", `'\''`) + "'"
+}
+
+// shellLine quotes words and joins them.
+func shellLine(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = shellWord(word)
+	}
+	return strings.Join(quoted, " ")
+}
