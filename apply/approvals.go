@@ -105,7 +105,7 @@ func countBytes(charges []*charge) (bytes int64) {
 // approvalState returns how far an address is. A failed move is tried again by the next run.
 // Other failures, such as a topic that Kafka refuses, would only fail every later run, too.
 func approvalState(address plans.Address, charges []*charge) journal.ApprovalState {
-	state := journal.ApprovalDone
+	result := journal.ApprovalDone
 	for _, c := range charges {
 		t := c.task
 		takesTime := t.move != nil || t.dirMove != nil
@@ -115,8 +115,8 @@ func approvalState(address plans.Address, charges []*charge) journal.ApprovalSta
 		case t.failure != "" && !takesTime && !address.IsBroker():
 			return journal.ApprovalRefused
 		default:
-			state = journal.ApprovalOpen
+			result = journal.ApprovalOpen
 		}
 	}
-	return state
+	return result
 }

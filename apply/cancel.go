@@ -7,9 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/plans"
@@ -32,7 +29,7 @@ type CancelResult struct {
 // cancelTimeout is how long a cancel may take to show.
 const cancelTimeout = 2 * time.Minute
 
-// Cancel cancels the moves that ballast has started, by its journal, and restores the
+// Cancel cancels the moves that its journal says ballast has started, and restores the
 // throttles. With all, it also cancels the moves of other tools. An error means that nothing
 // was written.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
@@ -45,7 +42,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		return CancelResult{}, err
 	}
 	var res CancelResult
-	moves, unordered := s.movesToCancel(s.view, all, &res)
+	moves, unordered := s.movesToCancel(all, &res)
 	moves, res.Refused, err = s.safeToCancel(moves)
 	if err != nil {
 		return CancelResult{}, err
@@ -60,17 +57,10 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		}
 	}
 	cancelled, refused, err := s.cancelMoves(moves)
-	res.Canceled = each(cancelled, plans.Move.Key)
+	res.Canceled = mapSlice(cancelled, plans.Move.Key)
 	res.Refused = append(res.Refused, refused...)
-	for _, tp := range res.Canceled {
-		if unordered[tp] {
-			res.Unordered = append(res.Unordered, tp)
-		}
-	}
-	if len(res.Unordered) > 0 {
-		s.emit(Event{Kind: EventWarning, Partitions: res.Unordered, Message: fmt.Sprintf(
-			"The preferred leader of %s can differ from before, because another tool started these moves. `ballast apply` corrects declared topics", named(res.Unordered))})
-	}
+	res.Unordered = filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
+	s.warnOfUnknownOrder(res.Unordered)
 	if err == nil {
 		dirMoves, refused, err = s.cancelLogDirMoves(dirMoves)
 		res.Canceled = append(res.Canceled, partitionsOfDirMoves(dirMoves)...)
@@ -91,12 +81,21 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	return res, nil
 }
 
+func (s *session) warnOfUnknownOrder(partitions []state.TopicPartition) {
+	if len(partitions) == 0 {
+		return
+	}
+	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves. "+
+		"`ballast apply` corrects declared topics", listPartitions(partitions))
+	s.emit(Event{Kind: EventWarning, Partitions: partitions, Message: message})
+}
+
 // movesToCancel returns the moves to cancel, and those of them whose earlier replica order
-// is unknown.
-func (s *session) movesToCancel(v *view, all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
+// is unknown. It lists the moves that it leaves alone in the result.
+func (s *session) movesToCancel(all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
 	before := s.listsBefore()
 	unordered = map[state.TopicPartition]bool{}
-	for tp, p := range v.Partitions {
+	for tp, p := range s.view.Partitions {
 		if !p.InFlight() {
 			if m, ok := s.journalState.Cancels[tp]; ok && !slices.Equal(p.Replicas, m.After) {
 				moves = append(moves, m) // a cancel that was killed before the list was in order
@@ -124,8 +123,8 @@ func (s *session) movesToCancel(v *view, all bool, res *CancelResult) (moves []p
 	return moves, unordered
 }
 
-// listsBefore returns the partitions' lists of replicas by the journal's plan: those that
-// it has made, or else read.
+// listsBefore returns the last known replica lists of the partitions in the journal's plan:
+// the planned list if its move has ended, or else the one that the plan began with.
 func (s *session) listsBefore() map[state.TopicPartition][]state.BrokerID {
 	out := map[state.TopicPartition][]state.BrokerID{}
 	if s.journalState.Begin == nil || len(s.journalState.Begin.Plan) == 0 {
@@ -147,135 +146,9 @@ func (s *session) listsBefore() map[state.TopicPartition][]state.BrokerID {
 	return out
 }
 
-// cancelMoves cancels moves in flight with a null list (KIP-455). Once that shows, it restores
-// the old order of the replicas, which Kafka does not.
-func (s *session) cancelMoves(moves []plans.Move) (cancelled []plans.Move, refused []Left, err error) {
-	type request struct {
-		cancelStage
-		tp state.TopicPartition
-	}
-	sent := map[request]time.Time{}
-	showsBy := map[state.TopicPartition]time.Time{} // for requests that Kafka may have carried out
-	for began := s.Clock.Now(); len(moves) > 0; {
-		if err := s.observeMoves(); err != nil {
-			return cancelled, refused, err
-		}
-		v := s.view
-		var left []plans.Move
-		send := map[cancelStage][]plans.Move{}
-		for _, m := range moves {
-			next := v.cancelStage(m)
-			if next == tooLate && v.Partition(m.Key()) != nil && v.at.Before(showsBy[m.Key()]) {
-				next = waitForEnd // old metadata of a cancelled move can look like its end
-			}
-			switch next {
-			case undone:
-				cancelled = append(cancelled, m)
-			case tooLate:
-			case wouldLoseData:
-				refused = append(refused, refusedCancel(m, fmt.Sprintf("its old brokers %v are all down, so it would lose its leader. Start one of them, or let the move finish", m.Before)))
-			default:
-				left = append(left, m)
-				if r := (request{next, m.Key()}); next != waitForEnd && v.at.Sub(sent[r]) >= metadataGracePeriod/2 {
-					sent[r] = v.at
-					send[next] = append(send[next], m)
-				}
-			}
-		}
-		moves = left
-		if len(moves) > 0 && v.at.Sub(began) > cancelTimeout {
-			return cancelled, refused, fmt.Errorf("the moves of %s were cancelled, but the cluster still shows them", named(each(moves, plans.Move.Key)))
-		}
-		for _, next := range []cancelStage{sendCancel, sendReorder} {
-			errs, err := s.submit(next, send[next])
-			if err != nil {
-				return cancelled, refused, err
-			}
-			for i, m := range send[next] {
-				if outcomeOf(errs[i]) != rejected {
-					showsBy[m.Key()] = s.Clock.Now().Add(resendAfter(errs[i]))
-				}
-				if e := errs[i]; outcomeOf(e) == rejected && !errors.Is(e, kerr.NoReassignmentInProgress) && !errors.Is(e, kerr.UnknownTopicOrPartition) {
-					refused = append(refused, refusedCancel(m, e.Error()))
-					moves = slices.DeleteFunc(moves, func(x plans.Move) bool { return x.Key() == m.Key() })
-				}
-			}
-		}
-		if len(moves) == 0 {
-			break
-		}
-		if err := s.sleep(200 * time.Millisecond); err != nil {
-			return cancelled, refused, err
-		}
-	}
-	if len(cancelled) == 0 {
-		return nil, refused, nil
-	}
-	slices.SortFunc(cancelled, func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
-	keys := each(cancelled, plans.Move.Key)
-	err = s.record(journal.Record{Kind: journal.KindLost, Moves: cancelled})
-	s.emit(Event{Kind: EventCanceled, Partitions: keys, Message: fmt.Sprintf("Cancelled %s: %s", english.Plural(len(cancelled), "move", ""), named(keys))})
-	return cancelled, refused, err
-}
-
-func refusedCancel(m plans.Move, why string) Left {
-	return Left{Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
-}
-
-// cancelStage is how far the cancellation of a move is.
-type cancelStage int
-
-const (
-	sendCancel    cancelStage = iota // it is in flight
-	sendReorder                      // it was cancelled, and its replicas are in another order than before
-	waitForEnd                       // its end does not show yet
-	undone                           // the replicas are as before
-	tooLate                          // it ended before the cancel came, or its topic was deleted
-	wouldLoseData                    // to cancel it would leave the partition without a live replica
-)
-
-// cancelStage returns the stage of a move. The old list is never submitted for a partition in
-// flight, because that would begin a second move.
-func (v *view) cancelStage(m plans.Move) cancelStage {
-	p := v.Partition(m.Key())
-	switch {
-	case p == nil:
-		return tooLate
-	case v.unconfirmed[m.Topic]:
-		return waitForEnd
-	case p.InFlight() && len(v.online(p, m.Before)) == 0:
-		return wouldLoseData
-	case p.InFlight():
-		return sendCancel
-	case slices.Equal(p.Replicas, m.Before):
-		return undone
-	case state.SameSet(p.Replicas, m.Before):
-		return sendReorder
-	case slices.Equal(p.Replicas, m.After):
-		return tooLate
-	}
-	return waitForEnd
-}
-
-// submit cancels moves, or puts their replicas back in order.
-func (s *session) submit(what cancelStage, moves []plans.Move) ([]error, error) {
-	if len(moves) == 0 {
-		return nil, nil
-	}
-	op := journal.OpCancel
-	requests := each(moves, func(m plans.Move) state.Reassignment { return state.Reassignment{TopicPartition: m.Key()} })
-	if what == sendReorder {
-		op = journal.OpReorder
-		requests = each(moves, func(m plans.Move) state.Reassignment {
-			return state.Reassignment{TopicPartition: m.Key(), Replicas: m.Before}
-		})
-	}
-	return s.write(journal.Write{Op: op, Moves: moves}, len(moves), func(ctx context.Context) ([]error, error) { return s.Cluster.Reassign(ctx, requests) })
-}
-
 // endCancel restores the settings that no move in flight needs. It ends the journal if all
 // moves were cancelled.
-func endCancel(r *run, clean bool) error {
+func endCancel(r *run, allCancelled bool) error {
 	if err := r.observeMoves(); err != nil {
 		return err
 	}
@@ -298,7 +171,7 @@ func endCancel(r *run, clean bool) error {
 	if err := r.settings.releaseAll(wanted); err != nil {
 		return err
 	}
-	if !clean || len(r.journalState.Moves) > 0 || r.journalState.Complete() {
+	if !allCancelled || len(r.journalState.Moves) > 0 || r.journalState.Complete() {
 		return nil
 	}
 	return r.record(journal.Record{Kind: journal.KindEnd, Holder: &r.Holder, Note: journal.NoteCancelled})

@@ -10,23 +10,25 @@ import (
 	"ballast/state"
 )
 
-// safeToCancel sorts out the moves whose cancel would stop producers. A cancel drops all new
+// safeToCancel refuses the moves whose cancel would stop producers. A cancel drops all new
 // replicas, also one that is in sync and that the partition has come to depend on.
 func (s *session) safeToCancel(moves []plans.Move) (safe []plans.Move, refused []Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
 	}
-	topics := each(moves, func(m plans.Move) string { return m.Topic })
-	slices.Sort(topics)
-	topics = slices.Compact(topics)
-	shown, err := s.readConfigs(each(topics, temporary.MinISRKey), nil)
+	topics := mapSlice(moves, func(m plans.Move) string { return m.Topic })
+	topics = sortedUnique(topics)
+	shown, err := s.readConfigs(mapSlice(topics, temporary.MinISRKey), nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	answers := append(s.Cluster.MetadataFromTwo(s.soft, s.view.liveBrokers(), topics), s.view.Snapshot)
+	answers := append(s.Cluster.MetadataFromTwo(s.readCtx, s.view.liveBrokers(), topics), s.view.Snapshot)
 	for _, m := range moves {
 		minISR := shown[temporary.MinISRKey(m.Topic)].number()
-		at := slices.IndexFunc(answers, func(a *state.Snapshot) bool { return s.view.cancelStopsWrites(m, a.Partition(m.Key()), minISR) })
+		stopsWrites := func(answer *state.Snapshot) bool {
+			return s.view.cancelStopsWrites(m, answer.Partition(m.Key()), minISR)
+		}
+		at := slices.IndexFunc(answers, stopsWrites)
 		if at < 0 {
 			safe = append(safe, m)
 			continue

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -35,7 +34,7 @@ func (s *session) cancelLogDirMoves(moves []plans.LogDirMove) (cancelled []plans
 	var over []plans.LogDirMove
 	sent := map[state.AlterLogDir]error{}
 	for began := s.Clock.Now(); len(moves) > 0; {
-		answers := s.Cluster.ReplicaSizes(s.soft, partitionsByBroker(moves))
+		answers := s.Cluster.ReplicaSizes(s.readCtx, partitionsByBroker(moves))
 		overdue := s.Clock.Now().Sub(began) > metadataGracePeriod
 		var open, moving []plans.LogDirMove
 		var requests []state.AlterLogDir
@@ -65,7 +64,7 @@ func (s *session) cancelLogDirMoves(moves []plans.LogDirMove) (cancelled []plans
 		}
 		moves = append(open, moving...)
 		if err == nil && len(moves) > 0 {
-			err = s.sleep(200 * time.Millisecond)
+			err = s.sleep(cancelPoll)
 		}
 		if err != nil {
 			return cancelled, refused, err
@@ -73,13 +72,13 @@ func (s *session) cancelLogDirMoves(moves []plans.LogDirMove) (cancelled []plans
 	}
 	if partitions := partitionsOfDirMoves(cancelled); len(partitions) > 0 {
 		s.emit(Event{Kind: EventCanceled, Partitions: partitions,
-			Message: fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), named(partitions))})
+			Message: fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), listPartitions(partitions))})
 	}
 	return cancelled, refused, s.recordLogDirMoves(journal.KindLost, slices.Concat(cancelled, over))
 }
 
 func partitionsOfDirMoves(moves []plans.LogDirMove) []state.TopicPartition {
-	return each(moves, func(m plans.LogDirMove) state.TopicPartition { return m.TopicPartition })
+	return mapSlice(moves, func(m plans.LogDirMove) state.TopicPartition { return m.TopicPartition })
 }
 
 func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.TopicPartition {
@@ -101,7 +100,7 @@ func refusedDirCancel(m plans.LogDirMove, err error) Left {
 	return Left{Kind: plans.MoveLogDir, Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
 }
 
-// recordLogDirMoves leaves a record about some moves between log dirs, if there are any.
+// recordLogDirMoves writes a record about some moves between log dirs, if there are any.
 func (s *session) recordLogDirMoves(kind journal.Kind, moves []plans.LogDirMove) error {
 	if len(moves) == 0 {
 		return nil

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dustin/go-humanize/english"
-
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/internal/phrase"
@@ -84,7 +82,7 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 		}
 	}
 	if kept > 0 {
-		s.emit(Event{Kind: EventSkipped, Message: fmt.Sprintf("Kept %s of an unfinished apply. To restore the values from before: ballast apply -resume, or ballast cancel", english.Plural(kept, "throttle", ""))})
+		s.emit(Event{Kind: EventSkipped, Message: fmt.Sprintf("Kept %s of an unfinished apply. To restore the values from before: ballast apply -resume, or ballast cancel", phrase.Count(kept, "throttle"))})
 	}
 	return chosen, nil
 }
@@ -92,7 +90,7 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 // checkUnused returns a *Refusal if a move in flight needs one of some throttles, or if that
 // is unknown.
 func checkUnused(throttles []ThrottleStatus, v *view) error {
-	removes := setOf(each(throttles, func(t ThrottleStatus) temporary.Key { return t.key() }))
+	removes := setOf(mapSlice(throttles, func(t ThrottleStatus) temporary.Key { return t.key() }))
 	var uses []string
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
@@ -133,7 +131,7 @@ func checkUnused(throttles []ThrottleStatus, v *view) error {
 
 // removeThrottles removes throttles, unless they have changed since they were chosen.
 func removeThrottles(s *settings, chosen []ThrottleStatus) error {
-	records := each(chosen, func(t ThrottleStatus) temporary.Setting {
+	records := mapSlice(chosen, func(t ThrottleStatus) temporary.Setting {
 		return temporary.Setting{Key: t.key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })

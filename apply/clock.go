@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Clock is the time that runs live in: the wall's for a real cluster, a faster one for a
-// rehearsal, a driven one in tests.
+// Clock is the source of time for a run: real time for a real cluster, and simulated time
+// for rehearsals and tests.
 type Clock interface {
 	Now() time.Time
 	// Sleep waits for d, or until ctx is done and then returns its error.

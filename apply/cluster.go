@@ -6,7 +6,7 @@ import (
 	"ballast/state"
 )
 
-// Cluster is what apply needs of a Kafka cluster; state/kafka has it. Every answer is
+// Cluster is what apply needs of a Kafka cluster; state/kafka implements it. Every answer is
 // fresh, never from a client's cache. Methods that take several items return one error
 // per item, in the items' order (nil: done; a *state.Error: what Kafka answered), and an
 // error of their own only if the whole request got no answer. A write without an answer
@@ -43,8 +43,11 @@ type Cluster interface {
 	// quorum.
 	Voters(ctx context.Context) ([]state.Voter, error)
 
+	// CreateTopics creates topics with explicit replicas.
 	CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error)
+	// AddPartitions adds partitions with explicit replicas (KIP-195).
 	AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error)
+	// AlterConfigs changes only the named configs (KIP-339).
 	AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error)
 	// Reassign submits reassignments, and cancels those with nil Replicas.
 	Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error)
@@ -52,7 +55,10 @@ type Cluster interface {
 	AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) ([]error, error)
 	// ElectPreferred elects the preferred leaders; ELECTION_NOT_NEEDED is nil.
 	ElectPreferred(ctx context.Context, partitions []state.TopicPartition) ([]error, error)
+	// CreateACLs creates ACLs. One that already exists is not an error.
 	CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error)
+	// DeleteACLs deletes exactly these ACLs. One that does not exist is not an error.
 	DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error)
+	// DeleteTopics deletes topics by name.
 	DeleteTopics(ctx context.Context, topics []string) ([]error, error)
 }

@@ -14,22 +14,21 @@ import (
 // the start of the round. That broker can have lost its controller, and a slow request can
 // have passed since.
 func confirmedByOthers[T any](s *session, items []T, topicOf func(T) string) []T {
-	topics := filter(each(items, topicOf), func(name string) bool { return s.view.Topic(name) != nil })
+	topics := filter(mapSlice(items, topicOf), func(name string) bool { return s.view.Topic(name) != nil })
 	if len(topics) == 0 {
 		return items
 	}
-	slices.Sort(topics)
-	topics = slices.Compact(topics)
-	answers := s.Cluster.MetadataFromTwo(s.soft, s.view.liveBrokers(), topics)
-	doubted := map[string]bool{}
+	topics = sortedUnique(topics)
+	answers := s.Cluster.MetadataFromTwo(s.readCtx, s.view.liveBrokers(), topics)
+	unconfirmed := map[string]bool{}
 	for _, name := range topics {
 		contradicts := func(answer *state.Snapshot) bool { return lostInSyncReplica(s.view.Topic(name), answer.Topic(name)) }
 		if len(answers) == 0 || slices.ContainsFunc(answers, contradicts) {
-			doubted[name] = true
+			unconfirmed[name] = true
 			slog.Debug("two brokers do not confirm the ISRs", "topic", name, "answers", len(answers))
 		}
 	}
-	return filter(items, func(item T) bool { return !doubted[topicOf(item)] })
+	return filter(items, func(item T) bool { return !unconfirmed[topicOf(item)] })
 }
 
 // lostInSyncReplica reports whether a replica that was in sync is out of sync now. It also

@@ -23,8 +23,8 @@ type stepPartition struct {
 
 // stepState sums up the tasks of a step.
 type stepState struct {
-	active  bool
-	missing *task // one that has not succeeded, and that the run no longer waits for
+	active    bool
+	unmetNeed *task // one that has not succeeded, and that the run no longer waits for
 }
 
 func newDependencies(steps []plans.Step, tasks []*task) dependencies {
@@ -41,7 +41,7 @@ func newDependencies(steps []plans.Step, tasks []*task) dependencies {
 	return d
 }
 
-// update sets blocked and missing of all tasks. A step only waits for earlier ones, so one
+// update sets blocked and unmetNeed of all tasks. A step only waits for earlier ones, so one
 // pass is enough.
 func (d dependencies) update() {
 	states := map[int]stepState{}
@@ -56,7 +56,7 @@ func (d dependencies) update() {
 
 func (d dependencies) updateTask(t *task, states map[int]stepState) {
 	t.blocked = false
-	t.missing = nil
+	t.unmetNeed = nil
 	if t.status != pending {
 		return
 	}
@@ -66,10 +66,10 @@ func (d dependencies) updateTask(t *task, states map[int]stepState) {
 			// Between two steps about partitions, each partition waits only for itself.
 			before = stateOf(d.byPartition[stepPartition{id, t.partition()}])
 		}
-		if before.missing != nil && slices.Contains(t.step.Needs, id) {
-			t.missing = before.missing
+		if before.unmetNeed != nil && slices.Contains(t.step.Needs, id) {
+			t.unmetNeed = before.unmetNeed
 		}
-		t.blocked = t.blocked || before.active || t.missing != nil
+		t.blocked = t.blocked || before.active || t.unmetNeed != nil
 	}
 }
 
@@ -79,8 +79,8 @@ func stateOf(tasks ...*task) (s stepState) {
 		case t == nil, t.status == succeeded:
 		case t.active():
 			s.active = true
-		case s.missing == nil:
-			s.missing = t
+		case s.unmetNeed == nil:
+			s.unmetNeed = t
 		}
 	}
 	return s

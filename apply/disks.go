@@ -45,8 +45,9 @@ type replicaLog struct {
 // the broker, as the free space does.
 type claim struct {
 	replica
-	dir        *logDir
-	size, left int64
+	dir  *logDir
+	size int64 // bytes of the whole replica
+	left int64 // bytes still to copy
 }
 
 const diskGate = "disk"
@@ -60,7 +61,7 @@ func newDisks(r *run) *disks {
 		failures: map[state.BrokerID]int{},
 	}
 	for _, b := range r.view.Brokers {
-		d.note(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})
+		d.store(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})
 	}
 	for tp, p := range r.view.Partitions {
 		for id, bytes := range p.Copied {
@@ -80,8 +81,8 @@ func (d *disks) dir(id state.BrokerID, path string) *logDir {
 	return nil
 }
 
-// note takes over a broker's answer about some partitions.
-func (d *disks) note(asked []state.TopicPartition, answer state.BrokerLogDirs) {
+// store stores a broker's answer about some partitions.
+func (d *disks) store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
 	id := answer.Broker
 	for _, dir := range d.dirs[id] {
 		dir.Offline = true // unless the broker still lists it
@@ -128,9 +129,9 @@ func (d *disks) read(ask map[state.BrokerID][]state.TopicPartition) map[state.Br
 		slices.SortFunc(partitions, state.TopicPartition.Compare)
 		ask[id] = slices.Compact(partitions)
 	}
-	answers := d.Cluster.ReplicaSizes(d.soft, ask)
+	answers := d.Cluster.ReplicaSizes(d.readCtx, ask)
 	for id, answer := range answers {
-		d.note(ask[id], answer)
+		d.store(ask[id], answer)
 	}
 	return answers
 }
@@ -168,9 +169,9 @@ func (d *disks) complete(r replica) {
 	}
 }
 
-// needs returns the free space below which a copy must stop. Beyond what is left to copy, that
+// minFreeBytes returns the free space below which a copy must stop. Beyond what is left to copy, that
 // is half of its headroom, so that it does not end on a full disk. 1% of the disk is enough.
-func (d *disks) needs(c *claim) int64 {
+func (d *disks) minFreeBytes(c *claim) int64 {
 	reserve := (d.withHeadroom(c.size) - c.size) / 2
 	return c.left + min(reserve, c.dir.Total.Bytes/100)
 }
@@ -179,11 +180,11 @@ func (d *disks) withHeadroom(bytes int64) int64 {
 	return int64(float64(bytes) * max(1, d.limits.DiskHeadroom))
 }
 
-// room returns the free space of a log dir that no copy in flight claims.
-func (d *disks) room(dir *logDir) int64 {
+// unclaimed returns the free space of a log dir that no copy in flight claims.
+func (d *disks) unclaimed(dir *logDir) int64 {
 	room := dir.Usable.Bytes
 	for _, c := range dir.claims {
-		room -= max(d.withHeadroom(c.left), d.needs(c))
+		room -= max(d.withHeadroom(c.left), d.minFreeBytes(c))
 	}
 	return room
 }
@@ -191,20 +192,20 @@ func (d *disks) room(dir *logDir) int64 {
 // fits reports whether a copy can start into a log dir. Brokers before Kafka 3.3 do not report
 // free space, and the plan has warned of that.
 func (d *disks) fits(dir *logDir, size int64) bool {
-	return !dir.Usable.Known || max(0, d.room(dir)) >= d.withHeadroom(size)
+	return !dir.Usable.Known || max(0, d.unclaimed(dir)) >= d.withHeadroom(size)
 }
 
-// noRoom returns the hold of a copy that does not fit.
-func (d *disks) noRoom(dir *logDir, tp state.TopicPartition, size int64) *Hold {
+// noSpaceHold returns the hold of a copy that does not fit.
+func (d *disks) noSpaceHold(dir *logDir, tp state.TopicPartition, size int64) *Hold {
 	return clusterHold(diskGate, dir.broker, "Free space on it.", "broker %d has only %s free in log dir %q, but %s needs %s (disk_headroom = %g)",
-		dir.broker, phrase.Bytes(d.room(dir)), dir.Path, tp, phrase.Bytes(d.withHeadroom(size)), d.limits.DiskHeadroom)
+		dir.broker, phrase.Bytes(d.unclaimed(dir)), dir.Path, tp, phrase.Bytes(d.withHeadroom(size)), d.limits.DiskHeadroom)
 }
 
-// danger says why the copies into a log dir cannot all go on, or returns "".
-func (d *disks) danger(dir *logDir) string {
+// whyUnsafe says why the copies into a log dir cannot all go on, or returns "".
+func (d *disks) whyUnsafe(dir *logDir) string {
 	var needed int64
 	for _, c := range dir.claims {
-		needed += d.needs(c)
+		needed += d.minFreeBytes(c)
 	}
 	switch {
 	case dir.Offline:
@@ -221,7 +222,8 @@ func (dir *logDir) String() string {
 
 func (dir *logDir) open() bool { return dir.AcceptsReplicas() && !dir.closed }
 
-// maxFailures is how often a broker can fail to take a choice before Kafka chooses for it.
+// maxFailures is how often a broker can refuse the choice of a log dir before ballast
+// leaves that choice to Kafka.
 const maxFailures = 3
 
 // canChoose reports whether ballast chooses the log dirs of a broker's new replicas.
@@ -233,17 +235,17 @@ func (d *disks) canChoose(id state.BrokerID) bool {
 // the most room. If Kafka chooses, it can be any, so the one with the least room counts. It
 // returns nil if the broker has no log dir that takes replicas.
 func (d *disks) choose(id state.BrokerID, planned string, size int64) *logDir {
-	byRoom := func(a, b *logDir) int { return cmp.Compare(d.room(a), d.room(b)) }
+	bySpace := func(a, b *logDir) int { return cmp.Compare(d.unclaimed(a), d.unclaimed(b)) }
 	open := filter(d.dirs[id], (*logDir).open)
 	switch dir := d.dir(id, planned); {
 	case len(open) == 0:
 		return nil
 	case !d.canChoose(id):
-		return slices.MinFunc(open, byRoom)
+		return slices.MinFunc(open, bySpace)
 	case dir != nil && dir.open() && d.fits(dir, size):
 		return dir
 	}
-	return slices.MaxFunc(open, byRoom)
+	return slices.MaxFunc(open, bySpace)
 }
 
 // plannedDirs returns the log dirs that the plan has for the new replicas of a partition.
@@ -256,8 +258,8 @@ func (d *disks) plannedDirs(tp state.TopicPartition) state.ReplicaDirs {
 	return nil
 }
 
-// direct tells brokers the log dirs of replicas, and returns the partitions for which that failed.
-func (d *disks) direct(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
+// assignLogDirs tells brokers the log dirs of replicas, and returns the partitions for which that failed.
+func (d *disks) assignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := d.alterLogDirs(journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
 	counted := map[state.BrokerID]bool{}
@@ -283,18 +285,18 @@ func (d *disks) direct(choices []state.AlterLogDir) (map[state.TopicPartition]bo
 	return failed, err
 }
 
-// directNewPartitions sends the plan's log dirs for the partitions that some tasks create. If
+// assignNewPartitions sends the plan's log dirs for the partitions that some tasks create. If
 // that fails, Kafka chooses: an empty replica fills no disk.
-func (d *disks) directNewPartitions(tasks []*task) error {
+func (d *disks) assignNewPartitions(tasks []*task) error {
 	var choices []state.AlterLogDir
-	for _, m := range slices.Concat(each(tasks, func(t *task) []plans.Move { return t.step.Moves })...) {
+	for _, m := range slices.Concat(mapSlice(tasks, func(t *task) []plans.Move { return t.step.Moves })...) {
 		for _, planned := range d.plannedDirs(m.Key()) {
 			if dir := d.choose(planned.Broker, planned.Path, 0); dir != nil && d.canChoose(dir.broker) {
 				choices = append(choices, dir.request(m.Key()))
 			}
 		}
 	}
-	_, err := d.direct(choices)
+	_, err := d.assignLogDirs(choices)
 	return err
 }
 

@@ -98,7 +98,7 @@ func TestACopyLeavesRoomForThatOfAnotherTool(t *testing.T) {
 		l.must(l.ForeignReassignment("theirs", 0, 2))
 	})
 	l.stopped(l.plan(limited(5*mb, pinned("orders", list(2)))))
-	l.says("Cancelling the move of orders-0")
+	l.expectMessage("Cancelling the move of orders-0")
 }
 
 func TestNoCopyStartsWhileTheFreeSpaceIsUnknown(t *testing.T) {
@@ -107,7 +107,7 @@ func TestNoCopyStartsWhileTheFreeSpaceIsUnknown(t *testing.T) {
 		l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	})
 	l.stopped(l.plan(limited(5*mb, pinned("orders", list(2)))))
-	l.says("broker 2 does not report its free space")
+	l.expectMessage("broker 2 does not report its free space")
 }
 
 func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
@@ -116,7 +116,7 @@ func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
 		heal := l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(silent), Code: kerr.KafkaStorageError.Code})
 		l.after(time.Minute, heal)
 		l.done(l.plan(limited(5*mb, pinned("orders", list(2)))))
-		l.says("does not report " + why)
+		l.expectMessage("does not report " + why)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestAForgottenChoiceIsCorrected(t *testing.T) {
 	l, d := crowdedDisk(t)
 	l.Order(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.ReplicaNotAvailable.Code, Times: 1})
 	l.mustApply(d)
-	l.says(`Moving it to "/a"`)
+	l.expectMessage(`Moving it to "/a"`)
 	l.inDirs("orders", "/a")
 }
 
@@ -157,7 +157,7 @@ func TestIfKafkaChoosesACopyMustFitIntoEveryDisk(t *testing.T) {
 	l.Order(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.after(time.Minute, func() { l.must(l.SetLogDir(2, "/b", 500*mb)) })
 	l.mustApply(d)
-	l.says("does not let ballast choose log dirs")
+	l.expectMessage("does not let ballast choose log dirs")
 	l.inDirs("orders", "/b")
 }
 
@@ -202,7 +202,7 @@ func TestAMoveBetweenDisksIsCancelledBeforeItFillsOne(t *testing.T) {
 		l.must(l.Traffic("orders", p.LogDirMoves[0].Partition, mb))
 		l.once(copying, func() { l.must(l.SetLogDir(2, path, 50*mb)) })
 		l.stopped(p)
-		l.says(`log dir "` + path + `" of broker 2 has only`)
+		l.expectMessage(`log dir "` + path + `" of broker 2 has only`)
 		l.inDirs("orders", "/a /a /a /a")
 	}
 }
@@ -215,7 +215,7 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 	})
 	d.Balance.MaxCopy = new(int64(100 * mb))
 	l.stopped(l.plan(d))
-	l.says("cannot cancel a move out of a cordoned log dir")
+	l.expectMessage("cannot cancel a move out of a cordoned log dir")
 	l.pass(5 * time.Minute)
 	l.cordonDirs(nil)
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {

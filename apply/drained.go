@@ -19,46 +19,61 @@ func reportDrained(r *run) {
 	if len(drained) == 0 {
 		return
 	}
-	quorum, err := r.Cluster.Voters(r.soft)
+	quorum, err := r.Cluster.Voters(r.readCtx)
 	if err != nil {
 		r.warn("Cannot read the voters of the metadata quorum (%v). Check them with kafka-metadata-quorum before you stop a drained broker", err)
 	}
-	voters := each(quorum, func(v state.Voter) state.BrokerID { return v.ID })
-	began := r.Clock.Now()
-	for _, b := range drained {
-		if slices.Contains(voters, b) {
-			r.emit(Event{Kind: EventWarning, Brokers: []state.BrokerID{b}, Message: fmt.Sprintf(
-				"Broker %d votes in the metadata quorum, with %v. Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller", b, state.Without(voters, []state.BrokerID{b}))})
+	voters := mapSlice(quorum, func(v state.Voter) state.BrokerID { return v.ID })
+	deadline := r.Clock.Now().Add(removalTimeout)
+	for _, id := range drained {
+		broker := []state.BrokerID{id}
+		if slices.Contains(voters, id) {
+			message := fmt.Sprintf("Broker %d votes in the metadata quorum, with %v. "+
+				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller", id, state.Without(voters, broker))
+			r.emit(Event{Kind: EventWarning, Brokers: broker, Message: message})
 		}
-		message, empty := drainVerdict(r, b)
-		for !empty && r.Clock.Now().Sub(began) < drainedFor && r.sleep(r.poll.every(500*time.Millisecond, 1)) == nil && r.observe(0) == nil {
-			message, empty = drainVerdict(r, b)
-		}
-		r.emit(Event{Kind: EventDrained, Brokers: []state.BrokerID{b}, Message: message})
+		r.emit(Event{Kind: EventDrained, Brokers: broker, Message: awaitEmpty(r, id, deadline)})
 	}
 }
 
-// drainedFor is how long removed replicas may take to leave the metadata, which some
-// brokers show up to 1.5 seconds late, and then the log dirs.
-const drainedFor = 10 * time.Second
+// awaitEmpty waits until nothing is left on a drained broker, and describes its last state.
+func awaitEmpty(r *run, id state.BrokerID, deadline time.Time) string {
+	for {
+		message, empty := describeDrained(r, id)
+		if empty || !r.Clock.Now().Before(deadline) {
+			return message
+		}
+		if err := r.sleep(r.poll.every(500*time.Millisecond, 1)); err != nil {
+			return message
+		}
+		if err := r.observe(0); err != nil {
+			return message
+		}
+	}
+}
 
-// drainVerdict says how a drained broker is, and whether nothing is left on it.
-func drainVerdict(r *run, b state.BrokerID) (message string, empty bool) {
-	if left := r.view.on(b); len(left) > 0 {
-		return fmt.Sprintf("Broker %d is not safe to stop: it still has replicas of %s", b, named(left)), false
+// removalTimeout is how long removed replicas may take to leave the metadata, which some
+// brokers show up to 1.5 seconds late, and then the log dirs.
+const removalTimeout = 10 * time.Second
+
+// describeDrained describes a drained broker, and reports whether nothing is left on it.
+func describeDrained(r *run, b state.BrokerID) (message string, empty bool) {
+	if left := r.view.partitionsOn(b); len(left) > 0 {
+		return fmt.Sprintf("Broker %d is not safe to stop: it still has replicas of %s", b, listPartitions(left)), false
 	}
 	if !r.view.alive[b] {
 		return fmt.Sprintf("Broker %d is down, and no partition needs it", b), true
 	}
-	dirs, errs, err := r.Cluster.LogDirs(r.soft, []state.BrokerID{b})
+	dirs, errs, err := r.Cluster.LogDirs(r.readCtx, []state.BrokerID{b})
 	if err == nil {
 		err = errs[0]
 	}
 	if err != nil {
 		return fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err), false
 	}
-	if left := each(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition }); len(left) > 0 {
-		return fmt.Sprintf("Broker %d is safe to stop. Its log dirs have directories that no partition uses: %s", b, named(left)), false
+	left := mapSlice(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
+	if len(left) > 0 {
+		return fmt.Sprintf("Broker %d is safe to stop. Its log dirs have directories that no partition uses: %s", b, listPartitions(left)), false
 	}
 	return fmt.Sprintf("Broker %d is safe to stop: its log dirs are empty", b), true
 }

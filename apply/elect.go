@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 
 	"ballast/apply/journal"
@@ -18,7 +19,8 @@ type ElectResult struct {
 }
 
 // Elect elects the preferred leader of each partition that is led by another, in the topics
-// for which wanted returns true. It is never an unclean election.
+// for which wanted returns true. It is never an unclean election (KIP-460). An error means
+// that nothing was written.
 func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace config.Elections) (ElectResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.end()
@@ -29,8 +31,9 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 	if len(p.Steps) == 0 {
 		return ElectResult{}, nil
 	}
-	own := !s.journalState.Unfinished()
-	if own {
+	// The journal of an unfinished apply must stay, so the election is appended to it.
+	ownsJournal := !s.journalState.Unfinished()
+	if ownsJournal {
 		if err := s.begin(&journal.Begin{}); err != nil {
 			return ElectResult{}, err
 		}
@@ -39,10 +42,8 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 	r.settings.keepAll = true
 	l := newLoop(r, []stepKind{&electLeaders{basicKind{r}}}, nil)
 	err = l.carryOut()
-	if own && !s.broken {
-		if failed := r.record(journal.Record{Kind: journal.KindEnd}); err == nil { // an election leaves nothing behind
-			err = failed
-		}
+	if ownsJournal && !s.journalLost {
+		err = cmp.Or(err, r.record(journal.Record{Kind: journal.KindEnd})) // an election leaves nothing to resume
 	}
 	var res ElectResult
 	for _, t := range l.tasks {
@@ -61,12 +62,11 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 	return res, nil
 }
 
-// electionSteps elect the leaders of partitions that are led by another replica than the
-// first of their list.
+// electionSteps returns a step for each wanted topic with partitions that need an election.
 func electionSteps(v *view, wanted func(topic string) bool) []plans.Step {
 	var out []plans.Step
 	for tp, p := range v.Partitions {
-		if p.InFlight() || p.Leader == state.NoLeader || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] || !wanted(tp.Topic) {
+		if !needsElection(p) || !wanted(tp.Topic) {
 			continue
 		}
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
@@ -76,4 +76,11 @@ func electionSteps(v *view, wanted func(topic string) bool) []plans.Step {
 		s.Moves = append(s.Moves, plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: p.Replicas, After: p.Replicas})
 	}
 	return out
+}
+
+// needsElection reports whether a partition is not moving, and is led by a replica other than
+// its preferred leader.
+func needsElection(p *state.Partition) bool {
+	stable := p.Leader != state.NoLeader && !p.InFlight()
+	return stable && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
 }

@@ -32,7 +32,7 @@ const (
 	EventRetry            EventKind = "retry"             // a request is repeated once its effect is known
 	EventCanceled         EventKind = "canceled"          // moves were cancelled
 	EventDrained          EventKind = "drained"           // what a drained broker's log dirs hold
-	EventWarning          EventKind = "warning"           //
+	EventWarning          EventKind = "warning"           // an operator should know this; the run continues
 	EventStopped          EventKind = "stopped"           // the run ends, and something is left to do
 	EventDone             EventKind = "done"              // the cluster is as planned
 )
@@ -42,33 +42,34 @@ const (
 type Event struct {
 	At         time.Time              `json:"at"`
 	Kind       EventKind              `json:"event"`
-	Message    string                 `json:"message"`              // one sentence that says all of it
-	Step       int                    `json:"step,omitempty"`       // its id in the plan
-	Steps      int                    `json:"steps,omitempty"`      // how many the plan has
-	StepKind   plans.Kind             `json:"step_kind,omitempty"`  //
-	Address    plans.Address          `json:"address,omitempty"`    // if it is about one
-	Topic      string                 `json:"topic,omitempty"`      // if it is about one
-	Partitions []state.TopicPartition `json:"partitions,omitempty"` //
-	Brokers    []state.BrokerID       `json:"brokers,omitempty"`    //
-	Holds      []Hold                 `json:"holds,omitempty"`      // what is waited for
+	Message    string                 `json:"message"`         // one sentence that says all of it
+	Step       int                    `json:"step,omitempty"`  // its id in the plan
+	Steps      int                    `json:"steps,omitempty"` // how many the plan has
+	StepKind   plans.Kind             `json:"step_kind,omitempty"`
+	Address    plans.Address          `json:"address,omitempty"` // if it is about one
+	Topic      string                 `json:"topic,omitempty"`   // if it is about one
+	Partitions []state.TopicPartition `json:"partitions,omitempty"`
+	Brokers    []state.BrokerID       `json:"brokers,omitempty"`
+	Holds      []Hold                 `json:"holds,omitempty"` // what is waited for
 	Waited     float64                `json:"waited_seconds,omitempty"`
 	Timeout    float64                `json:"timeout_seconds,omitempty"`
 	Progress   *Progress              `json:"progress,omitempty"`
 	Throttles  []ThrottleChange       `json:"throttles,omitempty"`
 }
 
-// Hold is one thing that parts of the plan wait for.
+// Hold is a closed gate: one thing that parts of the plan wait for. It has nothing to do with
+// a plans.MinISRHold, which is a temporary config.
 type Hold struct {
-	Gate       string         `json:"gate"`                 // the gate's name, e.g. "under_replicated"
-	Topic      string         `json:"topic,omitempty"`      // "" if it is about a broker
-	Partition  int32          `json:"partition"`            //
+	Gate       string         `json:"gate"`            // the gate's name, e.g. "under_replicated"
+	Topic      string         `json:"topic,omitempty"` // "" if it is about a broker
+	Partition  int32          `json:"partition"`
 	Broker     state.BrokerID `json:"broker"`               // -1 if it is about none
 	Why        string         `json:"why"`                  // what is wrong
 	Do         string         `json:"do"`                   // what an operator can do
 	Seconds    float64        `json:"seconds"`              // how long it has been waited for
 	Partitions int            `json:"partitions,omitempty"` // how many wait for it
 
-	lasting bool      // it was already wrong when the plan's first run began, so waiting does not help
+	lasting bool      // waiting does not help, so its tasks are postponed at once
 	more    []*Hold   // further reasons of the same gate
 	until   time.Time // of unhealthy partitions and brokers: they stay on hold until then
 }
@@ -85,7 +86,7 @@ type Progress struct {
 	Elapsed   float64 `json:"elapsed"` // seconds of this run
 }
 
-// ThrottleChange is a throttle that was set or put back.
+// ThrottleChange is a throttle that was set or restored.
 type ThrottleChange struct {
 	Resource state.ConfigResource `json:"resource"`
 	Name     string               `json:"name"`

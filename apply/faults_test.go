@@ -90,7 +90,7 @@ func TestTheTargetDiesAndComesBack(t *testing.T) {
 	l.clock.Advance(time.Second)
 	l.on = nil
 	l.done(l.plan(d))
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
@@ -100,7 +100,7 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
-	if res := l.stopped(p); len(res.InFlight) != 0 || len(l.told(apply.EventCanceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
+	if res := l.stopped(p); len(res.InFlight) != 0 || len(l.messages(apply.EventCanceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 }
@@ -120,7 +120,7 @@ func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 			t.Errorf("submitted while the broker was dead\n%s", l.story())
 		}
 	}
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 // What somebody changes in mid-apply fails that part alone.
@@ -189,7 +189,7 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	heal()
 	l.on = nil
 	l.done(nil)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 // Neither a throttle's bursts nor the slow start after a large request is a stall.
@@ -212,7 +212,7 @@ func TestMetadataLagsBehind(t *testing.T) {
 	p := l.plan(d)
 	l.done(p)
 	l.clock.Advance(2 * time.Second)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 	for what, times := range l.submitted() {
 		if times > 1 {
 			t.Errorf("%s was submitted %d times\n%s", what, times, l.story())
@@ -244,7 +244,7 @@ func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 		}
 	})
 	l.done(nil)
-	l.settled(d, "broker 1 "+followers+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
+	l.expectConverged(d, "broker 1 "+followers+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
 }
 
 // Before Kafka 4.3, a move hangs if it keeps a dead replica. Its new replica is in sync, so
@@ -258,7 +258,7 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 	d := limited(5*mb, pinned("orders", list(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() { l.must(l.StopBroker(3)) })
-	if res := l.stopped(l.plan(d)); res.Moves.Done != 0 || len(l.told(apply.EventCanceled)) != 1 {
+	if res := l.stopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(apply.EventCanceled)) != 1 {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 }

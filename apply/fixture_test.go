@@ -74,7 +74,7 @@ func parsePartition(text string) state.Partition {
 }
 
 func (f *fixture) setPartitions(partitions ...string) {
-	f.orders.Partitions = each(partitions, parsePartition)
+	f.orders.Partitions = mapSlice(partitions, parsePartition)
 	for i := range partitions {
 		f.orders.Partitions[i].ID = int32(i)
 	}
@@ -150,7 +150,7 @@ func expectText(t *testing.T, what string, value any, want string) {
 func (f *fixture) said(kind EventKind) string {
 	events := filter(f.events, func(e Event) bool { return e.Kind == kind })
 	f.events = filter(f.events, func(e Event) bool { return e.Kind != kind })
-	return strings.Join(each(events, func(e Event) string { return e.Message }), "\n")
+	return strings.Join(mapSlice(events, func(e Event) string { return e.Message }), "\n")
 }
 
 // admitted returns how many of some ready tasks start.
@@ -165,7 +165,7 @@ func (f *fixture) admitted(k stepKind, ready ...*task) int {
 func (f *fixture) addLogDir(id state.BrokerID) (a, b *logDir) {
 	broker := f.stub.live.Broker(id)
 	broker.LogDirs = append(broker.LogDirs, state.LogDir{Path: "/b", Usable: state.KnownSize(1000)})
-	f.disks.note(nil, state.BrokerLogDirs{Broker: id, Dirs: broker.LogDirs})
+	f.disks.store(nil, state.BrokerLogDirs{Broker: id, Dirs: broker.LogDirs})
 	return f.disks.dir(id, "/a"), f.disks.dir(id, "/b")
 }
 

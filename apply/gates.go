@@ -21,14 +21,15 @@ const (
 	waitForReplica = "Wait, or check why it does not catch up."
 )
 
-// hold returns a hold that is about a partition.
-func hold(gate string, tp state.TopicPartition, broker state.BrokerID, do, why string, args ...any) *Hold {
-	return &Hold{Gate: gate, Topic: tp.Topic, Partition: tp.Partition, Broker: broker, Why: fmt.Sprintf(why, args...), Do: do}
+// hold returns a hold that is about a partition. Advice says what an operator can do. Why is a
+// format for the arguments.
+func hold(gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any) *Hold {
+	return &Hold{Gate: gate, Topic: tp.Topic, Partition: tp.Partition, Broker: broker, Why: fmt.Sprintf(why, args...), Do: advice}
 }
 
 // clusterHold returns a hold that is not about one partition.
-func clusterHold(gate string, broker state.BrokerID, do, why string, args ...any) *Hold {
-	return hold(gate, state.TopicPartition{}, broker, do, why, args...)
+func clusterHold(gate string, broker state.BrokerID, advice, why string, args ...any) *Hold {
+	return hold(gate, state.TopicPartition{}, broker, advice, why, args...)
 }
 
 // lastingIf marks a hold for which waiting does not help. Its task is postponed at once.
@@ -62,16 +63,18 @@ func (h *health) moveGate(m plans.Move) *Hold {
 	if down := h.targetsGate(added); down != nil {
 		return down
 	}
-	if len(h.view.online(p, m.After)) > len(h.view.online(p, m.Before)) {
+	addsLiveReplicas := len(h.view.online(p, m.After)) > len(h.view.online(p, m.Before))
+	if addsLiveReplicas {
 		return nil
 	}
 	// Before Kafka 4.3, a move that keeps a replica out of sync hangs. From 4.3, it can end
 	// with fewer live copies than it began with.
-	if behind := state.Without(state.Without(m.After, added), p.ISR); len(behind) > 0 {
+	kept := state.Without(m.After, added)
+	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
 		return hold("in_sync", tp, behind[0], checkReplica, "its replica on broker %d is out of sync", behind[0]).lastingIf(h.isLost(p, behind[0]))
 	}
-	if h.trouble != nil || len(added) == 0 {
-		return h.trouble
+	if h.unhealthy != nil || len(added) == 0 {
+		return h.unhealthy
 	}
 	for _, id := range append(added, p.Leader) {
 		if busy := h.busy[id]; busy != nil {

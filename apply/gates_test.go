@@ -63,7 +63,7 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 			if res := l.done(nil); res.Elapsed < 60 {
 				t.Errorf("%+v\n%s", res, l.story())
 			}
-			l.settled(d, "")
+			l.expectConverged(d, "")
 		})
 	}
 }
@@ -156,7 +156,7 @@ func TestMinISRIsNotRaisedAboveWhatIsInSync(t *testing.T) {
 	l.must(l.RestartBroker(2))
 	l.clock.Advance(time.Second)
 	l.done(nil)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
@@ -200,9 +200,9 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	d := limited(50*mb, wanted("orders", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true}}
 	l.mustApply(d)
-	l.says("Broker 3 is safe to stop: its log dirs are empty")
-	l.says("Broker 3 votes in the metadata quorum, with [1 5]")
-	if n := len(l.told(apply.EventDrained)); n != 1 {
+	l.expectMessage("Broker 3 is safe to stop: its log dirs are empty")
+	l.expectMessage("Broker 3 votes in the metadata quorum, with [1 5]")
+	if n := len(l.messages(apply.EventDrained)); n != 1 {
 		t.Errorf("%d brokers are called drained\n%s", n, l.story())
 	}
 }
@@ -221,12 +221,12 @@ func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
 	for range 3 {
 		l.events = nil
 		l.done(l.plan(d))
-		if said := l.told(apply.EventSkipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
+		if said := l.messages(apply.EventSkipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
 			t.Errorf("%s", l.story())
 		}
 	}
 	l.must(l.RestartBroker(5))
 	l.clock.Advance(time.Second)
 	l.done(l.plan(d))
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }

@@ -62,7 +62,7 @@ func TestHealthIgnoresNewPartitionsAndStuckReplicas(t *testing.T) {
 	f := newFixture(t, "4,5,3 isr=4,5")
 	f.setPartitions("4,5,3 isr=4,5", "1,2 isr=")
 	f.advance(f.limits.GateTimeout.Duration())
-	expect(t, "a new partition without a leader", gateOf(f.health.trouble), "open")
+	expect(t, "a new partition without a leader", gateOf(f.health.unhealthy), "open")
 	expect(t, "until gate_timeout", gateOf(f.health.busy[3]), "under_replicated")
 	f.advance(time.Minute)
 	expect(t, "after gate_timeout", gateOf(f.health.busy[3]), "open")
@@ -92,7 +92,7 @@ func TestTheGatesOfAMinISR(t *testing.T) {
 	}
 
 	f := newFixture(t, "1,2 isr=")
-	f.snapshot = newFixture(t, "1,2").view
+	f.withELR = newFixture(t, "1,2").view
 	expect(t, "eligible leaders from before the failure", gateOf(f.minISRGate("orders", 2, 1)), "min_isr_change")
 	f.view.unconfirmed["orders"] = true
 	expect(t, "missing from the metadata", gateOf(f.minISRGate("orders", 2, 1)), "unknown")
@@ -146,7 +146,7 @@ func TestACopyNeedsALogDirWithRoom(t *testing.T) {
 		f := newFixture(t, "1,2")
 		k, m := f.planMove("1,2", "1,3")
 		f.disks.dirs[3][0].LogDir = c.dir
-		expect(t, name, gateOf(k.space.lacks(m)), c.want)
+		expect(t, name, gateOf(k.space.gate(m)), c.want)
 	}
 }
 
@@ -210,7 +210,7 @@ func TestPreflight(t *testing.T) {
 		f.plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}
 		f.plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update,
 			Assignments: []plans.Assignment{{Before: parseBrokers("1"), After: parseBrokers("1,2")}}}}
-		f.plan.Bound.Brokers = each(f.view.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		f.plan.Bound.Brokers = mapSlice(f.view.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
 		c.change(f)
 		code := ""
 		if err := (preflight{run: f.run, kinds: newKinds(f.run)}).check(); err != nil {
@@ -257,7 +257,7 @@ func TestSpaceIsTrackedWhileAnotherToolMovesANewPartition(t *testing.T) {
 	k, _ := f.planMove("1,2", "1,3")
 	f.setPartitions("1,2", "4,5 isr=4 adding=5")
 	k.space.refresh()
-	expect(t, "copies in flight", len(k.space.flying), 1)
+	expect(t, "copies in flight", len(k.space.inFlight), 1)
 }
 
 func TestOnlyALeaderConfirmsItsMinISR(t *testing.T) {
@@ -287,7 +287,7 @@ func TestPreflightWarnsOfABrokerThatWouldBeFull(t *testing.T) {
 			{Partition: 2, Before: parseBrokers("2"), After: parseBrokers("1")},
 			{Partition: 3, After: parseBrokers("2")}, // a new one
 		}}}
-		f.plan.Bound.Brokers = each(f.view.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		f.plan.Bound.Brokers = mapSlice(f.view.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
 		f.must(preflight{run: f.run}.check())
 		expectText(t, fmt.Sprint(free), f.said(EventWarning), want)
 	}
@@ -319,8 +319,8 @@ func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	f := newFixture(t, "1", "2,3 isr=")
 	f.orders.Partitions[0].Leader = state.NoLeader // its last replica stays in the ISR
 	f.advance(0)
-	expect(t, "gate", gateOf(f.health.trouble), "offline")
-	expect(t, "partitions out of sync", f.health.behind, 1)
+	expect(t, "gate", gateOf(f.health.unhealthy), "offline")
+	expect(t, "partitions out of sync", f.health.underReplicated, 1)
 	expect(t, "brokers that catch up", len(f.health.busy), 0)
 }
 
@@ -353,8 +353,8 @@ func TestAHoldNamesAllThatItIsAbout(t *testing.T) {
 	f := newFixture(t, "1", "2")
 	f.setPartitions("1 isr=", "2 isr=")
 	f.advance(0)
-	expect(t, "the first partition", f.health.trouble.String(), "orders-0: it lost its leader")
-	expectText(t, "the others", f.health.trouble.more, "orders-1")
+	expect(t, "the first partition", f.health.unhealthy.String(), "orders-0: it lost its leader")
+	expectText(t, "the others", f.health.unhealthy.more, "orders-1")
 	expect(t, "a broker", f.health.targetsGate(parseBrokers("9")).String(), "broker 9 is down, but should get replicas")
 }
 

@@ -34,7 +34,7 @@ func TestNoCopyStartsOnABrokerWhoseReplicaCatchesUp(t *testing.T) {
 		l.ResumeMove("behind", 0)
 	})
 	l.done(l.plan(limited(0, pinned("orders", list(2)))))
-	l.says("behind-0: its replica on broker 2 is catching up")
+	l.expectMessage("behind-0: its replica on broker 2 is catching up")
 }
 
 func TestNoPartitionIsCreatedOnADeadBroker(t *testing.T) {
@@ -78,7 +78,7 @@ func TestATopicIsNotDeletedUnlessItIsKnownToBeSmall(t *testing.T) {
 				l.Order(c.fault)
 			})
 			l.stopped(l.plan(d))
-			l.says(why)
+			l.expectMessage(why)
 			l.wantNoWrites()
 		}, stored("old", 0, list(1)))
 	}
@@ -91,7 +91,7 @@ func TestANewerThrottleOfAnotherToolIsNotRestored(t *testing.T) {
 	l.pass(time.Minute) // the copy ends
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, state.FollowerRate, new("777")))
 	l.done(nil)
-	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.told(apply.EventThrottleLeft)) != 1 {
+	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.messages(apply.EventThrottleLeft)) != 1 {
 		t.Errorf("throttles: %s\n%s", l.throttles(), l.story())
 	}
 }

@@ -24,10 +24,10 @@ type health struct {
 	wasUnderMin   map[state.TopicPartition]bool
 	hadPartitions map[string]int
 
-	behind      int                                // partitions with a replica out of sync
-	behindSince map[state.TopicPartition]time.Time //
-	trouble     *Hold                              // about all partitions that have become unhealthy, or nil
-	busy        map[state.BrokerID]*Hold           // brokers on which a replica catches up
+	underReplicated int // partitions with a replica out of sync
+	behindSince     map[state.TopicPartition]time.Time
+	unhealthy       *Hold                    // about all partitions that have become unhealthy, or nil
+	busy            map[state.BrokerID]*Hold // brokers on which a replica catches up
 }
 
 func newHealth(v *view, before journal.Baseline, limits config.Apply) *health {
@@ -80,34 +80,35 @@ func baseline(v *view) (b journal.Baseline) {
 // update takes a new view. A problem keeps its gate closed for gate_settle after its end.
 func (h *health) update(v *view) {
 	h.view = v
-	h.behind = 0
+	h.underReplicated = 0
 	expired := func(hold *Hold) bool { return !v.at.Before(hold.until) }
 	maps.DeleteFunc(h.busy, func(_ state.BrokerID, hold *Hold) bool { return expired(hold) })
 	var trouble []*Hold
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
-		if healthy || int(tp.Partition) >= h.hadPartitions[tp.Topic] { // a new partition has no leader for a moment
+		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic] // it has no leader for a moment
+		if healthy || isNew {
 			delete(h.behindSince, tp)
 			continue
 		}
 		if len(outOfSync(p)) > 0 {
-			h.behind++
+			h.underReplicated++
 		}
-		if hold := h.troubleOf(tp, p); hold != nil {
+		if hold := h.newOutage(tp, p); hold != nil {
 			trouble = append(trouble, hold)
 		}
 		h.noteCatchingUp(tp, p)
 	}
 	if len(trouble) > 0 {
-		h.trouble = trouble[0]
-		h.trouble.more = trouble[1:]
-		h.trouble.until = v.at.Add(h.limits.GateSettle.Duration())
-	} else if h.trouble != nil && expired(h.trouble) {
-		h.trouble = nil
+		h.unhealthy = trouble[0]
+		h.unhealthy.more = trouble[1:]
+		h.unhealthy.until = v.at.Add(h.limits.GateSettle.Duration())
+	} else if h.unhealthy != nil && expired(h.unhealthy) {
+		h.unhealthy = nil
 	}
 }
 
-func (h *health) troubleOf(tp state.TopicPartition, p *state.Partition) *Hold {
+func (h *health) newOutage(tp state.TopicPartition, p *state.Partition) *Hold {
 	switch minISR := h.minISR[tp.Topic]; {
 	case h.wasOffline[tp]:
 	case p.Leader == state.NoLeader:

@@ -38,7 +38,7 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r.seen(1, true)
 	r.on = nil
 	r.done(r.plan(d)) // takes the throttle off broker 1
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // The target dies in mid-copy: after stall_timeout the run names it and keeps the
@@ -58,7 +58,7 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	r.seen(5, true)
 	r.on = nil
 	r.done(p)
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // A paused broker keeps its connections and answers nothing. Once it continues, the same
@@ -77,7 +77,7 @@ func TestKafkaTheTargetIsSilent(t *testing.T) {
 	})
 	r.done(r.plan(d))
 	wait.Wait()
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // A broker dies while throttles are being set: nothing is submitted to it, and all is
@@ -88,29 +88,24 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	d := limited(5*mb, pinned("early", list(1, 5)))
 	p := r.plan(d)
 	r.must(r.cluster.Kill(5))
-	var wait sync.WaitGroup
-	wait.Go(func() {
-		r.seen(5, false)
-		time.Sleep(5 * time.Second) // the run waits meanwhile
-		r.must(r.cluster.Restart(5))
-	})
-	flying := false
+	inFlight := false
 	r.on = func(e apply.Event) {
 		if e.Kind == apply.EventSubmitted {
 			s, err := r.client.Snapshot(t.Context())
-			flying = err == nil && !s.Broker(5).Alive
+			inFlight = err == nil && !s.Broker(5).Alive
 		}
 	}
+	restarted := r.restartOnceMissed(5)
 	r.done(p)
-	wait.Wait()
-	if flying {
+	restarted()
+	if inFlight {
 		t.Errorf("submitted to a dead broker\n%s", r.story())
 	}
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
-// Without a controller nothing is answered about moves. The run goes on within seconds
-// of its return, or of the election of another one.
+// Without a controller nothing is answered about moves. The run goes on after
+// its return, or after the election of another one.
 func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newReal(t)
 	controller := r.controller()
@@ -118,20 +113,29 @@ func TestKafkaTheControllerRestarts(t *testing.T) {
 	r.topic("steered", 10*mb, list(b[0]), list(b[2]))
 	d := limited(2*mb, pinned("steered", list(b[0], b[2]), list(b[2], b[0])))
 	d.Apply.MaxBatchPartitions = 1
-	var wait sync.WaitGroup
-	var back time.Time
+	restarted := func() { t.Fatalf("no copy was seen in progress\n%s", r.story()) }
 	r.once(copying, func() {
 		r.must(r.cluster.Kill(controller))
-		wait.Go(func() {
-			time.Sleep(10 * time.Second)
-			r.must(r.cluster.Restart(controller))
-			back = time.Now()
-		})
+		restarted = r.restartOnceMissed(controller)
 	})
 	r.done(r.plan(d))
-	wait.Wait()
-	t.Logf("done %s after the controller's return", time.Since(back).Round(time.Second))
-	r.settled(d, "")
+	restarted()
+	r.expectConverged(d, "")
+}
+
+// restartOnceMissed restarts a killed node in the background, once the run reports that it is
+// waiting. The returned function waits for that restart, or does it if the run never waited.
+func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
+	restart := sync.OnceValue(func() error { return r.cluster.Restart(id) })
+	handler := r.on
+	r.on = func(e apply.Event) {
+		handler(e)
+		if e.Kind == apply.EventGateWaiting || e.Kind == apply.EventRetry {
+			go restart()
+		}
+	}
+	r.Cleanup(func() { restart() })
+	return func() { r.must(restart()) }
 }
 
 // controller is the node that answers requests about moves: a broker in ZooKeeper mode.
@@ -283,7 +287,7 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 			if again := r.submitted() > 0; again == c.submitted {
 				t.Errorf("submitted again: %t, and by the killed process: %t\n%s", again, c.submitted, r.story())
 			}
-			r.settled(d, before)
+			r.expectConverged(d, before)
 		})
 	}
 }

@@ -57,7 +57,7 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	r.Logf("%d records were acknowledged", len(acknowledged))
 	r.readsAll(topic, acknowledged)
 	r.await("the hold to be gone", inherits)
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // writeNumbers writes to each partition in turn until stop, which returns the acknowledged

@@ -34,7 +34,7 @@ func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	if res.Counts != p.Summary || res.Elapsed < 2 {
 		t.Errorf("counts %+v in %.1f s\nsummary %+v", res.Counts, res.Elapsed, p.Summary)
 	}
-	r.settled(d, "")
+	r.expectConverged(d, "")
 	r.readsWhole("raised", 0, 3, size)
 }
 
@@ -81,7 +81,7 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 			t.Errorf("partition %d: %+v", q.ID, q)
 		}
 	}
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // Another tool's move, held by a throttle of its own.
@@ -96,7 +96,7 @@ func TestKafkaGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	if res := r.done(r.plan(d)); res.Counts.PartitionsAdded != 3 || r.submitted() > 0 {
 		t.Errorf("%+v\n%s", res.Counts, r.story())
 	}
-	r.settled(d, before)
+	r.expectConverged(d, before)
 }
 
 func TestKafkaLeadersByOrderAlone(t *testing.T) {
@@ -109,7 +109,7 @@ func TestKafkaLeadersByOrderAlone(t *testing.T) {
 	if res := r.done(p); res.Counts != p.Summary || res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved == 0 {
 		t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 	}
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // A throttle stays until the last move, and a star comes back.
@@ -130,7 +130,7 @@ func TestKafkaAStarComesBack(t *testing.T) {
 	if len(between) != 2 || !strings.Contains(between[0], "follower.replication.throttled.rate=") {
 		t.Errorf("after each move:\n%s", strings.Join(between, "\n--\n"))
 	}
-	r.settled(d, before)
+	r.expectConverged(d, before)
 }
 
 // An interrupted run is resumed with another throttle, or cancelled.
@@ -149,7 +149,7 @@ func TestKafkaInterrupted(t *testing.T) {
 			r.stop, r.on = nil, nil
 			if !cancel {
 				r.done(nil)
-				r.settled(d, "")
+				r.expectConverged(d, "")
 				return
 			}
 			j := r.journal()
@@ -176,7 +176,7 @@ func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 	if res := r.done(r.plan(d)); res.Elapsed > 60 {
 		t.Errorf("took %.0f s\n%s", res.Elapsed, r.story())
 	}
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // A dead broker is drained. An old throttle on it holds up neither this run nor later ones.
@@ -201,7 +201,7 @@ func TestKafkaABrokerThatNeverReturns(t *testing.T) {
 	restart()
 	r.seen(3, true)
 	r.done(r.plan(d))
-	r.settled(d, "")
+	r.expectConverged(d, "")
 	r.uncordon(d)
 }
 
@@ -230,7 +230,7 @@ func TestKafkaOneLostPartition(t *testing.T) {
 	restart()
 	r.seen(5, true)
 	r.done(r.plan(d))
-	r.settled(d, "")
+	r.expectConverged(d, "")
 }
 
 // A replica that is catching up is waited for, while everything else goes on.
@@ -263,7 +263,7 @@ func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 	if res := r.done(r.plan(d)); !slices.Equal(order, []string{"beside", "behind"}) {
 		t.Errorf("moved %v: %+v\n%s", order, res, r.story())
 	}
-	r.settled(d, before)
+	r.expectConverged(d, before)
 }
 
 // Directories that no partition is assigned to do not keep a broker from being safe to
@@ -276,6 +276,6 @@ func TestKafkaADrainedBrokerIsSafeToStop(t *testing.T) {
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	r.done(r.plan(d))
 	r.says("Broker 6 is safe to stop")
-	r.settled(d, "")
+	r.expectConverged(d, "")
 	r.uncordon(d)
 }

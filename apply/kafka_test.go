@@ -12,6 +12,7 @@ import (
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/internal/wait"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -31,8 +32,8 @@ type real struct {
 	stop    chan struct{}     // closed to interrupt the next run, or nil
 }
 
-// everyRun are the stories that are told in every run of the tests. BALLAST_TEST_STORIES=all
-// (make test-stories) tells all of them, which takes ten minutes.
+// everyRun are the stories that make test runs. BALLAST_TEST_STORIES=all
+// (make test-stories) runs all of them, which takes ten minutes.
 var everyRun = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
 
 func newReal(t *testing.T) *real {
@@ -55,7 +56,7 @@ func (r *real) must(err error) {
 	}
 }
 
-// all wants that a request and each of its items were accepted.
+// all checks that a request and each of its items were accepted.
 func (r *real) all(errs []error, err error) {
 	r.Helper()
 	r.must(err)
@@ -88,22 +89,21 @@ func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
 // await waits for a condition on the cluster.
 func (r *real) await(what string, holds func(*state.Snapshot) bool) *state.Snapshot {
 	r.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); ; {
-		s, err := r.client.Snapshot(r.Context())
-		if err == nil && holds(s) {
-			return s
+	var s *state.Snapshot
+	wait.UntilNil(r, "the cluster shows "+what, func() (err error) {
+		s, err = r.client.Snapshot(r.Context())
+		if err == nil && !holds(s) {
+			return fmt.Errorf("it does not\n%s", r.story())
 		}
-		if time.Now().After(deadline) {
-			r.Fatalf("waited in vain for %s: %v\n%s", what, err, r.story())
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
+		return err
+	})
+	return s
 }
 
 // seen waits until the cluster takes a broker for alive or dead.
 func (r *real) seen(id state.BrokerID, alive bool) {
 	r.Helper()
-	r.await(fmt.Sprintf("broker %d to be seen alive: %t", id, alive), func(s *state.Snapshot) bool {
+	r.await(fmt.Sprintf("broker %d as alive: %t", id, alive), func(s *state.Snapshot) bool {
 		b := s.Broker(id)
 		return (b != nil && b.Alive) == alive
 	})
@@ -215,10 +215,10 @@ func (r *real) submitted() (n int) {
 	return n
 }
 
-// settled wants an empty second plan, and throttles as they were.
-func (r *real) settled(d *config.Desired, throttles string) {
+// expectConverged wants an empty second plan, and throttles as they were.
+func (r *real) expectConverged(d *config.Desired, throttles string) {
 	r.Helper()
-	settled(r, r.plan(d), r.throttles(), throttles, r.story)
+	expectConverged(r, r.plan(d), r.throttles(), throttles, r.story)
 }
 
 // throttles is what Kafka's own tool shows of replication throttles.

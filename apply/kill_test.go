@@ -163,7 +163,7 @@ func killedAndRunAgain(t *testing.T, k kill) bool {
 		plan = nil // resumes
 	}
 	l.done(plan)
-	l.settled(d, throttles)
+	l.expectConverged(d, throttles)
 	for what, times := range l.submitted() {
 		if times > 1 {
 			t.Errorf("%s was submitted %d times\n%s", what, times, l.story())

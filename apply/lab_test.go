@@ -44,15 +44,15 @@ type lab struct {
 type clock struct {
 	sandbox.Clock
 	mu  sync.Mutex
-	due []appointment // earliest first
+	due []scheduledAction // earliest first
 }
 
-type appointment struct {
+type scheduledAction struct {
 	at time.Time
 	do func()
 }
 
-// Advance lets time pass, and nothing happen that is due.
+// Advance lets time pass, without running the scheduled actions.
 func (c *clock) Advance(d time.Duration) { c.Clock.Sleep(context.Background(), d) }
 
 func (c *clock) Sleep(ctx context.Context, d time.Duration) error {
@@ -74,8 +74,8 @@ func (c *clock) Sleep(ctx context.Context, d time.Duration) error {
 func (l *lab) after(d time.Duration, do func()) {
 	l.clock.mu.Lock()
 	defer l.clock.mu.Unlock()
-	l.clock.due = append(l.clock.due, appointment{l.clock.Now().Add(d), do})
-	slices.SortStableFunc(l.clock.due, func(a, b appointment) int { return a.at.Compare(b.at) })
+	l.clock.due = append(l.clock.due, scheduledAction{l.clock.Now().Add(d), do})
+	slices.SortStableFunc(l.clock.due, func(a, b scheduledAction) int { return a.at.Compare(b.at) })
 }
 
 // pass lets time go by, second by second.
@@ -257,7 +257,7 @@ func (l *lab) apply(p *plans.Plan) apply.Result {
 	return res
 }
 
-// refused wants that a plan is refused with a code, and that nothing is written.
+// refused checks that a plan is refused with a code, and that nothing is written.
 func (l *lab) refused(p *plans.Plan, code string) string {
 	l.Helper()
 	before := len(l.Writes())
@@ -269,7 +269,7 @@ func (l *lab) refused(p *plans.Plan, code string) string {
 	return err.Error()
 }
 
-// mustApply applies a configuration and wants that it is done, that the counts are the
+// mustApply applies a configuration and checks that it is done, that the counts are the
 // plan's, that nothing is left to do, and that throttles are as before.
 func (l *lab) mustApply(d *config.Desired) apply.Result {
 	l.Helper()
@@ -279,11 +279,11 @@ func (l *lab) mustApply(d *config.Desired) apply.Result {
 	if res.Counts != p.Summary {
 		l.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 	}
-	l.settled(d, before)
+	l.expectConverged(d, before)
 	return res
 }
 
-// done applies a plan, or resumes, and wants that it is done.
+// done applies a plan, or resumes, and checks that it is done.
 func (l *lab) done(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
@@ -293,7 +293,7 @@ func (l *lab) done(p *plans.Plan) apply.Result {
 	return res
 }
 
-// stopped applies a plan and wants exit 3.
+// stopped applies a plan and expects exit 3.
 func (l *lab) stopped(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
@@ -303,13 +303,13 @@ func (l *lab) stopped(p *plans.Plan) apply.Result {
 	return res
 }
 
-// settled wants that nothing is left to do, and that throttles are as they were.
-func (l *lab) settled(d *config.Desired, throttles string) {
+// expectConverged checks that nothing is left to do, and that throttles are as they were.
+func (l *lab) expectConverged(d *config.Desired, throttles string) {
 	l.Helper()
-	settled(l, l.plan(d), l.throttles(), throttles, l.story)
+	expectConverged(l, l.plan(d), l.throttles(), throttles, l.story)
 }
 
-func settled(t testing.TB, again *plans.Plan, got, throttles string, story func() string) {
+func expectConverged(t testing.TB, again *plans.Plan, got, throttles string, story func() string) {
 	t.Helper()
 	if len(again.Steps) > 0 {
 		t.Errorf("the second plan has steps: %+v\n%s", again.Steps, story())
@@ -330,8 +330,8 @@ func (l *lab) story() string {
 	return b.String()
 }
 
-// told are the messages of a kind of event.
-func (l *lab) told(kind apply.EventKind) (out []string) {
+// messages returns the messages of a kind of event.
+func (l *lab) messages(kind apply.EventKind) (out []string) {
 	for _, e := range l.events {
 		if e.Kind == kind {
 			out = append(out, e.Message)
@@ -340,15 +340,15 @@ func (l *lab) told(kind apply.EventKind) (out []string) {
 	return out
 }
 
-// says wants a text in the run's events.
-func (l *lab) says(text string) {
+// expectMessage expects a text in the run's events.
+func (l *lab) expectMessage(text string) {
 	l.Helper()
 	if !strings.Contains(l.story(), text) {
 		l.Errorf("not said: %q\n%s", text, l.story())
 	}
 }
 
-// throttles are all replication throttles that are set, a line each.
+// throttles returns all replication throttles that are set, a line each.
 func (l *lab) throttles() string {
 	var out []string
 	s := l.Sandbox.Snapshot()
@@ -384,7 +384,7 @@ func (l *lab) once(match func(apply.Event) bool, do func()) {
 	}
 }
 
-// copying is an event by which bytes are on their way.
+// copying reports whether an event shows a copy in progress.
 func copying(e apply.Event) bool {
 	return e.Kind == apply.EventProgress && e.Progress.BytesDone > 0 && e.Progress.MovesDone < e.Progress.Moves
 }
@@ -409,10 +409,7 @@ func (l *lab) interrupted(p *plans.Plan) apply.Result {
 	l.Helper()
 	stop := make(chan struct{})
 	l.run = func(o *apply.Options) { o.Stop = stop }
-	l.once(copying, func() {
-		close(stop)
-		time.Sleep(20 * time.Millisecond) // for the goroutine that hears it; the cluster's time stands still
-	})
+	l.once(copying, func() { close(stop) })
 	defer func() { l.run, l.on = nil, nil }()
 	return l.stopped(p)
 }

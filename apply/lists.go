@@ -1,7 +1,13 @@
 package apply
 
-// each returns what a function makes of each element.
-func each[T, U any](list []T, of func(T) U) []U {
+import (
+	"slices"
+
+	"ballast/state"
+)
+
+// mapSlice applies a function to each element, and returns the results.
+func mapSlice[T, U any](list []T, of func(T) U) []U {
 	var out []U
 	for _, x := range list {
 		out = append(out, of(x))
@@ -26,4 +32,14 @@ func setOf[T comparable](list []T) map[T]bool {
 		out[x] = true
 	}
 	return out
+}
+
+// union appends the brokers that a list does not have yet.
+func union(list []state.BrokerID, more ...state.BrokerID) []state.BrokerID {
+	return append(list, state.Without(more, list)...)
+}
+
+// sortedUnique returns the different names of a list, sorted.
+func sortedUnique(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }

@@ -161,12 +161,12 @@ func TestAStalledLogDirMoveHoldsBackTheNextOne(t *testing.T) {
 	expectStall("at the start", false)
 	f.copiedAfter(f.limits.StallTimeout.Duration()+2*trafficWindow, 10, 110)
 	expectStall("no closer to its end", true)
-	expectText(t, "by default", f.kind.danger(f.first), "")
+	expectText(t, "by default", f.kind.whyUnsafe(f.first), "")
 	f.limits.OnFailedGate = config.CancelOnFailedGate
-	expectText(t, "with on_failed_gate", f.kind.danger(f.first), "no progress")
+	expectText(t, "with on_failed_gate", f.kind.whyUnsafe(f.first), "no progress")
 	f.copiedAfter(time.Second, 11, 110)
 	expectStall("closer", false)
-	expectText(t, "closer", f.kind.danger(f.first), "")
+	expectText(t, "closer", f.kind.whyUnsafe(f.first), "")
 	f.limits.StallTimeout = 0
 	f.readAfter(time.Hour)
 	expectStall("without stall_timeout", false)
@@ -178,7 +178,7 @@ func TestALogDirMoveMustNotFillItsSource(t *testing.T) {
 	f.first.writeRate = 100
 	for free, want := range map[state.Size]string{state.KnownSize(1000): "", state.KnownSize(999): "stops retention", {}: ""} {
 		f.from.Usable = free
-		expectText(t, fmt.Sprint(free), f.kind.danger(f.first), want)
+		expectText(t, fmt.Sprint(free), f.kind.whyUnsafe(f.first), want)
 	}
 }
 

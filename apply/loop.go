@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/journal"
-	"ballast/plans"
 )
 
 // loop carries out the tasks of a plan. It owns their states, their deadlines and their
@@ -52,7 +51,7 @@ func newLoop(r *run, kinds []stepKind, answers map[journal.Request]journal.Outco
 			}
 		}
 		l.tasks = append(l.tasks, tasks...)
-		l.queues = append(l.queues, &queue{kind, filter(tasks, isUnfinished)})
+		l.queues = append(l.queues, &queue{kind: kind, tasks: filter(tasks, isUnfinished)})
 	}
 	l.approvals = newApprovalTracker(r, l.tasks)
 	l.dependencies = newDependencies(r.plan.Steps, l.tasks)
@@ -82,7 +81,8 @@ func (l *loop) carryOut() error {
 		if err := l.checkDeadlines(); err != nil {
 			return err
 		}
-		if err := l.sleep(l.poll.next(l.Clock.Now(), latest(l.changed, l.settings.written))); err != nil {
+		lastChange := latest(l.changed, l.settings.written)
+		if err := l.sleep(l.poll.next(l.Clock.Now(), lastChange)); err != nil {
 			return err
 		}
 	}
@@ -129,6 +129,7 @@ func (l *loop) finish() error {
 	return nil
 }
 
+// check is the kind's check, with the rules for deleted topics that all kinds share.
 func (l *loop) check(t *task) finding {
 	if l.view.unconfirmed[t.topic] {
 		return unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.topic)
@@ -140,7 +141,7 @@ func (l *loop) check(t *task) finding {
 	return f
 }
 
-// updateStatus moves a task on by a finding.
+// updateStatus changes the state of a task according to what the cluster shows.
 func (l *loop) updateStatus(t *task, f finding) {
 	now := l.view.at
 	t.asAssumed = f.stage == stageNotStarted
@@ -162,9 +163,9 @@ func (l *loop) updateStatus(t *task, f finding) {
 		switch {
 		case t.status == pending:
 			t.mismatchSince = time.Time{}
-		case !t.mismatchLasts(now):
+		case !t.mismatchLasts(now): // its request may not show yet
 		case t.accepted:
-			l.fail(t, t.kind.info().undone)
+			l.fail(t, t.kind.info().whyReverted)
 		default:
 			l.retry(t, errors.New("its request got no answer"))
 		}
@@ -202,11 +203,12 @@ func (l *loop) retry(t *task, cause error) {
 		return
 	}
 	t.setStatus(pending)
-	t.nextTry = now.Add(min(100*time.Millisecond<<min(t.retries, 7), metadataGracePeriod))
+	backoff := 100 * time.Millisecond << min(t.retries, 7)
+	t.nextTry = now.Add(min(backoff, metadataGracePeriod))
 	t.retries++
 }
 
-// maxViewAge is how old the metadata can get by one kind's request before gates need it anew.
+// maxViewAge is the oldest metadata that gates decide on after another kind's slow request.
 const maxViewAge = 2 * time.Second
 
 // start sends the requests of the tasks that are ready, pass their gates and fit the limits.
@@ -263,7 +265,7 @@ func (l *loop) consented(tasks []*task) ([]*task, error) {
 	if len(destructive) == 0 {
 		return tasks, nil
 	}
-	live, err := l.snapshotOf(each(destructive, func(t *task) string { return t.topic }))
+	live, err := l.snapshotOf(mapSlice(destructive, func(t *task) string { return t.topic }))
 	if err != nil {
 		return nil, err
 	}
@@ -285,13 +287,8 @@ func (l *loop) send(kind stepKind, tasks []*task) error {
 		return nil
 	}
 	info := kind.info()
-	w := journal.Write{Op: journal.Op(info.kind), Items: each(tasks, (*task).item)}
-	if info.startsMoves {
-		w.Moves = each(tasks, func(t *task) plans.Move { return *t.move })
-	}
-	if tasks[0].dirMove != nil {
-		w.LogDirMoves = each(tasks, func(t *task) plans.LogDirMove { return *t.dirMove })
-	}
+	w := journal.Write{Op: journal.Op(info.kind), Items: mapSlice(tasks, (*task).item)}
+	kind.annotate(&w, tasks)
 	errs, err := l.write(w, len(tasks), func(ctx context.Context) ([]error, error) { return kind.request(ctx, tasks) })
 	if err != nil {
 		return err
@@ -352,7 +349,8 @@ func (l *loop) wantedSettings() wantedSettings {
 // which nothing happens for long, as with a gate that keeps opening and closing.
 func (l *loop) checkDeadlines() error {
 	next := filter(l.tasks, func(t *task) bool { return t.active() && !t.blocked })
-	if !slices.ContainsFunc(next, func(t *task) bool { return !t.tooLong || t.hold != nil }) {
+	mayFinish := func(t *task) bool { return !t.tooLong || t.hold != nil }
+	if !slices.ContainsFunc(next, mayFinish) {
 		return fmt.Errorf("%s of -max-duration %s are over, and the %s would not finish in time",
 			round(l.elapsed()), l.maxDuration, describeSome(next))
 	}

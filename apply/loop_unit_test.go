@@ -244,10 +244,10 @@ func TestATaskWaitsForAllOfItsEarlierSteps(t *testing.T) {
 	d := newDependencies(steps, []*task{first, ofTopic, ofPartition, started})
 	first.postponed = true
 	d.update()
-	expect(t, "missing", ofTopic.missing, first)
+	expect(t, "missing", ofTopic.unmetNeed, first)
 	first.postponed = false
 	d.update()
-	expect(t, "missing once its gate opens", ofTopic.missing, nil)
+	expect(t, "missing once its gate opens", ofTopic.unmetNeed, nil)
 	expect(t, "a task of the topic", ofTopic.blocked, true)
 	expect(t, "a task of the partition", ofPartition.blocked, true)
 	expect(t, "a task that has started", started.blocked, false)

@@ -67,14 +67,14 @@ func (r *run) minISRHoldGate(topic string, before, held int) *Hold {
 // eligibleLeadersGate closes if a partition without a leader has eligible leader replicas,
 // or if that is unknown. Only a whole snapshot has them, so it is kept for a while.
 func (r *run) eligibleLeadersGate(tp state.TopicPartition) *Hold {
-	if r.view.at.Sub(r.snapshot.at) > r.poll.every(metadataGracePeriod, 8) {
-		snap, err := r.Cluster.Snapshot(r.soft)
+	if r.view.at.Sub(r.withELR.at) > r.poll.every(metadataGracePeriod, 8) {
+		snap, err := r.Cluster.Snapshot(r.readCtx)
 		if err != nil {
 			snap = &state.Snapshot{}
 		}
-		r.snapshot = newView(snap, r.view.at)
+		r.withELR = newView(snap, r.view.at)
 	}
-	p := r.snapshot.Partition(tp)
+	p := r.withELR.Partition(tp)
 	switch {
 	case p == nil, p.Leader != state.NoLeader:
 		return hold(minISRChangeGate, tp, noBroker, "Start its brokers.", "it has no leader, and its eligible leader replicas are unknown")
@@ -93,11 +93,11 @@ func (r *run) inheritedMinISR(topic string) int {
 	if len(leaders) == 0 {
 		leaders = r.someBrokers()
 	}
-	keys := each(leaders, func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) })
+	keys := mapSlice(leaders, func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) })
 	cache := r.view.brokerConfigs
 	shown, _ := r.readConfigs(filter(keys, func(k temporary.Key) bool { return !cache[k].Known }), nil) // the loop sees a stop by itself
 	maps.Copy(cache, shown)
-	values := each(keys, func(k temporary.Key) int { return cache[k].number() })
+	values := mapSlice(keys, func(k temporary.Key) int { return cache[k].number() })
 	if len(values) == 0 || slices.Contains(values, 0) {
 		return 0
 	}

@@ -14,30 +14,30 @@ import (
 type meter struct {
 	*run
 	moves   []*move
-	brokers []state.BrokerID         // by the index that package schedule uses
-	indexOf map[state.BrokerID]int32 //
+	brokers []state.BrokerID // by the index that package schedule uses
+	indexOf map[state.BrokerID]int32
 
-	sizes    map[state.TopicPartition]int64 // of the leader's replica
-	silent   map[state.BrokerID]time.Time   // brokers that gave no answer, and when to ask them again
-	measured time.Time                      // when the receivers were last asked
-	sized    time.Time                      // when the leaders were last asked
+	sizes        map[state.TopicPartition]int64 // of the leader's replica
+	unresponsive map[state.BrokerID]time.Time   // brokers that gave no answer, and when to ask them again
+	measured     time.Time                      // when the receivers were last asked
+	sized        time.Time                      // when the leaders were last asked
 
 	progress progressReporter
 }
 
 // copyProgress is how far the copies of a move are.
 type copyProgress struct {
-	copies   schedule.Move // that are not in sync yet
-	whole    schedule.Move // all of them
-	arrived  int64         // bytes of all copies
-	onDisk   int64         // the same, by the log dirs alone
-	joined   int           // the most copies that were seen in sync
-	advanced time.Time     // when bytes last arrived or a replica joined; zero before the start
+	remaining schedule.Move // the copies that are not in sync yet
+	whole     schedule.Move // all of them
+	arrived   int64         // bytes of all copies
+	onDisk    int64         // the same, by the log dirs alone
+	joined    int           // the most copies that were seen in sync
+	advanced  time.Time     // when bytes last arrived or a replica joined; zero before the start
 
-	backlog   sample // bytes left to copy, taken once per stall_timeout
-	setbacks  int    // how often in a row the backlog has not shrunk
-	log       state.LogReading
-	writeRate int64 // bytes per second that producers write; 0 until it is measured
+	backlog       sample // bytes left to copy, taken once per stall_timeout
+	backlogStreak int    // how often in a row the backlog has not shrunk
+	log           state.LogReading
+	writeRate     int64 // bytes per second that producers write; 0 until it is measured
 }
 
 type sample struct {
@@ -50,25 +50,25 @@ func (c *copyProgress) total() int64 { return max(c.whole.Bytes, 0) * int64(len(
 
 // arrivedPerCopy returns the mean size of the copies that are not in sync yet.
 func (c *copyProgress) arrivedPerCopy() int64 {
-	inSync := int64(len(c.whole.To)-len(c.copies.To)) * max(c.whole.Bytes, 0)
-	return max(c.arrived-inSync, 0) / int64(max(len(c.copies.To), 1))
+	inSync := int64(len(c.whole.To)-len(c.remaining.To)) * max(c.whole.Bytes, 0)
+	return max(c.arrived-inSync, 0) / int64(max(len(c.remaining.To), 1))
 }
 
 const (
-	sizesEvery    = 3 * time.Second  // in its first seconds, a run reads them more often
-	silentFor     = 30 * time.Second // a broker that hangs must not hold up the run
-	rateWindow    = 15 * time.Second // a throttle lets bytes through in bursts
-	slowStart     = 20 * time.Second // nothing may happen for so long after a large request
-	trafficWindow = 15 * time.Second
+	sizesEvery      = 3 * time.Second  // in its first seconds, a run reads them more often
+	unresponsiveFor = 30 * time.Second // a broker that hangs must not hold up the run
+	rateWindow      = 15 * time.Second // a throttle lets bytes through in bursts
+	slowStart       = 20 * time.Second // nothing may happen for so long after a large request
+	trafficWindow   = 15 * time.Second // over which the rate of producers is measured
 )
 
 func newMeter(r *run, moves []*move) *meter {
 	m := &meter{
-		run:     r,
-		moves:   moves,
-		indexOf: map[state.BrokerID]int32{},
-		sizes:   map[state.TopicPartition]int64{},
-		silent:  map[state.BrokerID]time.Time{},
+		run:          r,
+		moves:        moves,
+		indexOf:      map[state.BrokerID]int32{},
+		sizes:        map[state.TopicPartition]int64{},
+		unresponsive: map[state.BrokerID]time.Time{},
 	}
 	for _, b := range r.view.Brokers {
 		m.indexOf[b.ID] = int32(len(m.brokers))
@@ -112,7 +112,7 @@ func (m *meter) measure() error {
 			brokers = union(brokers, m.view.leader(mv.partition()))
 		}
 		for _, id := range m.view.live(brokers) {
-			if !now.Before(m.silent[id]) {
+			if !now.Before(m.unresponsive[id]) {
 				ask[id] = append(ask[id], mv.partition())
 			}
 		}
@@ -134,10 +134,10 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 	for id := range ask {
 		answer, answered := answers[id]
 		if !answered {
-			m.silent[id] = m.measured.Add(silentFor)
+			m.unresponsive[id] = m.measured.Add(unresponsiveFor)
 			continue
 		}
-		delete(m.silent, id)
+		delete(m.unresponsive, id)
 		for _, r := range answer.Replicas {
 			if !r.Future && m.view.leader(r.TopicPartition) == id {
 				m.sizes[r.TopicPartition] = r.Bytes
@@ -150,13 +150,13 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 func (m *meter) measureTraffic() {
 	due := filter(m.moves, func(mv *move) bool {
 		leader := m.view.leader(mv.partition())
-		answers := m.view.alive[leader] && !m.sized.Before(m.silent[leader])
+		answers := m.view.alive[leader] && !m.sized.Before(m.unresponsive[leader])
 		return mv.status == submitted && answers && m.sized.Sub(mv.log.At) >= trafficWindow
 	})
 	if len(due) == 0 || m.limits.Highest() == 0 {
 		return
 	}
-	offsets, _ := m.Cluster.PartitionOffsets(m.soft, each(due, func(mv *move) state.OffsetQuery { // measure reports a stop
+	offsets, _ := m.Cluster.PartitionOffsets(m.readCtx, mapSlice(due, func(mv *move) state.OffsetQuery { // measure reports a stop
 		t := m.initial.Topic(mv.topic)
 		return state.OffsetQuery{TopicPartition: mv.partition(), Leader: m.view.leader(mv.partition()), Tiered: t != nil && t.Tiered()}
 	}))
@@ -181,7 +181,7 @@ func (m *meter) updateMoves() {
 			m.updateCopies(mv, p)
 		}
 	}
-	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.copies, &b.copies) })
+	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
 func (m *meter) updateCopies(mv *move, p *state.Partition) {
@@ -197,19 +197,20 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c.Urgent = len(m.view.online(p, mv.move.After)) > c.Live
 	mv.whole = c
 	c.To = m.indices(state.Without(mv.receivers, p.ISR))
-	mv.copies = c
+	mv.remaining = c
 
 	var arrived, onDisk int64
 	for _, id := range mv.receivers {
-		onDisk += m.disks.logs[replica{mv.partition(), id}].bytes
+		copied := m.disks.logs[replica{mv.partition(), id}].bytes
+		onDisk += copied
 		if slices.Contains(p.ISR, id) {
 			arrived += max(c.Bytes, 0) + 1 // to join is progress, too
 		} else {
-			arrived += m.disks.logs[replica{mv.partition(), id}].bytes
+			arrived += copied
 		}
 	}
 	// A replica joins only once, even if a broker with old metadata shows it out of sync again.
-	joined := len(mv.whole.To) - len(mv.copies.To)
+	joined := len(mv.whole.To) - len(mv.remaining.To)
 	if mv.status == submitted && (onDisk > mv.onDisk || joined > mv.joined) {
 		mv.advanced = m.measured
 	}
@@ -232,7 +233,9 @@ func (m *meter) stall(mv *move, p *state.Partition) *Hold {
 	}
 	mv.noteBacklog(now, max(timeout, 4*trafficWindow))
 	standsStill := now.Sub(mv.advanced) >= timeout
-	if m.limits.StallTimeout == 0 || (!standsStill && mv.setbacks < 2) {
+	fallsBehind := mv.backlogStreak >= 2
+	stalled := standsStill || fallsBehind
+	if m.limits.StallTimeout == 0 || !stalled {
 		return nil
 	}
 	const advice = "Check the logs of its brokers. If producers write more than the throttle allows, raise the throttle."
@@ -254,9 +257,9 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 		return
 	}
 	backlog := c.total() - c.arrived
-	c.setbacks++
+	c.backlogStreak++
 	if c.backlog.at.IsZero() || backlog < c.backlog.bytes {
-		c.setbacks = 0
+		c.backlogStreak = 0
 	}
 	c.backlog = sample{now, backlog}
 }

@@ -21,13 +21,13 @@ type rates struct {
 	produced map[temporary.Key]int64 // the part of a rate that producers use up
 	earlier  map[temporary.Key]int64 // rates of an earlier run, which are not raised until this one starts a move
 
-	climbed time.Time // when the limit last took a step
-	behind  int       // partitions with a replica out of sync at that time
+	ramped          time.Time // when the limit last took a step
+	underReplicated int       // partitions with a replica out of sync at that time
 }
 
-// climbEvery is the time between two steps of a throttle that climbs. That is long enough for
+// rampEvery is the time between two steps of a throttle that ramps up. That is long enough for
 // a rate to show in the ISRs, since Kafka averages it over 11 s.
-const climbEvery = 30 * time.Second
+const rampEvery = 30 * time.Second
 
 func newRates(r *run, w *window) rates {
 	out := rates{window: w, limit: firstLimit(r.limits.Throttle), produced: map[temporary.Key]int64{}, earlier: map[temporary.Key]int64{}}
@@ -51,7 +51,7 @@ func firstLimit(t config.Throttle) int64 {
 func (r *rates) rateOf(key temporary.Key) string {
 	rate := r.limit
 	if id, _ := key.Broker(); key.Name == state.FollowerRate {
-		rate = schedule.RateOf(r.window.shares[r.window.meter.indexOf[id]], rate)
+		rate = schedule.RateOf(r.window.shareOf(id), rate)
 	}
 	if earlier := r.earlier[key]; earlier > 0 {
 		rate = min(rate, earlier)
@@ -59,14 +59,14 @@ func (r *rates) rateOf(key temporary.Key) string {
 	return strconv.FormatInt(rate+r.produced[key], 10)
 }
 
-// adaptLimit changes the limit at a signal, and as the throttle climbs.
+// adaptLimit changes the limit at a signal, and as the throttle ramps up.
 func (r *rates) adaptLimit(run *run) {
 	before := r.limit
 	select {
 	case factor := <-run.rateFactors:
 		r.scale(run, factor)
 	default:
-		r.climb(run)
+		r.ramp(run)
 	}
 	if r.limit != before {
 		clear(r.earlier)
@@ -86,24 +86,25 @@ func (r *rates) scale(run *run, factor float64) {
 	run.warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(r.limit))
 }
 
-// climb adds a quarter while replicas stay in sync, since a jump would release a burst. It
+// ramp adds a quarter while replicas stay in sync, since a jump would release a burst. It
 // halves the limit if they fall out of sync.
-func (r *rates) climb(run *run) {
-	const lowest = 1_000_000
+func (r *rates) ramp(run *run) {
+	const lowest = 1_000_000 // bytes per second
 	throttle := run.limits.Throttle
-	if throttle.Network == 0 || run.view.at.Sub(r.climbed) < climbEvery {
+	if throttle.Network == 0 || run.view.at.Sub(r.ramped) < rampEvery {
 		return
 	}
 	before := r.limit
 	switch {
-	case r.climbed.IsZero():
-	case run.health.behind <= r.behind:
+	case r.ramped.IsZero():
+	case run.health.underReplicated <= r.underReplicated:
 		r.limit = min(before+before/4, throttle.Highest())
 	default:
-		r.limit = max(before/2, min(lowest, firstLimit(throttle)))
+		floor := min(lowest, firstLimit(throttle), before) // a signal can have gone below it
+		r.limit = max(before/2, floor)
 	}
-	r.climbed = run.view.at
-	r.behind = run.health.behind
+	r.ramped = run.view.at
+	r.underReplicated = run.health.underReplicated
 	if r.limit < before {
 		run.warn("Replicas fall out of sync, so the throttle is lowered from %s/s to %s/s per broker", phrase.Bytes(before), phrase.Bytes(r.limit))
 	}
@@ -112,12 +113,12 @@ func (r *rates) climb(run *run) {
 // addProducers works out how much of each rate producers use up. A copy also fetches what is
 // written meanwhile, and Kafka counts what the followers of a throttled partition fetch.
 // Without this, a copy that is slower than its producers would never end.
-func (r *rates) addProducers(v *view, flying []*move) {
+func (r *rates) addProducers(v *view, inFlight []*move) {
 	produced := map[temporary.Key]int64{}
 	for key := range r.produced {
 		produced[key] = 0
 	}
-	for _, m := range flying {
+	for _, m := range inFlight {
 		for _, id := range m.receivers {
 			produced[temporary.BrokerKey(id, state.FollowerRate)] += m.writeRate
 		}
@@ -127,10 +128,18 @@ func (r *rates) addProducers(v *view, flying []*move) {
 		}
 	}
 	for key, rate := range produced {
-		// Small changes are noise, and lowering a rate stops its copies for seconds.
-		noise := r.limit / 10
-		if rate > r.produced[key]+noise || rate < r.produced[key]/2-noise {
-			r.produced[key] = rate
-		}
+		r.produced[key] = withHysteresis(r.produced[key], rate, r.limit)
 	}
+}
+
+// withHysteresis returns the producers' part of a throttle after a new measurement, in bytes per
+// second. It ignores noise and follows a drop late: lowering a rate stops its copies for seconds.
+func withHysteresis(current, measured, limit int64) int64 {
+	noise := limit / 10
+	hasRisen := measured > current+noise
+	hasHalved := measured < current/2-noise
+	if hasRisen || hasHalved {
+		return measured
+	}
+	return current
 }

@@ -17,11 +17,11 @@ import (
 // copy, starts a move only if it fits, and finds the moves in flight that no longer do.
 type spaceGuard struct {
 	*disks
-	meter   *meter
-	chosen  map[replica]*logDir
-	flying  map[replica]*move // the copies in flight; nil for those that the plan does not have
-	checked time.Time         // the reading that was last checked
-	warned  map[*logDir]bool
+	meter    *meter
+	chosen   map[replica]*logDir
+	inFlight map[replica]*move // the copies in flight; nil for those that the plan does not have
+	checked  time.Time         // the reading that was last checked
+	warned   map[*logDir]bool
 }
 
 func newSpaceGuard(r *run, m *meter) *spaceGuard {
@@ -30,26 +30,26 @@ func newSpaceGuard(r *run, m *meter) *spaceGuard {
 
 // refresh claims the space of all copies in flight, including those of other tools.
 func (g *spaceGuard) refresh() {
-	flying := map[replica]*move{}
+	inFlight := map[replica]*move{}
 	for tp, p := range g.view.Partitions {
 		for _, id := range p.Adding {
-			flying[replica{tp, id}] = nil
+			inFlight[replica{tp, id}] = nil
 		}
 	}
 	for _, m := range filter(g.meter.moves, func(m *move) bool { return m.inFlight(g.view) }) {
 		for _, id := range m.receivers {
-			flying[replica{m.partition(), id}] = m
+			inFlight[replica{m.partition(), id}] = m
 		}
 	}
-	maps.DeleteFunc(flying, func(r replica, _ *move) bool { return g.inSync(r) })
-	for r := range g.flying {
+	maps.DeleteFunc(inFlight, func(r replica, _ *move) bool { return g.inSync(r) })
+	for r := range g.inFlight {
 		if g.inSync(r) {
 			g.complete(r)
 		}
 		g.release(r)
 	}
-	g.flying = flying
-	for r := range flying {
+	g.inFlight = inFlight
+	for r := range inFlight {
 		g.claim(r, g.destination(r), g.sizeOf(r.TopicPartition))
 	}
 }
@@ -84,14 +84,14 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 	for _, id := range m.receivers {
 		switch dir := g.choose(id, planned.On(id), size); {
 		case len(g.dirs) == 0: // the cluster refuses the request altogether, and the plan has warned of that
-		case len(g.dirs[id]) == 0, !g.meter.silent[id].IsZero():
+		case len(g.dirs[id]) == 0, !g.meter.unresponsive[id].IsZero():
 			return nil, clusterHold("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
 		case !sized:
 			return nil, hold("unknown", m.partition(), g.view.leader(m.partition()), "Check that it answers.", "its leader does not report its size")
 		case dir == nil:
 			return nil, clusterHold(diskGate, id, "Repair it, or plan again.", "all log dirs of broker %d are offline, cordoned or draining", id)
 		case !g.fits(dir, size):
-			return nil, g.noRoom(dir, m.partition(), size)
+			return nil, g.noSpaceHold(dir, m.partition(), size)
 		default:
 			targets = append(targets, dir)
 		}
@@ -99,8 +99,8 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 	return targets, nil
 }
 
-// lacks returns why a move has no room now, or nil.
-func (g *spaceGuard) lacks(m *move) *Hold {
+// gate returns why a move has no room now, or nil.
+func (g *spaceGuard) gate(m *move) *Hold {
 	_, h := g.targets(m)
 	return h
 }
@@ -119,14 +119,14 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 		for _, dir := range targets {
 			r := replica{m.partition(), dir.broker}
 			g.chosen[r] = dir
-			g.flying[r] = m
+			g.inFlight[r] = m
 			g.claim(r, dir, g.sizeOf(m.partition()))
 			if g.canChoose(dir.broker) {
 				choices = append(choices, dir.request(m.partition()))
 			}
 		}
 	}
-	failed, err := g.direct(choices)
+	failed, err := g.assignLogDirs(choices)
 	return filter(fitting, func(m *move) bool { return !failed[m.partition()] }), err
 }
 
@@ -139,24 +139,24 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	}
 	g.checked = g.meter.measured
 	copies := g.cancelOrder()
-	ours := filter(copies, func(r replica) bool { return g.startedByBallast(g.flying[r].task) })
-	if err := g.correct(ours); err != nil {
+	ours := filter(copies, func(r replica) bool { return g.startedByBallast(g.inFlight[r].task) })
+	if err := g.redirect(ours); err != nil {
 		return nil, err
 	}
 	reasons := map[*move]string{}
 	for _, r := range ours {
-		why := g.dangerTo(r, rate)
+		why := g.whyCopyUnsafe(r, rate)
 		if why == "" {
 			continue
 		}
-		m := g.flying[r]
+		m := g.inFlight[r]
 		reasons[m] = why
 		for _, id := range m.receivers {
 			g.release(replica{r.TopicPartition, id}) // the copies after it may fit now
 		}
 	}
 	for _, r := range copies {
-		if why := g.dangerTo(r, rate); why != "" && !g.warned[g.claims[r].dir] {
+		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.claims[r].dir] {
 			g.warned[g.claims[r].dir] = true
 			g.warn("Another tool is moving %s, and %s. Free space, or stop apply and run: ballast cancel -all", r.TopicPartition, why)
 		}
@@ -167,7 +167,7 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 // cancelOrder returns the plan's copies in flight, in the order in which they make way for
 // the others. Those with the most left to copy come first, and those that producers need last.
 func (g *spaceGuard) cancelOrder() []replica {
-	copies := filter(slices.Collect(maps.Keys(g.flying)), func(r replica) bool { return g.flying[r] != nil && g.claims[r] != nil })
+	copies := filter(slices.Collect(maps.Keys(g.inFlight)), func(r replica) bool { return g.inFlight[r] != nil && g.claims[r] != nil })
 	slices.SortFunc(copies, func(a, b replica) int {
 		return cmp.Or(
 			cmp.Compare(g.claims[b].left, g.claims[a].left),
@@ -177,7 +177,7 @@ func (g *spaceGuard) cancelOrder() []replica {
 	})
 	var first, last []replica
 	for _, r := range copies {
-		if g.producersNeed(g.flying[r]) {
+		if g.producersNeed(g.inFlight[r]) {
 			last = append(last, r)
 		} else {
 			first = append(first, r)
@@ -193,8 +193,8 @@ func (g *spaceGuard) producersNeed(m *move) bool {
 	return g.view.cancelStopsWrites(submitted, g.view.Partition(m.partition()), g.health.minISR[m.topic])
 }
 
-// dangerTo says why a copy cannot go on, or returns "".
-func (g *spaceGuard) dangerTo(r replica, rate int64) string {
+// whyCopyUnsafe says why a copy cannot go on, or returns "".
+func (g *spaceGuard) whyCopyUnsafe(r replica, rate int64) string {
 	c := g.claims[r]
 	if c == nil {
 		return ""
@@ -204,16 +204,16 @@ func (g *spaceGuard) dangerTo(r replica, rate int64) string {
 	if wrong := g.logs[r].dir; wrong != nil && wrong != c.dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
 		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
 	}
-	return g.danger(c.dir)
+	return g.whyUnsafe(c.dir)
 }
 
-// correct redirects copies that are not in their chosen log dir: a broker forgets the choice when
+// redirect redirects copies that are not in their chosen log dir: a broker forgets the choice when
 // it restarts. The copy of an earlier run stays where it is, if it can.
-func (g *spaceGuard) correct(copies []replica) error {
+func (g *spaceGuard) redirect(copies []replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {
 		c := g.claims[r]
-		if g.chosen[r] == nil && (c.dir.closed || g.danger(c.dir) != "") {
+		if g.chosen[r] == nil && (c.dir.closed || g.whyUnsafe(c.dir) != "") {
 			g.chosen[r] = g.choose(r.broker, g.plannedDirs(r.TopicPartition).On(r.broker), c.size)
 		}
 		chosen := cmp.Or(g.chosen[r], c.dir)
@@ -224,6 +224,6 @@ func (g *spaceGuard) correct(copies []replica) error {
 			choices = append(choices, chosen.request(r.TopicPartition))
 		}
 	}
-	_, err := g.direct(choices) // the next reading shows whether it worked
+	_, err := g.assignLogDirs(choices) // the next reading shows whether it worked
 	return err
 }

@@ -63,9 +63,9 @@ func (t *throttles) applies(m *move) bool {
 }
 
 func (t *throttles) sides(m *move) []side {
-	sides := []side{{temporary.TopicKey(m.topic, state.FollowerList), state.FollowerRate, m.receivers}}
+	sides := []side{{list: temporary.TopicKey(m.topic, state.FollowerList), rate: state.FollowerRate, brokers: m.receivers}}
 	if t.limits.ThrottleSide == config.BothSides {
-		sides = append(sides, side{temporary.TopicKey(m.topic, state.LeaderList), state.LeaderRate, m.sources})
+		sides = append(sides, side{list: temporary.TopicKey(m.topic, state.LeaderList), rate: state.LeaderRate, brokers: m.sources})
 	}
 	return sides
 }
@@ -88,7 +88,7 @@ func (t *throttles) update() {
 // prepare puts moves that are about to start into their topics' lists.
 func (t *throttles) prepare(chosen []*move) {
 	isNew := func(m *move) bool { return m.status == pending && t.applies(m) && !t.listed[m] }
-	topics := setOf(each(filter(chosen, isNew), func(m *move) string { return m.topic }))
+	topics := setOf(mapSlice(filter(chosen, isNew), func(m *move) string { return m.topic }))
 	if len(chosen) > 0 {
 		clear(t.earlier)
 	}
@@ -106,7 +106,15 @@ func (t *throttles) prepare(chosen []*move) {
 // buildLists fills the lists of some topics with as many moves as a config value holds:
 // first those in flight, then the chosen ones, then those that are next.
 func (t *throttles) buildLists(topics map[string]bool, chosen map[*move]bool) {
-	rank := func(m *move) int { return slices.Index([]bool{t.startedByBallast(m.task), chosen[m], true}, true) }
+	rank := func(m *move) int {
+		switch {
+		case t.startedByBallast(m.task):
+			return 0
+		case chosen[m]:
+			return 1
+		}
+		return 2
+	}
 	moves := filter(t.moves, func(m *move) bool { return topics[m.topic] && t.applies(m) })
 	slices.SortStableFunc(moves, func(a, b *move) int { return cmp.Compare(rank(a), rank(b)) })
 
@@ -115,7 +123,7 @@ func (t *throttles) buildLists(topics map[string]bool, chosen map[*move]bool) {
 	for _, m := range moves {
 		t.listed[m] = true
 		for _, s := range t.sides(m) {
-			length[s.list] += len(listEntries(m, s)) + 1
+			length[s.list] += len(listEntries(m, s)) + len(",")
 			t.listed[m] = t.listed[m] && length[s.list] <= t.listCapacity(s.list)
 		}
 		for _, s := range t.sides(m) {
@@ -131,7 +139,8 @@ func (t *throttles) buildLists(topics map[string]bool, chosen map[*move]bool) {
 
 // listEntries returns the replicas of one side in the form PARTITION:BROKER,….
 func listEntries(m *move, s side) string {
-	return strings.Join(each(s.brokers, func(id state.BrokerID) string { return fmt.Sprintf("%d:%d", m.move.Partition, id) }), ",")
+	entry := func(id state.BrokerID) string { return fmt.Sprintf("%d:%d", m.move.Partition, id) }
+	return strings.Join(mapSlice(s.brokers, entry), ",")
 }
 
 // listCapacity returns the bytes that a list has left beside the entries of other tools. At

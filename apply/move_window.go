@@ -17,9 +17,9 @@ type window struct {
 	shares []float64 // by broker index: the part of the throttle at which it copies
 
 	// Of the present round:
-	of       *view
-	schedule *schedule.Window
-	changing map[int32]bool // brokers whose free space moves in flight will change
+	countedIn *view
+	schedule  *schedule.Window
+	changing  map[int32]bool // brokers whose free space moves in flight will change
 }
 
 func newWindow(r *run, m *meter) *window {
@@ -32,19 +32,23 @@ func newWindow(r *run, m *meter) *window {
 // changes if partitions have grown a lot, since each change costs a write.
 func (w *window) updateShares() {
 	const minChange = 0.2
-	copies := each(w.meter.moves, func(m *move) *schedule.Move { return &m.whole })
+	copies := mapSlice(w.meter.moves, func(m *move) *schedule.Move { return &m.whole })
 	shares := schedule.Shares(copies, len(w.meter.brokers), w.limits.MaxMovesPerBroker)
-	if !slices.EqualFunc(shares, w.shares, func(a, b float64) bool { return math.Abs(a-b) < minChange }) {
+	isClose := func(a, b float64) bool { return math.Abs(a-b) < minChange }
+	if !slices.EqualFunc(shares, w.shares, isClose) {
 		w.shares = shares
 	}
 }
 
+// shareOf returns the part of the throttle at which a broker copies, from 0 to 1.
+func (w *window) shareOf(id state.BrokerID) float64 { return w.shares[w.meter.indexOf[id]] }
+
 // refresh counts the moves in flight, once per round.
 func (w *window) refresh() {
-	if w.of == w.view {
+	if w.countedIn == w.view {
 		return
 	}
-	w.of = w.view
+	w.countedIn = w.view
 	w.changing = map[int32]bool{}
 	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // the space guard checks each log dir
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.limits), unlimited)
@@ -52,10 +56,10 @@ func (w *window) refresh() {
 		if !m.inFlight(w.view) || m.stalled() {
 			continue
 		}
-		flying := m.copies
-		flying.Arrived = m.arrivedPerCopy()
-		w.schedule.Add(&flying)
-		for _, b := range slices.Concat(flying.To, flying.From) {
+		inFlight := m.remaining
+		inFlight.Arrived = m.arrivedPerCopy()
+		w.schedule.Add(&inFlight)
+		for _, b := range slices.Concat(inFlight.To, inFlight.From) {
 			w.changing[b] = true
 		}
 	}
@@ -80,13 +84,14 @@ func (w *window) choose(candidates []*move, rate int64) []*move {
 	s.LeaderChanges = w.leaderChanges.left(w.view.at)
 	s.Seconds = w.timeLeft().Seconds()
 	s.PollSeconds = w.poll.interval.Seconds()
-	chosen := s.Start(each(candidates, func(m *move) *schedule.Move { return &m.copies }))
+	chosen := s.Start(mapSlice(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
 	// If nothing else is in the way, only the time limit keeps a move from starting.
-	outOfTime := s.Seconds > 0 && len(chosen) == 0 && len(w.changing) == 0 && s.LeaderChanges > 0
+	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
+	outOfTime := s.Seconds > 0 && len(chosen) == 0 && nothingInTheWay
 	for _, m := range candidates {
 		m.tooLong = outOfTime
 	}
 	slices.Sort(chosen)
-	return each(chosen, func(i int) *move { return candidates[i] })
+	return mapSlice(chosen, func(i int) *move { return candidates[i] })
 }

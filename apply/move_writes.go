@@ -23,8 +23,8 @@ func newWriteGuard(r *run) *writeGuard {
 	return &writeGuard{run: r, holding: map[string]bool{}, unsafe: map[*move]*Hold{}}
 }
 
-// needsHold reports whether a move would stop producers without its topic's hold.
-func (g *writeGuard) needsHold(m *move) bool {
+// needsMinISRHold reports whether a move would stop producers without its topic's hold.
+func (g *writeGuard) needsMinISRHold(m *move) bool {
 	h := g.minISRHolds[m.topic]
 	return h != nil && (g.stopsWrites(m, h.Before) || g.prolongsOutage(m, h.Before))
 }
@@ -33,6 +33,7 @@ func (g *writeGuard) needsHold(m *move) bool {
 // during its move, even if its replicas came back. Such a move is a repair, so it starts
 // without the hold if that cannot be set.
 func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
+	// Kafka caps the min ISR at the number of replicas, and a move raises that number at once.
 	losesCap := len(m.receivers) > 0 && len(m.sources) < minISR
 	return losesCap && g.settings.gate("min_isr_hold", temporary.MinISRKey(m.topic), m.sources...) == nil
 }
@@ -51,7 +52,7 @@ func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 }
 
 func (g *writeGuard) gate(m *move) *Hold {
-	if !g.needsHold(m) {
+	if !g.needsMinISRHold(m) {
 		return g.unsafe[m]
 	}
 	return cmp.Or(g.settings.gate("min_isr_hold", temporary.MinISRKey(m.topic), m.sources...), g.unsafe[m])
@@ -59,7 +60,7 @@ func (g *writeGuard) gate(m *move) *Hold {
 
 // prepare begins the holds that some moves need.
 func (g *writeGuard) prepare(moves []*move) {
-	for _, m := range filter(moves, g.needsHold) {
+	for _, m := range filter(moves, g.needsMinISRHold) {
 		g.holding[m.topic] = true
 	}
 }
@@ -67,7 +68,7 @@ func (g *writeGuard) prepare(moves []*move) {
 // confirm returns the moves that their leaders confirm to be safe.
 func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
 	moves = filter(moves, func(m *move) bool {
-		return !g.needsHold(m) || g.settings.inPlace(temporary.MinISRKey(m.topic), g.heldValue(m.topic), m.sources...)
+		return !g.needsMinISRHold(m) || g.settings.inPlace(temporary.MinISRKey(m.topic), g.heldValue(m.topic), m.sources...)
 	})
 	changesReplicas := func(m *move) bool { return !state.SameSet(m.sources, m.move.After) }
 	if err := g.askLeaders(filter(moves, changesReplicas)); err != nil {
@@ -88,7 +89,7 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 		key := temporary.MinISRKey(m.topic)
 		leaders[key] = union(leaders[key], g.view.leader(m.partition()))
 	}
-	shown, err := g.readConfigs(slices.Collect(maps.Keys(leaders)), func(key temporary.Key) []state.BrokerID { return leaders[key] })
+	shown, err := g.readConfigs(slices.Collect(maps.Keys(leaders)), leaders)
 	for _, m := range moves {
 		minISR := shown[temporary.MinISRKey(m.topic)]
 		switch {
@@ -117,13 +118,8 @@ func (g *writeGuard) temporary(wanted wantedSettings, moves []*move) {
 			wanted.keep(key)
 		case m.status != pending, g.stopping, m.blocked:
 		case m.postponed && g.gate(m) == nil: // it waits for something else, possibly for long
-		case (held || g.holding[m.topic]) && g.needsHold(m):
+		case (held || g.holding[m.topic]) && g.needsMinISRHold(m):
 			wanted[key] = wantedSetting{value: g.heldValue(m.topic), brokers: union(wanted[key].brokers, m.sources...)}
 		}
 	}
-}
-
-// union adds the brokers that a list does not have yet.
-func union(list []state.BrokerID, more ...state.BrokerID) []state.BrokerID {
-	return append(list, state.Without(more, list)...)
 }

@@ -56,7 +56,7 @@ func TestAMoveStartsOnlyIfItIsKnownToFit(t *testing.T) {
 		"the choice fails":     {func(f *copyFixture) { f.stub.answer = errors.New("timeout") }, "open", 0, 1},
 		"no log dirs at all":   {func(f *copyFixture) { clear(f.disks.dirs) }, "open", 1, 0},
 		"none of the receiver": {func(f *copyFixture) { delete(f.disks.dirs, 3) }, "unknown", 0, 0},
-		"a silent receiver":    {func(f *copyFixture) { f.kind.meter.silent[3] = f.view.at }, "unknown", 0, 0},
+		"a silent receiver":    {func(f *copyFixture) { f.kind.meter.unresponsive[3] = f.view.at }, "unknown", 0, 0},
 		"no size":              {func(f *copyFixture) { clear(f.kind.meter.sizes) }, "unknown", 0, 0},
 		"it has grown":         {func(f *copyFixture) { f.kind.meter.sizes[orders0] = 999 }, "disk", 0, 0},
 	} {
@@ -86,7 +86,7 @@ func TestTwoMovesDoNotGetTheSameSpace(t *testing.T) {
 	tasks[0].status = submitted
 	f.advance(0)
 	f.must(k.ended(nil))
-	expect(t, "room during the first copy", gateOf(k.space.lacks(k.moves[1])), "disk")
+	expect(t, "room during the first copy", gateOf(k.space.gate(k.moves[1])), "disk")
 	expect(t, "gate during the first copy", gateOf(k.gate(tasks[1])), "open")
 	f.setPartitions("1,3", "1,2")
 	f.advance(0)
@@ -160,7 +160,7 @@ func TestARedirectedCopyMustNotFillItsFirstLogDir(t *testing.T) {
 	f.disks.claim(newReplica, f.b, 100)
 	for free, want := range map[state.Size]string{state.KnownSize(100): "", state.KnownSize(99): "Kafka has put it", {}: ""} {
 		f.a.Usable = free
-		expectText(t, fmt.Sprint(free), f.kind.space.dangerTo(newReplica, 0), want)
+		expectText(t, fmt.Sprint(free), f.kind.space.whyCopyUnsafe(newReplica, 0), want)
 	}
 }
 
@@ -300,8 +300,8 @@ func TestACopyClaimsTheLogDirThatItIsIn(t *testing.T) {
 	clear(f.kind.meter.sizes) // so the size from the start of the run counts
 	f.disks.logs[newReplica] = replicaLog{dir: f.b}
 	f.must(f.kind.ended(nil))
-	expect(t, "room in /a", f.disks.room(f.a), 1000)
-	expect(t, "room in /b", f.disks.room(f.b), 880)
+	expect(t, "room in /a", f.disks.unclaimed(f.a), 1000)
+	expect(t, "room in /b", f.disks.unclaimed(f.b), 880)
 	expectText(t, "progress", f.said(EventProgress), "0 of 1 move")
 
 	clear(f.disks.logs)

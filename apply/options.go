@@ -16,7 +16,7 @@ type Env struct {
 	Cluster Cluster
 	Journal *journal.Journal // not locked yet; a command that writes locks it and leaves it locked
 	Clock   Clock            // nil: WallClock
-	Stop    <-chan struct{}  // closed, or sent to, at the first signal; nil: never
+	Stop    <-chan struct{}  // closed at the first signal; nil: never
 	Events  func(Event)      // nil: nobody listens. Called from one goroutine
 	Holder  journal.Holder   // who runs, for the lock
 
@@ -59,8 +59,8 @@ type Result struct {
 	Already plans.Summary `json:"already"`         // what was as planned before
 	Elapsed float64       `json:"elapsed_seconds"` // that this plan's runs have worked
 	Wrote   bool          `json:"-"`               // this run has sent a write to the cluster
-	Moves   MoveCounts    `json:"moves"`           //
-	Plan    *plans.Plan   `json:"-"`               // with Resume the journal's
+	Moves   MoveCounts    `json:"moves"`
+	Plan    *plans.Plan   `json:"-"` // with Resume the journal's
 
 	Applied  map[plans.Kind]int `json:"applied,omitempty"`  // how many parts of each kind were carried out
 	Cordoned []state.BrokerID   `json:"cordoned,omitempty"` // brokers whose cordon was set or removed
@@ -75,7 +75,7 @@ type Result struct {
 	Throttles   []ThrottleChange            `json:"throttles,omitempty"`     // ours that stay on, with what was Before
 	HeldMinISR  []HeldMinISR                `json:"held_min_isr,omitempty"`  // holds that stay
 	CanResume   bool                        `json:"can_resume,omitempty"`    // `apply -resume` continues
-	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` takes back what is in flight
+	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` undoes what is in flight
 }
 
 // HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
@@ -101,7 +101,7 @@ type Left struct {
 	Why        string        `json:"why,omitempty"`
 }
 
-// Refusal is an error by which nothing was written: exit 1.
+// Refusal is the error of a command that has written nothing. Its exit status is 1.
 type Refusal struct {
 	Code    string   // stable, e.g. "stale_plan", "locked", "other_cluster"
 	Summary string   // one line, what is wrong

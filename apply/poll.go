@@ -11,10 +11,10 @@ import (
 // of the whole cluster, so that gates never decide on old data. Rounds on a large cluster are
 // therefore further apart.
 type poller struct {
-	interval time.Duration // the least mean time between two rounds
-	idleWait time.Duration // the longest wait, if that is above the interval
-	cost     time.Duration // of the last read of the metadata
-	paidTo   time.Time     // until when the past rounds have used up the budget
+	interval        time.Duration // the least mean time between two rounds
+	idleWait        time.Duration // the longest wait, if that is above the interval
+	cost            time.Duration // of the last read of the metadata
+	budgetUsedUntil time.Time     // until when the past rounds have used up the budget
 }
 
 const (
@@ -46,11 +46,13 @@ func newPoller(v *view, p *plans.Plan, rehearsal bool) *poller {
 // next returns the time until the next round. It grows with the time since the last change.
 func (p *poller) next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
+	// The wait has a ceiling, which is higher if reads are slow, and in a quiet rehearsal.
 	longest := max(longestWait, 5*p.cost, min(quiet/50, p.idleWait))
 	wait := min(shortestWait+quiet/2, longest)
 
-	p.paidTo = latest(p.paidTo, now.Add(-burstRounds*p.interval)).Add(p.interval)
-	return max(wait, p.paidTo.Sub(now))
+	// A token bucket: each round costs one interval, and burstRounds can be saved up.
+	p.budgetUsedUntil = latest(p.budgetUsedUntil, now.Add(-burstRounds*p.interval)).Add(p.interval)
+	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
 // every returns the time between two reads that are due every so many rounds on a large

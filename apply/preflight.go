@@ -56,9 +56,9 @@ func (p preflight) valid() error { return CheckPlan(p.plan) }
 
 // knownKinds refuses a step that the loop would skip, because newKinds lacks its kind.
 func (p preflight) knownKinds() error {
-	known := setOf(each(p.kinds, func(k stepKind) plans.Kind { return k.info().kind }))
+	known := setOf(mapSlice(p.kinds, func(k stepKind) plans.Kind { return k.info().kind }))
 	unknown := filter(p.plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
-	return refuseIfAny(each(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
+	return refuseIfAny(mapSlice(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
 		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", planAgain)
 }
 

@@ -75,13 +75,13 @@ func TestASingleReplicaStaysWritableWhileItIsCopied(t *testing.T) {
 			l.interrupted(l.plan(d))
 			l.wantMinISR("orders", "1")
 			l.done(nil)
-			l.settled(d, "")
+			l.expectConverged(d, "")
 		}, orders)
 		simulate(t, name+", planned again", func(l *lab) {
 			l.inheritMinISR("2")
 			l.interrupted(l.plan(d))
 			l.done(l.plan(d))
-			l.settled(d, "")
+			l.expectConverged(d, "")
 		}, orders)
 		simulate(t, name+", cancelled", func(l *lab) {
 			l.inheritMinISR("2")
@@ -149,7 +149,7 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 			if res.Exit != apply.ExitDone {
 				l.done(nil)
 			}
-			l.settled(d, "")
+			l.expectConverged(d, "")
 		}, stored("orders", 50*mb, list(1)))
 	}
 }
@@ -249,7 +249,7 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	l.stopped(l.plan(d))
 	heal()
 	l.done(nil) // the journal has it
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 func TestAThrottleOnADeadBrokerThatKeepsAReplicaFailsNoRun(t *testing.T) {
@@ -275,7 +275,7 @@ func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 		l.must(l.StopBroker(5))
 	})
 	l.stopped(l.plan(d))
-	l.says("lower the topic's min.insync.replicas to 1")
+	l.expectMessage("lower the topic's min.insync.replicas to 1")
 	if res := l.cancel(false); len(res.Refused) != 1 || res.Exit != apply.ExitStopped {
 		t.Errorf("%+v", res)
 	}

@@ -61,7 +61,7 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 					t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 				}
 			}
-			l.settled(d, throttles)
+			l.expectConverged(d, throttles)
 			for what, times := range l.submitted() {
 				if times > 1 {
 					t.Errorf("%s was submitted %d times\n%s", what, times, l.story())
@@ -132,11 +132,11 @@ func (l *lab) keepsLimits(d *config.Desired) {
 	if small == 0 {
 		small = 50 * mb
 	}
-	flying, copies := 0, map[state.BrokerID]int{}
+	inFlight, copies := 0, map[state.BrokerID]int{}
 	for _, t := range l.Sandbox.Snapshot().Topics {
 		for _, p := range t.Partitions {
 			if len(p.Adding)+len(p.Removing) > 0 {
-				flying++
+				inFlight++
 			}
 			for _, b := range p.Adding {
 				if !slices.Contains(p.ISR, b) && p.Size.Bytes > small {
@@ -150,7 +150,7 @@ func (l *lab) keepsLimits(d *config.Desired) {
 			l.Errorf("broker %d gets %d copies at a time\n%s", b, n, l.story())
 		}
 	}
-	if flying > d.Apply.MaxBatchPartitions {
-		l.Errorf("%d partitions move at a time\n%s", flying, l.story())
+	if inFlight > d.Apply.MaxBatchPartitions {
+		l.Errorf("%d partitions move at a time\n%s", inFlight, l.story())
 	}
 }

@@ -5,16 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"ballast/apply/temporary"
 	"ballast/config"
@@ -23,7 +21,8 @@ import (
 
 // This file reads the cluster. A read gives a value, "not there" or "unknown".
 
-// observe reads brokers and all partitions, with the moves in flight, into s.view.
+// observe reads brokers and all partitions, with the moves in flight, into s.view. It retries
+// until the timeout has passed; with 0, it tries once.
 func (s *session) observe(timeout time.Duration) error {
 	var meta *state.Snapshot
 	err := s.retryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
@@ -49,7 +48,7 @@ func (s *session) confirmDeletions(previous *view) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	shown, err := s.readConfigs(each(missing, func(t state.Topic) temporary.Key { return temporary.MinISRKey(t.Name) }), nil)
+	shown, err := s.readConfigs(mapSlice(missing, func(t state.Topic) temporary.Key { return temporary.MinISRKey(t.Name) }), nil)
 	for _, t := range missing {
 		if !shown[temporary.MinISRKey(t.Name)].Deleted {
 			s.view.Topics = append(s.view.Topics, t)
@@ -72,9 +71,10 @@ func (s *session) snapshotOf(topics []string) (*state.Snapshot, error) {
 			return err
 		}
 		hasSizes := slices.ContainsFunc(last.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
+		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && firstLeaderless(t) < 0 }
 		for _, name := range topics {
 			t := last.Topic(name)
-			if t == nil || t.Config == nil || (hasSizes && !t.Size().Known && firstLeaderless(t) < 0) {
+			if t == nil || t.Config == nil || sizeIsLate(t) {
 				return fmt.Errorf("the brokers do not show all of topic %q", name)
 			}
 		}
@@ -115,57 +115,62 @@ func (r reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 }
 
 // readConfigs reads configs once, and returns a reading for every key. A broker's config
-// comes from that broker. A topic's comes from the brokers that witnesses returns, or else
-// from a few others. The error is only set if the run has to stop.
-func (s *session) readConfigs(keys []temporary.Key, witnesses func(temporary.Key) []state.BrokerID) (map[temporary.Key]reading, error) {
-	out := map[temporary.Key]reading{}
-	byBroker := map[state.BrokerID][]temporary.Key{}
-	fallback := s.someBrokers()
-	for _, key := range slices.Compact(slices.SortedFunc(slices.Values(keys), temporary.Key.Compare)) {
-		out[key] = reading{}
-		var from []state.BrokerID
-		if id, ofBroker := key.Broker(); ofBroker {
-			from = []state.BrokerID{id}
-		} else if witnesses != nil {
-			from = s.view.live(witnesses(key))
-		}
-		if len(from) == 0 {
-			from = fallback
-		}
-		for _, id := range s.view.live(from) {
-			byBroker[id] = append(byBroker[id], key)
-		}
+// comes from that broker. A topic's comes from the live brokers that ask has for its key, or
+// else from a few others. The error is only set if the run has to stop.
+func (s *session) readConfigs(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) (map[temporary.Key]reading, error) {
+	readings := map[temporary.Key]reading{}
+	if len(keys) == 0 {
+		return readings, nil
+	}
+	for _, key := range keys {
+		readings[key] = reading{}
 	}
 	var mu sync.Mutex
 	var readers errgroup.Group
 	readers.SetLimit(parallelReads)
-	for id, keys := range byBroker {
+	for id, keys := range s.keysByBroker(keys, ask) {
 		readers.Go(func() error {
-			resources := slices.Compact(each(keys, temporary.Key.Resource))
-			names := slices.Sorted(maps.Keys(setOf(each(keys, func(k temporary.Key) string { return k.Name }))))
-			configs, errs := s.Cluster.ConfigsFrom(s.soft, id, resources, names)
+			resources := slices.Compact(mapSlice(keys, temporary.Key.Resource))
+			names := sortedUnique(mapSlice(keys, func(k temporary.Key) string { return k.Name }))
+			configs, errs := s.Cluster.ConfigsFrom(s.readCtx, id, resources, names)
 			mu.Lock()
 			defer mu.Unlock()
-			i := 0
+			i := 0 // keys and resources have the same order
 			for _, key := range keys {
 				if resources[i] != key.Resource() {
 					i++
 				}
-				out[key] = out[key].add(id, key, configs[i], errs[i])
+				readings[key] = readings[key].add(id, key, configs[i], errs[i])
 			}
 			return nil
 		})
 	}
-	if err := readers.Wait(); err != nil || len(keys) == 0 {
-		return out, err
-	}
 	s.configReads++
-	return out, s.stopReason()
+	return readings, cmp.Or(readers.Wait(), s.stopReason())
+}
+
+// keysByBroker returns the sorted keys that readConfigs asks each live broker for.
+func (s *session) keysByBroker(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) map[state.BrokerID][]temporary.Key {
+	byBroker := map[state.BrokerID][]temporary.Key{}
+	fallback := s.someBrokers()
+	sorted := slices.SortedFunc(slices.Values(keys), temporary.Key.Compare)
+	for _, key := range slices.Compact(sorted) {
+		from := s.view.live(ask[key])
+		if id, ofBroker := key.Broker(); ofBroker {
+			from = s.view.live([]state.BrokerID{id})
+		} else if len(from) == 0 {
+			from = fallback
+		}
+		for _, id := range from {
+			byBroker[id] = append(byBroker[id], key)
+		}
+	}
+	return byBroker
 }
 
 const (
-	parallelReads    = 32
-	defaultWitnesses = 2
+	parallelReads  = 32
+	brokersPerRead = 2
 )
 
 // someBrokers returns a few live brokers, and others after each read. So one broker that
@@ -174,7 +179,7 @@ func (s *session) someBrokers() []state.BrokerID {
 	live := s.view.liveBrokers()
 	random := rand.New(rand.NewPCG(s.configReads, 0))
 	random.Shuffle(len(live), reflect.Swapper(live))
-	return live[:min(len(live), defaultWitnesses)]
+	return live[:min(len(live), brokersPerRead)]
 }
 
 // repeatEvery is the time between two messages about the same problem.
@@ -186,7 +191,7 @@ func (s *session) retryRead(what string, timeout time.Duration, ask func(ctx con
 	began := s.Clock.Now()
 	var reported time.Time
 	for wait := 100 * time.Millisecond; ; wait = min(wait*2, 5*time.Second) {
-		err := ask(s.soft)
+		err := ask(s.readCtx)
 		if err == nil {
 			return nil
 		}

@@ -24,7 +24,7 @@ func reportSent(r *run, info kindInfo, tasks []*task, transient error) {
 	partitions := partitionsOf(filter(tasks, func(t *task) bool { return t.accepted }))
 	if info.started != "" && len(partitions) > 0 {
 		r.emit(Event{Kind: EventSubmitted, StepKind: info.kind, Partitions: partitions,
-			Message: fmt.Sprintf("%s %s: %s", info.started, phrase.Count(len(partitions), "partition"), named(partitions))})
+			Message: fmt.Sprintf("%s %s: %s", info.started, phrase.Count(len(partitions), "partition"), listPartitions(partitions))})
 	}
 }
 
@@ -45,7 +45,7 @@ func reportDone(r *run, info kindInfo, ended []*task) {
 			return
 		}
 		e := Event{Kind: kind, Step: tasks[0].step.ID, Steps: len(r.plan.Steps), StepKind: info.kind, Partitions: partitionsOf(tasks),
-			Message: words + " " + phrase.List("%s", each(tasks, (*task).name))}
+			Message: words + " " + phrase.List("%s", mapSlice(tasks, (*task).name))}
 		if len(tasks) == 1 {
 			e.Address = tasks[0].address
 			e.Topic = tasks[0].topic
@@ -94,11 +94,11 @@ func (w *waitReporter) report(r *run, tasks []*task) {
 		r.emit(Event{Kind: EventGateOpen, Message: "No longer waiting"})
 	case len(holds) > 0 && (hasNews || now.Sub(w.reported) >= repeatEvery):
 		w.reported = now
-		longest := slices.Max(each(holds, func(h Hold) float64 { return h.Seconds }))
+		longest := slices.Max(mapSlice(holds, func(h Hold) float64 { return h.Seconds }))
 		r.emit(Event{Kind: EventGateWaiting, Holds: holds, Waited: longest, Timeout: float64(r.limits.GateTimeout),
 			Message: "Waiting: " + phrase.List("%s", holds)})
 	}
-	w.holds = setOf(each(holds, Hold.key))
+	w.holds = setOf(mapSlice(holds, Hold.key))
 }
 
 // holdsOf returns what tasks wait for, each reason once, with how many wait for it.
@@ -137,7 +137,7 @@ func describeSome(tasks []*task) string {
 	return phrase.Fold(tasks, 1, (*task).String)
 }
 
-func named(list []state.TopicPartition) string { return phrase.List("%s", list) }
+func listPartitions(list []state.TopicPartition) string { return phrase.List("%s", list) }
 
 // round rounds a duration for a message.
 func round(d time.Duration) time.Duration {

@@ -16,9 +16,10 @@ import (
 // what is left. Stop is why the loop ended early, or nil.
 func conclude(l *loop, stop error) Result {
 	l.stopping = true
-	writable := !l.broken && l.ctx.Err() == nil
+	writable := !l.journalLost && l.ctx.Err() == nil
 	if writable {
-		defer l.allowCleanUp()()
+		endCleanUp := l.allowCleanUp()
+		defer endCleanUp()
 		if stop != nil && l.observe(0) == nil {
 			_ = l.finish() // the first reason to stop counts
 		}
@@ -49,7 +50,7 @@ func conclude(l *loop, stop error) Result {
 	res.Exit = ExitStopped
 	res.CanResume = true
 	res.CanCancel = res.moving() > 0
-	if writable && !l.broken && l.journalState.Begin != nil {
+	if writable && !l.journalLost && l.journalState.Begin != nil {
 		if err := l.record(journal.Record{Kind: journal.KindStop, Holder: &l.Holder, Note: res.Reason}); err != nil {
 			res.Reason += "; " + err.Error()
 		}
@@ -65,8 +66,8 @@ func (t *task) left() Left {
 		l.Partitions = []int32{t.partition().Partition}
 	}
 	switch {
-	case t.missing != nil:
-		l.Why = "it needs the " + t.missing.String()
+	case t.unmetNeed != nil:
+		l.Why = "it needs the " + t.unmetNeed.String()
 	case t.postponed:
 		l.Why = t.hold.Why
 	}
@@ -87,8 +88,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		case t.step == nil, t.status == succeeded:
 		case t.failure != "":
 			res.Failed = append(res.Failed, t.left())
-		case t.missing != nil && t.missing.move != nil && t.move != nil: // its partition is named already
-		case t.postponed, t.missing != nil:
+		case t.unmetNeed != nil && t.unmetNeed.move != nil && t.move != nil: // its partition is named already
+		case t.postponed, t.unmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.left())
 		case t.status != submitted:
 			res.Left = appendLeft(res.Left, t.left())

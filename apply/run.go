@@ -23,8 +23,8 @@ type run struct {
 	changes     map[string]*plans.Change     // by topic
 	minISRHolds map[string]*plans.MinISRHold // by topic: those that the live cluster needs
 
-	initial  *view // the whole cluster before the first write, with configs and sizes
-	snapshot *view // a later one, read if a gate needs eligible leader replicas
+	initial *view // the whole cluster before the first write, with configs and sizes
+	withELR *view // a later one, read if a gate needs eligible leader replicas
 
 	health        *health
 	disks         *disks
@@ -46,7 +46,7 @@ func newRun(s *session, o Options) *run {
 		changes:       map[string]*plans.Change{},
 		minISRHolds:   map[string]*plans.MinISRHold{},
 		initial:       newView(temporary.WithoutHolds(s.view.Snapshot, s.journalState.SortedSettings()), s.view.at),
-		snapshot:      &view{},
+		withELR:       &view{},
 		poll:          newPoller(s.view, o.Plan, o.Rehearsal),
 		leaderChanges: leaderBudget{limit: o.Plan.Apply.Elections},
 		throttleGiven: o.Throttle != nil,
@@ -85,7 +85,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{Exit: ExitRefused, Elapsed: s.elapsed().Seconds()}, err
 	}
 	if o.Resume || !l.plan.Empty() || s.journalState.Outstanding() {
-		s.emit(Event{Kind: EventStarted, Steps: len(l.plan.Steps), Message: l.opening()})
+		s.emit(Event{Kind: EventStarted, Steps: len(l.plan.Steps), Message: l.startMessage()})
 	}
 	return conclude(l, s.limitTo(o.MaxDuration, l.carryOut)), nil
 }
@@ -100,14 +100,15 @@ func prepare(s *session, o Options) (*loop, error) {
 			return nil, err
 		}
 	}
-	snap, err := s.Cluster.Snapshot(s.soft)
+	snap, err := s.Cluster.Snapshot(s.readCtx)
 	if err != nil {
 		return nil, cmp.Or(s.stopReason(), err)
 	}
 	s.view = newView(snap, s.Clock.Now())
 	r := newRun(s, o)
 	kinds := newKinds(r)
-	if err := (preflight{r, o, kinds}).check(); err != nil {
+	checks := preflight{run: r, options: o, kinds: kinds}
+	if err := checks.check(); err != nil {
 		return nil, err
 	}
 	if err := r.recordStart(o); err != nil {
@@ -163,7 +164,7 @@ func (r *run) recordStart(o Options) error {
 		Approvals: o.Approvals, Approved: approved, Suspended: suspended})
 }
 
-func (r *run) opening() string {
+func (r *run) startMessage() string {
 	what := phrase.Count(len(r.plan.Steps), "step")
 	if len(r.plan.Steps) == 0 {
 		what = "what an earlier run has left"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,15 +23,15 @@ type session struct {
 	view         *view // the cluster as it was last read
 	began        time.Time
 	maxDuration  time.Duration // 0: no limit
-	broken       bool          // the journal or its lock is lost, so nothing more may be written
+	journalLost  bool          // the journal or its lock is lost, so nothing more may be written
 	wrote        bool          // a write to the cluster was sent
-	configReads  uint64
+	configReads  uint64        // so far; the seed of someBrokers
 
 	ctx       context.Context // ends with the second signal: stop at once
-	soft      context.Context // ends with the first: start nothing more
-	writes    context.Context // ends writeGrace after soft
-	interrupt func()          // ends soft
-	end       func()
+	readCtx   context.Context // ends with the first: start nothing more
+	writeCtx  context.Context // ends writeGrace after readCtx
+	interrupt func()          // ends readCtx
+	end       func()          // releases the contexts
 }
 
 // writeGrace is how long a write can go on after the first signal.
@@ -44,20 +45,20 @@ func newSession(ctx context.Context, e Env) *session {
 		e.Events = func(Event) {}
 	}
 	writes, endWrites := context.WithCancel(ctx)
-	soft, endSoft := context.WithCancel(writes)
-	interrupt := func() {
-		endSoft()
+	reads, endReads := context.WithCancel(writes)
+	interrupt := sync.OnceFunc(func() {
+		endReads()
 		time.AfterFunc(writeGrace, endWrites)
-	}
+	})
 	go func() {
 		select {
 		case <-e.Stop: // never if it is nil
 			interrupt()
-		case <-soft.Done():
+		case <-reads.Done():
 		}
 	}()
 	return &session{Env: e, journalState: journal.Replay(nil), began: e.Clock.Now(),
-		ctx: ctx, soft: soft, writes: writes, interrupt: interrupt, end: endWrites}
+		ctx: ctx, readCtx: reads, writeCtx: writes, interrupt: interrupt, end: endWrites}
 }
 
 // lockAndObserve begins a session with the journal's lock and the cluster's metadata.
@@ -88,28 +89,12 @@ func LockTimeoutWithin(timeout, maxDuration time.Duration) time.Duration {
 // lockPoll is how often a lock that another run holds is tried again.
 const lockPoll = time.Second
 
-// lock takes the journal's lock, waits for another run if it may, and reads what earlier
-// runs have left.
+// lock takes the journal's lock, and reads what earlier runs have left.
 func (s *session) lock() error {
-	for named := (journal.Holder{}); ; {
-		err := s.Journal.Lock(s.soft, s.Holder)
-		var held *journal.LockedError
-		if !errors.As(err, &held) {
-			if err != nil {
-				return err
-			}
-			break
-		}
-		if s.elapsed()+lockPoll > s.LockTimeout || s.soft.Err() != nil {
-			return s.locked(held)
-		}
-		if held.Holder != named {
-			named = held.Holder
-			s.warn("Waiting for the lock of %s, held by %s", s.Journal.Name(), named)
-		}
-		_ = s.sleep(lockPoll)
+	if err := s.waitForLock(); err != nil {
+		return err
 	}
-	records, err := s.Journal.Records(s.soft)
+	records, err := s.Journal.Records(s.readCtx)
 	if err != nil {
 		return err
 	}
@@ -117,8 +102,28 @@ func (s *session) lock() error {
 	return nil
 }
 
-// locked says who holds the lock, and what to do.
-func (s *session) locked(held *journal.LockedError) error {
+// waitForLock tries the lock until LockTimeout has passed. It names each holder once.
+func (s *session) waitForLock() error {
+	var reported journal.Holder
+	for {
+		err := s.Journal.Lock(s.readCtx, s.Holder)
+		held, isHeld := errors.AsType[*journal.LockedError](err)
+		if !isHeld {
+			return err
+		}
+		if s.elapsed()+lockPoll > s.LockTimeout || s.readCtx.Err() != nil {
+			return s.lockRefusal(held)
+		}
+		if held.Holder != reported {
+			reported = held.Holder
+			s.warn("Waiting for the lock of %s, held by %s", s.Journal.Name(), held.Holder)
+		}
+		_ = s.sleep(lockPoll) // the next try sees a stop
+	}
+}
+
+// lockRefusal says who holds the lock, and what to do.
+func (s *session) lockRefusal(held *journal.LockedError) error {
 	wait := "Wait for it with -lock-timeout 10m"
 	if held.Expires > 0 {
 		wait += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
@@ -145,7 +150,12 @@ func (s *session) stopReason() error {
 	if s.maxDuration > 0 && s.elapsed() >= s.maxDuration {
 		return fmt.Errorf("-max-duration %s is over", s.maxDuration)
 	}
-	if s.soft.Err() != nil {
+	select {
+	case <-s.Stop: // the goroutine of newSession may not have run yet
+		s.interrupt()
+	default:
+	}
+	if s.readCtx.Err() != nil {
 		return errInterrupted
 	}
 	return nil
@@ -172,22 +182,22 @@ func (s *session) limitTo(maxDuration time.Duration, work func() error) error {
 
 // allowCleanUp lets an interrupted session read and write for a few seconds more.
 func (s *session) allowCleanUp() (done func()) {
-	if s.soft.Err() == nil {
+	if s.readCtx.Err() == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, writeGrace)
-	s.soft = ctx
-	s.writes = ctx
+	s.readCtx = ctx
+	s.writeCtx = ctx
 	return cancel
 }
 
 // sleep waits on the session's clock, or until it has to stop.
 func (s *session) sleep(d time.Duration) error {
-	_ = s.Clock.Sleep(s.soft, min(d, cmp.Or(s.timeLeft(), d)))
+	_ = s.Clock.Sleep(s.readCtx, min(d, cmp.Or(s.timeLeft(), d)))
 	return s.stopReason()
 }
 
-// recordMoves leaves a record about some moves, if there are any.
+// recordMoves writes a record about some moves, if there are any.
 func (s *session) recordMoves(kind journal.Kind, moves []plans.Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -195,12 +205,12 @@ func (s *session) recordMoves(kind journal.Kind, moves []plans.Move) error {
 	return s.record(journal.Record{Kind: kind, Moves: moves})
 }
 
-// record leaves a record in the journal.
+// record writes a record to the journal.
 func (s *session) record(r journal.Record) error {
 	r.At = s.Clock.Now().UTC()
 	r, err := s.Journal.Append(context.WithoutCancel(s.ctx), r)
 	if err != nil {
-		s.broken = true
+		s.journalLost = true
 		return fmt.Errorf("%w. Nothing more was written to the cluster", err)
 	}
 	s.journalState.Add(r)
@@ -228,15 +238,15 @@ func (s *session) begin(b *journal.Begin) error {
 // became of each of its n items. An error of its own means that nothing more may be
 // written. A lock alone keeps nobody from writing, so it is checked right before.
 func (s *session) write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
-	if err := s.Journal.Held(s.writes); err != nil {
-		s.broken = true
+	if err := s.Journal.Held(s.writeCtx); err != nil {
+		s.journalLost = true
 		return nil, fmt.Errorf("the lock of %s was lost (%v). Another run can have started, so this one stopped writing", s.Journal.Name(), err)
 	}
 	if err := s.record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
 		return nil, err
 	}
 	s.wrote = true
-	errs, failed := send(s.writes)
+	errs, failed := send(s.writeCtx)
 	if failed != nil {
 		if s.ctx.Err() != nil {
 			return nil, errInterrupted // the next run reads what became of it
@@ -247,7 +257,13 @@ func (s *session) write(w journal.Write, n int, send func(ctx context.Context) (
 			errs = slices.Repeat([]error{failed}, n)
 		}
 	}
-	a := &journal.Answer{Write: s.journalState.Last.Seq, Refused: map[int]string{}, Unknown: map[int]string{}}
+	answer := answerTo(s.journalState.Last.Seq, errs)
+	return errs, s.record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
+}
+
+// answerTo returns the journal's form of the errors of a write.
+func answerTo(seq int64, errs []error) *journal.Answer {
+	a := &journal.Answer{Write: seq, Refused: map[int]string{}, Unknown: map[int]string{}}
 	for i, e := range errs {
 		switch outcomeOf(e) {
 		case rejected, retriable:
@@ -257,7 +273,7 @@ func (s *session) write(w journal.Write, n int, send func(ctx context.Context) (
 		case accepted:
 		}
 	}
-	return errs, s.record(journal.Record{Kind: journal.KindAnswer, Answer: a})
+	return a
 }
 
 // outcome is what became of one item of a write.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/journal"
@@ -43,7 +44,7 @@ type wantedSetting struct {
 	brokers []state.BrokerID // that have to show the setting of a topic
 }
 
-// keep prevents that a setting is restored, without asking for a value.
+// keep prevents a setting from being restored, without asking for a value.
 func (w wantedSettings) keep(key temporary.Key) {
 	if _, wanted := w[key]; !wanted {
 		w[key] = wantedSetting{}
@@ -102,7 +103,8 @@ func (s *settings) gate(name string, key temporary.Key, brokers ...state.BrokerI
 		return nil
 	}
 	late := state.Without(s.view.live(brokers), v.shownBy)
-	if v.blocker != nil || len(late) == 0 || s.view.at.Sub(v.since) <= s.poll.every(metadataGracePeriod, 2) {
+	overdue := s.view.at.Sub(v.since) > s.poll.every(metadataGracePeriod, 2)
+	if v.blocker != nil || len(late) == 0 || !overdue {
 		return v.blocker
 	}
 	return clusterHold(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
@@ -181,24 +183,24 @@ type decision struct {
 // compare reads the values that are not confirmed. With verify, it also reads the others,
 // each from one broker that has confirmed it.
 func (s *settings) compare(verify bool) ([]decision, error) {
-	witnesses := map[temporary.Key][]state.BrokerID{}
+	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.view.live(v.brokers)
 		switch unconfirmed := state.Without(live, v.shownBy); {
 		case v.yielded, len(live) == 0:
 		case len(unconfirmed) > 0:
-			witnesses[key] = live
+			ask[key] = live
 		case verify:
-			witnesses[key] = live[:1]
+			ask[key] = live[:1]
 		}
 	}
-	keys := slices.SortedFunc(maps.Keys(witnesses), temporary.Key.Compare)
-	shown, err := s.readConfigs(keys, func(key temporary.Key) []state.BrokerID { return witnesses[key] })
+	keys := slices.SortedFunc(maps.Keys(ask), temporary.Key.Compare)
+	shown, err := s.readConfigs(keys, ask)
 	if err != nil {
 		return nil, err
 	}
 	var decisions []decision
-	var news []temporary.Setting
+	var confirmed []temporary.Setting
 	for _, key := range keys {
 		v := s.inUse[key]
 		v.attempt.InTransit = s.Clock.Now().Before(v.resendAt)
@@ -207,17 +209,17 @@ func (s *settings) compare(verify bool) ([]decision, error) {
 		case action == temporary.InPlace:
 			v.attempt.Confirmed = true
 			v.blocker = nil
-			v.shownBy = append(v.shownBy, state.Without(shown[key].brokers, v.shownBy)...)
+			v.shownBy = union(v.shownBy, shown[key].brokers...)
 			if v.announce {
 				v.announce = false
-				news = append(news, s.journalState.Settings[key])
+				confirmed = append(confirmed, s.journalState.Settings[key])
 			}
 		case action != temporary.Wait:
 			v.shownBy = nil
-			decisions = append(decisions, decision{key, action, next, shown[key]})
+			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
 		}
 	}
-	s.reportThrottles(news)
+	s.reportThrottles(confirmed)
 	return decisions, nil
 }
 
@@ -227,7 +229,7 @@ func (s *settings) set(decisions []decision) error {
 	for _, d := range decisions {
 		switch {
 		case d.key.IsMinISR():
-			if !s.mayHold(d) {
+			if !s.mayLowerMinISR(d) {
 				continue
 			}
 		case d.action == temporary.Yield:
@@ -260,9 +262,9 @@ func (s *settings) set(decisions []decision) error {
 	return nil
 }
 
-// mayHold reports whether a min ISR can be lowered now. If so, it says how to undo that,
+// mayLowerMinISR reports whether a min ISR can be lowered now. If so, it says how to undo that,
 // in case the journal gets lost.
-func (s *settings) mayHold(d decision) bool {
+func (s *settings) mayLowerMinISR(d decision) bool {
 	v := s.inUse[d.key]
 	if d.action == temporary.Yield {
 		v.giveUp("somebody has changed %s during the copies", d.key)
@@ -312,14 +314,14 @@ func (s *settings) alter(op journal.Op, records []temporary.Setting, value func(
 		if len(errs) != len(alters) {
 			return nil, err
 		}
-		return each(alterOf, func(i int) error { return errs[i] }), err
+		return mapSlice(alterOf, func(i int) error { return errs[i] }), err
 	})
 }
 
 // reportThrottles reports throttles that brokers have confirmed, with the highest rate that
 // is set on any broker.
-func (s *settings) reportThrottles(news []temporary.Setting) {
-	if len(news) == 0 {
+func (s *settings) reportThrottles(confirmed []temporary.Setting) {
+	if len(confirmed) == 0 {
 		return
 	}
 	var highest int64
@@ -328,17 +330,21 @@ func (s *settings) reportThrottles(news []temporary.Setting) {
 			highest = max(highest, int64(config.IntValue(v.value)))
 		}
 	}
-	resources := slices.Compact(each(news, temporary.Setting.Resource))
-	where := "for " + phrase.Count(len(resources), "topic")
-	if brokers := filter(resources, func(r state.ConfigResource) bool { return r.Type == state.BrokerResource }); len(brokers) > 0 {
-		where = "on " + phrase.Count(len(brokers), "broker")
+	// Brokers confirm in different rounds, so each message names its own.
+	names := map[state.ResourceType][]string{}
+	for _, resource := range slices.Compact(mapSlice(confirmed, temporary.Setting.Resource)) {
+		names[resource.Type] = append(names[resource.Type], resource.Name)
 	}
-	s.emit(Event{Kind: EventThrottleSet, Throttles: changesOf(news, temporary.Setting.Latest),
-		Message: fmt.Sprintf("Throttle set to %s/s per broker %s", phrase.Bytes(highest), where)})
+	where := "for " + phrase.List("%s", names[state.TopicResource])
+	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
+		where = "on " + english.PluralWord(len(brokers), "broker", "") + " " + phrase.List("%s", brokers)
+	}
+	s.emit(Event{Kind: EventThrottleSet, Throttles: changesOf(confirmed, temporary.Setting.Latest),
+		Message: fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where)})
 }
 
 func changesOf(records []temporary.Setting, after func(temporary.Setting) *string) []ThrottleChange {
-	return each(records, func(r temporary.Setting) ThrottleChange {
+	return mapSlice(records, func(r temporary.Setting) ThrottleChange {
 		return ThrottleChange{Resource: r.Resource(), Name: r.Name, Before: r.Prior, After: after(r)}
 	})
 }

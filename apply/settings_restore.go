@@ -17,7 +17,7 @@ import (
 func priorValue(record temporary.Setting) *string { return record.Prior }
 
 func keysOf(records []temporary.Setting) []temporary.Key {
-	return each(records, func(r temporary.Setting) temporary.Key { return r.Key })
+	return mapSlice(records, func(r temporary.Setting) temporary.Key { return r.Key })
 }
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }

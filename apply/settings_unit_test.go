@@ -145,7 +145,7 @@ func TestAThrottleIsCorrectedOnce(t *testing.T) {
 	f.stub.effect = func() { f.show(leaderRate, "5") }
 	f.must(f.settings.reconcile(wanted))
 	f.must(f.settings.confirm())
-	expectText(t, "report", f.said(EventThrottleSet), "5 B/s per broker on 1 broker")
+	expectText(t, "report", f.said(EventThrottleSet), "5 B/s per broker, on broker 1")
 	f.advance(time.Minute)
 	expect(t, "gate", gateOf(f.settings.gate("late", leaderRate, 1)), "open")
 	f.must(f.settings.reconcile(wanted))
@@ -178,7 +178,7 @@ func TestEachResourceGetsItsOwnSettings(t *testing.T) {
 	wanted.keep(leaderRate)
 	wanted.keep(temporary.BrokerKey(2, state.LeaderRate))
 	f.must(f.settings.reconcile(wanted))
-	counts := each(f.stub.last.([]state.AlterConfigs), func(a state.AlterConfigs) string {
+	counts := mapSlice(f.stub.last.([]state.AlterConfigs), func(a state.AlterConfigs) string {
 		return fmt.Sprint(a.Resource.Name, ":", len(a.Changes))
 	})
 	expectText(t, "changes", counts, "[1:2 orders:1]")
@@ -257,7 +257,7 @@ func TestASettingCanBeUsedAgainAfterItsRestore(t *testing.T) {
 		f.must(f.settings.reconcile(wanting(key, "0:1")))
 		f.show(key, "0:1")
 		f.must(f.settings.confirm())
-		expectText(t, "report", f.said(EventThrottleSet), "for 1 topic")
+		expectText(t, "report", f.said(EventThrottleSet), "for orders")
 		f.must(f.settings.reconcile(nil))
 		expect(t, "in place without being wanted", f.settings.inPlace(key, "0:1", 1), false)
 		expect(t, "writes before the restore is due", f.stub.writes, writes-1)

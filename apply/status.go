@@ -30,8 +30,8 @@ type Report struct {
 
 	Offline         []state.TopicPartition `json:"offline"` // without a leader
 	UnderMinISR     []state.TopicPartition `json:"under_min_isr"`
-	AtMinISR        []state.TopicPartition `json:"at_min_isr"`        // one failure from it, RF above min ISR
-	UnderReplicated []state.TopicPartition `json:"under_replicated"`  // adding replicas aside
+	AtMinISR        []state.TopicPartition `json:"at_min_isr"`        // degraded, so one more failure stops writes
+	UnderReplicated []state.TopicPartition `json:"under_replicated"`  // not counting replicas that a move adds
 	NotPreferred    []state.TopicPartition `json:"not_preferred_led"` // led, and not by the preferred leader
 
 	Brokers []BrokerStatus `json:"brokers"`
@@ -107,7 +107,8 @@ type BrokerStatus struct {
 
 // Status reads what is in flight, what is throttled and by whom, and how healthy the
 // cluster is. The journal is read without its lock; without one, nothing counts as ours.
-// Previous is an earlier report, for rates, or nil.
+// Previous is an earlier report, for rates, or nil. It returns an error only if the cluster
+// cannot be read.
 func Status(ctx context.Context, e Env, previous *Report) (*Report, error) {
 	clock := cmp.Or[Clock](e.Clock, WallClock{})
 	began := clock.Now()
@@ -131,21 +132,21 @@ func Status(ctx context.Context, e Env, previous *Report) (*Report, error) {
 	for _, u := range snap.Unread {
 		rep.Unread = append(rep.Unread, Unread(u))
 	}
-	mem := rep.readJournal(ctx, e.Journal, began)
+	recorded := rep.readJournal(ctx, e.Journal, began)
 	v := newView(snap, snap.TakenAt)
 	replicas, brokers, err := readSizes(ctx, e.Cluster, v)
 	if err != nil {
 		return nil, err
 	}
 	rep.addHealth(v)
-	rep.addMoves(v, mem, replicas)
+	rep.addMoves(v, recorded, replicas)
 	rep.addRates(previous)
-	rep.addThrottles(snap, mem)
+	rep.addThrottles(snap, recorded)
 	rep.addBrokers(v, brokers)
-	rep.HeldMinISR = heldTopics(mem)
-	rep.addLogDirs(snap, mem)
+	rep.HeldMinISR = heldTopics(recorded)
+	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap)
-	rep.addProgress(snap, mem.Begin, previous)
+	rep.addProgress(snap, recorded.Begin, previous)
 	return rep, nil
 }
 
@@ -156,15 +157,15 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	if err != nil {
 		rep.JournalError = err.Error()
 	}
-	mem := journal.Replay(records)
-	rep.Unfinished = mem.Unfinished()
-	rep.Note = mem.Note
+	recorded := journal.Replay(records)
+	rep.Unfinished = recorded.Unfinished()
+	rep.Note = recorded.Note
 	if rep.Unfinished {
 		holder, _ := j.HeldBy(ctx) // a holder that cannot be read is not named
 		rep.Holder = (*Holder)(holder)
 	}
 	if rep.Holder == nil {
-		return mem
+		return recorded
 	}
 	// The snapshot can still show moves and throttles that the run has just finished with.
 	return journal.Replay(slices.DeleteFunc(records, func(r journal.Record) bool {
@@ -173,8 +174,8 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	}))
 }
 
-func heldTopics(mem *journal.State) (topics []string) {
-	for _, s := range mem.SortedSettings() {
+func heldTopics(recorded *journal.State) (topics []string) {
+	for _, s := range recorded.SortedSettings() {
 		if s.Name == state.MinISRConfig {
 			topics = append(topics, s.Resource().Name)
 		}
@@ -182,23 +183,11 @@ func heldTopics(mem *journal.State) (topics []string) {
 	return topics
 }
 
-// replica is a partition's copy on a broker.
-type replica struct {
-	state.TopicPartition
-	broker state.BrokerID
-}
-
 // readSizes reads what the log dirs of live brokers hold, by replica and in all.
 func readSizes(ctx context.Context, c Cluster, v *view) (replicas map[replica]int64, brokers map[state.BrokerID]int64, err error) {
-	var ask []state.BrokerID
-	for _, b := range v.Brokers {
-		if b.Alive {
-			ask = append(ask, b.ID)
-		}
-	}
 	replicas = map[replica]int64{}
 	brokers = map[state.BrokerID]int64{}
-	dirs, errs, err := c.LogDirs(ctx, ask)
+	dirs, errs, err := c.LogDirs(ctx, v.liveBrokers())
 	for i, d := range dirs {
 		if errs[i] != nil {
 			continue
@@ -215,9 +204,9 @@ func readSizes(ctx context.Context, c Cluster, v *view) (replicas map[replica]in
 }
 
 func (rep *Report) addHealth(v *view) {
-	least := minISROf(v)
+	minISR := minISROf(v)
 	for tp, p := range v.Partitions {
-		n, known := least[tp.Topic]
+		n, known := minISR[tp.Topic]
 		if p.Leader == state.NoLeader {
 			rep.Offline = append(rep.Offline, tp)
 		}
@@ -230,20 +219,19 @@ func (rep *Report) addHealth(v *view) {
 		if len(outOfSync(p)) > 0 {
 			rep.UnderReplicated = append(rep.UnderReplicated, tp)
 		}
-		stable := p.Leader != state.NoLeader && !p.InFlight()
-		if to := p.Target(); stable && len(to) > 0 && p.Leader != to[0] {
+		if needsElection(p) {
 			rep.NotPreferred = append(rep.NotPreferred, tp)
 		}
 	}
 }
 
-func (rep *Report) addMoves(v *view, mem *journal.State, sizes map[replica]int64) {
+func (rep *Report) addMoves(v *view, recorded *journal.State, sizes map[replica]int64) {
 	for tp, p := range v.Partitions {
 		if !p.InFlight() {
 			continue
 		}
 		m := MoveStatus{TopicPartition: tp, Target: state.NotNil(p.Target()), Adding: state.NotNil(p.Adding), Removing: state.NotNil(p.Removing), Copies: []CopyStatus{}}
-		mine, ok := mem.Moves[tp]
+		mine, ok := recorded.Moves[tp]
 		m.Ours = ok && slices.Equal(mine.After, m.Target)
 		for _, b := range p.Adding {
 			c := CopyStatus{Broker: b, Alive: v.alive[b], InSync: slices.Contains(p.ISR, b)}
@@ -292,14 +280,14 @@ func (rep *Report) addRates(previous *Report) {
 
 // addThrottles lists the throttles of all brokers, then those of all topics. It skips
 // Kafka's built-in defaults.
-func (rep *Report) addThrottles(snap *state.Snapshot, mem *journal.State) {
+func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 	add := func(k temporary.Key, config map[string]state.ConfigValue) {
 		v, ok := config[k.Name]
 		if !ok || v.Source == state.SourceDefault || v.Value == "" {
 			return
 		}
 		s := ThrottleStatus{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
-		if t, ok := mem.Settings[k]; ok && t.IsOurs(k.OwnValue(config)) {
+		if t, ok := recorded.Settings[k]; ok && t.IsOurs(k.OwnValue(config)) {
 			s.Ours = true
 			s.Prior = t.Prior
 		}
@@ -327,7 +315,7 @@ func (rep *Report) addBrokers(v *view, sizes map[state.BrokerID]int64) {
 	}
 }
 
-func known(s state.Size) *int64 {
+func knownBytes(s state.Size) *int64 {
 	if !s.Known {
 		return nil
 	}

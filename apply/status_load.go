@@ -64,7 +64,7 @@ func heaviest(snap *state.Snapshot, weight func(*state.Partition) int64) []Parti
 		top = append(top, PartitionLoad{
 			TopicPartition: state.TopicPartition{Topic: p.topic, Partition: p.ID},
 			Leader:         p.Leader,
-			Bytes:          known(p.Size),
+			Bytes:          knownBytes(p.Size),
 			WriteRate:      knownRate(p.WriteRate),
 			ReadRate:       knownRate(p.ReadRate),
 			Approximate:    p.WriteRate.Approximate,

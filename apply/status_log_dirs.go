@@ -31,7 +31,7 @@ type LogDirMoveStatus struct {
 }
 
 // addLogDirs adds the log dirs of the report's brokers, and the moves between them.
-func (rep *Report) addLogDirs(snap *state.Snapshot, mem *journal.State) {
+func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 	replicas := map[state.ReplicaDir]int{}
 	for _, p := range snap.Partitions {
 		for _, dir := range p.LogDirs {
@@ -42,7 +42,7 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, mem *journal.State) {
 		b := &rep.Brokers[i]
 		dirs := snap.Broker(b.ID).LogDirs
 		for _, d := range dirs {
-			s := LogDirStatus{Path: d.Path, TotalBytes: known(d.Total), UsableBytes: known(d.Usable), Offline: d.Offline}
+			s := LogDirStatus{Path: d.Path, TotalBytes: knownBytes(d.Total), UsableBytes: knownBytes(d.Usable), Offline: d.Offline}
 			if len(dirs) > 1 && !d.Offline {
 				s.Replicas = new(replicas[state.ReplicaDir{Broker: b.ID, Path: d.Path}])
 				s.Cordoned = d.Cordoned
@@ -59,8 +59,8 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, mem *journal.State) {
 			From:           m.From,
 			To:             m.To,
 			Bytes:          p.Future[m.Broker].Bytes,
-			Of:             known(p.Size),
-			Ours:           mem.HasLogDirMove(m.Request()),
+			Of:             knownBytes(p.Size),
+			Ours:           recorded.HasLogDirMove(m.Request()),
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"ballast/apply/journal"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -12,8 +13,8 @@ import (
 // know steps only through this interface. To add a kind, write a type that embeds basicKind
 // (step_partitions.go is the smallest), and add it to newKinds. See also docs/architecture.md.
 //
-// In each round, the loop calls read, check, ended, gate, admit, request and temporary, in
-// this order.
+// In each round, the loop calls read, check, ended, gate, admit, annotate, request and
+// temporary, in this order.
 type stepKind interface {
 	// info returns the names and the error codes of the kind.
 	info() kindInfo
@@ -41,6 +42,9 @@ type stepKind interface {
 	gate(t *task) *Hold
 	// admit returns those of the tasks with open gates that start now.
 	admit(ready []*task) ([]*task, error)
+	// annotate adds details to the journal's record of a request. Work that outlasts a run
+	// needs them, so that cancel and later runs can find it.
+	annotate(w *journal.Write, tasks []*task)
 	// request sends one request for the tasks, and returns an error for each of them.
 	request(ctx context.Context, tasks []*task) ([]error, error)
 	// temporary adds the temporary settings that the tasks need now. All others are restored.
@@ -70,24 +74,23 @@ type kindInfo struct {
 	kind plans.Kind
 	apis []state.API // that it needs, if not all clusters have them
 
-	noun      string    // before a task's subject: "creation of"
-	started   string    // if tasks take long: "Moving"
-	done      string    // "Created"
-	doneEvent EventKind // "" for EventStepDone
-	undone    string    // why a task fails if Kafka has accepted it, but does not show it
+	noun        string    // before a task's subject: "creation of"
+	started     string    // if tasks take long: "Moving"
+	done        string    // "Created"
+	doneEvent   EventKind // "" for EventStepDone
+	whyReverted string    // why a task fails if Kafka has accepted it, but does not show it
 
 	alreadyErr error // Kafka's error if an earlier request, whose answer was lost, was carried out
 	retryErr   error // an error after which the request can succeed later, beyond the usual ones
 
-	startsMoves bool // the journal lists its tasks as moves of ballast's, for cancel and later runs
-	failsAlone  bool // the other tasks of the address go on after a failure
+	failsAlone bool // the other tasks of the address go on after a failure
 }
 
 // basicKind has the defaults for a kind whose steps are one task each, and destroy nothing.
 type basicKind struct{ *run }
 
 func (basicKind) tasks(steps []*plans.Step) []*task {
-	return each(steps, func(s *plans.Step) *task {
+	return mapSlice(steps, func(s *plans.Step) *task {
 		return &task{step: s, address: s.Address, topic: s.Topic}
 	})
 }
@@ -99,6 +102,7 @@ func (basicKind) read([]*task) error                              { return nil }
 func (basicKind) ended([]*task) error                             { return nil }
 func (basicKind) gate(*task) *Hold                                { return nil }
 func (basicKind) admit(ready []*task) ([]*task, error)            { return ready, nil }
+func (basicKind) annotate(*journal.Write, []*task)                {}
 func (basicKind) temporary(wantedSettings)                        {}
 
 // partitionTasks returns one task for each partition of some steps.

@@ -28,9 +28,9 @@ type brokerACLs struct {
 
 func (k *changeACLs) info() kindInfo {
 	if k.revokes {
-		return kindInfo{kind: plans.Revoke, noun: "revocation for", done: "Revoked access of", undone: "somebody has added its ACLs again"}
+		return kindInfo{kind: plans.Revoke, noun: "revocation for", done: "Revoked access of", whyReverted: "somebody has added its ACLs again"}
 	}
-	return kindInfo{kind: plans.Grant, noun: "grant to", done: "Granted access to", undone: "somebody has removed its ACLs again"}
+	return kindInfo{kind: plans.Grant, noun: "grant to", done: "Granted access to", whyReverted: "somebody has removed its ACLs again"}
 }
 
 func (*changeACLs) rights(*plans.Step) []state.Right {
@@ -40,13 +40,13 @@ func (*changeACLs) rights(*plans.Step) []state.Right {
 // precondition refuses a cluster without an authorizer, and a plan that locks ballast out.
 func (k *changeACLs) precondition() (err error) {
 	live := *k.initial.Snapshot
-	if live.Access, err = k.Cluster.Access(k.soft); err != nil {
+	if live.Access, err = k.Cluster.Access(k.readCtx); err != nil {
 		return cmp.Or(k.stopReason(), err)
 	}
 	if code, summary, advice := plans.NoACLs(live.Access); code != "" {
 		return &Refusal{Code: code, Summary: summary, Next: "Nothing was written. " + advice}
 	}
-	reasons := each(plans.Lockouts(k.plan, &live), func(l plans.Lockout) string { return l.Why })
+	reasons := mapSlice(plans.Lockouts(k.plan, &live), func(l plans.Lockout) string { return l.Why })
 	return refuseIfAny(reasons, "locks_out_ballast", "This plan would lock ballast out", "Nothing was written. "+plans.LockoutAdvice)
 }
 
@@ -54,14 +54,14 @@ func (k *changeACLs) read(tasks []*task) error {
 	if !slices.ContainsFunc(tasks, func(t *task) bool { return !t.blocked && t.active() }) {
 		return nil
 	}
-	alive := filter(k.view.Brokers, func(b state.Broker) bool { return b.Alive })
+	alive := k.view.liveBrokers()
 	k.shown = make([]brokerACLs, len(alive))
 	var readers errgroup.Group
 	readers.SetLimit(parallelReads)
-	for i, b := range alive {
+	for i, id := range alive {
 		readers.Go(func() error {
-			acls, err := k.Cluster.ACLsFrom(k.soft, b.ID)
-			k.shown[i] = brokerACLs{b.ID, acls, err}
+			acls, err := k.Cluster.ACLsFrom(k.readCtx, id)
+			k.shown[i] = brokerACLs{broker: id, acls: acls, err: err}
 			return nil
 		})
 	}

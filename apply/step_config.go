@@ -19,7 +19,7 @@ type setConfig struct {
 }
 
 func (*setConfig) info() kindInfo {
-	return kindInfo{kind: plans.SetConfig, noun: "configs of", done: "Changed configs of", undone: "somebody has changed its configs back"}
+	return kindInfo{kind: plans.SetConfig, noun: "configs of", done: "Changed configs of", whyReverted: "somebody has changed its configs back"}
 }
 
 func (*setConfig) rights(s *plans.Step) []state.Right {
@@ -126,10 +126,10 @@ func (k *setConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 func (k *setConfig) admit(ready []*task) ([]*task, error) { return filter(ready, k.wasRead), nil }
 
 func (k *setConfig) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.AlterConfigs(ctx, each(tasks, func(t *task) state.AlterConfigs {
+	return k.Cluster.AlterConfigs(ctx, mapSlice(tasks, func(t *task) state.AlterConfigs {
 		return state.AlterConfigs{
 			Resource: state.ConfigResource{Type: state.TopicResource, Name: t.topic},
-			Changes: each(t.step.Config, func(c plans.StepConfig) state.ConfigChange {
+			Changes: mapSlice(t.step.Config, func(c plans.StepConfig) state.ConfigChange {
 				return state.ConfigChange{Name: c.Name, Value: c.After}
 			}),
 		}

@@ -21,7 +21,7 @@ type cordon struct {
 const allLogDirs = "*"
 
 func (*cordon) info() kindInfo {
-	return kindInfo{kind: plans.Cordon, noun: "cordon of", done: "Changed the cordon of", undone: "somebody has changed its cordon back"}
+	return kindInfo{kind: plans.Cordon, noun: "cordon of", done: "Changed the cordon of", whyReverted: "somebody has changed its cordon back"}
 }
 
 func (*cordon) rights(*plans.Step) []state.Right {
@@ -32,7 +32,7 @@ func cordonKey(t *task) temporary.Key { return temporary.BrokerKey(*t.step.Broke
 
 // uncordoned returns the log dirs of a task's broker that a value of cordoned.log.dirs leaves out.
 func (k *cordon) uncordoned(t *task, value string) (paths []string) {
-	listed := each(strings.Split(value, ","), strings.TrimSpace)
+	listed := mapSlice(strings.Split(value, ","), strings.TrimSpace)
 	for _, dir := range k.disks.dirs[*t.step.Broker] {
 		if !slices.Contains(listed, dir.Path) && value != allLogDirs {
 			paths = append(paths, dir.Path)
@@ -46,11 +46,13 @@ func (k *cordon) uncordoned(t *task, value string) (paths []string) {
 // false if the journal does not have it.
 func (k *cordon) value(t *task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
-	hasList := own != nil && *own != "" && *own != allLogDirs && len(k.disks.dirs[*t.step.Broker]) > 1
+	namesPaths := own != nil && *own != "" && *own != allLogDirs
+	hasList := namesPaths && len(k.disks.dirs[*t.step.Broker]) > 1
 	before := k.journalState.Cordons[*t.step.Broker]
 	switch {
 	case *t.step.Cordon && hasList:
-		return new(strings.Join(append([]string{*own}, k.uncordoned(t, *own)...), ",")), true
+		extended := append([]string{*own}, k.uncordoned(t, *own)...)
+		return new(strings.Join(extended, ",")), true
 	case *t.step.Cordon:
 		return new(allLogDirs), true
 	case !hasList:
@@ -76,7 +78,7 @@ func (k *cordon) admit(ready []*task) ([]*task, error) {
 }
 
 func (k *cordon) read(tasks []*task) (err error) {
-	k.shown, err = k.readConfigs(each(tasks, cordonKey), nil)
+	k.shown, err = k.readConfigs(mapSlice(tasks, cordonKey), nil)
 	return err
 }
 
@@ -97,7 +99,7 @@ func (k *cordon) check(t *task) finding {
 }
 
 func (k *cordon) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.AlterConfigs(ctx, each(tasks, func(t *task) state.AlterConfigs {
+	return k.Cluster.AlterConfigs(ctx, mapSlice(tasks, func(t *task) state.AlterConfigs {
 		value, _ := k.value(t)
 		change := state.ConfigChange{Name: state.CordonConfig, Value: value}
 		return state.AlterConfigs{Resource: cordonKey(t).Resource(), Changes: []state.ConfigChange{change}}

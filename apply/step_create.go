@@ -21,7 +21,7 @@ type createTopic struct {
 
 func (*createTopic) info() kindInfo {
 	return kindInfo{kind: plans.CreateTopic, noun: "creation of", done: "Created",
-		undone: "it was created, but no longer exists", alreadyErr: kerr.TopicAlreadyExists}
+		whyReverted: "it was created, but no longer exists", alreadyErr: kerr.TopicAlreadyExists}
 }
 
 func (*createTopic) rights(s *plans.Step) []state.Right {
@@ -59,15 +59,15 @@ func (k *createTopic) gate(t *task) *Hold { return k.health.newPartitionsGate(t.
 // admit drops the holds of deleted topics of the same names. Their restore would remove a
 // declared value.
 func (k *createTopic) admit(ready []*task) ([]*task, error) {
-	holds := each(ready, func(t *task) temporary.Key { return temporary.MinISRKey(t.topic) })
+	holds := mapSlice(ready, func(t *task) temporary.Key { return temporary.MinISRKey(t.topic) })
 	if err := k.settings.forget(holds); err != nil {
 		return nil, err
 	}
-	return ready, k.disks.directNewPartitions(ready)
+	return ready, k.disks.assignNewPartitions(ready)
 }
 
 func (k *createTopic) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.CreateTopics(ctx, each(tasks, func(t *task) state.NewTopic {
+	return k.Cluster.CreateTopics(ctx, mapSlice(tasks, func(t *task) state.NewTopic {
 		topic := state.NewTopic{Name: t.topic, Assignments: replicaLists(t.step.Moves), Config: map[string]string{}}
 		for _, c := range t.step.Config {
 			if c.After != nil {
@@ -79,7 +79,7 @@ func (k *createTopic) request(ctx context.Context, tasks []*task) ([]error, erro
 }
 
 func replicaLists(moves []plans.Move) [][]state.BrokerID {
-	return each(moves, func(m plans.Move) []state.BrokerID { return m.After })
+	return mapSlice(moves, func(m plans.Move) []state.BrokerID { return m.After })
 }
 
 // partitionsAfter returns how many partitions a topic has once the new ones exist.

@@ -16,7 +16,7 @@ type deleteTopic struct{ basicKind }
 
 func (*deleteTopic) info() kindInfo {
 	return kindInfo{kind: plans.DeleteTopic, noun: "deletion of", done: "Deleted",
-		undone: "it was deleted, but exists again", alreadyErr: kerr.UnknownTopicOrPartition}
+		whyReverted: "it was deleted, but exists again", alreadyErr: kerr.UnknownTopicOrPartition}
 }
 
 func (*deleteTopic) rights(s *plans.Step) []state.Right {
@@ -24,15 +24,15 @@ func (*deleteTopic) rights(s *plans.Step) []state.Right {
 }
 
 func (k *deleteTopic) check(t *task) finding {
-	switch topic := k.view.Topic(t.topic); {
-	case topic == nil, t.ours && k.isRecreated(topic): // a client can create it again at once
+	topic := k.view.Topic(t.topic)
+	if topic == nil || (t.ours && k.isRecreated(topic)) { // a client can create it again at once
 		return completed
 	}
 	return notStarted
 }
 
 func (k *deleteTopic) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.DeleteTopics(ctx, each(tasks, func(t *task) string { return t.topic }))
+	return k.Cluster.DeleteTopics(ctx, mapSlice(tasks, func(t *task) string { return t.topic }))
 }
 
 func (*deleteTopic) destroys(*plans.Step) bool { return true }

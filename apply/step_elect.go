@@ -19,8 +19,8 @@ func (*electLeaders) info() kindInfo {
 	return kindInfo{
 		kind: plans.ElectLeaders, apis: []state.API{state.ElectLeadersAPI},
 		noun: "election of a leader of", done: "Elected the preferred leader of", doneEvent: EventElected,
-		undone:     "its preferred leader was elected, but does not lead",
-		alreadyErr: kerr.ElectionNotNeeded, retryErr: kerr.PreferredLeaderNotAvailable, failsAlone: true,
+		whyReverted: "its preferred leader was elected, but does not lead",
+		alreadyErr:  kerr.ElectionNotNeeded, retryErr: kerr.PreferredLeaderNotAvailable, failsAlone: true,
 	}
 }
 

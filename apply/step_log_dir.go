@@ -54,7 +54,7 @@ func (*moveLogDir) info() kindInfo {
 	return kindInfo{
 		kind: plans.MoveLogDir, apis: []state.API{state.AlterLogDirsAPI},
 		noun: "log dir move of", started: "Changing the log dir of", done: "Changed the log dir of",
-		undone: "somebody has cancelled its move to another log dir", failsAlone: true,
+		whyReverted: "somebody has cancelled its move to another log dir", failsAlone: true,
 	}
 }
 
@@ -82,7 +82,7 @@ func (k *moveLogDir) tasks(steps []*plans.Step) []*task {
 			k.add(&task{dirMove: &m, status: submitted, accepted: true})
 		}
 	}
-	return each(k.moves, func(m *dirMove) *task { return m.task })
+	return mapSlice(k.moves, func(m *dirMove) *task { return m.task })
 }
 
 func (k *moveLogDir) add(t *task) {
@@ -185,7 +185,7 @@ func (k *moveLogDir) check(t *task) finding {
 	case log.dir.Path != t.dirMove.From:
 		return conflict("it is now in %q, but the plan moves it from %q", log.dir.Path, t.dirMove.From)
 	case t.dirMove.InFlight:
-		return conflict("%s", k.info().undone)
+		return conflict("%s", k.info().whyReverted)
 	}
 	return notStarted
 }
@@ -244,9 +244,9 @@ func (k *moveLogDir) gate(t *task) *Hold {
 	case to.Cordoned:
 		return clusterHold(diskGate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.fits(to, m.size) && len(to.claims) == 0:
-		return k.disks.noRoom(to, t.partition(), m.size)
+		return k.disks.noSpaceHold(to, t.partition(), m.size)
 	}
-	return cmp.Or(k.brokers[id].stalled, k.health.trouble, k.health.busy[id], k.settings.gate("throttle", dirRateKey(id), id))
+	return cmp.Or(k.brokers[id].stalled, k.health.unhealthy, k.health.busy[id], k.settings.gate("throttle", dirRateKey(id), id))
 }
 
 // admit starts one move per broker, or several small ones. Retention stops for each replica
@@ -256,9 +256,9 @@ func (k *moveLogDir) admit(ready []*task) (start []*task, err error) {
 		return nil, err
 	}
 	k.addProducers()
-	flying := filter(k.moves, func(m *dirMove) bool { return m.status == submitted })
+	inFlight := filter(k.moves, func(m *dirMove) bool { return m.status == submitted })
 	queued := map[state.BrokerID]time.Duration{}
-	for _, m := range flying {
+	for _, m := range inFlight {
 		queued[m.replica.broker] += k.timeToCopy(m)
 	}
 	for _, t := range ready {
@@ -266,7 +266,7 @@ func (k *moveLogDir) admit(ready []*task) (start []*task, err error) {
 		id := m.replica.broker
 		to := k.disks.dir(id, t.dirMove.To)
 		t.tooLong = k.timeLeft() > 0 && queued[id]+k.timeToCopy(m) > k.timeLeft()
-		isBusy := queued[id] >= k.poll.every(time.Second, 1) || len(flying)+len(start) >= k.limits.MaxBatchPartitions
+		isBusy := queued[id] >= k.poll.every(time.Second, 1) || len(inFlight)+len(start) >= k.limits.MaxBatchPartitions
 		if t.tooLong || isBusy || !k.disks.fits(to, m.size) {
 			continue
 		}
@@ -288,21 +288,25 @@ func (k *moveLogDir) timeToCopy(m *dirMove) time.Duration {
 	return max(shortestWait, time.Duration(seconds*float64(time.Second)))
 }
 
-func (k *moveLogDir) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.AlterLogDirs(ctx, each(tasks, func(t *task) state.AlterLogDir { return t.dirMove.Request() }))
+func (*moveLogDir) annotate(w *journal.Write, tasks []*task) {
+	w.LogDirMoves = mapSlice(tasks, func(t *task) plans.LogDirMove { return *t.dirMove })
 }
 
-// danger says why a move in flight must be cancelled, or returns "".
-func (k *moveLogDir) danger(m *dirMove) string {
+func (k *moveLogDir) request(ctx context.Context, tasks []*task) ([]error, error) {
+	return k.Cluster.AlterLogDirs(ctx, mapSlice(tasks, func(t *task) state.AlterLogDir { return t.dirMove.Request() }))
+}
+
+// whyUnsafe says why a move in flight must be cancelled, or returns "".
+func (k *moveLogDir) whyUnsafe(m *dirMove) string {
 	log := k.disks.logs[m.replica]
 	if log.dir == nil || log.future == nil || log.future.Path != m.dirMove.To {
 		return ""
 	}
-	if why := k.disks.danger(log.future); why != "" {
+	if why := k.disks.whyUnsafe(log.future); why != "" {
 		return why
 	}
 	// After a cancel, retention can take five minutes to run (log.retention.check.interval.ms).
-	const horizon = 600
+	const horizon = 2 * 5 * 60 // seconds
 	seconds := min(horizon, (m.size-log.futureBytes)/cmp.Or(k.limit(), schedule.Unthrottled))
 	if growth := m.writeRate * seconds; log.dir.Usable.Known && growth > log.dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention", log.dir, phrase.Bytes(log.dir.Usable.Bytes), phrase.Bytes(growth))
@@ -317,10 +321,11 @@ func (k *moveLogDir) danger(m *dirMove) string {
 // the throttle pauses the move, and the run stops waiting for it.
 func (k *moveLogDir) cancelUnsafe() error {
 	for _, m := range k.moves {
-		if m.status != submitted || m.stuck != nil || !k.startedByUs(m) || !k.brokers[m.replica.broker].answered {
+		canCancel := m.status == submitted && k.startedByUs(m) && m.stuck == nil
+		if !canCancel || !k.brokers[m.replica.broker].answered {
 			continue
 		}
-		why := k.danger(m)
+		why := k.whyUnsafe(m)
 		if why == "" {
 			continue
 		}
@@ -358,30 +363,28 @@ func (k *moveLogDir) addProducers() {
 			produced[m.replica.broker] += m.writeRate
 		}
 	}
-	noise := k.limit() / 10
 	for id, b := range k.brokers {
-		if produced[id] > b.produced+noise || produced[id] < b.produced/2-noise {
-			b.produced = produced[id]
-		}
+		b.produced = withHysteresis(b.produced, produced[id], k.limit())
 	}
 }
 
 func (k *moveLogDir) temporary(wanted wantedSettings) {
 	for _, m := range k.moves {
 		id := m.replica.broker
-		flying := m.status == submitted && k.startedByUs(m)
+		inFlight := m.status == submitted && k.startedByUs(m)
 		next := m.status == pending && k.willRun(m.task) && k.brokers[id].throttled
-		unchanged := !k.throttleGiven && !k.brokers[id].throttled && (k.brokers[id].produced == 0 || k.limit() == 0)
+		raisedForProducers := k.brokers[id].produced > 0 && k.limit() > 0
+		hasNewRate := k.throttleGiven || k.brokers[id].throttled || raisedForProducers
 		switch {
-		case flying && unchanged:
+		case inFlight && !hasNewRate:
 			wanted.keep(dirRateKey(id)) // the rate of the earlier run that started it
-		case (flying || next) && k.limit() > 0:
+		case (inFlight || next) && k.limit() > 0:
 			wanted[dirRateKey(id)] = wantedSetting{value: k.rateOf(id)}
 		}
 	}
 	for _, m := range k.moves {
 		if m.stuck != nil && m.status == submitted {
-			wanted[dirRateKey(m.replica.broker)] = wantedSetting{value: "1"}
+			wanted[dirRateKey(m.replica.broker)] = wantedSetting{value: "1"} // the lowest rate: almost a pause
 		}
 	}
 }

@@ -15,7 +15,7 @@ type addPartitions struct{ basicKind }
 
 func (*addPartitions) info() kindInfo {
 	return kindInfo{kind: plans.AddPartitions, noun: "new partitions of", done: "Added partitions to",
-		undone: "Kafka accepted its new partitions, but does not show them", alreadyErr: kerr.InvalidPartitions}
+		whyReverted: "Kafka accepted its new partitions, but does not show them", alreadyErr: kerr.InvalidPartitions}
 }
 
 func (*addPartitions) rights(s *plans.Step) []state.Right {
@@ -62,11 +62,11 @@ func (k *addPartitions) gate(t *task) *Hold {
 }
 
 func (k *addPartitions) admit(ready []*task) ([]*task, error) {
-	return ready, k.disks.directNewPartitions(ready)
+	return ready, k.disks.assignNewPartitions(ready)
 }
 
 func (k *addPartitions) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.AddPartitions(ctx, each(tasks, func(t *task) state.NewPartitions {
+	return k.Cluster.AddPartitions(ctx, mapSlice(tasks, func(t *task) state.NewPartitions {
 		return state.NewPartitions{Topic: t.topic, Count: partitionsAfter(t.step.Moves), Assignments: replicaLists(t.step.Moves)}
 	}))
 }

@@ -40,7 +40,7 @@ type move struct {
 func (*reassign) info() kindInfo {
 	return kindInfo{
 		kind: plans.Reassign, apis: []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI},
-		noun: "move of", started: "Moving", done: "Moved", undone: "another tool has cancelled its move", startsMoves: true,
+		noun: "move of", started: "Moving", done: "Moved", whyReverted: "another tool has cancelled its move",
 	}
 }
 
@@ -122,7 +122,7 @@ func (k *reassign) check(t *task) finding {
 	case p.InFlight(), isOn(p, t.move.Before):
 		return notStarted // the gate waits for the other move
 	case t.status == submitted:
-		return conflict("%s", k.info().undone)
+		return conflict("%s", k.info().whyReverted)
 	case slices.Equal(t.move.Before, t.move.After):
 		return conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.move.After)
 	}
@@ -134,7 +134,7 @@ func (k *reassign) ended(tasks []*task) error {
 	if partitions := partitionsOf(k.adopted); len(partitions) > 0 {
 		k.adopted = nil
 		k.emit(Event{Kind: EventAdopted, Partitions: partitions, Message: fmt.Sprintf("%s as planned: %s",
-			english.Plural(len(partitions), "partition is already moving", "partitions are already moving"), named(partitions))})
+			english.Plural(len(partitions), "partition is already moving", "partitions are already moving"), listPartitions(partitions))})
 	}
 	var arrived, lost []plans.Move
 	for _, t := range tasks {
@@ -165,7 +165,7 @@ func (k *reassign) gate(t *task) *Hold {
 
 // spaceGate closes if a broker lacks the space for a move, and no move in flight can change that.
 func (k *reassign) spaceGate(m *move) *Hold {
-	if h := k.space.lacks(m); h != nil && !k.window.changes(h.Broker) {
+	if h := k.space.gate(m); h != nil && !k.window.changes(h.Broker) {
 		return h
 	}
 	return nil
@@ -179,23 +179,32 @@ func (k *reassign) admit(ready []*task) ([]*task, error) {
 	}
 	k.throttles.update()
 	isReady := setOf(ready)
-	chosen := k.window.choose(filter(k.moves, func(m *move) bool { return isReady[m.task] && k.space.lacks(m) == nil }), k.throttles.limit)
+	candidates := filter(k.moves, func(m *move) bool { return isReady[m.task] && k.space.gate(m) == nil })
+	chosen := k.window.choose(candidates, k.throttles.limit)
+
+	// The loop writes these settings at the end of the round.
 	k.throttles.prepare(chosen)
 	k.writes.prepare(chosen)
-	chosen, err := k.writes.confirm(filter(chosen, k.throttles.inPlace))
+
+	chosen = filter(chosen, k.throttles.inPlace)
+	chosen, err := k.writes.confirm(chosen)
 	if err == nil {
 		chosen, err = k.space.reserve(chosen)
 	}
 	for _, m := range chosen {
-		if m.copies.NewLeader {
+		if m.remaining.NewLeader {
 			k.leaderChanges.used++
 		}
 	}
-	return each(chosen, func(m *move) *task { return m.task }), err
+	return mapSlice(chosen, func(m *move) *task { return m.task }), err
+}
+
+func (*reassign) annotate(w *journal.Write, tasks []*task) {
+	w.Moves = mapSlice(tasks, func(t *task) plans.Move { return *t.move })
 }
 
 func (k *reassign) request(ctx context.Context, tasks []*task) ([]error, error) {
-	return k.Cluster.Reassign(ctx, each(tasks, func(t *task) state.Reassignment {
+	return k.Cluster.Reassign(ctx, mapSlice(tasks, func(t *task) state.Reassignment {
 		return state.Reassignment{TopicPartition: t.partition(), Replicas: t.move.After}
 	}))
 }
@@ -236,20 +245,20 @@ func (k *reassign) cancelStalled() (bool, error) {
 	if len(stalled) == 0 {
 		return false, nil
 	}
-	safe, refused, err := k.safeToCancel(each(stalled, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
+	safe, refused, err := k.safeToCancel(mapSlice(stalled, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
 	if err != nil {
 		return false, err
 	}
 	k.warnNotCancelled(refused)
-	isSafe := setOf(each(safe, plans.Move.Key))
+	isSafe := setOf(mapSlice(safe, plans.Move.Key))
 	stalled = filter(stalled, func(m *move) bool { return isSafe[m.partition()] })
 	return len(stalled) > 0, k.cancel(stalled, func(m *move) string { return m.hold.Why })
 }
 
 // cancel cancels moves of ballast's that are in flight, and fails their tasks.
 func (k *reassign) cancel(moves []*move, why func(*move) string) error {
-	cancelled, refused, err := k.cancelMoves(each(moves, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
-	isCancelled := setOf(each(cancelled, plans.Move.Key))
+	cancelled, refused, err := k.cancelMoves(mapSlice(moves, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
+	isCancelled := setOf(mapSlice(cancelled, plans.Move.Key))
 	for _, m := range moves {
 		if isCancelled[m.partition()] {
 			m.fail(why(m) + ", so its move was cancelled")

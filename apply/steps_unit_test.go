@@ -211,7 +211,7 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 		"being reassigned":  {func(s *scene) { s.setPartitions("1,2 adding=2") }, stageNotStarted, "foreign_move"},
 		"cordoned":          {func(s *scene) { s.to.Cordoned = true }, stageNotStarted, "disk"},
 		"full":              {func(s *scene) { s.to.Usable = state.KnownSize(1) }, stageNotStarted, "disk"},
-		"unhealthy cluster": {func(s *scene) { s.health.trouble = &Hold{Gate: "offline"} }, stageNotStarted, "offline"},
+		"unhealthy cluster": {func(s *scene) { s.health.unhealthy = &Hold{Gate: "offline"} }, stageNotStarted, "offline"},
 		"no answer":         {func(s *scene) { s.broker.answered = false }, stageUnknown, ""},
 		"moving":            {func(s *scene) { s.log.future = s.to }, stageInProgress, ""},
 		"arrived":           {func(s *scene) { s.log.dir = s.to }, stageCompleted, ""},
@@ -223,7 +223,7 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 		"moved elsewhere":   {func(s *scene) { s.log.dir = &logDir{} }, stageConflict, ""},
 	} {
 		f := newFixture(t, "1")
-		f.disks.note(nil, state.BrokerLogDirs{Broker: 1, Dirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}})
+		f.disks.store(nil, state.BrokerLogDirs{Broker: 1, Dirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}})
 		k := &moveLogDir{basicKind: basicKind{f.run}}
 		m := taskOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{{TopicPartition: orders0, Broker: 1, From: "/a", To: "/b"}}})
 		k.byTask[m].size = 100

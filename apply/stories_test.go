@@ -65,7 +65,7 @@ func TestGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	l := newLab(t, stored("orders", 600*mb, list(1, 3)))
 	l.must(l.ForeignReassignment("orders", 0, 1, 3, 5))
 	l.mustApply(limited(50*mb, wanted("orders", 4, 3)))
-	l.says("already moving as planned: orders-0")
+	l.expectMessage("already moving as planned: orders-0")
 	for id := range 4 {
 		if q := l.partition("orders", id); len(q.Replicas) != 3 {
 			t.Errorf("partition %d: %+v", id, q)
@@ -156,7 +156,7 @@ func TestInterruptedAndResumed(t *testing.T) {
 		t.Errorf("%+v", res)
 	}
 	l.done(nil)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 	l.refused(nil, "nothing_to_resume")
 }
 
@@ -249,7 +249,7 @@ func TestNoMoveBeginsThatCannotEndInTime(t *testing.T) {
 	}
 	l.run = nil
 	l.done(nil)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {

@@ -100,11 +100,11 @@ func (c *stubCluster) DeleteTopics(_ context.Context, items []string) ([]error, 
 }
 
 func (c *stubCluster) CreateACLs(_ context.Context, acls []state.ACL) ([]error, error) {
-	return answerWrite(c, each(acls, func(a state.ACL) string { return "+" + a.Principal }))
+	return answerWrite(c, mapSlice(acls, func(a state.ACL) string { return "+" + a.Principal }))
 }
 
 func (c *stubCluster) DeleteACLs(_ context.Context, acls []state.ACL) ([]error, error) {
-	return answerWrite(c, each(acls, func(a state.ACL) string { return "-" + a.Principal }))
+	return answerWrite(c, mapSlice(acls, func(a state.ACL) string { return "-" + a.Principal }))
 }
 
 func answerWrite[T any](c *stubCluster, items []T) ([]error, error) {

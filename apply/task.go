@@ -31,13 +31,13 @@ type task struct {
 	firstTry      time.Time
 	nextTry       time.Time
 
-	blocked   bool      // it waits for another task
-	missing   *task     // a task that it needs, and that has failed or was postponed
-	hold      *Hold     // the gate that it waits for
-	heldSince time.Time //
-	postponed bool      // the run no longer waits for the gate. The task still starts if that opens
-	tooLong   bool      // it would not end within -max-duration
-	unrelated bool      // an earlier run began it, and this run has other targets
+	blocked   bool  // it waits for another task
+	unmetNeed *task // a task that it needs, and that has failed or was postponed
+	hold      *Hold // the gate that it waits for
+	heldSince time.Time
+	postponed bool // the run no longer waits for the gate. The task still starts if that opens
+	tooLong   bool // it would not end within -max-duration
+	unrelated bool // an earlier run began it, and this run has other targets
 }
 
 // status is the state of a task.
@@ -81,7 +81,7 @@ func (t *task) finished() bool { return t.status == succeeded || t.status == fai
 
 // active reports whether the run still waits for the task.
 func (t *task) active() bool {
-	return !t.finished() && !t.postponed && !t.unrelated && t.missing == nil
+	return !t.finished() && !t.postponed && !t.unrelated && t.unmetNeed == nil
 }
 
 // waitFor notes the gate that the task waits for, or nil.
@@ -120,7 +120,7 @@ func (t *task) hasPartition() bool { return t.move != nil || t.dirMove != nil }
 
 // partitionsOf returns the partitions of those tasks that are about one.
 func partitionsOf(tasks []*task) []state.TopicPartition {
-	return each(filter(tasks, (*task).hasPartition), (*task).partition)
+	return mapSlice(filter(tasks, (*task).hasPartition), (*task).partition)
 }
 
 // item names the task in the journal.

@@ -171,7 +171,7 @@ func TestTheRateOfARunAtWorkIsChanged(t *testing.T) {
 	if res := l.done(l.plan(d)); res.Elapsed > 15 || len(l.submitted()) != 1 {
 		t.Errorf("took %.0f s\n%s", res.Elapsed, l.story())
 	}
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
@@ -185,7 +185,7 @@ func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 		if res := l.done(nil); !strings.Contains(during, want) || want == "" && during != "" || res.Elapsed > 12 {
 			t.Errorf("at %d bytes per second: %q, took %.0f s\n%s", rate, during, res.Elapsed, l.story())
 		}
-		l.settled(d, "")
+		l.expectConverged(d, "")
 	}
 }
 

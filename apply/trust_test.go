@@ -116,7 +116,7 @@ func TestWaitingForALock(t *testing.T) {
 	l.after(3*time.Second, func() { l.must(first.Close()) })
 	l.run = func(o *apply.Options) { o.Journal, o.LockTimeout = l.shared(), time.Minute }
 	l.done(l.plan(limited(0, pinned("orders", list(2)))))
-	if said := l.told(apply.EventWarning); len(said) != 1 || !strings.Contains(said[0], "by ann") {
+	if said := l.messages(apply.EventWarning); len(said) != 1 || !strings.Contains(said[0], "by ann") {
 		t.Errorf("%q", said)
 	}
 }
@@ -140,7 +140,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 		o.Journal, o.LockTimeout = l.shared(), time.Minute
 	}
 	l.done(nil)
-	l.settled(d, "")
+	l.expectConverged(d, "")
 }
 
 // A request without an answer is sent again, but only if the plan has it.
@@ -180,7 +180,7 @@ func TestAnOldPlanKeepsATopicThatIsCreatedAgainAfterThePreflight(t *testing.T) {
 	l.mustApply(limited(0, pinned("orders", list(1))))
 	l.run = func(o *apply.Options) { o.Cluster = &lateTopics{Cluster: l.client} }
 	l.stopped(p)
-	l.says("deleted and created again")
+	l.expectMessage("deleted and created again")
 }
 
 // lateTopics is a cluster whose first snapshot has no topics.

@@ -23,6 +23,12 @@ type view struct {
 	brokerConfigs map[temporary.Key]reading          // those that were read in this round
 }
 
+// replica is a partition's copy on a broker.
+type replica struct {
+	state.TopicPartition
+	broker state.BrokerID
+}
+
 func newView(snap *state.Snapshot, at time.Time) *view {
 	v := &view{
 		Snapshot:      snap,
@@ -53,7 +59,8 @@ func (v *view) markEndingMoves(previous *view, ours map[state.TopicPartition]pla
 		p := v.Partition(tp)
 		added := state.Without(m.After, m.Before)
 		removed := state.Without(m.Before, m.After)
-		if p == nil || p.InFlight() || len(added) == 0 || !state.SameSet(p.Replicas, slices.Concat(m.After, removed)) {
+		listsOldAndNew := p != nil && state.SameSet(p.Replicas, slices.Concat(m.After, removed))
+		if !listsOldAndNew || p.InFlight() || len(added) == 0 {
 			continue
 		}
 		if len(removed) == 0 && len(state.Without(added, p.ISR)) == 0 {
@@ -100,8 +107,8 @@ func firstLeaderless(t *state.Topic) int {
 	return slices.IndexFunc(t.Partitions, func(p state.Partition) bool { return p.Leader == state.NoLeader })
 }
 
-// on lists the partitions with a replica on a broker.
-func (v *view) on(b state.BrokerID) (out []state.TopicPartition) {
+// partitionsOn lists the partitions with a replica on a broker.
+func (v *view) partitionsOn(b state.BrokerID) (out []state.TopicPartition) {
 	for tp, p := range v.Partitions {
 		if slices.Contains(p.Replicas, b) {
 			out = append(out, tp)
@@ -110,15 +117,15 @@ func (v *view) on(b state.BrokerID) (out []state.TopicPartition) {
 	return out
 }
 
-// outOfSync are all replicas out of sync, those that a move adds aside.
+// outOfSync returns the replicas that are not in the ISR, except those that a move is adding.
 func outOfSync(p *state.Partition) []state.BrokerID {
 	return state.Without(state.Without(p.Replicas, p.Adding), p.ISR)
 }
 
-// catchingUp are the replicas out of sync that can get back in sync by themselves: on live
+// catchingUp returns the replicas out of sync that can get back in sync by themselves: on live
 // brokers, and not on a failed log dir.
 func (v *view) catchingUp(p *state.Partition) []state.BrokerID {
-	return slices.DeleteFunc(outOfSync(p), func(b state.BrokerID) bool { return !v.alive[b] || slices.Contains(p.Offline, b) })
+	return v.online(p, outOfSync(p))
 }
 
 // live returns the brokers of a list that are alive.
@@ -133,7 +140,7 @@ func (v *view) online(p *state.Partition, brokers []state.BrokerID) []state.Brok
 
 // liveBrokers returns all brokers that are alive.
 func (v *view) liveBrokers() []state.BrokerID {
-	return v.live(each(v.Brokers, func(b state.Broker) state.BrokerID { return b.ID }))
+	return v.live(mapSlice(v.Brokers, func(b state.Broker) state.BrokerID { return b.ID }))
 }
 
 // writable reports whether a partition accepts writes with acks=all at a min ISR.

@@ -123,7 +123,7 @@ func (h Holder) isSame(other Holder) bool {
 }
 
 // History returns the runs that the next begin record must repeat, oldest first.
-func (m *State) History() []Run { return m.history.runs }
+func (s *State) History() []Run { return s.history.runs }
 
 // History reads the last MaxHistory runs, newest first. It does not take the lock. Its errors
 // are those of Records and HeldBy.

@@ -14,41 +14,41 @@ func LogDirItem(m *plans.LogDirMove) Item {
 }
 
 // addLogDirs adds what a record says about moves between log dirs, and about cordons.
-func (m *State) addLogDirs(r Record) {
+func (s *State) addLogDirs(r Record) {
 	var started []plans.LogDirMove
 	switch {
 	case r.Begin != nil:
 		started = r.Begin.LogDirMoves
-		maps.Copy(m.Cordons, r.Begin.Cordons)
+		maps.Copy(s.Cordons, r.Begin.Cordons)
 	case r.Write != nil:
 		started = r.Write.LogDirMoves
-	case r.Answer != nil && m.Last.Write != nil:
-		for i, move := range m.Last.Write.LogDirMoves {
+	case r.Answer != nil && s.Last.Write != nil:
+		for i, move := range s.Last.Write.LogDirMoves {
 			if r.Answer.of(i) == Refused {
-				delete(m.LogDirMoves, move.Request())
+				delete(s.LogDirMoves, move.Request())
 			}
 		}
 	}
 	for _, move := range started {
-		m.LogDirMoves[move.Request()] = move
+		s.LogDirMoves[move.Request()] = move
 	}
 	for _, move := range r.LogDirMoves {
-		delete(m.LogDirMoves, move.Request())
+		delete(s.LogDirMoves, move.Request())
 		if r.Kind == KindLost {
-			delete(m.Outcomes, Request{Op(plans.MoveLogDir), LogDirItem(&move)}) // -resume tries again
+			delete(s.Outcomes, Request{Op(plans.MoveLogDir), LogDirItem(&move)}) // -resume tries again
 		}
 	}
-	maps.Copy(m.Cordons, r.Cordons)
+	maps.Copy(s.Cordons, r.Cordons)
 }
 
 // HasLogDirMove reports whether ballast has sent a request to move a replica to another log
 // dir, and that move is not known to have ended.
-func (m *State) HasLogDirMove(request state.AlterLogDir) bool {
-	_, ok := m.LogDirMoves[request]
+func (s *State) HasLogDirMove(request state.AlterLogDir) bool {
+	_, ok := s.LogDirMoves[request]
 	return ok
 }
 
 // SortedLogDirMoves lists those moves by broker and partition.
-func (m *State) SortedLogDirMoves() []plans.LogDirMove {
-	return slices.SortedFunc(maps.Values(m.LogDirMoves), plans.CompareLogDirMoves)
+func (s *State) SortedLogDirMoves() []plans.LogDirMove {
+	return slices.SortedFunc(maps.Values(s.LogDirMoves), plans.CompareLogDirMoves)
 }

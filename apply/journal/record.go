@@ -26,7 +26,7 @@ const (
 	KindWrite     Kind = "write"     // a write to the cluster is about to be sent
 	KindAnswer    Kind = "answer"    // what the cluster answered to it
 	KindEnded     Kind = "ended"     // moves of ours have ended
-	KindLost      Kind = "lost"      // moves were cancelled or changed by somebody else, or were an earlier plan's and have ended
+	KindLost      Kind = "lost"      // moves of ours are over, but not as this plan wants them
 	KindReleased  Kind = "released"  // temporary settings are restored, or no longer ours
 	KindCordons   Kind = "cordons"   // a drain is about to extend somebody else's cordons
 	KindApprovals Kind = "approvals" // approvals were used or closed
@@ -112,8 +112,8 @@ type Item struct {
 	Partition string `json:"partition,omitempty"` // of a move between log dirs, whose N is the broker
 }
 
-// Answer is what the cluster answered to the write before it, whose number is Write, by
-// the places in the write's list. What is in neither list was accepted.
+// Answer is what the cluster answered to the write whose Seq is Write. The maps have errors
+// by the index of the write's item. Items in neither map were accepted.
 type Answer struct {
 	Write   int64          `json:"write"`
 	Refused map[int]string `json:"refused,omitempty"` // and was not carried out
@@ -125,7 +125,7 @@ type Holder struct {
 	User    string    `json:"who,omitempty"`
 	Host    string    `json:"host,omitempty"`
 	PID     int       `json:"pid,omitempty"`
-	Command string    `json:"verb,omitempty"` // the command
+	Command string    `json:"verb,omitempty"`
 	Since   time.Time `json:"since"`
 	Commit  string    `json:"commit,omitempty"` // of the configuration; ends in "-dirty" if its files differ
 }
@@ -150,36 +150,63 @@ func (h Holder) String() string {
 	return s
 }
 
-const sumPrefix = `{"sum":"`
+// A line of the journal is a JSON object whose first member has a fixed width: the CRC-32 of
+// the object without that member. The checksum covers the exact bytes, so it is verified
+// before anything is parsed.
+const (
+	headerStart = `{"sum":"`
+	headerBytes = len(`{"sum":"01234567",`)
+)
 
-// Encode writes a record as one line without its end: JSON with the checksum of all
-// the rest as the first member.
+// header returns what replaces the opening brace of a record's JSON.
+func header(body []byte) []byte {
+	return fmt.Appendf(nil, `%s%08x",`, headerStart, crc32.ChecksumIEEE(body))
+}
+
+// Encode returns a record as one line with its checksum, without a line break.
 func Encode(r Record) ([]byte, error) {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
 	}
-	line := fmt.Appendf(nil, `%s%08x",`, sumPrefix, crc32.ChecksumIEEE(body))
-	return append(line, body[1:]...), nil
+	return append(header(body), body[len("{"):]...), nil
 }
 
-// Decode reads one line. It refuses what Encode would not have written.
+// verifiedBody returns the JSON of a line's record, if its checksum is right.
+func verifiedBody(line []byte) ([]byte, error) {
+	if len(line) == 0 {
+		return nil, errors.New("it is empty")
+	}
+	if len(line) < headerBytes || !bytes.HasPrefix(line, []byte(headerStart)) {
+		return nil, errors.New("not a record of a ballast journal")
+	}
+	body := append([]byte("{"), line[headerBytes:]...)
+	if !bytes.HasPrefix(line, header(body)) {
+		return nil, fmt.Errorf("its checksum is wrong, not %08x: it was edited or damaged", crc32.ChecksumIEEE(body))
+	}
+	return body, nil
+}
+
+// checkVersion comes before the strict decoding, which would only report an unknown field.
+func checkVersion(body []byte) error {
+	var r struct{ Begin *struct{ Version int } }
+	if json.Unmarshal(body, &r) != nil || r.Begin == nil || r.Begin.Version == Version {
+		return nil
+	}
+	return fmt.Errorf("it has journal version %d, and this ballast reads version %d. The ballast that wrote it can finish its run",
+		r.Begin.Version, Version)
+}
+
+// Decode reads one line. It returns an error for a wrong checksum, another Version, or a
+// record that no run writes.
 func Decode(line []byte) (Record, error) {
 	var r Record
-	head := len(sumPrefix) + 8 + len(`",`)
-	if len(line) == 0 {
-		return r, errors.New("it is empty")
+	body, err := verifiedBody(line)
+	if err != nil {
+		return r, err
 	}
-	if len(line) < head || !bytes.HasPrefix(line, []byte(sumPrefix)) {
-		return r, fmt.Errorf("not a record of a ballast journal")
-	}
-	body := append([]byte{'{'}, line[head:]...)
-	if want := fmt.Sprintf("%08x", crc32.ChecksumIEEE(body)); want != string(line[len(sumPrefix):len(sumPrefix)+8]) {
-		return r, fmt.Errorf("its checksum is wrong, not %s: it was edited or damaged", want)
-	}
-	var head2 struct{ Begin *struct{ Version int } }
-	if json.Unmarshal(body, &head2) == nil && head2.Begin != nil && head2.Begin.Version != Version {
-		return r, fmt.Errorf("it has journal version %d, and this ballast reads version %d. The ballast that wrote it can finish its run", head2.Begin.Version, Version)
+	if err := checkVersion(body); err != nil {
+		return r, err
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
@@ -216,7 +243,7 @@ func (r Record) validate() error {
 	return nil
 }
 
-// EncodePlan is a plan as Begin has it.
+// EncodePlan returns a plan in the form of Begin.Plan.
 func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	var out bytes.Buffer
 	if err := plans.Encode(&out, p); err != nil {

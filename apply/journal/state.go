@@ -13,10 +13,10 @@ import (
 // State is what a journal's records add up to. A run adds each record that it
 // writes, so that it knows the same as the next run would read.
 type State struct {
-	Begin    *Begin
-	Note     string // why the last run stopped
-	Moves    map[state.TopicPartition]plans.Move
-	Settings map[temporary.Key]temporary.Setting
+	Begin    *Begin                              // nil if the journal is empty
+	Note     string                              // why the last run stopped
+	Moves    map[state.TopicPartition]plans.Move // that ballast has started, and that may be in flight
+	Settings map[temporary.Key]temporary.Setting // that ballast must restore
 	Ended    map[state.TopicPartition]bool       // moves of the plan that ended as submitted
 	Cancels  map[state.TopicPartition]plans.Move // that were asked for, and are not known to have ended
 	Spent    time.Duration                       // by the runs before the present one
@@ -28,7 +28,7 @@ type State struct {
 	Outcomes map[Request]Outcome // what became of each part of the plan; none: it was not asked for
 	Last     Record              // the last one
 
-	ended bool // the last apply has: what other commands write later does not change that
+	ended bool // the last apply has ended. Later records of other commands do not change that
 
 	firstWrites map[temporary.Key]bool // the settings of the last write that had no record before
 
@@ -65,9 +65,9 @@ func (a *Answer) of(i int) Outcome {
 
 const opReassign = Op(plans.Reassign)
 
-// Replay adds records up.
+// Replay returns the state after some records, oldest first.
 func Replay(records []Record) *State {
-	m := &State{
+	s := &State{
 		Moves:    map[state.TopicPartition]plans.Move{},
 		Settings: map[temporary.Key]temporary.Setting{},
 		Ended:    map[state.TopicPartition]bool{},
@@ -78,142 +78,142 @@ func Replay(records []Record) *State {
 		Cordons:     map[state.BrokerID]string{},
 	}
 	for _, r := range records {
-		m.Add(r)
+		s.Add(r)
 	}
-	return m
+	return s
 }
 
 // Unfinished reports whether the journal is about an apply that has not ended.
-func (m *State) Unfinished() bool {
-	return m.Begin != nil && !m.ended && len(m.Begin.Plan) > 0
+func (s *State) Unfinished() bool {
+	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
 }
 
 // Complete reports whether the journal says that nothing is left to do.
-func (m *State) Complete() bool { return m.ended }
+func (s *State) Complete() bool { return s.ended }
 
 // Outstanding reports whether something of ours may be left in the cluster.
-func (m *State) Outstanding() bool {
-	return len(m.Moves) > 0 || len(m.LogDirMoves) > 0 || len(m.Settings) > 0
+func (s *State) Outstanding() bool {
+	return len(s.Moves) > 0 || len(s.LogDirMoves) > 0 || len(s.Settings) > 0
 }
 
 // Add adds a record.
-func (m *State) Add(r Record) {
+func (s *State) Add(r Record) {
 	switch r.Kind {
 	case KindBegin:
-		m.Begin = r.Begin
-		m.Approvals = r.Begin.Approvals
-		m.since = r.At
-		m.ended = false
-		for _, v := range r.Begin.Moves {
-			m.Moves[v.Key()] = v
+		s.Begin = r.Begin
+		s.Approvals = r.Begin.Approvals
+		s.since = r.At
+		s.ended = false
+		for _, move := range r.Begin.Moves {
+			s.Moves[move.Key()] = move
 		}
-		for _, t := range r.Begin.Settings {
-			m.Settings[t.Key] = t
+		for _, setting := range r.Begin.Settings {
+			s.Settings[setting.Key] = setting
 		}
 	case KindResume:
-		m.Spent += m.Last.At.Sub(m.since) // the time between two runs does not count
-		m.since = r.At
-		m.ended = false
+		s.Spent += s.Last.At.Sub(s.since) // the time between two runs does not count
+		s.since = r.At
+		s.ended = false
 	case KindWrite:
-		m.addWrite(r.Write)
+		s.addWrite(r.Write)
 	case KindAnswer:
-		if w := m.Last.Write; w != nil {
-			m.addAnswer(w, r.Answer)
+		if w := s.Last.Write; w != nil {
+			s.addAnswer(w, r.Answer)
 		}
 	case KindEnded:
-		for _, v := range r.Moves {
-			delete(m.Moves, v.Key())
-			m.Ended[v.Key()] = true
+		for _, move := range r.Moves {
+			delete(s.Moves, move.Key())
+			s.Ended[move.Key()] = true
 		}
 	case KindLost:
-		for _, v := range r.Moves {
-			delete(m.Moves, v.Key())
-			delete(m.Cancels, v.Key())
-			delete(m.Outcomes, Request{opReassign, Item{Address: plans.TopicAddress(v.Topic), N: v.Partition}})
+		for _, move := range r.Moves {
+			delete(s.Moves, move.Key())
+			delete(s.Cancels, move.Key())
+			delete(s.Outcomes, Request{opReassign, Item{Address: plans.TopicAddress(move.Topic), N: move.Partition}})
 		}
 	case KindReleased:
 		for _, key := range r.Released {
-			delete(m.Settings, key)
+			delete(s.Settings, key)
 		}
 	case KindApprovals:
-		m.Approvals = WithUpdates(m.Approvals, r.Approvals)
+		s.Approvals = WithUpdates(s.Approvals, r.Approvals)
 	case KindStop:
-		m.Note = r.Note
+		s.Note = r.Note
 	case KindEnd:
-		m.ended = true
+		s.ended = true
 	case KindCordons: // see addLogDirs
 	}
-	m.history.add(r)
-	m.addLogDirs(r)
-	m.Last = r
+	s.history.add(r)
+	s.addLogDirs(r)
+	s.Last = r
 }
 
-func (m *State) addWrite(w *Write) {
+func (s *State) addWrite(w *Write) {
 	for _, item := range w.Items {
-		m.Outcomes[Request{w.Op, item}] = Unanswered
+		s.Outcomes[Request{w.Op, item}] = Unanswered
 	}
-	for _, v := range w.Moves {
+	for _, move := range w.Moves {
 		switch w.Op {
 		case opReassign:
-			m.Moves[v.Key()] = v
-			delete(m.Ended, v.Key())
+			s.Moves[move.Key()] = move
+			delete(s.Ended, move.Key())
 		case OpCancel:
-			m.Cancels[v.Key()] = v
+			s.Cancels[move.Key()] = move
 		default: // the others start and cancel no moves
 		}
 	}
 	if w.Op == OpSet {
-		m.firstWrites = map[temporary.Key]bool{}
-		for _, t := range w.Settings {
-			m.firstWrites[t.Key] = m.Setting(t.Key) == nil
-			m.Settings[t.Key] = t
+		s.firstWrites = map[temporary.Key]bool{}
+		for _, setting := range w.Settings {
+			s.firstWrites[setting.Key] = s.Setting(setting.Key) == nil
+			s.Settings[setting.Key] = setting
 		}
 	}
 }
 
-func (m *State) addAnswer(w *Write, a *Answer) {
+func (s *State) addAnswer(w *Write, a *Answer) {
 	for i, item := range w.Items {
-		m.Outcomes[Request{w.Op, item}] = a.of(i)
+		s.Outcomes[Request{w.Op, item}] = a.of(i)
 	}
 	for i, move := range w.Moves {
 		if w.Op == opReassign && a.of(i) == Refused {
-			delete(m.Moves, move.Key())
+			delete(s.Moves, move.Key())
 		}
 	}
 	for i, written := range w.Settings {
 		// A first value that Kafka has refused needs no restore, which it could refuse, too.
-		neverSet := w.Op == OpSet && a.of(i) == Refused && m.firstWrites[written.Key]
-		s := m.Setting(written.Key)
+		neverSet := w.Op == OpSet && a.of(i) == Refused && s.firstWrites[written.Key]
+		setting := s.Setting(written.Key)
 		switch {
 		case neverSet:
-			delete(m.Settings, written.Key)
-		case s != nil && w.Op == OpRestore && a.of(i) == Accepted:
-			s.Restored = true
-			m.Settings[s.Key] = *s
+			delete(s.Settings, written.Key)
+		case setting != nil && w.Op == OpRestore && a.of(i) == Accepted:
+			setting.Restored = true
+			s.Settings[setting.Key] = *setting
 		}
 	}
 }
 
 // Setting returns the record of a temporary setting, or nil.
-func (m *State) Setting(key temporary.Key) *temporary.Setting {
-	if s, ok := m.Settings[key]; ok {
-		return &s
+func (s *State) Setting(key temporary.Key) *temporary.Setting {
+	if setting, ok := s.Settings[key]; ok {
+		return &setting
 	}
 	return nil
 }
 
 // SortedMoves lists the moves of ours by topic and partition.
-func (m *State) SortedMoves() []plans.Move {
-	return slices.SortedFunc(maps.Values(m.Moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
+func (s *State) SortedMoves() []plans.Move {
+	return slices.SortedFunc(maps.Values(s.Moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
 }
 
 // SortedSettings lists the temporary settings, brokers' before topics'.
-func (m *State) SortedSettings() []temporary.Setting {
-	return slices.SortedFunc(maps.Values(m.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
+func (s *State) SortedSettings() []temporary.Setting {
+	return slices.SortedFunc(maps.Values(s.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
 }
 
 // HasMove reports whether ballast has started a move of a partition that is not known to have ended.
-func (m *State) HasMove(topic string, partition int32) bool {
-	_, ok := m.Moves[state.TopicPartition{Topic: topic, Partition: partition}]
+func (s *State) HasMove(topic string, partition int32) bool {
+	_, ok := s.Moves[state.TopicPartition{Topic: topic, Partition: partition}]
 	return ok
 }

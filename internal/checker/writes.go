@@ -54,7 +54,8 @@ func (s step) has(w write) bool {
 func (p *plan) hasCordon(w write) bool {
 	for _, b := range p.Brokers {
 		if b.Cordons != nil && w.setting == cordonOf(b.ID) {
-			return *b.Cordons == (w.value == "*" || len(w.value) > len(w.previous)) || w.value == w.previous
+			extendsCordon := w.value == "*" || len(w.value) > len(w.previous)
+			return extendsCordon == *b.Cordons || w.value == w.previous
 		}
 	}
 	return false
