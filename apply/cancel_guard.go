@@ -35,7 +35,8 @@ func (s *session) safeToCancel(moves []plans.Move) (safe []plans.Move, refused [
 		}
 		left := len(afterCancel(m, answers[at].Partition(m.Key())).ISR)
 		refused = append(refused, refusedCancel(m, fmt.Sprintf(
-			"it would keep only %s in sync, and could refuse writes with acks=all. Start its brokers, or lower the topic's min.insync.replicas to %d",
+			"it would keep only %s in sync, and could refuse writes with acks=all. "+
+				"Start its brokers, or lower the topic's min.insync.replicas to %d",
 			phrase.Count(left, "replica"), left)))
 	}
 	return safe, refused, nil

@@ -71,8 +71,11 @@ func (s *session) cancelLogDirMoves(moves []plans.LogDirMove) (cancelled []plans
 		}
 	}
 	if partitions := partitionsOfDirMoves(cancelled); len(partitions) > 0 {
-		s.emit(Event{Kind: EventCanceled, Partitions: partitions,
-			Message: fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), listPartitions(partitions))})
+		s.emit(Event{
+			Kind:       EventCanceled,
+			Partitions: partitions,
+			Message:    fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), listPartitions(partitions)),
+		})
 	}
 	return cancelled, refused, s.recordLogDirMoves(journal.KindLost, slices.Concat(cancelled, over))
 }
@@ -93,7 +96,8 @@ func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.Top
 func refusedDirCancel(m plans.LogDirMove, err error) Left {
 	why := fmt.Sprintf("broker %d does not confirm the cancel. Check that it runs", m.Broker)
 	if errors.Is(err, kerr.InvalidReplicaAssignment) {
-		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: ballast cancel", m.From, state.CordonConfig, m.Broker)
+		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: ballast cancel",
+			m.From, state.CordonConfig, m.Broker)
 	} else if err != nil {
 		why = fmt.Sprintf("broker %d refuses the cancel: %v", m.Broker, err)
 	}

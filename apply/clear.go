@@ -82,7 +82,11 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 		}
 	}
 	if kept > 0 {
-		s.emit(Event{Kind: EventSkipped, Message: fmt.Sprintf("Kept %s of an unfinished apply. To restore the values from before: ballast apply -resume, or ballast cancel", phrase.Count(kept, "throttle"))})
+		s.emit(Event{
+			Kind: EventSkipped,
+			Message: fmt.Sprintf("Kept %s of an unfinished apply. "+
+				"To restore the values from before: ballast apply -resume, or ballast cancel", phrase.Count(kept, "throttle")),
+		})
 	}
 	return chosen, nil
 }
@@ -111,9 +115,12 @@ func checkUnused(throttles []ThrottleStatus, v *view) error {
 		}
 	}
 	if len(uses) > 0 {
-		return &Refusal{Code: "throttle_in_use", Items: uses,
+		return &Refusal{
+			Code:    "throttle_in_use",
+			Items:   uses,
 			Summary: "Cannot check whether moves in progress need these throttles",
-			Next:    "Check that the brokers answer, and that ballast has Describe on the cluster."}
+			Next:    "Check that the brokers answer, and that ballast has Describe on the cluster.",
+		}
 	}
 
 	for tp, p := range v.Partitions {

@@ -8,8 +8,8 @@ import (
 
 // Cluster is what apply needs of a Kafka cluster; state/kafka implements it. Every answer is
 // fresh, never from a client's cache. Methods that take several items return one error
-// per item, in the items' order (nil: done; a *state.Error: what Kafka answered), and an
-// error of their own only if the whole request got no answer. A write without an answer
+// per item, in the items' order (nil: done; a *state.Error: what Kafka answered), and a
+// second error only if the whole request got no answer. A write without an answer
 // may have been carried out.
 type Cluster interface {
 	// Snapshot reads the whole cluster.

@@ -197,11 +197,12 @@ func (d *disks) fits(dir *logDir, size int64) bool {
 
 // noSpaceHold returns the hold of a copy that does not fit.
 func (d *disks) noSpaceHold(dir *logDir, tp state.TopicPartition, size int64) *Hold {
-	return clusterHold(diskGate, dir.broker, "Free space on it.", "broker %d has only %s free in log dir %q, but %s needs %s (disk_headroom = %g)",
+	return clusterHold(diskGate, dir.broker, "Free space on it.",
+		"broker %d has only %s free in log dir %q, but %s needs %s (disk_headroom = %g)",
 		dir.broker, phrase.Bytes(d.unclaimed(dir)), dir.Path, tp, phrase.Bytes(d.withHeadroom(size)), d.limits.DiskHeadroom)
 }
 
-// whyUnsafe says why the copies into a log dir cannot all go on, or returns "".
+// whyUnsafe says why the copies into a log dir cannot all continue, or returns "".
 func (d *disks) whyUnsafe(dir *logDir) string {
 	var needed int64
 	for _, c := range dir.claims {
@@ -211,7 +212,8 @@ func (d *disks) whyUnsafe(dir *logDir) string {
 	case dir.Offline:
 		return fmt.Sprintf("%s has failed", dir)
 	case dir.Usable.Known && needed > dir.Usable.Bytes:
-		return fmt.Sprintf("%s has only %s free, but the copies to it still need %s", dir, phrase.Bytes(dir.Usable.Bytes), phrase.Bytes(needed))
+		return fmt.Sprintf("%s has only %s free, but the copies to it still need %s",
+			dir, phrase.Bytes(dir.Usable.Bytes), phrase.Bytes(needed))
 	}
 	return ""
 }
@@ -278,7 +280,8 @@ func (d *disks) assignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 			counted[id] = true
 			d.failures[id]++
 			if !d.canChoose(id) {
-				d.warn("Broker %d does not let ballast choose log dirs: %v. Copies to it now start only if they fit into each of them", id, e)
+				d.warn("Broker %d does not let ballast choose log dirs: %v. "+
+					"Copies to it now start only if they fit into each of them", id, e)
 			}
 		}
 	}

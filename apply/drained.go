@@ -21,7 +21,8 @@ func reportDrained(r *run) {
 	}
 	quorum, err := r.Cluster.Voters(r.readCtx)
 	if err != nil {
-		r.warn("Cannot read the voters of the metadata quorum (%v). Check them with kafka-metadata-quorum before you stop a drained broker", err)
+		r.warn("Cannot read the voters of the metadata quorum (%v). "+
+			"Check them with kafka-metadata-quorum before you stop a drained broker", err)
 	}
 	voters := mapSlice(quorum, func(v state.Voter) state.BrokerID { return v.ID })
 	deadline := r.Clock.Now().Add(removalTimeout)
@@ -73,7 +74,8 @@ func describeDrained(r *run, b state.BrokerID) (message string, empty bool) {
 	}
 	left := mapSlice(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
 	if len(left) > 0 {
-		return fmt.Sprintf("Broker %d is safe to stop. Its log dirs have directories that no partition uses: %s", b, listPartitions(left)), false
+		return fmt.Sprintf("Broker %d is safe to stop. Its log dirs have directories that no partition uses: %s",
+			b, listPartitions(left)), false
 	}
 	return fmt.Sprintf("Broker %d is safe to stop: its log dirs are empty", b), true
 }

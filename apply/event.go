@@ -21,7 +21,7 @@ const (
 	EventElected          EventKind = "elected"           // preferred leaders lead
 	EventGateWaiting      EventKind = "gate_waiting"      // parts of the plan wait for something: see Holds
 	EventGateOpen         EventKind = "gate_open"         // and do so no longer
-	EventDeferred         EventKind = "deferred"          // a part has waited too long; it is still done if that changes before the run ends
+	EventDeferred         EventKind = "deferred"          // a part has waited too long, but still starts if its gate opens
 	EventFailed           EventKind = "failed"            // a part has failed; the others continue
 	EventThrottleSet      EventKind = "throttle_set"      // throttles are on and were read back
 	EventThrottleRestored EventKind = "throttle_restored" // throttles are as they were before

@@ -57,7 +57,8 @@ func (h *health) moveGate(m plans.Move) *Hold {
 		return foreignMove(tp, p)
 	}
 	if p.Leader == state.NoLeader {
-		return hold("offline", tp, noBroker, "Start a broker that has its data.", "it has no leader to copy from").lastingIf(h.wasOffline[tp])
+		return hold("offline", tp, noBroker, "Start a broker that has its data.", "it has no leader to copy from").
+			lastingIf(h.wasOffline[tp])
 	}
 	added := state.Without(m.After, m.Before)
 	if down := h.targetsGate(added); down != nil {
@@ -71,7 +72,8 @@ func (h *health) moveGate(m plans.Move) *Hold {
 	// with fewer live copies than it began with.
 	kept := state.Without(m.After, added)
 	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
-		return hold("in_sync", tp, behind[0], checkReplica, "its replica on broker %d is out of sync", behind[0]).lastingIf(h.isLost(p, behind[0]))
+		return hold("in_sync", tp, behind[0], checkReplica, "its replica on broker %d is out of sync", behind[0]).
+			lastingIf(h.isLost(p, behind[0]))
 	}
 	if h.unhealthy != nil || len(added) == 0 {
 		return h.unhealthy
@@ -89,7 +91,8 @@ func (h *health) moveGate(m plans.Move) *Hold {
 func (h *health) targetsGate(brokers []state.BrokerID) *Hold {
 	for _, id := range brokers {
 		if !h.view.alive[id] {
-			return clusterHold("targets_alive", id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).lastingIf(h.wasDead[id])
+			return clusterHold("targets_alive", id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
+				lastingIf(h.wasDead[id])
 		}
 	}
 	return nil
@@ -101,5 +104,6 @@ func (h *health) newPartitionsGate(partitions []plans.Move) *Hold {
 }
 
 func foreignMove(tp state.TopicPartition, p *state.Partition) *Hold {
-	return hold("foreign_move", tp, noBroker, "Wait, or cancel that move: ballast cancel -all", "another tool is moving it to %v", p.Target())
+	return hold("foreign_move", tp, noBroker, "Wait, or cancel that move: ballast cancel -all",
+		"another tool is moving it to %v", p.Target())
 }

@@ -24,7 +24,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// The source's leader dies in mid-copy, which goes on from another replica.
+// The source's leader dies in mid-copy, which continues from another replica.
 func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r := newReal(t)
 	r.topic("sourced", 20*mb, list(1, 3))
@@ -104,7 +104,7 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// Without a controller nothing is answered about moves. The run goes on after
+// Without a controller nothing is answered about moves. The run continues after
 // its return, or after the election of another one.
 func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newReal(t)

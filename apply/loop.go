@@ -179,8 +179,13 @@ func (l *loop) fail(t *task, why string) {
 	if t.step == nil {
 		return
 	}
-	l.emit(Event{Kind: EventFailed, Address: t.address, Topic: t.topic, Partitions: partitionsOf([]*task{t}),
-		Message: fmt.Sprintf("Gave up on %s: %s", t.subject(), why)})
+	l.emit(Event{
+		Kind:       EventFailed,
+		Address:    t.address,
+		Topic:      t.topic,
+		Partitions: partitionsOf([]*task{t}),
+		Message:    fmt.Sprintf("Gave up on %s: %s", t.subject(), why),
+	})
 	if t.kind.info().failsAlone {
 		return
 	}

@@ -32,17 +32,19 @@ func (r *run) minISRGate(topic string, before, after int) *Hold {
 			continue
 		}
 		if r.view.writable(p, before) && !r.view.writable(p, after) {
-			canCatchUp := slices.ContainsFunc(state.Without(p.Replicas, p.ISR), func(b state.BrokerID) bool { return !r.health.isLost(p, b) })
+			behind := state.Without(p.Replicas, p.ISR)
+			canCatchUp := slices.ContainsFunc(behind, func(b state.BrokerID) bool { return !r.health.isLost(p, b) })
 			return hold(minISRChangeGate, tp, noBroker, "Wait for its replicas, or start their brokers.",
 				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
-				lastingIf(!canCatchUp && len(p.ISR) < len(p.Replicas))
+				lastingIf(!canCatchUp && len(behind) > 0)
 		}
 	}
 	return nil
 }
 
 func minISRUnknown(topic string) *Hold {
-	return clusterHold("unknown", noBroker, "Check that the brokers answer, and that ballast has DescribeConfigs on the topic and the cluster.",
+	return clusterHold("unknown", noBroker,
+		"Check that the brokers answer, and that ballast has DescribeConfigs on the topic and the cluster.",
 		"%s cannot be read", temporary.MinISRKey(topic))
 }
 

@@ -185,7 +185,12 @@ func (m *meter) updateMoves() {
 }
 
 func (m *meter) updateCopies(mv *move, p *state.Partition) {
-	c := schedule.Move{Bytes: -1, Source: schedule.None, To: m.indices(mv.receivers), From: m.indices(state.Without(mv.sources, mv.move.After))}
+	c := schedule.Move{
+		Bytes:  -1,
+		Source: schedule.None,
+		To:     m.indices(mv.receivers),
+		From:   m.indices(state.Without(mv.sources, mv.move.After)),
+	}
 	if size, known := m.sizes[mv.partition()]; known {
 		c.Bytes = size
 	}

@@ -106,7 +106,8 @@ func (r *rates) ramp(run *run) {
 	r.ramped = run.view.at
 	r.underReplicated = run.health.underReplicated
 	if r.limit < before {
-		run.warn("Replicas fall out of sync, so the throttle is lowered from %s/s to %s/s per broker", phrase.Bytes(before), phrase.Bytes(r.limit))
+		run.warn("Replicas fall out of sync, so the throttle is lowered from %s/s to %s/s per broker",
+			phrase.Bytes(before), phrase.Bytes(r.limit))
 	}
 }
 

@@ -87,9 +87,11 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 		case len(g.dirs[id]) == 0, !g.meter.unresponsive[id].IsZero():
 			return nil, clusterHold("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
 		case !sized:
-			return nil, hold("unknown", m.partition(), g.view.leader(m.partition()), "Check that it answers.", "its leader does not report its size")
+			return nil, hold("unknown", m.partition(), g.view.leader(m.partition()), "Check that it answers.",
+				"its leader does not report its size")
 		case dir == nil:
-			return nil, clusterHold(diskGate, id, "Repair it, or plan again.", "all log dirs of broker %d are offline, cordoned or draining", id)
+			return nil, clusterHold(diskGate, id, "Repair it, or plan again.",
+				"all log dirs of broker %d are offline, cordoned or draining", id)
 		case !g.fits(dir, size):
 			return nil, g.noSpaceHold(dir, m.partition(), size)
 		default:
@@ -193,7 +195,7 @@ func (g *spaceGuard) producersNeed(m *move) bool {
 	return g.view.cancelStopsWrites(submitted, g.view.Partition(m.partition()), g.health.minISR[m.topic])
 }
 
-// whyCopyUnsafe says why a copy cannot go on, or returns "".
+// whyCopyUnsafe says why a copy cannot continue, or returns "".
 func (g *spaceGuard) whyCopyUnsafe(r replica, rate int64) string {
 	c := g.claims[r]
 	if c == nil {

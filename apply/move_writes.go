@@ -29,7 +29,7 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 	return h != nil && (g.stopsWrites(m, h.Before) || g.prolongsOutage(m, h.Before))
 }
 
-// prolongsOutage reports whether a partition that refuses writes now would go on refusing them
+// prolongsOutage reports whether a partition that refuses writes now would continue refusing them
 // during its move, even if its replicas came back. Such a move is a repair, so it starts
 // without the hold if that cannot be set.
 func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {

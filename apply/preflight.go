@@ -48,8 +48,12 @@ func (p preflight) sameCluster() error {
 	if p.plan.Cluster.ID == p.view.ClusterID {
 		return nil
 	}
-	return &Refusal{Code: "other_cluster", Next: "Check the bootstrap addresses, or plan again: ballast plan",
-		Summary: fmt.Sprintf("This plan is for another cluster: it is for %s, but the brokers belong to %s", p.plan.Cluster.ID, p.view.ClusterID)}
+	return &Refusal{
+		Code: "other_cluster",
+		Next: "Check the bootstrap addresses, or plan again: ballast plan",
+		Summary: fmt.Sprintf("This plan is for another cluster: it is for %s, but the brokers belong to %s",
+			p.plan.Cluster.ID, p.view.ClusterID),
+	}
 }
 
 func (p preflight) valid() error { return CheckPlan(p.plan) }
@@ -87,7 +91,8 @@ func CheckPlan(p *plans.Plan) error {
 		blocks = append(blocks, block)
 	}
 	return refuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
-		"Nothing was written. If you agree to the loss, add this line to the block of "+phrase.List("%s", blocks)+" and plan again:\n  allow_data_loss = true")
+		"Nothing was written. If you agree to the loss, add this line to the block of "+phrase.List("%s", blocks)+
+			" and plan again:\n  allow_data_loss = true")
 }
 
 func refuseIfAny(items []string, code, summary, next string) error {
@@ -135,10 +140,13 @@ func (p preflight) notStale() error {
 	items := plans.Stale(p.plan, temporary.WithoutHolds(p.view.Snapshot, unknownToPlan))
 	for _, topic := range slices.Sorted(maps.Keys(p.minISRHolds)) {
 		needed := p.minISRHolds[topic]
-		shown := slices.ContainsFunc(p.plan.MinISRHolds, func(h plans.MinISRHold) bool { return h.Topic == topic && h.Value <= needed.Value })
+		shown := slices.ContainsFunc(p.plan.MinISRHolds, func(h plans.MinISRHold) bool {
+			return h.Topic == topic && h.Value <= needed.Value
+		})
 		live, _ := p.view.Topic(topic).MinISR()
 		if !shown && live > needed.Value {
-			items = append(items, fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. The plan does not show that", topic, needed.Before, needed.Value))
+			items = append(items, fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
+				"The plan does not show that", topic, needed.Before, needed.Value))
 		}
 	}
 	return refuseIfAny(items, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain)
@@ -230,7 +238,8 @@ func (p preflight) warnOfFullDisks() {
 			free += d.Usable.Bytes
 		}
 		if len(dirs) > 0 && growth[b.ID] > free {
-			p.warn("Broker %d should get %s more, but has only %s free. Moves that do not fit will wait", b.ID, phrase.Bytes(growth[b.ID]), phrase.Bytes(free))
+			p.warn("Broker %d should get %s more, but has only %s free. Moves that do not fit will wait",
+				b.ID, phrase.Bytes(growth[b.ID]), phrase.Bytes(free))
 		}
 	}
 }

@@ -50,6 +50,10 @@ func (pr *progressReporter) report(r *run, p Progress) {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
-	r.emit(Event{Kind: EventProgress, Progress: &p, Message: fmt.Sprintf("%d of %s done, %s of %s copied, %s/s",
-		p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), phrase.Bytes(int64(p.Rate)))})
+	r.emit(Event{
+		Kind:     EventProgress,
+		Progress: &p,
+		Message: fmt.Sprintf("%d of %s done, %s of %s copied, %s/s",
+			p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), phrase.Bytes(int64(p.Rate))),
+	})
 }

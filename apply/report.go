@@ -15,16 +15,23 @@ import (
 
 // This file reports what starts, what ends and what is waited for.
 
-// reportSent reports a request. Transient is an error after which the run goes on, or nil.
+// reportSent reports a request. Transient is an error after which the run continues, or nil.
 func reportSent(r *run, info kindInfo, tasks []*task, transient error) {
 	if transient != nil {
-		r.emit(Event{Kind: EventRetry, StepKind: info.kind,
-			Message: fmt.Sprintf("Checking the %s again after an error: %v", describeSome(tasks), transient)})
+		r.emit(Event{
+			Kind:     EventRetry,
+			StepKind: info.kind,
+			Message:  fmt.Sprintf("Checking the %s again after an error: %v", describeSome(tasks), transient),
+		})
 	}
 	partitions := partitionsOf(filter(tasks, func(t *task) bool { return t.accepted }))
 	if info.started != "" && len(partitions) > 0 {
-		r.emit(Event{Kind: EventSubmitted, StepKind: info.kind, Partitions: partitions,
-			Message: fmt.Sprintf("%s %s: %s", info.started, phrase.Count(len(partitions), "partition"), listPartitions(partitions))})
+		r.emit(Event{
+			Kind:       EventSubmitted,
+			StepKind:   info.kind,
+			Partitions: partitions,
+			Message:    fmt.Sprintf("%s %s: %s", info.started, phrase.Count(len(partitions), "partition"), listPartitions(partitions)),
+		})
 	}
 }
 
@@ -44,8 +51,14 @@ func reportDone(r *run, info kindInfo, ended []*task) {
 		if len(tasks) == 0 {
 			return
 		}
-		e := Event{Kind: kind, Step: tasks[0].step.ID, Steps: len(r.plan.Steps), StepKind: info.kind, Partitions: partitionsOf(tasks),
-			Message: words + " " + phrase.List("%s", mapSlice(tasks, (*task).name))}
+		e := Event{
+			Kind:       kind,
+			Step:       tasks[0].step.ID,
+			Steps:      len(r.plan.Steps),
+			StepKind:   info.kind,
+			Partitions: partitionsOf(tasks),
+			Message:    words + " " + phrase.List("%s", mapSlice(tasks, (*task).name)),
+		}
 		if len(tasks) == 1 {
 			e.Address = tasks[0].address
 			e.Topic = tasks[0].topic
@@ -69,8 +82,12 @@ func reportPostponed(r *run, tasks []*task) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(byHold)) {
 		alike := byHold[key]
-		r.emit(Event{Kind: EventDeferred, Holds: []Hold{*alike[0].hold}, Partitions: partitionsOf(alike),
-			Message: fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].hold.Why)})
+		r.emit(Event{
+			Kind:       EventDeferred,
+			Holds:      []Hold{*alike[0].hold},
+			Partitions: partitionsOf(alike),
+			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].hold.Why),
+		})
 	}
 }
 
@@ -95,8 +112,13 @@ func (w *waitReporter) report(r *run, tasks []*task) {
 	case len(holds) > 0 && (hasNews || now.Sub(w.reported) >= repeatEvery):
 		w.reported = now
 		longest := slices.Max(mapSlice(holds, func(h Hold) float64 { return h.Seconds }))
-		r.emit(Event{Kind: EventGateWaiting, Holds: holds, Waited: longest, Timeout: float64(r.limits.GateTimeout),
-			Message: "Waiting: " + phrase.List("%s", holds)})
+		r.emit(Event{
+			Kind:    EventGateWaiting,
+			Holds:   holds,
+			Waited:  longest,
+			Timeout: float64(r.limits.GateTimeout),
+			Message: "Waiting: " + phrase.List("%s", holds),
+		})
 	}
 	w.holds = setOf(mapSlice(holds, Hold.key))
 }

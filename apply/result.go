@@ -30,7 +30,8 @@ func conclude(l *loop, stop error) Result {
 	res.listUnfinished(l, stop != nil)
 	res.Throttles, res.HeldMinISR = l.settings.remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
-		l.warn("%s of an earlier run still in progress, with temporary settings. See `ballast status`", phrase.Count(len(filter(l.tasks, isUnfinished)), "move"))
+		l.warn("%s of an earlier run still in progress, with temporary settings. See `ballast status`",
+			phrase.Count(len(filter(l.tasks, isUnfinished)), "move"))
 		res.InFlight = nil
 		res.LogDirMoves = nil
 		res.Throttles = nil
@@ -78,7 +79,12 @@ func (t *task) left() Left {
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.journalState.SortedMoves() {
 		if p := l.view.Partition(m.Key()); isMovingTo(p, m.After) {
-			res.InFlight = append(res.InFlight, state.OngoingReassignment{TopicPartition: m.Key(), Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
+			res.InFlight = append(res.InFlight, state.OngoingReassignment{
+				TopicPartition: m.Key(),
+				Replicas:       p.Replicas,
+				Adding:         p.Adding,
+				Removing:       p.Removing,
+			})
 		}
 	}
 	// A broker that is down moves nothing, and takes no cancel. The journal keeps its moves.

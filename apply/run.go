@@ -123,15 +123,27 @@ func (s *session) resume(o *Options) (err error) {
 	begin := s.journalState.Begin
 	where := []string{"journal: " + s.Journal.Name()}
 	if begin == nil {
-		return &Refusal{Code: "nothing_to_resume", Summary: "Nothing to resume: this journal has no apply", Items: where,
-			Next: "If it ran elsewhere, resume it there. To see what is in progress: ballast status"}
+		return &Refusal{
+			Code:    "nothing_to_resume",
+			Summary: "Nothing to resume: this journal has no apply",
+			Items:   where,
+			Next:    "If it ran elsewhere, resume it there. To see what is in progress: ballast status",
+		}
 	}
 	if !s.journalState.Unfinished() {
-		return &Refusal{Code: "nothing_to_resume", Summary: "Nothing to resume: the last apply has finished", Items: where,
-			Next: "To see what is left: ballast plan"}
+		return &Refusal{
+			Code:    "nothing_to_resume",
+			Summary: "Nothing to resume: the last apply has finished",
+			Items:   where,
+			Next:    "To see what is left: ballast plan",
+		}
 	}
 	if o.Plan, err = begin.DecodePlan(s.Journal.Name()); err != nil {
-		return &Refusal{Code: "journal_plan", Summary: err.Error(), Next: "To cancel the moves in progress: ballast cancel\nTo plan again: ballast apply"}
+		return &Refusal{
+			Code:    "journal_plan",
+			Summary: err.Error(),
+			Next:    "To cancel the moves in progress: ballast cancel\nTo plan again: ballast apply",
+		}
 	}
 	if o.Settings != nil {
 		o.Plan.Apply = *o.Settings
@@ -160,8 +172,15 @@ func (r *run) recordStart(o Options) error {
 	if err != nil {
 		return err
 	}
-	return r.begin(&journal.Begin{Plan: plan, Outline: journal.OutlineOf(r.plan), Throttle: o.Throttle, Baseline: baseline(r.initial),
-		Approvals: o.Approvals, Approved: approved, Suspended: suspended})
+	return r.begin(&journal.Begin{
+		Plan:      plan,
+		Outline:   journal.OutlineOf(r.plan),
+		Throttle:  o.Throttle,
+		Baseline:  baseline(r.initial),
+		Approvals: o.Approvals,
+		Approved:  approved,
+		Suspended: suspended,
+	})
 }
 
 func (r *run) startMessage() string {

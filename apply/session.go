@@ -34,7 +34,7 @@ type session struct {
 	end       func()          // releases the contexts
 }
 
-// writeGrace is how long a write can go on after the first signal.
+// writeGrace is how long a write can continue after the first signal.
 const writeGrace = 5 * time.Second
 
 func newSession(ctx context.Context, e Env) *session {
@@ -57,8 +57,16 @@ func newSession(ctx context.Context, e Env) *session {
 		case <-reads.Done():
 		}
 	}()
-	return &session{Env: e, journalState: journal.Replay(nil), began: e.Clock.Now(),
-		ctx: ctx, readCtx: reads, writeCtx: writes, interrupt: interrupt, end: endWrites}
+	return &session{
+		Env:          e,
+		journalState: journal.Replay(nil),
+		began:        e.Clock.Now(),
+		ctx:          ctx,
+		readCtx:      reads,
+		writeCtx:     writes,
+		interrupt:    interrupt,
+		end:          endWrites,
+	}
 }
 
 // lockAndObserve begins a session with the journal's lock and the cluster's metadata.
@@ -71,7 +79,7 @@ func lockAndObserve(ctx context.Context, e Env) (*session, error) {
 }
 
 // Lock takes the journal's lock, and returns what earlier runs have left. Use it to plan under
-// the lock; Run then goes on with the same journal. The error is a *Refusal if another run
+// the lock; Run then continues with the same journal. The error is a *Refusal if another run
 // holds the lock for longer than LockTimeout.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s := newSession(ctx, e)
@@ -128,8 +136,12 @@ func (s *session) lockRefusal(held *journal.LockedError) error {
 	if held.Expires > 0 {
 		wait += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
 	}
-	return &Refusal{Code: "locked", Summary: "Another run holds the lock of this cluster's journal", Items: []string{held.Holder.String(), "journal: " + s.Journal.Name()},
-		Next: wait + ", or interrupt that run and continue with `ballast apply -resume`. `ballast status` shows its moves."}
+	return &Refusal{
+		Code:    "locked",
+		Summary: "Another run holds the lock of this cluster's journal",
+		Items:   []string{held.Holder.String(), "journal: " + s.Journal.Name()},
+		Next:    wait + ", or interrupt that run and continue with `ballast apply -resume`. `ballast status` shows its moves.",
+	}
 }
 
 func (s *session) emit(e Event) {
@@ -235,12 +247,13 @@ func (s *session) begin(b *journal.Begin) error {
 }
 
 // write sends one write to the cluster between its two records, and returns what
-// became of each of its n items. An error of its own means that nothing more may be
+// became of each of its n items. The second result means that nothing more may be
 // written. A lock alone keeps nobody from writing, so it is checked right before.
 func (s *session) write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	if err := s.Journal.Held(s.writeCtx); err != nil {
 		s.journalLost = true
-		return nil, fmt.Errorf("the lock of %s was lost (%v). Another run can have started, so this one stopped writing", s.Journal.Name(), err)
+		return nil, fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
+			s.Journal.Name(), err)
 	}
 	if err := s.record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
 		return nil, err

@@ -278,8 +278,14 @@ func (s *settings) mayLowerMinISR(d decision) bool {
 		s.inherited[d.key.Of] = d.shown.number()
 	}
 	if v.resendAt.IsZero() {
-		s.emit(Event{Kind: EventMinISRHeld, Address: plans.TopicAddress(d.key.Of), Topic: d.key.Of, Message: fmt.Sprintf(
-			"Holding %s at %s during its copies. If the journal gets lost, undo this after they end: %s", d.key, v.value, d.next.UndoCommand())})
+		s.emit(Event{
+			Kind:    EventMinISRHeld,
+			Address: plans.TopicAddress(d.key.Of),
+			Topic:   d.key.Of,
+			Message: fmt.Sprintf(
+				"Holding %s at %s during its copies. If the journal gets lost, undo this after they end: %s",
+				d.key, v.value, d.next.UndoCommand()),
+		})
 	}
 	return true
 }
@@ -287,7 +293,8 @@ func (s *settings) mayLowerMinISR(d decision) bool {
 // giveUp ends the attempts to hold a min ISR. The moves that need it do not start.
 func (v *setting) giveUp(why string, args ...any) {
 	v.yielded = true
-	v.blocker = clusterHold("min_isr_hold", noBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).lastingIf(true)
+	v.blocker = clusterHold("min_isr_hold", noBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
+		lastingIf(true)
 }
 
 // alter writes one value of each record, and returns what became of each. The records are
@@ -339,8 +346,11 @@ func (s *settings) reportThrottles(confirmed []temporary.Setting) {
 	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
 		where = "on " + english.PluralWord(len(brokers), "broker", "") + " " + phrase.List("%s", brokers)
 	}
-	s.emit(Event{Kind: EventThrottleSet, Throttles: changesOf(confirmed, temporary.Setting.Latest),
-		Message: fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where)})
+	s.emit(Event{
+		Kind:      EventThrottleSet,
+		Throttles: changesOf(confirmed, temporary.Setting.Latest),
+		Message:   fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where),
+	})
 }
 
 func changesOf(records []temporary.Setting, after func(temporary.Setting) *string) []ThrottleChange {

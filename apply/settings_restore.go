@@ -39,8 +39,11 @@ func (s *settings) unused(wanted wantedSettings) []temporary.Setting {
 		}
 		if id, _ := record.Broker(); !s.reachable(record) && !s.skipped[id] {
 			s.skipped[id] = true
-			s.emit(Event{Kind: EventSkipped, Brokers: []state.BrokerID{id},
-				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. The next run after its return removes it", id)})
+			s.emit(Event{
+				Kind:    EventSkipped,
+				Brokers: []state.BrokerID{id},
+				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. The next run after its return removes it", id),
+			})
 		}
 		return s.reachable(record)
 	})
@@ -106,8 +109,11 @@ func (s *settings) release(records []temporary.Setting) error {
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
-			s.emit(Event{Kind: EventThrottleLeft, Message: fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
-				Throttles: []ThrottleChange{{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}}})
+			s.emit(Event{
+				Kind:      EventThrottleLeft,
+				Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
+				Throttles: []ThrottleChange{{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}},
+			})
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.Correct:
 		}
 	}
@@ -153,10 +159,19 @@ func (s *settings) forget(keys []temporary.Key) error {
 
 func (s *settings) reportRestored(records []temporary.Setting) {
 	for _, record := range filter(records, temporary.Setting.IsMinISR) {
-		s.emit(Event{Kind: EventMinISRRestored, Address: plans.TopicAddress(record.Of), Topic: record.Of, Message: "Restored " + record.Key.String()})
+		s.emit(Event{
+			Kind:    EventMinISRRestored,
+			Address: plans.TopicAddress(record.Of),
+			Topic:   record.Of,
+			Message: "Restored " + record.Key.String(),
+		})
 	}
 	if throttles := changesOf(filter(records, isThrottle), priorValue); len(throttles) > 0 {
 		s.restored = append(s.restored, throttles...)
-		s.emit(Event{Kind: EventThrottleRestored, Throttles: throttles, Message: "Restored " + phrase.Count(len(throttles), "throttle value")})
+		s.emit(Event{
+			Kind:      EventThrottleRestored,
+			Throttles: throttles,
+			Message:   "Restored " + phrase.Count(len(throttles), "throttle value"),
+		})
 	}
 }

@@ -230,7 +230,13 @@ func (rep *Report) addMoves(v *view, recorded *journal.State, sizes map[replica]
 		if !p.InFlight() {
 			continue
 		}
-		m := MoveStatus{TopicPartition: tp, Target: state.NotNil(p.Target()), Adding: state.NotNil(p.Adding), Removing: state.NotNil(p.Removing), Copies: []CopyStatus{}}
+		m := MoveStatus{
+			TopicPartition: tp,
+			Target:         state.NotNil(p.Target()),
+			Adding:         state.NotNil(p.Adding),
+			Removing:       state.NotNil(p.Removing),
+			Copies:         []CopyStatus{},
+		}
 		mine, ok := recorded.Moves[tp]
 		m.Ours = ok && slices.Equal(mine.After, m.Target)
 		for _, b := range p.Adding {
@@ -307,7 +313,14 @@ func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 func (rep *Report) addBrokers(v *view, sizes map[state.BrokerID]int64) {
 	loads := v.Loads()
 	for _, b := range v.Brokers {
-		s := BrokerStatus{ID: b.ID, Rack: b.Rack, Alive: b.Alive, Replicas: loads[b.ID].Replicas, Leaders: loads[b.ID].Leaders, LogDirs: []LogDirStatus{}}
+		s := BrokerStatus{
+			ID:       b.ID,
+			Rack:     b.Rack,
+			Alive:    b.Alive,
+			Replicas: loads[b.ID].Replicas,
+			Leaders:  loads[b.ID].Leaders,
+			LogDirs:  []LogDirStatus{},
+		}
 		if n, ok := sizes[b.ID]; ok {
 			s.Bytes = &n
 		}

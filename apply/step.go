@@ -83,7 +83,7 @@ type kindInfo struct {
 	alreadyErr error // Kafka's error if an earlier request, whose answer was lost, was carried out
 	retryErr   error // an error after which the request can succeed later, beyond the usual ones
 
-	failsAlone bool // the other tasks of the address go on after a failure
+	failsAlone bool // the other tasks of the address continue after a failure
 }
 
 // basicKind has the defaults for a kind whose steps are one task each, and destroy nothing.

@@ -28,7 +28,12 @@ type brokerACLs struct {
 
 func (k *changeACLs) info() kindInfo {
 	if k.revokes {
-		return kindInfo{kind: plans.Revoke, noun: "revocation for", done: "Revoked access of", whyReverted: "somebody has added its ACLs again"}
+		return kindInfo{
+			kind:        plans.Revoke,
+			noun:        "revocation for",
+			done:        "Revoked access of",
+			whyReverted: "somebody has added its ACLs again",
+		}
 	}
 	return kindInfo{kind: plans.Grant, noun: "grant to", done: "Granted access to", whyReverted: "somebody has removed its ACLs again"}
 }

@@ -19,7 +19,12 @@ type setConfig struct {
 }
 
 func (*setConfig) info() kindInfo {
-	return kindInfo{kind: plans.SetConfig, noun: "configs of", done: "Changed configs of", whyReverted: "somebody has changed its configs back"}
+	return kindInfo{
+		kind:        plans.SetConfig,
+		noun:        "configs of",
+		done:        "Changed configs of",
+		whyReverted: "somebody has changed its configs back",
+	}
 }
 
 func (*setConfig) rights(s *plans.Step) []state.Right {

@@ -21,7 +21,12 @@ type cordon struct {
 const allLogDirs = "*"
 
 func (*cordon) info() kindInfo {
-	return kindInfo{kind: plans.Cordon, noun: "cordon of", done: "Changed the cordon of", whyReverted: "somebody has changed its cordon back"}
+	return kindInfo{
+		kind:        plans.Cordon,
+		noun:        "cordon of",
+		done:        "Changed the cordon of",
+		whyReverted: "somebody has changed its cordon back",
+	}
 }
 
 func (*cordon) rights(*plans.Step) []state.Right {
@@ -89,7 +94,8 @@ func (k *cordon) check(t *task) finding {
 	case !shown.Known:
 		return unreadable("%s cannot be read", cordonKey(t))
 	case !known:
-		return conflict("%s is %q, and the journal does not say which of these a drain has added. Remove those with kafka-configs", state.CordonConfig, *shown.Own)
+		return conflict("%s is %q, and the journal does not say which of these a drain has added. Remove those with kafka-configs",
+			state.CordonConfig, *shown.Own)
 	case !state.SameOverride(shown.Own, value):
 		return notStarted
 	case shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0:

@@ -20,8 +20,13 @@ type createTopic struct {
 }
 
 func (*createTopic) info() kindInfo {
-	return kindInfo{kind: plans.CreateTopic, noun: "creation of", done: "Created",
-		whyReverted: "it was created, but no longer exists", alreadyErr: kerr.TopicAlreadyExists}
+	return kindInfo{
+		kind:        plans.CreateTopic,
+		noun:        "creation of",
+		done:        "Created",
+		whyReverted: "it was created, but no longer exists",
+		alreadyErr:  kerr.TopicAlreadyExists,
+	}
 }
 
 func (*createTopic) rights(s *plans.Step) []state.Right {

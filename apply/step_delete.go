@@ -15,8 +15,13 @@ import (
 type deleteTopic struct{ basicKind }
 
 func (*deleteTopic) info() kindInfo {
-	return kindInfo{kind: plans.DeleteTopic, noun: "deletion of", done: "Deleted",
-		whyReverted: "it was deleted, but exists again", alreadyErr: kerr.UnknownTopicOrPartition}
+	return kindInfo{
+		kind:        plans.DeleteTopic,
+		noun:        "deletion of",
+		done:        "Deleted",
+		whyReverted: "it was deleted, but exists again",
+		alreadyErr:  kerr.UnknownTopicOrPartition,
+	}
 }
 
 func (*deleteTopic) rights(s *plans.Step) []state.Right {

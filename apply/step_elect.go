@@ -17,10 +17,15 @@ type electLeaders struct{ basicKind }
 
 func (*electLeaders) info() kindInfo {
 	return kindInfo{
-		kind: plans.ElectLeaders, apis: []state.API{state.ElectLeadersAPI},
-		noun: "election of a leader of", done: "Elected the preferred leader of", doneEvent: EventElected,
+		kind:        plans.ElectLeaders,
+		apis:        []state.API{state.ElectLeadersAPI},
+		noun:        "election of a leader of",
+		done:        "Elected the preferred leader of",
+		doneEvent:   EventElected,
 		whyReverted: "its preferred leader was elected, but does not lead",
-		alreadyErr:  kerr.ElectionNotNeeded, retryErr: kerr.PreferredLeaderNotAvailable, failsAlone: true,
+		alreadyErr:  kerr.ElectionNotNeeded,
+		retryErr:    kerr.PreferredLeaderNotAvailable,
+		failsAlone:  true,
 	}
 }
 

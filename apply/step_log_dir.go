@@ -52,9 +52,13 @@ type dirBroker struct {
 
 func (*moveLogDir) info() kindInfo {
 	return kindInfo{
-		kind: plans.MoveLogDir, apis: []state.API{state.AlterLogDirsAPI},
-		noun: "log dir move of", started: "Changing the log dir of", done: "Changed the log dir of",
-		whyReverted: "somebody has cancelled its move to another log dir", failsAlone: true,
+		kind:        plans.MoveLogDir,
+		apis:        []state.API{state.AlterLogDirsAPI},
+		noun:        "log dir move of",
+		started:     "Changing the log dir of",
+		done:        "Changed the log dir of",
+		whyReverted: "somebody has cancelled its move to another log dir",
+		failsAlone:  true,
 	}
 }
 
@@ -167,7 +171,8 @@ func (k *moveLogDir) check(t *task) finding {
 	case t.blocked:
 		return notStarted // the gate waits for a reading
 	case t.step == nil && !k.view.alive[id]:
-		return inProgress(clusterHold(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id).lastingIf(k.health.wasDead[id]))
+		down := clusterHold(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
+		return inProgress(down.lastingIf(k.health.wasDead[id]))
 	case !k.brokers[id].answered:
 		return unreadable("broker %d does not report its log dirs", id)
 	case to == nil || to.Offline:
@@ -197,7 +202,8 @@ func (k *moveLogDir) stall(m *dirMove) *Hold {
 	if k.limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
-	return hold(stallGate, m.partition(), m.replica.broker, "Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
+	return hold(stallGate, m.partition(), m.replica.broker,
+		"Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
 		"its move to %q has made no progress for %s", m.dirMove.To, round(idle)).lastingIf(true)
 }
 
@@ -309,7 +315,8 @@ func (k *moveLogDir) whyUnsafe(m *dirMove) string {
 	const horizon = 2 * 5 * 60 // seconds
 	seconds := min(horizon, (m.size-log.futureBytes)/cmp.Or(k.limit(), schedule.Unthrottled))
 	if growth := m.writeRate * seconds; log.dir.Usable.Known && growth > log.dir.Usable.Bytes {
-		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention", log.dir, phrase.Bytes(log.dir.Usable.Bytes), phrase.Bytes(growth))
+		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
+			log.dir, phrase.Bytes(log.dir.Usable.Bytes), phrase.Bytes(growth))
 	}
 	if h := k.stall(m); h != nil && k.limits.OnFailedGate == config.CancelOnFailedGate {
 		return h.Why
@@ -339,7 +346,8 @@ func (k *moveLogDir) cancelUnsafe() error {
 			m.fail(why + ", so its move was cancelled")
 		}
 		if len(refused) > 0 {
-			m.stuck = hold(diskGate, m.partition(), m.replica.broker, "Act now: the move is throttled to a minimum, but not stopped.", "%s, and %s", why, refused[0].Why).lastingIf(true)
+			m.stuck = hold(diskGate, m.partition(), m.replica.broker, "Act now: the move is throttled to a minimum, but not stopped.",
+				"%s, and %s", why, refused[0].Why).lastingIf(true)
 		}
 	}
 	return nil

@@ -14,8 +14,13 @@ import (
 type addPartitions struct{ basicKind }
 
 func (*addPartitions) info() kindInfo {
-	return kindInfo{kind: plans.AddPartitions, noun: "new partitions of", done: "Added partitions to",
-		whyReverted: "Kafka accepted its new partitions, but does not show them", alreadyErr: kerr.InvalidPartitions}
+	return kindInfo{
+		kind:        plans.AddPartitions,
+		noun:        "new partitions of",
+		done:        "Added partitions to",
+		whyReverted: "Kafka accepted its new partitions, but does not show them",
+		alreadyErr:  kerr.InvalidPartitions,
+	}
 }
 
 func (*addPartitions) rights(s *plans.Step) []state.Right {

@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -39,8 +38,12 @@ type move struct {
 
 func (*reassign) info() kindInfo {
 	return kindInfo{
-		kind: plans.Reassign, apis: []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI},
-		noun: "move of", started: "Moving", done: "Moved", whyReverted: "another tool has cancelled its move",
+		kind:        plans.Reassign,
+		apis:        []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI},
+		noun:        "move of",
+		started:     "Moving",
+		done:        "Moved",
+		whyReverted: "another tool has cancelled its move",
 	}
 }
 
@@ -114,7 +117,8 @@ func (k *reassign) check(t *task) finding {
 		return inProgress(k.meter.stall(k.byTask[t], p))
 	case isOn(p, t.move.After):
 		if behind := k.view.catchingUp(p); len(behind) > 0 && t.status == submitted {
-			return inProgress(hold("in_sync", t.partition(), behind[0], waitForReplica, "its replica on broker %d is not in sync yet", behind[0]))
+			return inProgress(hold("in_sync", t.partition(), behind[0], waitForReplica,
+				"its replica on broker %d is not in sync yet", behind[0]))
 		}
 		return completed
 	case p.InFlight() && t.status == submitted:
@@ -133,8 +137,8 @@ func (k *reassign) check(t *task) finding {
 func (k *reassign) ended(tasks []*task) error {
 	if partitions := partitionsOf(k.adopted); len(partitions) > 0 {
 		k.adopted = nil
-		k.emit(Event{Kind: EventAdopted, Partitions: partitions, Message: fmt.Sprintf("%s as planned: %s",
-			english.Plural(len(partitions), "partition is already moving", "partitions are already moving"), listPartitions(partitions))})
+		moving := english.Plural(len(partitions), "partition is already moving", "partitions are already moving")
+		k.emit(Event{Kind: EventAdopted, Partitions: partitions, Message: moving + " as planned: " + listPartitions(partitions)})
 	}
 	var arrived, lost []plans.Move
 	for _, t := range tasks {

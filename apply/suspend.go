@@ -17,7 +17,13 @@ func (r *run) suspendedPlans(approved bool) []journal.Suspended {
 		return nil
 	}
 	begin := r.journalState.Begin
-	latest := journal.Suspended{Plan: begin.Plan, Outline: begin.Outline, Throttle: begin.Throttle, Baseline: begin.Baseline, Approved: begin.Approved}
+	latest := journal.Suspended{
+		Plan:     begin.Plan,
+		Outline:  begin.Outline,
+		Throttle: begin.Throttle,
+		Baseline: begin.Baseline,
+		Approved: begin.Approved,
+	}
 	var kept []journal.Suspended
 	for _, earlier := range append(slices.Clone(begin.Suspended), latest) {
 		if earlier.Approved && approved && !r.hasTargets() {

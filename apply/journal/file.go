@@ -28,7 +28,8 @@ var safeID = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$`)
 // machine. It writes nothing: Lock does.
 func OpenFile(dir, clusterID string) (Log, error) {
 	if !safeID.MatchString(clusterID) {
-		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -", clusterID)
+		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -",
+			clusterID)
 	}
 	base := filepath.Join(dir, LocalDir, clusterID)
 	f := &file{path: base + ".journal", holderPath: base + ".holder", lock: flock.New(base + ".lock")}
@@ -68,7 +69,8 @@ func (f *file) checkPaths() error {
 		{f.holderPath, 0, "regular file"},
 	} {
 		if info, err := os.Lstat(expected.path); err == nil && info.Mode().Type() != expected.mode {
-			return fmt.Errorf("%s is not a %s, and the journal follows no links. Remove what is in its place, and keep %s out of version control", expected.path, expected.name, LocalDir)
+			return fmt.Errorf("%s is not a %s, and the journal follows no links. "+
+				"Remove what is in its place, and keep %s out of version control", expected.path, expected.name, LocalDir)
 		}
 	}
 	return nil
@@ -85,7 +87,8 @@ func (f *file) Lock(_ context.Context, holder []byte) error {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
-		return fmt.Errorf("cannot create the journal's directory: %w\nRemove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
+		return fmt.Errorf("cannot create the journal's directory: %w\n"+
+			"Remove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
 	}
 	ok, err := f.lock.TryLock()
 	if err != nil {

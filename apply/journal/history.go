@@ -95,7 +95,15 @@ func (h *history) add(r Record) {
 
 func (h *history) start(r Record) {
 	h.holder = *cmp.Or(r.Holder, &Holder{})
-	run := Run{Started: r.At, Command: h.holder.Command, User: h.holder.User, Host: h.holder.Host, Commit: h.holder.Commit, Plan: *h.plan, Result: Aborted}
+	run := Run{
+		Started: r.At,
+		Command: h.holder.Command,
+		User:    h.holder.User,
+		Host:    h.holder.Host,
+		Commit:  h.holder.Commit,
+		Plan:    *h.plan,
+		Result:  Aborted,
+	}
 	if r.Kind == KindResume {
 		run.Command += " -resume"
 	}

@@ -178,7 +178,8 @@ func (list *writeList) addLogDirs(r *kmsg.AlterReplicaLogDirsRequest) {
 // exactACL returns the only ACL that a filter matches, or the zero value if it can match more.
 func exactACL(f kmsg.DeleteACLsRequestFilter) state.ACL {
 	hasNames := f.ResourceName != nil && f.Principal != nil && f.Host != nil
-	onePattern := f.ResourcePatternType == kmsg.ACLResourcePatternTypeLiteral || f.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed
+	onePattern := f.ResourcePatternType == kmsg.ACLResourcePatternTypeLiteral ||
+		f.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed
 	if !hasNames || !onePattern || f.PermissionType == kmsg.ACLPermissionTypeAny {
 		return state.ACL{}
 	}
