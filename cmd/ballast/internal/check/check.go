@@ -12,7 +12,7 @@ import (
 	"ballast/state"
 )
 
-// Options say what to check. Without brokers and racks, only the present is judged.
+// Options say what to check. Without brokers and racks, only the present health is checked.
 type Options struct {
 	Tool           string           // such as "ballast 0.1.0"
 	WithoutBrokers []state.BrokerID // can also be KRaft controllers
@@ -29,11 +29,11 @@ type Observation struct {
 	FromFile  bool          // a snapshot file has no voters
 }
 
-// Make judges an observation. It returns an error if the options name a broker or a rack
+// Make checks an observation. It returns an error if the options name a broker or a rack
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
 	all := newBrokers(seen.Snapshot, o.Declared)
-	stopping, err := all.choose(o, seen.Voters)
+	stopping, err := all.nodesToStop(o, seen.Voters)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,10 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 type brokers map[state.BrokerID]broker
 
 type broker struct {
-	rack    string
-	alive   bool
-	dead    bool   // declared so, and it does not answer
-	silence string // why a broker that is listed as alive gave no answer, or ""
+	rack      string
+	alive     bool
+	dead      bool   // declared so, and it does not answer
+	whySilent string // why a broker that is listed as alive gave no answer, or ""
 }
 
 // newBrokers combines what a snapshot and a configuration say of the brokers.
@@ -92,15 +92,15 @@ type broker struct {
 // Kafka lists a broker that was killed as alive and in sync until its session expires. Only
 // a broker itself reports its log dirs, so that answer proves that it runs.
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
-	silence := map[string]string{}
+	whySilent := map[string]string{}
 	for _, u := range s.Unread {
 		if u.What == "log_dirs" {
-			silence[u.Name] = cmp.Or(u.Reason, "no answer")
+			whySilent[u.Name] = cmp.Or(u.Reason, "no answer")
 		}
 	}
 	all := brokers{}
 	for _, b := range s.Brokers {
-		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, silence: silence[strconv.Itoa(int(b.ID))]}
+		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, whySilent: whySilent[strconv.Itoa(int(b.ID))]}
 	}
 	for _, d := range declared {
 		b, known := all[d.ID]
@@ -108,7 +108,7 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 			continue
 		}
 		b.rack = cmp.Or(b.rack, d.Rack)
-		answers := b.alive && b.silence == ""
+		answers := b.alive && b.whySilent == ""
 		if d.Dead && !answers {
 			b.dead = true
 			b.alive = false
@@ -118,8 +118,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	return all
 }
 
-// choose returns the nodes that the options stop, sorted.
-func (all brokers) choose(o Options, voters []state.Voter) ([]state.BrokerID, error) {
+// nodesToStop returns the nodes that the options stop, sorted.
+func (all brokers) nodesToStop(o Options, voters []state.Voter) ([]state.BrokerID, error) {
 	chosen := slices.Clone(o.WithoutBrokers)
 	var nodes []state.BrokerID
 	var racks []string
@@ -136,11 +136,13 @@ func (all brokers) choose(o Options, voters []state.Voter) ([]state.BrokerID, er
 		nodes = append(nodes, v.ID)
 	}
 	if missing := state.Without(chosen, nodes); len(missing) > 0 {
-		return nil, fmt.Errorf("the cluster has no broker %d\nIts brokers and controllers: %s", missing[0], phrase.List("%d", sortedSet(nodes)))
+		return nil, fmt.Errorf("the cluster has no broker %d\nIts brokers and controllers: %s",
+			missing[0], phrase.List("%d", sortedSet(nodes)))
 	}
 	for _, rack := range o.WithoutRacks {
 		if !slices.Contains(racks, rack) {
-			return nil, fmt.Errorf("no broker is in rack %q\nThe cluster's racks: %s", rack, cmp.Or(phrase.List("%q", sortedSet(racks)), "none"))
+			return nil, fmt.Errorf("no broker is in rack %q\nThe cluster's racks: %s",
+				rack, cmp.Or(phrase.List("%q", sortedSet(racks)), "none"))
 		}
 	}
 	return sortedSet(chosen), nil
@@ -163,11 +165,11 @@ func (c checker) brokerFindings() (found []Finding) {
 				Detail:  fmt.Sprintf(`Start it. If it never comes back, declare: broker "%d" { dead = true }`, id),
 				Brokers: []state.BrokerID{id},
 			})
-		case b.silence != "":
+		case b.whySilent != "":
 			found = append(found, Finding{
 				Code:    BrokerSilent,
 				Summary: fmt.Sprintf("Broker %d does not answer", id),
-				Detail:  "Asked for its log dirs: " + b.silence + "\nCheck that it runs, and that ballast can reach and describe it.",
+				Detail:  "Asked for its log dirs: " + b.whySilent + "\nCheck that it runs, and that ballast can reach and describe it.",
 				Brokers: []state.BrokerID{id},
 			})
 		}
@@ -195,8 +197,9 @@ func (c checker) quorumFindings() []Finding {
 		return nil
 	}
 	return []Finding{{
-		Code:    QuorumLost,
-		Summary: fmt.Sprintf("The KRaft quorum would lose its majority: %d of %s left, %d needed", left, phrase.Count(len(c.Voters), "voter"), majority),
+		Code: QuorumLost,
+		Summary: fmt.Sprintf("The KRaft quorum would lose its majority: %d of %s left, %d needed",
+			left, phrase.Count(len(c.Voters), "voter"), majority),
 		Detail:  "Voters that stop, are down or lag: " + phrase.List("%d", missing) + ". See: kafka-metadata-quorum describe --replication",
 		Brokers: missing,
 	}}
@@ -204,10 +207,10 @@ func (c checker) quorumFindings() []Finding {
 
 // neededReads are the parts of a snapshot without which it can hide a problem.
 var neededReads = []struct{ what, summary string }{
-	{"topic", "Cannot read all topics"},
-	{"replicas", "Brokers have replicas of topics that ballast cannot see"},
-	{"metadata", "The brokers disagree about the state of the cluster"},
-	{"fenced_brokers", "Cannot read which brokers are down"},
+	{what: "topic", summary: "Cannot read all topics"},
+	{what: "replicas", summary: "Brokers have replicas of topics that ballast cannot see"},
+	{what: "metadata", summary: "The brokers disagree about the state of the cluster"},
+	{what: "fenced_brokers", summary: "Cannot read which brokers are down"},
 }
 
 // unreadFindings names what could not be read, with the first reason of each kind.
@@ -224,7 +227,11 @@ func (c checker) unreadFindings() (found []Finding) {
 // notChecked warns of what this kind of check cannot see.
 func (c checker) notChecked(o Options) []Finding {
 	if c.FromFile {
-		return []Finding{{Code: Unknown, Summary: "A snapshot does not show the KRaft quorum", Detail: "Check the live cluster before you stop a broker."}}
+		return []Finding{{
+			Code:    Unknown,
+			Summary: "A snapshot does not show the KRaft quorum",
+			Detail:  "Check the live cluster before you stop a broker.",
+		}}
 	}
 	var controllers []state.BrokerID
 	for _, v := range c.Voters {

@@ -14,20 +14,45 @@ var partitionWords = []struct {
 	code              Code
 	one, many, detail string
 }{
-	{Offline, "partition is offline", "partitions are offline", ""},
-	{UnderMinISR, "partition refuses acks=all writes", "partitions refuse acks=all writes", ""},
-	{WouldBeOffline, "partition would go offline", "partitions would go offline", ""},
-	{WouldBeUnderMinISR, "partition would refuse acks=all writes", "partitions would refuse acks=all writes", ""},
-	{Lagging, "partition has a replica out of sync", "partitions have replicas out of sync",
-		"To wait until they catch up, add -wait 10m. `ballast status` shows failed disks."},
-	{Unknown, "partition has an unknown min.insync.replicas", "partitions have an unknown min.insync.replicas",
-		"ballast needs DescribeConfigs on their topics."},
-	{CannotSurvive, "partition can never survive this stop", "partitions can never survive this stop",
-		"They have too few replicas on other brokers. Add replicas, or accept their outage: -accept TOPIC"},
-	{Accepted, "accepted partition will be offline or refuse acks=all writes", "accepted partitions will be offline or refuse acks=all writes", ""},
+	{
+		code: Offline,
+		one:  "partition is offline",
+		many: "partitions are offline",
+	}, {
+		code: UnderMinISR,
+		one:  "partition refuses acks=all writes",
+		many: "partitions refuse acks=all writes",
+	}, {
+		code: WouldBeOffline,
+		one:  "partition would go offline",
+		many: "partitions would go offline",
+	}, {
+		code: WouldBeUnderMinISR,
+		one:  "partition would refuse acks=all writes",
+		many: "partitions would refuse acks=all writes",
+	}, {
+		code:   Lagging,
+		one:    "partition has a replica out of sync",
+		many:   "partitions have replicas out of sync",
+		detail: "To wait until they catch up, add -wait 10m. `ballast status` shows failed disks.",
+	}, {
+		code:   Unknown,
+		one:    "partition has an unknown min.insync.replicas",
+		many:   "partitions have an unknown min.insync.replicas",
+		detail: "ballast needs DescribeConfigs on their topics.",
+	}, {
+		code:   CannotSurvive,
+		one:    "partition can never survive this stop",
+		many:   "partitions can never survive this stop",
+		detail: "They have too few replicas on other brokers. Add replicas, or accept their outage: -accept TOPIC",
+	}, {
+		code: Accepted,
+		one:  "accepted partition will be offline or refuse acks=all writes",
+		many: "accepted partitions will be offline or refuse acks=all writes",
+	},
 }
 
-// partitionFindings judges all partitions, and returns one finding for each kind of result.
+// partitionFindings checks all partitions, and returns one finding for each kind of result.
 func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
@@ -67,7 +92,7 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 
 	// Only the stop itself can be accepted, not a failure of another replica on top of it.
 	cannotSurvive := len(others) < needed && len(inSyncAfter) == len(others)
-	isAccepted := slices.ContainsFunc(c.accept, func(glob string) bool { return config.MatchGlob(glob, t.Name) })
+	isAccepted := config.MatchesAny(c.accept, t.Name)
 	switch {
 	case cannotSurvive && isAccepted:
 		return Accepted
@@ -109,13 +134,10 @@ func (c checker) lags(p *state.Partition) bool {
 func (c checker) leaderChanges() (changes []LeaderChange) {
 	leads := map[state.BrokerID]int{}
 	gains := map[state.BrokerID]int{}
-	for _, t := range c.Snapshot.Topics {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			leads[p.Leader]++
-			if next := state.Without(c.inSync(p), c.stopping); c.stops(p.Leader) && len(next) > 0 {
-				gains[next[0]]++
-			}
+	for _, p := range c.Snapshot.Partitions {
+		leads[p.Leader]++
+		if next := state.Without(c.inSync(p), c.stopping); c.stops(p.Leader) && len(next) > 0 {
+			gains[next[0]]++
 		}
 	}
 	for _, b := range c.Snapshot.Brokers {

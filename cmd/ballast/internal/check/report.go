@@ -1,5 +1,5 @@
 // Package check decides whether a cluster is healthy, and whether it stays so if some
-// brokers stop. It judges one observation and does no I/O.
+// brokers stop. It works on one observation and does no I/O.
 //
 // Read Make in check.go first. report.go has the document.
 package check
@@ -24,7 +24,7 @@ type Report struct {
 	Tool      string           `json:"tool"`
 	ClusterID string           `json:"cluster_id"`
 	TakenAt   time.Time        `json:"taken_at"`
-	OK        bool             `json:"ok"`       // there are no Reasons
+	OK        bool             `json:"ok"`       // Reasons is empty
 	Without   []state.BrokerID `json:"without"`  // the nodes that would stop
 	Reasons   []Finding        `json:"reasons"`  // why the check fails
 	Warnings  []Finding        `json:"warnings"` // these do not fail it

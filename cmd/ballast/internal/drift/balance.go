@@ -20,5 +20,6 @@ func imbalance(p *plans.Plan) []Item {
 	if request == nil {
 		return nil
 	}
-	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would copy " + phrase.Bytes(request.Bytes)}}
+	detail := "the load is uneven; `ballast apply -target balance` would copy " + phrase.Bytes(request.Bytes)
+	return []Item{{Kind: Unbalanced, Detail: detail}}
 }

@@ -180,7 +180,7 @@ func TestLabelsHaveNoControlCharacters(t *testing.T) {
 	}
 }
 
-func metrics(t *testing.T, success time.Time) string {
+func metricsText(t *testing.T, success time.Time) string {
 	t.Helper()
 	var b strings.Builder
 	if err := Make("ballast test", drifted(), unhealthy(), &config.Desired{}).WriteMetrics(&b, success); err != nil {
@@ -191,16 +191,16 @@ func metrics(t *testing.T, success time.Time) string {
 
 func TestLastSuccess(t *testing.T) {
 	at := time.Unix(1_767_312_000, 0)
-	if got := LastSuccess([]byte(metrics(t, at))); !got.Equal(at) {
+	if got := LastSuccess([]byte(metricsText(t, at))); !got.Equal(at) {
 		t.Errorf("written %v, read %v", at, got)
 	}
-	if never := metrics(t, time.Time{}); strings.Contains(never, lastSuccess) || !LastSuccess([]byte(never)).IsZero() {
+	if never := metricsText(t, time.Time{}); strings.Contains(never, lastSuccess) || !LastSuccess([]byte(never)).IsZero() {
 		t.Errorf("metrics without a success have its time:\n%s", never)
 	}
 }
 
 func TestMetricsHaveHelpAndType(t *testing.T) {
-	text := metrics(t, time.Unix(1_767_312_000, 0))
+	text := metricsText(t, time.Unix(1_767_312_000, 0))
 	for _, want := range []string{
 		`ballast_drift{cluster="lab"} 1`,
 		`ballast_drift_changes{cluster="lab",kind="partitions",team="",topic="orders"} 1`,
@@ -226,7 +226,7 @@ func TestMetricsHaveHelpAndType(t *testing.T) {
 func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 	copying := state.Partition{Replicas: []state.BrokerID{1, 2}, Adding: []state.BrokerID{2}, ISR: []state.BrokerID{1}, Leader: 1}
 	for held, want := range map[int]bool{0: true, 1: false} {
-		items := temporary(&state.Snapshot{Topics: []state.Topic{{
+		items := healthProblems(&state.Snapshot{Topics: []state.Topic{{
 			Name: "orders", Partitions: []state.Partition{copying}, HeldMinISR: held,
 			Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
 		}}})

@@ -26,11 +26,13 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 		switch declared := d.DeclaredBroker(b.ID); {
 		case declared.Drain || declared.Undrain:
 		case b.Cordoned && len(declared.LogDirs) == 0:
-			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is cordoned, but not declared to drain", b.ID)})
+			detail := fmt.Sprintf("broker %d is cordoned, but not declared to drain", b.ID)
+			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail})
 		default:
 			for _, dir := range b.LogDirs {
 				if block := declared.LogDirs.At(dir.Path); dir.Cordoned && !block.Empties() {
-					detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs", dir.Path, b.ID)
+					detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs",
+						dir.Path, b.ID)
 					items = append(items, Item{Kind: Cordon, Broker: &b.ID, Name: dir.Path, Detail: detail})
 				}
 			}
@@ -40,7 +42,7 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 }
 
 // leftoverThrottles returns the throttles of single brokers and topics, unless a move may need
-// them. A default for all brokers is a decision: no tool sets one for a move.
+// them. A default for all brokers is deliberate: no tool sets one for a move.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) {
 		return nil
@@ -48,7 +50,8 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	for _, b := range s.Brokers {
 		for _, name := range []string{state.FollowerRate, state.LeaderRate, state.LogDirRate} {
 			if v := b.Config[name]; v.Source == state.SourceBroker {
-				items = append(items, Item{Kind: Throttle, Broker: &b.ID, Name: name, Detail: fmt.Sprintf("broker %d has %s = %s, but nothing moves", b.ID, name, v.Value)})
+				detail := fmt.Sprintf("broker %d has %s = %s, but nothing moves", b.ID, name, v.Value)
+				items = append(items, Item{Kind: Throttle, Broker: &b.ID, Name: name, Detail: detail})
 			}
 		}
 	}

@@ -3,9 +3,6 @@ package drift
 import (
 	"fmt"
 	"slices"
-	"strconv"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"ballast/config"
 	"ballast/internal/phrase"
@@ -15,7 +12,7 @@ import (
 
 // Kinds of differences inside a broker.
 const (
-	// FailedLogDir lasts until its block has had its replicas rebuilt. From then on it is temporary.
+	// FailedLogDir is a lasting difference until it has a block and its replicas are rebuilt.
 	FailedLogDir Kind = "failed_log_dir"
 	LogDirMove   Kind = "log_dir" // replicas belong in other log dirs
 )
@@ -42,8 +39,9 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 			if !dir.Offline {
 				continue
 			}
-			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path,
-				Detail: fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s", dir.Path, b.ID, phrase.Count(offline[b.ID], "offline replica"))}
+			detail := fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s",
+				dir.Path, b.ID, phrase.Count(offline[b.ID], "offline replica"))
+			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path, Detail: detail}
 			if offline[b.ID] == 0 && d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties() {
 				r.Transient = append(r.Transient, item)
 			} else {
@@ -51,25 +49,8 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 			}
 		}
 		if n := moves[b.ID]; n > 0 {
-			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n,
-				Detail: fmt.Sprintf("broker %d has %s to move between its log dirs", b.ID, phrase.Count(n, "replica"))})
-		}
-	}
-}
-
-// addLogDirMetrics adds samples for the brokers that have several log dirs, or a failed one.
-func (r *Report) addLogDirMetrics(vector func(name, help string, labels ...string) *prometheus.GaugeVec) {
-	offline := vector("ballast_log_dir_offline", "1 if the log dir has failed, else 0.", "broker", "path")
-	use := vector("ballast_log_dir_disk_percent", "How full the log dir's disk is.", "broker", "path")
-	for _, b := range r.withLogDirs {
-		for _, dir := range b.LogDirs {
-			labels := []string{strconv.Itoa(int(b.ID)), label(dir.Path)}
-			failed := offline.WithLabelValues(labels...)
-			if dir.Offline {
-				failed.Set(1)
-			} else if dir.Usable.Known && dir.Total.Bytes > 0 {
-				use.WithLabelValues(labels...).Set(100 * float64(dir.Total.Bytes-dir.Usable.Bytes) / float64(dir.Total.Bytes))
-			}
+			detail := fmt.Sprintf("broker %d has %s to move between its log dirs", b.ID, phrase.Count(n, "replica"))
+			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail})
 		}
 	}
 }

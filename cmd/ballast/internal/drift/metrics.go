@@ -8,6 +8,8 @@ import (
 	"time"
 	"unicode"
 
+	"ballast/state"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 )
@@ -15,105 +17,143 @@ import (
 // lastSuccess is the metric for alerts on a check that no longer runs.
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
-// WriteMetrics writes the report as a text file for Prometheus' node exporter.
-// Success is the time of the last complete report; the zero time stands for none.
+// WriteMetrics writes the report in Prometheus' text format, for the node exporter. success is the
+// time of the last complete report, or the zero time. Unknown values have no sample.
 func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
-	registry := prometheus.NewRegistry()
-	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
-		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"cluster": label(cmp.Or(r.Cluster.Name, r.Cluster.ID))}}, labels)
-		registry.MustRegister(v)
-		return v
-	}
-	gauge := func(name, help string, value int64) { vector(name, help).WithLabelValues().Set(float64(value)) }
-	number := map[bool]int64{true: 1}
-
-	gauge("ballast_drift", "1 if the cluster differs from its configuration, else 0.", number[r.Drifted])
-	gauge("ballast_drift_errored", "1 if the configuration has errors, so that differences can be missing, else 0.", number[r.Errored])
-	gauge("ballast_topics_unmanaged", "Topics that are not declared.", int64(r.Unmanaged))
+	m := metrics{registry: prometheus.NewRegistry(), cluster: label(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
 	if !success.IsZero() {
-		gauge(lastSuccess, "Unix time of the last complete report.", success.Unix())
+		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(success.Unix()))
 	}
-	changes := vector("ballast_drift_changes", "Differences from the configuration by topic and kind.", "team", "topic", "kind")
-	acls := vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.", "team", "principal", "kind")
-	for _, i := range r.Durable {
-		if i.Principal != "" {
-			acls.WithLabelValues(i.Team, label(i.Principal), string(i.Kind)).Inc()
-		}
-		changes.WithLabelValues(i.Team, label(i.Topic), string(i.Kind)).Add(float64(max(1, i.Count)))
-	}
-	undeclared := vector("ballast_topics_undeclared", "Topics that are neither declared nor expected, by team.", "team")
-	for _, t := range r.Undeclared {
-		undeclared.WithLabelValues(t.Team).Inc()
-	}
+	m.addDrift(r)
+	m.addHealth(r.Transient)
+	m.addLeftovers(r.Leftovers)
+	m.addBrokers(r.Brokers)
+	m.addLogDirs(r.withLogDirs)
 
-	count := map[Kind]int64{}
-	for _, i := range r.Transient {
-		count[i.Kind] += int64(max(1, i.Count))
-	}
-	gauge("ballast_partitions_offline", "Partitions without a leader.", count[Offline])
-	gauge("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.", count[UnderMinISR])
-	gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
-	gauge("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight])
-	gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
-	gauge("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker])
-
-	leftovers := vector("ballast_leftovers", "Settings that maintenance may have left behind, by kind.", "kind")
-	for _, kind := range []Kind{Cordon, Throttle, LowMinISR} {
-		leftovers.WithLabelValues(string(kind)).Set(0)
-	}
-	for _, i := range r.Leftovers {
-		leftovers.WithLabelValues(string(i.Kind)).Inc()
-	}
-
-	for _, m := range brokerMetrics {
-		values := vector(m.name, m.help, "broker", "rack")
-		for _, b := range r.Brokers {
-			if v := m.value(b); v != nil {
-				values.WithLabelValues(strconv.Itoa(int(b.ID)), label(b.Rack)).Set(*v)
-			}
-		}
-	}
-
-	r.addLogDirMetrics(vector)
-
-	families, err := registry.Gather()
+	families, err := m.registry.Gather()
 	if err != nil {
 		return err
 	}
-	for _, f := range families {
-		if _, err := expfmt.MetricFamilyToText(w, f); err != nil {
+	for _, family := range families {
+		if _, err := expfmt.MetricFamilyToText(w, family); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// brokerMetrics have a sample for each broker whose value is known.
-var brokerMetrics = []struct {
-	name, help string
-	value      func(Broker) *float64
-}{
-	{"ballast_broker_replicas", "Replicas on the broker.", func(b Broker) *float64 { return sample(&b.Replicas) }},
-	{"ballast_broker_leaders", "Partitions that the broker leads.", func(b Broker) *float64 { return sample(&b.Leaders) }},
-	{"ballast_broker_bytes", "Bytes of the broker's replicas, as far as known.", func(b Broker) *float64 { return sample(&b.Bytes) }},
-	{"ballast_broker_disk_percent", "How full the broker's disks are together.", func(b Broker) *float64 { return b.DiskPercent }},
-	{"ballast_broker_network_in_bytes_per_second", "Traffic from producers and leaders.", func(b Broker) *float64 { return sample(b.NetworkIn) }},
-	{"ballast_broker_network_out_bytes_per_second", "Traffic to consumers and followers.", func(b Broker) *float64 { return sample(b.NetworkOut) }},
+// metrics collects gauges that all have the label cluster.
+type metrics struct {
+	registry *prometheus.Registry
+	cluster  string
 }
 
-func sample[T int | int64](n *T) *float64 {
-	if n == nil {
-		return nil
+func (m metrics) vector(name, help string, labels ...string) *prometheus.GaugeVec {
+	options := prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"cluster": m.cluster}}
+	vector := prometheus.NewGaugeVec(options, labels)
+	m.registry.MustRegister(vector)
+	return vector
+}
+
+func (m metrics) gauge(name, help string, value float64) {
+	m.vector(name, help).WithLabelValues().Set(value)
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
 	}
-	return new(float64(*n))
+	return 0
+}
+
+func (m metrics) addDrift(r *Report) {
+	m.gauge("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted))
+	m.gauge("ballast_drift_errored", "1 if the configuration has errors, so that differences can be missing, else 0.", oneIf(r.Errored))
+	m.gauge("ballast_topics_unmanaged", "Topics that are not declared.", float64(r.Unmanaged))
+
+	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.", "team", "topic", "kind")
+	acls := m.vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.", "team", "principal", "kind")
+	for _, item := range r.Durable {
+		changes.WithLabelValues(item.Team, label(item.Topic), string(item.Kind)).Add(float64(max(1, item.Count)))
+		if item.Principal != "" {
+			acls.WithLabelValues(item.Team, label(item.Principal), string(item.Kind)).Inc()
+		}
+	}
+	undeclared := m.vector("ballast_topics_undeclared", "Topics that are neither declared nor expected, by team.", "team")
+	for _, t := range r.Undeclared {
+		undeclared.WithLabelValues(t.Team).Inc()
+	}
+}
+
+func (m metrics) addHealth(transient []Item) {
+	count := map[Kind]float64{}
+	for _, item := range transient {
+		count[item.Kind] += float64(max(1, item.Count))
+	}
+	m.gauge("ballast_partitions_offline", "Partitions without a leader.", count[Offline])
+	m.gauge("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.", count[UnderMinISR])
+	m.gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
+	m.gauge("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight])
+	m.gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
+	m.gauge("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker])
+}
+
+func (m metrics) addLeftovers(items []Item) {
+	byKind := m.vector("ballast_leftovers", "Settings that maintenance may have left behind, by kind.", "kind")
+	for _, kind := range []Kind{Cordon, Throttle, LowMinISR} {
+		byKind.WithLabelValues(string(kind)).Set(0)
+	}
+	for _, item := range items {
+		byKind.WithLabelValues(string(item.Kind)).Inc()
+	}
+}
+
+func (m metrics) addBrokers(brokers []Broker) {
+	replicas := m.vector("ballast_broker_replicas", "Replicas on the broker.", "broker", "rack")
+	leaders := m.vector("ballast_broker_leaders", "Partitions that the broker leads.", "broker", "rack")
+	bytes := m.vector("ballast_broker_bytes", "Bytes of the broker's replicas, as far as known.", "broker", "rack")
+	disk := m.vector("ballast_broker_disk_percent", "How full the broker's disks are together.", "broker", "rack")
+	networkIn := m.vector("ballast_broker_network_in_bytes_per_second", "Traffic from producers and leaders.", "broker", "rack")
+	networkOut := m.vector("ballast_broker_network_out_bytes_per_second", "Traffic to consumers and followers.", "broker", "rack")
+	for _, b := range brokers {
+		labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "rack": label(b.Rack)}
+		replicas.With(labels).Set(float64(b.Replicas))
+		leaders.With(labels).Set(float64(b.Leaders))
+		bytes.With(labels).Set(float64(b.Bytes))
+		if b.DiskPercent != nil {
+			disk.With(labels).Set(*b.DiskPercent)
+		}
+		if b.NetworkIn != nil {
+			networkIn.With(labels).Set(float64(*b.NetworkIn))
+		}
+		if b.NetworkOut != nil {
+			networkOut.With(labels).Set(float64(*b.NetworkOut))
+		}
+	}
+}
+
+func (m metrics) addLogDirs(brokers []state.Broker) {
+	offline := m.vector("ballast_log_dir_offline", "1 if the log dir has failed, else 0.", "broker", "path")
+	disk := m.vector("ballast_log_dir_disk_percent", "How full the log dir's disk is.", "broker", "path")
+	for _, b := range brokers {
+		for _, dir := range b.LogDirs {
+			labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "path": label(dir.Path)}
+			offline.With(labels).Set(oneIf(dir.Offline))
+			if !dir.Offline && dir.Usable.Known && dir.Total.Bytes > 0 {
+				used := dir.Total.Bytes - dir.Usable.Bytes
+				disk.With(labels).Set(100 * float64(used) / float64(dir.Total.Bytes))
+			}
+		}
+	}
 }
 
 // LastSuccess returns the time of the last success in a metrics file, or the zero time.
-func LastSuccess(metrics []byte) time.Time {
-	for line := range strings.Lines(string(metrics)) {
+func LastSuccess(file []byte) time.Time {
+	const maxSeconds = 1 << 40 // a later time means that the file is damaged
+	for line := range strings.Lines(string(file)) {
 		if strings.HasPrefix(line, lastSuccess) {
 			fields := strings.Fields(line)
-			if at, err := strconv.ParseFloat(fields[len(fields)-1], 64); err == nil && at > 0 && at < 1<<40 {
+			if at, err := strconv.ParseFloat(fields[len(fields)-1], 64); err == nil && at > 0 && at < maxSeconds {
 				return time.Unix(int64(at), 0)
 			}
 		}

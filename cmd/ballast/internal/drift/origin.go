@@ -20,8 +20,8 @@ const (
 	Unknown         Origin = "unknown" // the configuration changed, and the plan does not cover this
 )
 
-// setting is one thing that a configuration declares for a topic. Its kind is
-// Missing for the topic's existence, or Placement for the replicas of a partition.
+// setting is one thing that a configuration declares. Its kind is
+// Missing for a topic's existence, or Placement for the replicas of a partition.
 type setting struct {
 	kind      Kind
 	topic     string
@@ -34,6 +34,20 @@ type setting struct {
 // change has the value of a setting before and after a plan.
 type change struct{ before, after string }
 
+// The changes of a setting that is only on or off, such as the existence of a topic.
+var (
+	turnedOn  = change{before: "off", after: "on"}
+	turnedOff = change{before: "on", after: "off"}
+)
+
+func turned(on bool) change {
+	if on {
+		return turnedOn
+	}
+	return turnedOff
+}
+
+// notSet is the value of a config without an override. Other values are quoted.
 const notSet = "-"
 
 // CompareWithState sets the origin of all lasting differences since an earlier
@@ -44,9 +58,10 @@ func (r *Report) CompareWithState(file string, present, planned *plans.Plan) {
 	now := changesOf(present)
 	then := changesOf(planned)
 	r.compare(file, planned.Cluster.TakenAt, func(s setting) Origin {
-		was, declared := then[s]
-		isNew := s.kind == Config && then[setting{kind: Missing, topic: s.topic}].before == "false"
-		return originOf(isNew || was.before != now[s].before, declared)
+		was, declarationChanged := then[s]
+		topicIsNew := s.kind == Config && then[setting{kind: Missing, topic: s.topic}] == turnedOn
+		clusterChanged := topicIsNew || was.before != now[s].before
+		return originOf(clusterChanged, declarationChanged)
 	})
 }
 
@@ -132,31 +147,37 @@ func changesOf(p *plans.Plan) map[setting]change {
 	all := map[setting]change{}
 	grants, revocations := plans.ChangedACLs(p.Access)
 	for _, acl := range grants {
-		all[setting{kind: ACLMissing, acl: acl}] = change{"false", "true"}
+		all[setting{kind: ACLMissing, acl: acl}] = turnedOn
 	}
 	for _, acl := range revocations {
-		all[setting{kind: ACLMissing, acl: acl}] = change{"true", "false"}
+		all[setting{kind: ACLMissing, acl: acl}] = turnedOff
 	}
 	for _, b := range p.Brokers {
 		if b.Cordons != nil {
-			all[setting{kind: Cordon, broker: b.ID}] = change{strconv.FormatBool(!*b.Cordons), strconv.FormatBool(*b.Cordons)}
+			all[setting{kind: Cordon, broker: b.ID}] = turned(*b.Cordons)
 		}
 	}
 	for _, c := range p.Changes {
 		if c.Action != plans.Update {
-			all[setting{kind: Missing, topic: c.Topic}] = change{strconv.FormatBool(c.Action == plans.Delete), strconv.FormatBool(c.Action == plans.Create)}
+			all[setting{kind: Missing, topic: c.Topic}] = turned(c.Action == plans.Create)
 		}
 		if n := c.Partitions; n != nil {
-			all[setting{kind: Partitions, topic: c.Topic}] = change{strconv.Itoa(n.Before), strconv.Itoa(n.After)}
+			all[setting{kind: Partitions, topic: c.Topic}] = change{before: strconv.Itoa(n.Before), after: strconv.Itoa(n.After)}
 		}
 		if n := c.ReplicationFactor; n != nil {
-			all[setting{kind: ReplicationFactor, topic: c.Topic}] = change{strconv.Itoa(n.Before), strconv.Itoa(n.After)}
+			all[setting{kind: ReplicationFactor, topic: c.Topic}] = change{before: strconv.Itoa(n.Before), after: strconv.Itoa(n.After)}
 		}
 		for _, k := range c.Config {
-			all[setting{kind: Config, topic: c.Topic, name: k.Name}] = change{override(k.Before, k.BeforeSource), override(k.After, k.AfterSource)}
+			all[setting{kind: Config, topic: c.Topic, name: k.Name}] = change{
+				before: override(k.Before, k.BeforeSource),
+				after:  override(k.After, k.AfterSource),
+			}
 		}
 		for _, a := range c.Assignments {
-			all[setting{kind: Placement, topic: c.Topic, partition: a.Partition}] = change{fmt.Sprint(a.Before), fmt.Sprint(a.After)}
+			all[setting{kind: Placement, topic: c.Topic, partition: a.Partition}] = change{
+				before: fmt.Sprint(a.Before),
+				after:  fmt.Sprint(a.After),
+			}
 		}
 	}
 	return all

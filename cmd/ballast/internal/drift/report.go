@@ -1,12 +1,9 @@
 package drift
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"ballast/config"
-	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -35,7 +32,7 @@ type Report struct {
 	Diagnostics []config.Diagnostic `json:"diagnostics,omitempty"` // the errors
 	Warnings    []config.Diagnostic `json:"warnings,omitempty"`    // about risky declarations; they are not drift
 
-	withLogDirs []state.Broker // whose log dirs have metrics
+	withLogDirs []state.Broker // those with several log dirs or a failed one, for metrics
 }
 
 // Against is the earlier snapshot or plan that a report was compared with.
@@ -123,7 +120,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		}
 	}
 	if s != nil {
-		r.Transient = append(r.Transient, temporary(s)...)
+		r.Transient = append(r.Transient, healthProblems(s)...)
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Brokers = loads(s, d)
@@ -131,120 +128,6 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	}
 	r.Drifted = len(r.Durable) > 0
 	return r
-}
-
-// removedBy returns the differences that a plan removes.
-func removedBy(p *plans.Plan) (items []Item) {
-	for _, c := range p.Changes {
-		items = append(items, lasting(c)...)
-	}
-	return append(items, pendingCordons(p)...)
-}
-
-// lasting returns the differences that a plan's change removes.
-func lasting(c plans.Change) (items []Item) {
-	add := func(kind Kind, count int, format string, args ...any) *Item {
-		items = append(items, Item{Kind: kind, Topic: c.Topic, Count: count, Detail: fmt.Sprintf(format, args...)})
-		return &items[len(items)-1]
-	}
-	switch c.Action {
-	case plans.Create:
-		add(Missing, len(c.Assignments), "the topic does not exist")
-		return items
-	case plans.Delete:
-		add(Present, 0, "the topic exists")
-		return items
-	case plans.Update:
-	}
-	if n := c.Partitions; n != nil && n.Before != n.After {
-		add(Partitions, n.After-n.Before, "%d partitions, declared %d", n.Before, n.After)
-	}
-	if n := c.ReplicationFactor; n != nil && n.Before != n.After {
-		add(ReplicationFactor, 0, "replication factor %d, declared %d", n.Before, n.After)
-	}
-	for _, k := range c.Config {
-		add(Config, 0, "%s is %s, declared %s", k.Name, state.QuoteValue(k.Before), state.QuoteValue(k.After)).Name = k.Name
-	}
-	var placed, reordered []plans.Assignment
-	for _, a := range c.Assignments {
-		switch {
-		case len(a.Before) != len(a.After) || slices.Equal(a.Before, a.After): // new, or covered by the replication factor
-		case servesOnlyBalance(c.Topic, &a):
-		case state.SameSet(a.Before, a.After):
-			reordered = append(reordered, a)
-		default:
-			placed = append(placed, a)
-		}
-	}
-	for _, group := range []struct {
-		kind        Kind
-		assignments []plans.Assignment
-	}{{Placement, placed}, {Order, reordered}} {
-		if len(group.assignments) > 0 {
-			item := add(group.kind, len(group.assignments), "%s", describe(group.assignments))
-			for _, a := range group.assignments {
-				item.partitions = append(item.partitions, a.Partition)
-			}
-		}
-	}
-	return items
-}
-
-// describe names the first three partitions.
-func describe(assignments []plans.Assignment) string {
-	return phrase.Fold(assignments, 3, func(a plans.Assignment) string {
-		return fmt.Sprintf("partition %d is on %v, declared %v", a.Partition, a.Before, a.After)
-	})
-}
-
-// pendingCordons returns the cordons that a plan sets or removes.
-func pendingCordons(p *plans.Plan) (items []Item) {
-	for _, b := range p.Brokers {
-		if b.Cordons == nil {
-			continue
-		}
-		detail := "broker %d is cordoned, declared drain = false"
-		if *b.Cordons {
-			detail = "broker %d is not cordoned, declared drain = true"
-		}
-		items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: fmt.Sprintf(detail, b.ID)})
-	}
-	return items
-}
-
-// temporary returns the differences that end without apply.
-func temporary(s *state.Snapshot) (items []Item) {
-	for _, b := range s.Brokers {
-		if !b.Alive {
-			items = append(items, Item{Kind: DeadBroker, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is down", b.ID)})
-		}
-	}
-	for i := range s.Topics {
-		t := &s.Topics[i]
-		minISR, _ := t.MinISR()
-		minISR = cmp.Or(t.HeldMinISR, minISR)
-		count := func(kind Kind, text string, matches func(p *state.Partition) bool) {
-			n := 0
-			for j := range t.Partitions {
-				if matches(&t.Partitions[j]) {
-					n++
-				}
-			}
-			if n > 0 {
-				items = append(items, Item{Kind: kind, Topic: t.Name, Count: n, Detail: fmt.Sprintf("%d of %d partitions %s", n, len(t.Partitions), text)})
-			}
-		}
-		count(Offline, "without a leader", func(p *state.Partition) bool { return p.Leader == state.NoLeader })
-		count(UnderMinISR, "under min ISR", func(p *state.Partition) bool { return len(p.ISR) < s.RequiredISR(p, minISR) })
-		count(UnderReplicated, "under-replicated", func(p *state.Partition) bool {
-			return len(state.Without(state.Without(p.Target(), p.Adding), p.ISR)) > 0
-		})
-		count(InFlight, "being reassigned", (*state.Partition).InFlight)
-		count(Leader, "not led by the preferred leader", func(p *state.Partition) bool {
-			return p.Leader != state.NoLeader && !p.InFlight() && p.Leader != p.Replicas[0]
-		})
-	}
-	return items
 }
 
 func loads(s *state.Snapshot, d *config.Desired) []Broker {
@@ -255,7 +138,15 @@ func loads(s *state.Snapshot, d *config.Desired) []Broker {
 		load := all[b.ID]
 		usage := network[b.ID]
 		usage.DiskPercent = b.DiskPercent(load, 0, d.DeclaredBroker(b.ID).Disk)
-		brokers = append(brokers, Broker{ID: b.ID, Rack: b.Rack, Alive: b.Alive, Replicas: load.Replicas, Leaders: load.Leaders, Bytes: load.Bytes, Usage: usage})
+		brokers = append(brokers, Broker{
+			ID:       b.ID,
+			Rack:     b.Rack,
+			Alive:    b.Alive,
+			Replicas: load.Replicas,
+			Leaders:  load.Leaders,
+			Bytes:    load.Bytes,
+			Usage:    usage,
+		})
 	}
 	return brokers
 }

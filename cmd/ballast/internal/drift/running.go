@@ -6,7 +6,7 @@ import (
 	"ballast/plans"
 )
 
-// ExcuseWorkOf makes the differences temporary that the plan of a running apply removes.
+// ExcuseWorkOf reports differences as temporary if the plan of a running apply removes them.
 func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 	planned := map[string]bool{}
 	work := &Report{Durable: removedBy(running)}
@@ -15,11 +15,11 @@ func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 		work.Durable = append(work.Durable, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}
 	for _, item := range work.Durable {
-		planned[item.work()] = true
+		planned[item.changeKey()] = true
 	}
 	durable := []Item{}
 	for _, item := range r.Durable {
-		if !planned[item.work()] {
+		if !planned[item.changeKey()] {
 			durable = append(durable, item)
 			continue
 		}
@@ -31,9 +31,9 @@ func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 	r.Drifted = len(durable) > 0
 }
 
-// work is equal for differences that the same change removes. The brokers of a placement do
+// changeKey is equal for differences that the same change removes. The brokers of a placement do
 // not count, since two plans can choose different ones.
-func (item Item) work() string {
+func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)
 	}

@@ -1,10 +1,8 @@
 package review
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -55,12 +53,12 @@ func (m *Merge) Open() []journal.Approval {
 	}
 	recorded := map[key]journal.Approval{}
 	for _, a := range m.Recorded {
-		recorded[key{a.Review, a.Address}] = a
+		recorded[key{review: a.Review, address: a.Address}] = a
 	}
 	var open []journal.Approval
 	for _, review := range m.Reviews {
 		for _, address := range m.addressesOf(review) {
-			a, known := recorded[key{review.ID, address}]
+			a, known := recorded[key{review: review.ID, address: address}]
 			if !known {
 				a = journal.Approval{Review: review.ID, Address: address, State: journal.ApprovalOpen}
 			}
@@ -86,7 +84,7 @@ func (m *Merge) addressesOf(review Reviewed) []plans.Address {
 	return plans.Only(addresses...).Addresses
 }
 
-// Decide judges each open address alone, and plans those that stay within their approvals.
+// Decide checks each open address alone, and plans those that stay within their approvals.
 func (m *Merge) Decide() *Decision {
 	open := m.Open()
 	approved := m.approved(open)
@@ -96,7 +94,7 @@ func (m *Merge) Decide() *Decision {
 	for _, a := range open {
 		addresses = append(addresses, a.Address)
 	}
-	s.Plan = s.makePlan(s.desired, plans.Only())
+	s.Plan = s.makePlan(s.desired, plans.Only()) // an empty scope shows the errors that belong to no address
 	if s.Plan.Errored {
 		return &s.Decision
 	}
@@ -105,8 +103,10 @@ func (m *Merge) Decide() *Decision {
 		s.Plan = s.makePlan(withApprovedDeletions(s.desired, approved), s.Plan.Scope)
 	}
 	s.Plan.Outside = outside(s.Plan, m.Drift)
-	if t := approved.ChangedThrottle(); t != nil && *t == m.Desired.Apply.Throttle && t.Network == 0 {
-		s.Throttle = &t.BytesPerSecond
+	throttle := approved.ChangedThrottle()
+	isFixedRate := throttle != nil && throttle.Network == 0
+	if isFixedRate && *throttle == m.Desired.Apply.Throttle {
+		s.Throttle = &throttle.BytesPerSecond
 	}
 
 	requests := s.Plan.Requests()
@@ -138,13 +138,14 @@ func (m *Merge) approved(open []journal.Approval) *plans.Approved {
 			approved.Add(review.Plan, used)
 		}
 	}
-	known := map[[2]string]bool{}
+	type setting struct{ attribute, value string }
+	inEffect := map[setting]bool{} // a cache, since each answer reads all topics
 	approved.DefaultInEffect = func(attribute, value string) bool {
-		key := [2]string{attribute, value}
-		if _, ok := known[key]; !ok {
-			known[key] = planner.DefaultInEffect(m.Desired, m.Drift.Requests(), attribute, value)
+		key := setting{attribute: attribute, value: value}
+		if _, ok := inEffect[key]; !ok {
+			inEffect[key] = planner.DefaultInEffect(m.Desired, m.Drift.Requests(), attribute, value)
 		}
-		return known[key]
+		return inEffect[key]
 	}
 	return approved
 }
@@ -174,101 +175,4 @@ func withApprovedDeletions(d *config.Desired, approved *plans.Approved) *config.
 		t.MaxBytes = min(t.MaxBytes, approved.DeletionLimit(t.Name))
 	}
 	return &limited
-}
-
-// selector widens the scope of a Decision's plan for as long as the plan stays acceptable.
-type selector struct {
-	Decision
-	makePlan func(d *config.Desired, scope plans.Scope) *plans.Plan
-	desired  *config.Desired
-	approved *plans.Approved
-}
-
-// admit adds as many of some addresses to the plan as it can.
-func (s *selector) admit(candidates []plans.Address) {
-	if len(candidates) == 0 {
-		return
-	}
-	p := s.makePlan(s.desired, plans.Only(slices.Concat(s.Plan.Scope.Addresses, candidates)...))
-	objections := s.objections(p)
-	if len(objections) == 0 {
-		s.Plan = p
-		return
-	}
-	var suspects, rest []plans.Address
-	for _, address := range candidates {
-		if objections[address] != nil {
-			suspects = append(suspects, address)
-		} else {
-			rest = append(rest, address)
-		}
-	}
-	switch {
-	case len(suspects) > 0:
-		s.admit(rest)
-		s.reject(suspects)
-	case len(rest) == 1:
-		s.reject(rest)
-	default: // an error names no candidate, such as a full disk: find its cause by halves
-		s.admit(rest[:len(rest)/2])
-		s.admit(rest[len(rest)/2:])
-	}
-}
-
-// reject plans some addresses without all others. It refuses those that still fail, and
-// postpones the rest.
-func (s *selector) reject(suspects []plans.Address) {
-	objections := s.objections(s.makePlan(s.desired, plans.Only(suspects...)))
-	var cleared []plans.Address
-	for _, address := range suspects {
-		reasons := objections[address]
-		if reasons == nil && len(suspects) == 1 {
-			for _, other := range slices.Sorted(maps.Keys(objections)) {
-				reasons = append(reasons, address.Words()+" cannot be applied: "+objections[other][0])
-			}
-		}
-		if reasons != nil {
-			s.Refused[address] = reasons
-		} else {
-			cleared = append(cleared, address)
-		}
-	}
-	if len(cleared) < len(suspects) {
-		s.admit(cleared) // they may have failed only because of the refused ones
-	} else {
-		s.Postponed = append(s.Postponed, cleared...)
-	}
-}
-
-// objections returns why a plan cannot be applied, by address. Errors of the whole plan have
-// the empty address.
-func (s *selector) objections(p *plans.Plan) map[plans.Address][]string {
-	objections := s.approved.Exceeded(p)
-	for _, c := range plans.Unconfirmed(p) {
-		if address := plans.TopicAddress(c.Topic); objections[address] == nil {
-			objections[address] = []string{address.Words() + " would lose records, and its block does not have allow_data_loss = true"}
-		}
-	}
-	maps.Copy(objections, topicErrors(p))
-	for _, d := range p.Diagnostics {
-		if d.Severity == config.SeverityError && d.Topic == "" {
-			objections[""] = append(objections[""], sentence(d))
-		}
-	}
-	return objections
-}
-
-// topicErrors returns the errors of single topics, by address.
-func topicErrors(p *plans.Plan) map[plans.Address][]string {
-	errs := map[plans.Address][]string{}
-	for _, d := range p.Diagnostics {
-		if address := plans.TopicAddress(d.Topic); d.Severity == config.SeverityError && d.Topic != "" {
-			errs[address] = append(errs[address], fmt.Sprintf("%s has an error: %s", address.Words(), sentence(d)))
-		}
-	}
-	return errs
-}
-
-func sentence(d config.Diagnostic) string {
-	return strings.TrimRight(d.Summary+". "+d.Detail, ". ")
 }

@@ -219,7 +219,7 @@ func TestAnAddressIsTriedAgainWithoutTheRefusedOnes(t *testing.T) {
 	m.Desired.Absent = append(m.Desired.Absent, config.AbsentTopic{Name: "unreviewed"})
 	s := &selector{makePlan: m.Make, desired: m.Desired, approved: m.approved(m.Open())}
 	s.Decision = Decision{Plan: &plans.Plan{}, Refused: map[plans.Address][]string{}}
-	s.reject([]plans.Address{"topic.a", "topic.unreviewed"})
+	s.refuseOrPostpone([]plans.Address{"topic.a", "topic.unreviewed"})
 	if len(s.Refused) != 1 || !reflect.DeepEqual(s.Plan.Scope, plans.Only("topic.a")) {
 		t.Errorf("planned %v, refused %q", s.Plan.Scope, s.Refused)
 	}
