@@ -15,7 +15,7 @@ import (
 	"ballast/state"
 )
 
-// refused returns what of a plan needs review, given those that were approved.
+// refused returns the parts of a plan that need review, given those that were approved.
 func refused(now *plans.Plan, reviewed ...*plans.Plan) []string {
 	open := map[plans.Address]int64{}
 	for address := range now.Requests() {
@@ -359,5 +359,21 @@ func TestAReviewedThrottleReplacesEarlierOnes(t *testing.T) {
 	}
 	if len(refused(planWith(0), planWith(0), planWith(1000))) == 0 {
 		t.Error("an old review switches the throttle off")
+	}
+}
+
+func TestAllowRemoteNeedsItsOwnApproval(t *testing.T) {
+	deletion := func(allowRemote bool) *plans.Plan {
+		old := topic("old", on(1))
+		old.Partitions[0].Size = state.KnownSize(0)
+		d := desired()
+		d.Absent = []config.AbsentTopic{{Name: "old", AllowRemote: allowRemote}}
+		return planOf(d, cluster(1, 0, old))
+	}
+	if got := refused(deletion(true), deletion(true)); len(got) > 0 {
+		t.Errorf("the reviewed deletion is refused: %q", got)
+	}
+	if len(refused(deletion(true), deletion(false))) == 0 {
+		t.Error("allow_remote was added after the review, and passes")
 	}
 }

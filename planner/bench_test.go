@@ -12,7 +12,7 @@ import (
 )
 
 // wide is a cluster of 60 brokers in three racks, a tenth of which drain, with
-// topics of 100 partitions of three replicas, one a rack.
+// topics of 100 partitions of three replicas, one per rack.
 func wide(topics int) (*config.Desired, *state.Snapshot) {
 	s, d := cluster(60, 3), desired()
 	for i := range topics {

@@ -21,7 +21,7 @@ func write(t testing.TB, p *plans.Plan) string {
 	return b.String()
 }
 
-// busy is a plan with something of everything.
+// busy is a plan with many kinds of changes.
 func busy() *plans.Plan {
 	s := cluster(4, 2, topic("gone", on(1)), with(topic("t", on(1, 2), on(2, 3)), "retention.ms", "1000"))
 	s.Topics[1].Partitions[0].Adding = on(2)
@@ -81,7 +81,7 @@ func TestAPartitionWithoutReplicasIsRefused(t *testing.T) {
 	}
 }
 
-func TestSpaceBetweenValuesIsNoEdit(t *testing.T) {
+func TestWhitespaceDoesNotCountAsAnEdit(t *testing.T) {
 	doc := write(t, busy())
 	var b bytes.Buffer
 	if err := json.Indent(&b, []byte(doc), "", "  "); err != nil {

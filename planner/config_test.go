@@ -47,9 +47,8 @@ func TestATopicOwnsItsOverrides(t *testing.T) {
 	}
 }
 
-// What a topic declares is not somebody else's, even where ignore_config
-// matches it: neither on a live topic nor on a new one.
-func TestADeclaredConfigIsSetWhereIgnoreConfigMatchesIt(t *testing.T) {
+// This holds for live topics and for new ones.
+func TestADeclaredConfigIsSetEvenIfIgnoreConfigMatchesIt(t *testing.T) {
 	live := want("live", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
 	fresh := want("new", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
 	live.IgnoreConfig, fresh.IgnoreConfig = []string{"*"}, []string{"*"}
@@ -75,7 +74,7 @@ func TestANewTopicPinsWhatItWouldInherit(t *testing.T) {
 	}
 }
 
-func TestAResetWhoseInheritedValueNobodyShowsSaysSo(t *testing.T) {
+func TestAResetToAnUnknownValueIsShownAsUnknown(t *testing.T) {
 	p := planOf(desired(want("t", 1, 1)), cluster(1, 0, with(topic("t", on(1)), "retention.ms", "-1")))
 	c := change(t, p, "t")
 	if got := changedConfigs(c); got != "retention.ms -1(topic) -> null(default)" {
@@ -120,9 +119,8 @@ func TestAKeyThatTheBrokersDoNotKnowIsAnErrorOnALiveCluster(t *testing.T) {
 	noErrors(t, planOf(d, cluster(1, 0, live)))
 }
 
-// The warning that Kafka has no such config says no more than the error, which
-// knows the brokers; offline it is all there is.
-func TestAKeyThatTheBrokersDoNotKnowIsToldOnce(t *testing.T) {
+// If the brokers' keys are known, their error replaces the configuration's warning.
+func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 	dir := t.TempDir()
 	text := "topic \"t\" {\n partitions = 1\n replication_factor = 1\n config = {\n  \"retention.hours\" = 1\n  \"segment.hours\" = 2\n }\n}\n"
 	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o600); err != nil {
@@ -147,7 +145,7 @@ func TestAKeyThatTheBrokersDoNotKnowIsToldOnce(t *testing.T) {
 	}
 }
 
-func TestFewerCopiesThanMinISRAreRefusedWhereverItComesFrom(t *testing.T) {
+func TestFewerReplicasThanADeclaredOrInheritedMinISRAreRefused(t *testing.T) {
 	live := topic("t", on(1, 2, 3))
 	live.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
 	p := planOf(desired(want("t", 1, 1)), cluster(3, 0, live))
@@ -227,4 +225,19 @@ func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
 	if got := riskCodes(change(t, p, "t")); got != "no_leader" {
 		t.Error(got)
 	}
+}
+
+// An override that the plan sets can hide the only place that showed an inherited value.
+// The next plan then knows less, which is not an error.
+func TestAPlanThatHidesAnInheritedValuePassesVerification(t *testing.T) {
+	shows, falls := topic("shows", on(1, 2, 3)), with(topic("falls", on(1, 2)), "min.insync.replicas", "2")
+	shows.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
+	p := planOf(desired(want("falls", 1, 1), want("shows", 1, 3, "min.insync.replicas", "1")), cluster(3, 0, falls, shows))
+	diagnostic(t, p, "rf_below_min_isr")
+	for _, d := range p.Diagnostics {
+		if d.Code == "internal_proof" {
+			t.Errorf("%+v", d)
+		}
+	}
+	unchanged(t, p, "falls")
 }

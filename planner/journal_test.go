@@ -36,7 +36,7 @@ func TestTheJournalsTopicLeavesADrainingBroker(t *testing.T) {
 
 // The first apply creates the journal's topic: what is balanced before is
 // balanced after it.
-func TestTheJournalsTopicIsNoLoad(t *testing.T) {
+func TestTheJournalsTopicDoesNotCountAsLoad(t *testing.T) {
 	alpha := want("alpha", 3, 1)
 	beta := want("beta", 3, 1)
 	topics := []state.Topic{topic("alpha", on(1), on(2), on(3)), topic("beta", on(1), on(2), on(1)), topic(runs, on(1)), topic("theirs", on(3))}

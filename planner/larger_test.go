@@ -12,7 +12,7 @@ import (
 
 // Rapid draws small clusters, where rules seldom meet. These have up to 15
 // brokers and 100 partitions under every mixture of rules.
-func TestPlansOfLargerClustersAreProved(t *testing.T) {
+func TestPlansOfLargerClustersPassVerification(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")
 	}
@@ -42,7 +42,7 @@ func TestPlansOfLargerClustersAreProved(t *testing.T) {
 	}
 }
 
-// larger draws from a seed.
+// larger generates a cluster and a configuration from a seed.
 type larger struct{ *rand.Rand }
 
 func (r larger) one(in int) bool { return r.Intn(in) == 0 }

@@ -10,7 +10,7 @@ import (
 	"ballast/planner"
 )
 
-// loaded evaluates a configuration that is written down.
+// loaded evaluates a configuration in HCL.
 func loaded(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
 	dir := t.TempDir()
@@ -163,7 +163,7 @@ topic "a-test" {}
 	}
 }
 
-func TestAPolicyOfThePlanIsToldOnce(t *testing.T) {
+func TestAPolicyOfThePlanIsReportedOnce(t *testing.T) {
 	d := loaded(t, `
 defaults {
   partitions         = 1
@@ -188,7 +188,7 @@ policy "of the plan" {
 	}
 }
 
-func TestAPolicyAboutNoTopicIsWarnedOf(t *testing.T) {
+func TestAPolicyThatMatchesNoTopicGetsAWarning(t *testing.T) {
 	d := loaded(t, `
 topic "orders" { partitions = 1 }
 absent_topic "old-1" { max_bytes = 0 }

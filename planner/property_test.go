@@ -160,7 +160,7 @@ func TestMakingAPlanChangesNothingOfItsInput(t *testing.T) {
 	})
 }
 
-// Judged apart from the proof: between any two steps a partition that had a
+// Checked independently of verify: between any two steps a partition that had a
 // live replica has one, and one with enough in-sync replicas for its topic's
 // min.insync.replicas has enough, unless the end itself has fewer.
 func TestEveryStateOnTheWayIsSafe(t *testing.T) {

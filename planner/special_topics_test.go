@@ -2,12 +2,9 @@ package planner_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -15,15 +12,7 @@ import (
 // planOfText plans a configuration in HCL.
 func planOfText(t *testing.T, text string, s *state.Snapshot) *plans.Plan {
 	t.Helper()
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	l := config.Load(dir, config.Options{})
-	if config.HasErrors(l.Diagnostics) {
-		t.Fatalf("%s: %+v", text, l.Diagnostics)
-	}
-	return planOf(l.Desired, s)
+	return planOf(loaded(t, text+"\n"), s)
 }
 
 func TestKafkasOwnTopicsAreProtected(t *testing.T) {

@@ -23,7 +23,7 @@ func TestMinISRIsLoweredBeforeReplicasGoAndRaisedAfterTheyCame(t *testing.T) {
 	}
 }
 
-func TestWhatMakesDataGoComesLastUnlessSpaceIsReclaimedFirst(t *testing.T) {
+func TestDataIsDeletedLastUnlessSpaceIsReclaimedFirst(t *testing.T) {
 	s := cluster(3, 0, topic("gone", on(1)), topic("kept", on(1, 2)))
 	d := desired(want("kept", 2, 3, "retention.ms", "1000", "max.message.bytes", "2000000"))
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}}
@@ -97,7 +97,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	}
 }
 
-func TestUnderKeepALeaderNotAtHomeIsOnlyTold(t *testing.T) {
+func TestWithKeepANonPreferredLeaderIsOnlyAWarning(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	s.Topics[0].Partitions[0].Leader = 2
 	p := planOf(desired(want("t", 1, 2)), s)
@@ -123,7 +123,7 @@ func TestWhatWaitsForAMoveInFlight(t *testing.T) {
 	}
 }
 
-func TestAStepTellsWhatItCosts(t *testing.T) {
+func TestAStepHasItsBytesAndDuration(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1), on(1)))
 	for i := range s.Topics[0].Partitions {
 		s.Topics[0].Partitions[i].Size = state.KnownSize(100_000_000)
@@ -142,7 +142,7 @@ func TestAStepTellsWhatItCosts(t *testing.T) {
 	}
 }
 
-func TestTheWorstMomentCountsWhatComesAndWhatGoes(t *testing.T) {
+func TestThePeakCountsArrivingAndLeavingReplicas(t *testing.T) {
 	p := planOf(drain(desired(want("t", 2, 1)), 1), cluster(2, 0, topic("t", on(1), on(1))))
 	noErrors(t, p)
 	one, two := p.Brokers[0], p.Brokers[1]
@@ -164,8 +164,8 @@ func TestWithoutRoomOnDiskThePlanIsErroredAndSaysHowMuchIsMissing(t *testing.T) 
 	}
 }
 
-// A move in flight that ends as wanted is no change, and yet min.insync.replicas
-// is only raised after it: its lists have to bear the new value.
+// A move in flight that ends as wanted is not a change, but min.insync.replicas
+// is only raised after it: the new value needs its replicas.
 func TestMinISRIsRaisedAfterAStepThatWaitsForMovesInFlight(t *testing.T) {
 	moving := topic("orders", on(1, 2), on(2, 3))
 	p0 := &moving.Partitions[0]

@@ -59,13 +59,13 @@ func TestFewerPartitionsAreRefusedAtTheirLine(t *testing.T) {
 	unchanged(t, p, "t")
 }
 
-func TestANewTopicHasToSayHowManyPartitionsAndCopies(t *testing.T) {
+func TestANewTopicNeedsPartitionsAndAReplicationFactor(t *testing.T) {
 	p := planOf(desired(want("a", 0, 1), want("b", 1, 0)), cluster(1, 0))
 	diagnostic(t, p, "partitions_missing")
 	diagnostic(t, p, "replication_factor_missing")
 }
 
-func TestADrainingBrokerThatUndeclaredTopicsHoldIsTold(t *testing.T) {
+func TestADrainWarnsOfUndeclaredTopicsThatStay(t *testing.T) {
 	s := cluster(3, 0, topic("mine", on(1, 2)), topic("theirs", on(1)))
 	d := drain(desired(want("mine", 1, 2)), 1)
 	p := planOf(d, s)
@@ -139,7 +139,7 @@ func TestAPartitionWaitsForTheRackOfADeadBroker(t *testing.T) {
 	change(t, planOf(d, s), "t")
 }
 
-func TestAPinNamesBrokersThatMayBeUsed(t *testing.T) {
+func TestAPinMustNameEligibleBrokers(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2)))
 	s.Brokers[3].Alive = false
 	for why, pin := range map[string]map[int32][]state.BrokerID{
@@ -161,7 +161,7 @@ func TestAPinNamesBrokersThatMayBeUsed(t *testing.T) {
 	}
 }
 
-func TestAllMistakesOfPinsAreToldAtOnce(t *testing.T) {
+func TestAllErrorsOfPinsAreReportedAtOnce(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2)))
 	s.Brokers[3].Alive = false
 	w := want("t", 1, 2)
@@ -187,7 +187,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 	unchanged(t, p, "t")
 }
 
-func TestRulesThatCannotBeMetAreCountedOut(t *testing.T) {
+func TestAnInfeasibleRuleShowsWhatIsNeededAndPossible(t *testing.T) {
 	w := want("wide", 1, 3)
 	w.Replicas.RackSpread = config.SpreadDistinct
 	p := planOf(drain(desired(w), 3), cluster(4, 2))
@@ -199,7 +199,7 @@ func TestRulesThatCannotBeMetAreCountedOut(t *testing.T) {
 	}
 }
 
-func TestNamesThatTheClusterDoesNotHaveAreTold(t *testing.T) {
+func TestUnknownRacksAndBrokersAreReported(t *testing.T) {
 	w := want("t", 1, 1)
 	w.Leaders.Racks = []string{"a", "A"}
 	w.Leaders.Brokers = on(1, 99)
@@ -248,7 +248,7 @@ func TestNamesThatWouldMoveReplicasAreRefusedAtTheirLine(t *testing.T) {
 	}
 }
 
-func TestABrokerBlockDeclaresWhatIsYetToCome(t *testing.T) {
+func TestABrokerBlockCanDeclareAFutureBroker(t *testing.T) {
 	w := want("t", 1, 1)
 	w.Replicas.Brokers, w.Replicas.Racks = on(1, 9), []string{"a", "z"}
 	d := desired(w)
@@ -269,7 +269,7 @@ func TestAnotherClusterIsRefused(t *testing.T) {
 	}
 }
 
-func TestALeaderThatMayNotBeReachedByOrderIsNamed(t *testing.T) {
+func TestALeaderPreferenceWithoutAReplicaGetsAWarning(t *testing.T) {
 	w := want("t", 2, 1)
 	w.Leaders.Racks = []string{"b"}
 	p := planOf(desired(w), cluster(4, 2, topic("t", on(1), on(2))))
@@ -281,7 +281,7 @@ func TestALeaderThatMayNotBeReachedByOrderIsNamed(t *testing.T) {
 }
 
 // Broker 1 is preferred for the leader and has the only replica, but its rack must hold none.
-func TestALeaderIsNotPreferredWhereItsRackMayHoldNoReplica(t *testing.T) {
+func TestARackRuleOutranksALeaderPreference(t *testing.T) {
 	w := want("t", 1, 1)
 	w.Replicas.PerRack = map[string]int{"b": 1}
 	w.Leaders.Brokers = on(1)
@@ -307,7 +307,7 @@ func TestNumbersOutOfAllBoundsAreRefused(t *testing.T) {
 	diagnostic(t, p, "infeasible_enough_brokers")
 }
 
-func TestWhereFewestBytesLeaveBrokersUnevenThePlanSaysWhatElseThereIs(t *testing.T) {
+func TestUnevenBytesGetAHintAtTheBalanceBlock(t *testing.T) {
 	live := topic("t", on(1), on(1), on(1), on(2), on(2), on(2))
 	for i, n := range []int64{1, 1000, 1000, 1, 1000, 1000} {
 		live.Partitions[i].Size = state.KnownSize(n)
@@ -348,7 +348,7 @@ func TestACordonedBrokerGetsNoNewReplicasAndKeepsItsOwn(t *testing.T) {
 	change(t, planOf(d, s), "there")
 }
 
-func TestATopicThatMayNotBeDescribedIsNotAbsent(t *testing.T) {
+func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 	s := cluster(3, 0, topic("seen", on(1)))
 	s.Unread = []state.Unread{{What: "topic", Name: "hidden"}, {What: "topic", Name: "deleted"}, {What: "replicas", Name: "3", Reason: "there are replicas of hidden"}}
 	d := desired(want("seen", 1, 1), want("hidden", 1, 1))
@@ -396,4 +396,45 @@ func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
 			t.Errorf("line %d, want %d and %q: %s: %s", d.Line, c.line, c.says, d.Summary, d.Detail)
 		}
 	}
+}
+
+func TestAFullyPinnedTopicNeedsNoRacks(t *testing.T) {
+	w := want("t", 2, 2)
+	w.Replicas.RackSpread = config.SpreadEven
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2), 1: on(2, 3)}
+	p := planOf(desired(w), cluster(3, 0, topic("t", on(1, 3))))
+	noErrors(t, p)
+	if c := change(t, p, "t"); len(c.Assignments) != 2 {
+		t.Errorf("%+v", c)
+	}
+	delete(w.Replicas.Pin, 1)
+	diagnostic(t, planOf(desired(w), cluster(3, 0, topic("t", on(1, 3)))), "rack_missing")
+}
+
+// However many pins name a broker that is dead, that is one error.
+func TestAnIneligibleBrokerInManyPinsIsOneError(t *testing.T) {
+	w := want("t", 3, 2)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2), 1: on(3, 2), 2: on(1, 3)}
+	s := cluster(3, 0, topic("t", on(1, 3), on(1, 3), on(1, 3)))
+	s.Brokers[1].Alive = false
+	var got []string
+	for _, d := range planOf(desired(w), s).Diagnostics {
+		if d.Code == "pin_not_eligible" {
+			got = append(got, d.Summary)
+		}
+	}
+	if len(got) != 1 || got[0] != "Cannot pin t-0, t-1 to broker 2, which is down" {
+		t.Errorf("%q", got)
+	}
+}
+
+// The usual replication factor of a topic is found once, not for each partition.
+func TestAHugeTopicWithoutADeclaredFactorIsPlanned(t *testing.T) {
+	lists := make([][]state.BrokerID, 60_000)
+	for i := range lists {
+		lists[i] = on(1, 2)
+	}
+	p := planOf(desired(want("t", 0, 0)), cluster(2, 0, topic("t", lists...)))
+	noErrors(t, p)
+	unchanged(t, p, "t")
 }
