@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// AccessChange is all that changes of one principal's ACLs on the resources of one team, or
-// on those of no team.
+// AccessChange has all changes to one principal's ACLs on the resources of one team, or on
+// those of no team.
 type AccessChange struct {
 	config.Grantee
 	Source      config.Source `json:"source"`
@@ -45,8 +45,8 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 	return state.SortedACLs(grants), state.SortedACLs(revocations)
 }
 
-// checkAccess refuses ACLs that no block of their principal could have led to. Views show
-// them under that principal.
+// checkAccess refuses ACLs that no block of their principal can express. Views would show them
+// under the wrong principal, or as another right.
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
@@ -83,7 +83,8 @@ func (o *order) revocations(changes []AccessChange) {
 	var after []int
 	var grants []Step
 	for _, s := range o.steps {
-		if len(s.WaitsFor) == 0 && slices.Contains([]Kind{Grant, CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind) {
+		isQuick := slices.Contains([]Kind{Grant, CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
+		if isQuick && len(s.WaitsFor) == 0 {
 			after = append(after, s.ID)
 		}
 		if s.Kind == Grant {
@@ -97,7 +98,9 @@ func (o *order) revocations(changes []AccessChange) {
 		}
 		s := Step{Kind: Revoke, Address: AccessAddress(c.Grantee), ACLs: c.Revocations}
 		for _, grant := range grants {
-			if to := grant.ACLs[0].Principal; to == c.Principal || to == state.AnyUser || c.Principal == state.AnyUser {
+			grantee := grant.ACLs[0].Principal
+			canReplace := grantee == c.Principal || grantee == state.AnyUser || c.Principal == state.AnyUser
+			if canReplace {
 				s.need(grant.ID)
 			}
 		}

@@ -24,35 +24,35 @@ type Approved struct {
 	// from defaults. New topics can then get it, too. It can be nil.
 	DefaultInEffect func(attribute, value string) bool
 
-	reviews  []*Plan
-	grants   map[Address]*grant
-	shown    map[string][]*Change // by topic: all reviewed changes, also of closed addresses
-	warnings map[string]bool      // that reviewers have seen, see warningKey
+	reviews    []*Plan
+	allowances map[Address]*allowance
+	shown      map[string][]*Change // by topic: all reviewed changes, also of closed addresses
+	warnings   map[string]bool      // that reviewers have seen, see warningKey
 
 	throttle      *config.Throttle // of the last review that changes it
 	throttleSince int              // the index of that review; the throttles of earlier ones no longer count
 }
 
-// grant is the sum of the open approvals of one address.
-type grant struct {
-	topics    []*Change
-	actions   map[string]bool
-	requested bool // a review showed any change
-	drains    bool // a review drained the broker, which covers whatever is on it
+// allowance is the sum of the open approvals of one address.
+type allowance struct {
+	topics    []*Change       // in the order of the reviews
+	actions   map[string]bool // see Request.Actions
+	requested bool            // a review showed any change
+	drains    bool            // a review drained the broker, which covers whatever is on it
 	copies    int
-	unsized   int
+	unsized   int   // copies of unknown size
 	bytes     int64 // reviewed
 	used      int64 // copied by earlier runs
 }
 
 // NewApproved returns an approval of nothing.
 func NewApproved() *Approved {
-	return &Approved{grants: map[Address]*grant{}, shown: map[string][]*Change{}, warnings: map[string]bool{}}
+	return &Approved{allowances: map[Address]*allowance{}, shown: map[string][]*Change{}, warnings: map[string]bool{}}
 }
 
 // Add adds a reviewed plan. It approves only the addresses in open, which has the bytes that
-// earlier runs have copied for each. Even without any, it shows that its defaults, rules and
-// apply settings were reviewed.
+// earlier runs have copied for each. Its defaults, rules and apply settings count as reviewed
+// even if open is empty.
 func (a *Approved) Add(reviewed *Plan, open map[Address]int64) {
 	if reviewed.Review != nil && reviewed.Review.ChangesThrottle {
 		a.throttle = &reviewed.Apply.Throttle
@@ -69,49 +69,38 @@ func (a *Approved) Add(reviewed *Plan, open map[Address]int64) {
 	requests := reviewed.Requests()
 	drains := reviewed.Drains()
 	for address, used := range open {
-		if a.grants[address] == nil {
-			a.grants[address] = &grant{actions: map[string]bool{}}
+		if a.allowances[address] == nil {
+			a.allowances[address] = &allowance{actions: map[string]bool{}}
 		}
-		g := a.grants[address]
-		g.used += used
+		allowed := a.allowances[address]
+		allowed.used += used
 		if slices.Contains(drains, address) {
-			g.drains = true
-			g.actions[cordonAction] = true
+			allowed.drains = true
+			allowed.actions[cordonAction] = true
 		}
 		if request := requests[address]; request != nil {
-			g.add(request)
+			allowed.add(request)
 		}
 	}
 }
 
-func (g *grant) add(r *Request) {
-	g.requested = true
-	g.copies += r.Copies
-	g.unsized += r.Unsized
-	g.bytes += r.Bytes
+func (allowed *allowance) add(r *Request) {
+	allowed.requested = true
+	allowed.copies += r.Copies
+	allowed.unsized += r.Unsized
+	allowed.bytes += r.Bytes
 	for _, action := range r.Actions {
-		g.actions[action] = true
+		allowed.actions[action] = true
 	}
 	if r.Topic != nil {
-		g.topics = append(g.topics, r.Topic)
+		allowed.topics = append(allowed.topics, r.Topic)
 	}
-}
-
-// Drains returns the addresses of the brokers that the plan empties.
-func (p *Plan) Drains() []Address {
-	var drains []Address
-	for i := range p.Brokers {
-		if p.Brokers[i].Drains {
-			drains = append(drains, BrokerAddress(p.Brokers[i].ID))
-		}
-	}
-	return drains
 }
 
 // BytesLeft returns the reviewed bytes of an address that no run has copied yet.
 func (a *Approved) BytesLeft(address Address) int64 {
-	g := cmp.Or(a.grants[address], &grant{})
-	return max(0, g.bytes-g.used)
+	allowed := cmp.Or(a.allowances[address], &allowance{})
+	return max(0, allowed.bytes-allowed.used)
 }
 
 // Exceeded returns the addresses at which a plan asks for more than was approved. Each has
@@ -122,8 +111,9 @@ func (a *Approved) Exceeded(now *Plan) map[Address][]string {
 	exceeded := map[Address][]string{}
 	for address, request := range now.Requests() {
 		excess := a.excess(address, request)
-		if len(excess) == 0 && request.Topic != nil && request.Topic.Action == Update {
-			excess = warnings[request.Topic.Topic] // otherwise they follow from the excess
+		updatesTopic := request.Topic != nil && request.Topic.Action == Update
+		if len(excess) == 0 && updatesTopic { // with an excess, new warnings would only repeat it
+			excess = warnings[request.Topic.Topic]
 		}
 		if len(excess) == 0 && request.Copies+request.InFlight > 0 {
 			excess = settings
@@ -138,24 +128,24 @@ func (a *Approved) Exceeded(now *Plan) map[Address][]string {
 // excess returns what a request asks for beyond its approvals. Each text completes the
 // sentence "ADDRESS would …".
 func (a *Approved) excess(address Address, r *Request) []string {
-	g, isOpen := a.grants[address]
+	allowed, isOpen := a.allowances[address]
 	if !isOpen {
-		g = &grant{}
+		allowed = &allowance{}
 	}
 	var excess []string
 	if r.Topic != nil {
-		excess = a.topicExcess(g.topics, r.Topic)
+		excess = a.topicExcess(allowed.topics, r.Topic)
 	}
-	if len(excess) == 0 && !g.drains {
-		excess = g.copyExcess(r)
+	if len(excess) == 0 && !allowed.drains {
+		excess = allowed.copyExcess(r)
 	}
 	for _, action := range r.Actions {
-		if !g.actions[action] {
+		if !allowed.actions[action] {
 			excess = append(excess, "also "+action)
 		}
 	}
 	// Other leaders need no review if they follow from a topic's rules or from the balance.
-	unreviewedBroker := address.IsBroker() && !g.requested && !g.drains
+	unreviewedBroker := address.IsBroker() && !allowed.requested && !allowed.drains
 	if len(excess) == 0 && (!isOpen || unreviewedBroker) {
 		return []string{"also move leaders or replicas"}
 	}
@@ -169,18 +159,18 @@ const (
 )
 
 // copyExcess compares the copies of a request with the address's budget.
-func (g *grant) copyExcess(r *Request) []string {
-	setsFactor := slices.ContainsFunc(g.topics, func(c *Change) bool { return c.ReplicationFactor != nil })
-	budget := g.bytes + max(g.bytes/100*growthPercent, growthBytes)
+func (allowed *allowance) copyExcess(r *Request) []string {
+	setsFactor := slices.ContainsFunc(allowed.topics, func(c *Change) bool { return c.ReplicationFactor != nil })
+	budget := allowed.bytes + max(allowed.bytes/100*growthPercent, growthBytes)
 	switch {
 	case r.Copies == 0:
 		return nil
-	case g.copies == 0 && !setsFactor:
+	case allowed.copies == 0 && !setsFactor:
 		return []string{fmt.Sprintf("also have %s copied", phrase.Count(r.Copies, "replica"))}
-	case r.Unsized > g.unsized:
-		return []string{fmt.Sprintf("also have %s of unknown size copied", phrase.Count(r.Unsized-g.unsized, "replica"))}
-	case g.used+r.Bytes > budget:
-		return []string{fmt.Sprintf("have %s copied, but only %s were approved", phrase.Bytes(g.used+r.Bytes), phrase.Bytes(g.bytes))}
+	case r.Unsized > allowed.unsized:
+		return []string{fmt.Sprintf("also have %s of unknown size copied", phrase.Count(r.Unsized-allowed.unsized, "replica"))}
+	case allowed.used+r.Bytes > budget:
+		return []string{fmt.Sprintf("have %s copied, but only %s were approved", phrase.Bytes(allowed.used+r.Bytes), phrase.Bytes(allowed.bytes))}
 	}
 	return nil
 }
@@ -206,7 +196,9 @@ func (a *Approved) otherSettings(now *Plan) []string {
 			valid = reviewed[a.throttleSince:]
 		}
 		if !slices.ContainsFunc(valid, func(was map[string]any) bool { return was[name] == settings[name] }) {
-			excess = append(excess, fmt.Sprintf("be applied with %s = %v instead of %v", name, cmp.Or(settings[name], "none"), cmp.Or(latest[name], "none")))
+			is := cmp.Or(settings[name], "none")
+			was := cmp.Or(latest[name], "none")
+			excess = append(excess, fmt.Sprintf("be applied with %s = %v instead of %v", name, is, was))
 		}
 	}
 	return excess
@@ -215,7 +207,7 @@ func (a *Approved) otherSettings(now *Plan) []string {
 // settingsByName returns the apply settings under their names in the plan document.
 func settingsByName(p *Plan) map[string]any {
 	settings := map[string]any{}
-	doc, _ := json.Marshal(p.Apply) // numbers, texts and bools
+	doc, _ := json.Marshal(p.Apply) // cannot fail: it has only numbers, strings and bools
 	dec := json.NewDecoder(bytes.NewReader(doc))
 	dec.UseNumber() // else 20 MB/s is 2e+07
 	_ = dec.Decode(&settings)

@@ -16,7 +16,7 @@ import (
 // topicExcess returns what a topic's change does beyond its open approvals. Each text
 // completes the sentence "the topic would …".
 func (a *Approved) topicExcess(approved []*Change, now *Change) []string {
-	// What was approved for an earlier topic of the same name does not count.
+	// Approvals for an earlier topic of the same name do not count.
 	approved = slices.DeleteFunc(slices.Clone(approved), func(c *Change) bool { return c.TopicID != "" && c.TopicID != now.TopicID })
 	sameAction := slices.DeleteFunc(slices.Clone(approved), func(c *Change) bool { return c.Action != now.Action })
 	switch now.Action {
@@ -76,7 +76,8 @@ func insteadOf(attribute, value, reviewed string) string {
 func (a *Approved) approvesDefault(attribute, from, to string) bool {
 	for _, p := range a.reviews {
 		values := p.Config.Defaults[attribute]
-		if slices.Contains(values, to) || (to == "" && !slices.Contains(values, from)) {
+		removesIt := to == "" && !slices.Contains(values, from)
+		if slices.Contains(values, to) || removesIt {
 			return true
 		}
 	}
@@ -86,7 +87,7 @@ func (a *Approved) approvesDefault(attribute, from, to string) bool {
 // DeletionLimit returns the most bytes that a topic can hold and still be deleted without
 // another review: twice its reviewed size, plus 1 MB. It is 0 without an approval.
 func (a *Approved) DeletionLimit(topic string) int64 {
-	return deletionLimit(cmp.Or(a.grants[TopicAddress(topic)], &grant{}).topics)
+	return deletionLimit(cmp.Or(a.allowances[TopicAddress(topic)], &allowance{}).topics)
 }
 
 func deletionLimit(approved []*Change) (limit int64) {
@@ -109,7 +110,8 @@ func deletionExcess(approved []*Change, now *Change) []string {
 		excess = append(excess, "be deleted even if it holds "+phrase.Bytes(*now.MaxBytes))
 	}
 	if now.HeldBytes > deletionLimit(approved) {
-		excess = append(excess, fmt.Sprintf("be deleted with %s, but the review showed %s", phrase.Bytes(now.HeldBytes), phrase.Bytes(latest.HeldBytes)))
+		excess = append(excess, fmt.Sprintf("be deleted with %s, but the review showed %s",
+			phrase.Bytes(now.HeldBytes), phrase.Bytes(latest.HeldBytes)))
 	}
 	if now.AllowRemote && !latest.AllowRemote {
 		excess = append(excess, "be deleted with its data in tiered storage")
@@ -131,10 +133,13 @@ func countExcess(approved []*Change, now *Change) []string {
 			}
 		}
 	}
-	excess := slices.Concat(otherCount(partitions, now.Partitions, "partitions"), otherCount(factors, now.ReplicationFactor, "replicas per partition"))
-	lost := removed(now, lowered...)
+	excess := slices.Concat(
+		otherCount(partitions, now.Partitions, "partitions"),
+		otherCount(factors, now.ReplicationFactor, "replicas per partition"),
+	)
+	lost := droppedReplicas(now, lowered...)
 	for _, c := range approved {
-		lost -= removed(c, lowered...)
+		lost -= droppedReplicas(c, lowered...)
 	}
 	if lost > 0 && len(excess) == 0 {
 		return []string{"also lose " + phrase.Count(lost, "replica")}
@@ -142,6 +147,7 @@ func countExcess(approved []*Change, now *Change) []string {
 	return excess
 }
 
+// otherCount describes a count that ends at none of the approved values.
 func otherCount(approved []int, now *BeforeAfter, unit string) []string {
 	switch {
 	case now == nil || slices.Contains(approved, now.After):
@@ -152,9 +158,9 @@ func otherCount(approved []int, now *BeforeAfter, unit string) []string {
 	return []string{fmt.Sprintf("have %d instead of %d %s", now.After, approved[len(approved)-1], unit)}
 }
 
-// removed counts the replicas that go without another one in their place. It skips
+// droppedReplicas counts the replicas that are removed and not replaced. It skips
 // partitions that end with one of the given replication factors.
-func removed(c *Change, exceptFactors ...int) int {
+func droppedReplicas(c *Change, exceptFactors ...int) int {
 	n := 0
 	for _, a := range c.Assignments {
 		if !slices.Contains(exceptFactors, len(a.After)) {
@@ -232,49 +238,6 @@ func (a *Approved) ruleExcess(approved []*Change, now *Change) []string {
 		}
 	}
 	return excess
-}
-
-// ignoredWarnings need no approval.
-var ignoredWarnings = map[string]bool{
-	// The gates of apply watch dead replicas and full disks.
-	"may_not_complete": true, "no_leader": true, "disk_headroom": true, "dead_replica_stays": true,
-	// These are about how good a placement is.
-	"leader_not_preferred": true, "leaders_no_replica": true,
-	// These repeat what declared values say.
-	"builtin_policy": true, "redundancy_lowered": true, "min_isr_equals_rf": true, "rf_below_min_isr": true,
-	"new_partitions": true, "consent_unused": true,
-	// Approved copies need the hold, also those of a drain.
-	"min_isr_held": true,
-}
-
-// warningsOf returns the risks and warnings of single topics.
-func warningsOf(p *Plan) []config.Diagnostic {
-	warnings := slices.DeleteFunc(slices.Clone(p.Diagnostics), func(d config.Diagnostic) bool { return d.Topic == "" })
-	for i := range p.Changes {
-		for _, risk := range p.Changes[i].Risks {
-			warnings = append(warnings, config.Diagnostic{Topic: p.Changes[i].Topic, Code: risk.Code, Summary: risk.Message})
-		}
-	}
-	return warnings
-}
-
-// warningKey is equal for warnings that have the same cause.
-func warningKey(d config.Diagnostic) string {
-	if d.Code == "policy" {
-		return d.Topic + " " + d.Summary // which names the policy
-	}
-	return d.Topic + " " + d.Code
-}
-
-// newWarnings returns the warnings that no reviewer has seen, by topic.
-func (a *Approved) newWarnings(now *Plan) map[string][]string {
-	unseen := map[string][]string{}
-	for _, w := range warningsOf(now) {
-		if !ignoredWarnings[w.Code] && !a.warnings[warningKey(w)] {
-			unseen[w.Topic] = append(unseen[w.Topic], "have a new warning: "+strings.TrimRight(w.Summary, "."))
-		}
-	}
-	return unseen
 }
 
 // unapprovedLoss describes the records that a config change deletes beyond a reviewed change,

@@ -29,10 +29,8 @@ func Encode(w io.Writer, p *Plan) error {
 	return err
 }
 
-// Decode reads a plan document and refuses one that is truncated, of another
-// format or version, that has fields this build does not know, or that was
-// edited: what is carried out is what was reviewed. The name is the file's, for
-// the error.
+// Decode reads a plan document. It refuses one that is truncated, was edited, or has another
+// format, another version or unknown fields. Errors begin with the name of the file.
 func Decode(r io.Reader, name string) (*Plan, error) {
 	p, err := decode(r)
 	if err != nil {
@@ -74,8 +72,8 @@ func decode(r io.Reader) (*Plan, error) {
 	return p, checkSeal(p)
 }
 
-// checkSeal refuses a document whose checksum is not that of what it says. Anybody can compute
-// a new checksum, but the steps and the digest must also follow from the changes.
+// checkSeal refuses an edited document. Anybody can compute a new checksum, so the changes
+// must also be consistent, and the steps and the digest must follow from them.
 func checkSeal(p *Plan) error {
 	if err := checkAccess(p.Access); err != nil {
 		return err
@@ -84,10 +82,14 @@ func checkSeal(p *Plan) error {
 		return err
 	}
 	body, err := unsealed(p)
-	if err == nil && (checksum(body) != p.Checksum || p.Digest != Digest(p) || !reflect.DeepEqual(p.Steps, Order(p))) {
-		err = errors.New("the plan was edited, or made by another version of ballast")
+	if err != nil {
+		return err
 	}
-	return err
+	followsFromChanges := p.Digest == Digest(p) && reflect.DeepEqual(p.Steps, Order(p))
+	if checksum(body) != p.Checksum || !followsFromChanges {
+		return errors.New("the plan was edited, or made by another version of ballast")
+	}
+	return nil
 }
 
 // unsealed returns the document up to its checksum, which is the last field.
@@ -109,27 +111,9 @@ func unsealed(p *Plan) ([]byte, error) {
 func Digest(p *Plan) string {
 	h := sha256.New()
 	enc := json.NewEncoder(h)
-	_ = enc.Encode([]any{p.Format, p.Version, p.Cluster.ID}) // a hash takes all bytes
+	_ = enc.Encode([]any{p.Format, p.Version, p.Cluster.ID}) // writing to a hash cannot fail
 	for _, c := range p.Changes {
-		c.Source = nil
-		c.Risks = nil
-		c.Rules = nil
-		c.Stated = nil
-		c.HeldBytes = 0
-		c.Config, c.Assignments = slices.Clone(c.Config), slices.Clone(c.Assignments)
-		for i := range c.Config {
-			k := &c.Config[i]
-			if k.Pins = false; k.DataLoss != "" {
-				k.DataLoss = "some" // which needs consent
-			}
-		}
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
-			a.LogDirs = nil
-			a.Causes = nil
-			a.LeaderBefore, a.Bytes, a.Reasons = 0, nil, nil
-		}
-		_ = enc.Encode(c)
+		_ = enc.Encode(decisionOf(c))
 	}
 	for _, hold := range p.MinISRHolds {
 		_ = enc.Encode([]any{hold.Topic, hold.Value})
@@ -152,4 +136,31 @@ func Digest(p *Plan) string {
 func checksum(body []byte) string {
 	sum := sha256.Sum256(body)
 	return "sha256:" + hex.EncodeToString(sum[:])
+}
+
+// decisionOf returns a copy of a change without the fields that only inform a reader.
+func decisionOf(c Change) Change {
+	c.Source = nil
+	c.Risks = nil
+	c.Rules = nil
+	c.Stated = nil
+	c.HeldBytes = 0
+	c.Config = slices.Clone(c.Config)
+	for i := range c.Config {
+		k := &c.Config[i]
+		k.Pins = false
+		if k.DataLoss != "" {
+			k.DataLoss = "some" // the need for consent counts, but not its wording
+		}
+	}
+	c.Assignments = slices.Clone(c.Assignments)
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		a.LogDirs = nil
+		a.Causes = nil
+		a.LeaderBefore = 0
+		a.Bytes = nil
+		a.Reasons = nil
+	}
+	return c
 }

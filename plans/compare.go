@@ -30,12 +30,13 @@ type Difference struct {
 // Compare returns how a plan differs from a reviewed one, by the rules of Approved.
 func Compare(reviewed, now *Plan) []Difference {
 	if reviewed.Cluster.ID != now.Cluster.ID {
-		return []Difference{{NeedsReview, fmt.Sprintf("the plan is for cluster %q, and the approved one was for cluster %q", now.Cluster.ID, reviewed.Cluster.ID)}}
+		text := fmt.Sprintf("the plan is for cluster %q, and the approved one was for cluster %q", now.Cluster.ID, reviewed.Cluster.ID)
+		return []Difference{{Verdict: NeedsReview, Text: text}}
 	}
 	var differences []Difference
 	add := func(verdict Verdict, texts ...string) {
 		for _, text := range texts {
-			differences = append(differences, Difference{verdict, text})
+			differences = append(differences, Difference{Verdict: verdict, Text: text})
 		}
 	}
 	requests := now.Requests()

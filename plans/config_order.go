@@ -8,12 +8,12 @@ import (
 	"ballast/state"
 )
 
-// sortConfigs divides overrides into those that are set before a topic's moves and after them.
+// splitConfigs divides overrides into those that are set before a topic's moves and after them.
 //
 // A higher min.insync.replicas comes after, since it needs the new replicas. So does
 // whatever deletes records, unless space is reclaimed first. All retention keys change in
 // one request: Kafka can refuse a mix of old and new values, or delete records by it.
-func sortConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
+func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
 	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool { return state.IsRetentionKey(c.Name) && c.DataLoss != "" })
 	for i := range changes {
 		c := &changes[i]

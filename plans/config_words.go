@@ -23,7 +23,7 @@ func ConfigWords(key, value string) string {
 	case n < 0 && strings.Contains(key, "retention."):
 		return "unlimited"
 	case strings.HasSuffix(key, ".bytes") && n >= 0:
-		return humanize.Bytes(uint64(n))
+		return phrase.Bytes(n)
 	case strings.HasSuffix(key, ".ms"):
 		return milliseconds(n)
 	}
@@ -60,7 +60,8 @@ func (c *ConfigChange) Words() string {
 // not show one, it is Kafka's default: good enough for a warning, but never for consent.
 func (c *ConfigChange) Values() (before, after string) {
 	info, _ := config.KnownKey(c.Name)
-	before, after = info.Default, info.Default
+	before = info.Default
+	after = info.Default
 	if c.Before != nil {
 		before = *c.Before
 	}

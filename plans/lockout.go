@@ -29,7 +29,7 @@ func NoACLs(live *state.Access) (code, summary, advice string) {
 // allow.everyone.if.no.acl.found, everybody can use them until they get their first ACL.
 type Unprotected map[state.ResourceKind][]string
 
-// FindUnprotected returns them for a snapshot whose ACLs are known.
+// FindUnprotected returns the unprotected topics and groups of a snapshot whose ACLs are known.
 func FindUnprotected(s *state.Snapshot) Unprotected {
 	hasACL := map[state.Resource]bool{}
 	for _, acl := range s.ACLs() {
@@ -55,7 +55,7 @@ func FindUnprotected(s *state.Snapshot) Unprotected {
 	return found
 }
 
-// Within returns those of them that a resource covers.
+// Within returns the unprotected topics or groups that a resource covers.
 func (u Unprotected) Within(r state.Resource) []state.Resource {
 	prefix, _ := r.Prefix()
 	start, _ := slices.BinarySearch(u[r.Kind], prefix)
@@ -77,7 +77,7 @@ type Lockout struct {
 }
 
 // LockoutAdvice says what to do about a Lockout.
-const LockoutAdvice = "Leave that access as it is, or first grant ballast's principal the right with kafka-acls."
+const LockoutAdvice = "Remove that change, or first grant ballast's principal the right with kafka-acls."
 
 // Lockouts returns the changes of a plan that take a right from ballast itself. The ACLs of
 // the snapshot must be known.
@@ -89,16 +89,17 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 	var found []Lockout
 	for _, principal := range s.Access.OwnPrincipals() {
 		isAdmin := slices.Contains(admins, principal) || slices.Contains(admins, state.AnyUser)
+		isForOthers := func(a state.ACL) bool { return a.Principal != principal && a.Principal != state.AnyUser }
 		own := ownRights{
 			principal:   principal,
 			needsACLs:   isAdmin && slices.Contains(s.Access.Reader, principal),
 			journal:     p.Journal,
 			unprotected: unprotected,
-			after:       slices.DeleteFunc(slices.Clone(after), func(a state.ACL) bool { return a.Principal != principal && a.Principal != state.AnyUser }),
+			after:       slices.DeleteFunc(slices.Clone(after), isForOthers),
 		}
 		for i := range p.Access {
 			if why := own.lostBy(&p.Access[i]); why != "" {
-				found = append(found, Lockout{&p.Access[i], why})
+				found = append(found, Lockout{Change: &p.Access[i], Why: why})
 			}
 		}
 	}
@@ -108,7 +109,7 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 // ownRights are the rights of a principal that can be ballast's.
 type ownRights struct {
 	principal   string
-	needsACLs   bool // it is ballast's, and an ACL makes it an admin, which a super user does not need
+	needsACLs   bool // ballast logs in as it, and it has an admin's ACL, so it is probably not a super user
 	journal     config.Journal
 	unprotected Unprotected
 	after       []state.ACL // that apply to it after the plan

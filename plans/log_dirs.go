@@ -2,9 +2,7 @@ package plans
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strconv"
 
 	"ballast/state"
 )
@@ -69,15 +67,6 @@ func (p *Plan) ClosesLogDir(id state.BrokerID, path string) bool {
 	})
 }
 
-// Assignment returns the assignment of a partition, or nil.
-func (c *Change) Assignment(partition int32) *Assignment {
-	at, found := slices.BinarySearchFunc(c.Assignments, partition, func(a Assignment, id int32) int { return cmp.Compare(a.Partition, id) })
-	if !found {
-		return nil
-	}
-	return &c.Assignments[at]
-}
-
 // logDirMoves adds a step for each broker and cause. It comes after the moves of the broker's
 // partitions: they free the space, and would compete for its disks.
 func (o *order) logDirMoves(moves []LogDirMove) {
@@ -86,7 +75,7 @@ func (o *order) logDirMoves(moves []LogDirMove) {
 	}
 	reassigns := map[state.BrokerID][]int{}
 	for _, id := range o.moves {
-		for _, m := range o.steps[id-1].Moves {
+		for _, m := range o.step(id).Moves {
 			for _, broker := range slices.Concat(m.Before, m.After) {
 				reassigns[broker] = append(reassigns[broker], id)
 			}
@@ -98,12 +87,12 @@ func (o *order) logDirMoves(moves []LogDirMove) {
 	}
 	steps := map[group]int{}
 	for _, m := range moves {
-		g := group{m.Broker, m.Cause}
+		g := group{broker: m.Broker, cause: m.Cause}
 		if steps[g] == 0 {
 			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.Highest()}
 			steps[g] = o.add(step, append(reassigns[m.Broker], o.reclaimed)...)
 		}
-		step := &o.steps[steps[g]-1]
+		step := o.step(steps[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)
 		step.Bytes += m.Size().Bytes
 	}
@@ -119,22 +108,8 @@ func (p *Plan) LogDirBytes() int64 {
 }
 
 func (r Requests) addLogDirMove(m *LogDirMove) {
-	r.at(m.Cause)
+	r.at(m.Cause) // a move in flight is a request, too, but copies nothing new
 	if !m.InFlight {
 		r.addCopy(m.Cause, m.Size())
-	}
-}
-
-// staleLogDirs compares the replicas that move between log dirs with where the plan found them.
-// A replica that its broker does not report is left to the gates of apply.
-func staleLogDirs(p *Plan, s *state.Snapshot, differs func(what, planned, live string)) {
-	for _, m := range p.LogDirMoves {
-		what := fmt.Sprintf("%s on broker %d", m.TopicPartition, m.Broker)
-		live := s.Partition(m.TopicPartition)
-		if live == nil || !slices.Contains(live.Replicas, m.Broker) {
-			differs(what, strconv.Quote(m.From), "not on this broker")
-		} else if path := live.LogDirs.On(m.Broker); path != "" && path != m.To {
-			differs(what, strconv.Quote(m.From), strconv.Quote(path))
-		}
 	}
 }

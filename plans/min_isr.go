@@ -22,7 +22,7 @@ type MinISRHold struct {
 }
 
 // MinISRHoldFor returns the hold that the remaining moves of a change need in a cluster, or
-// nil. MinISR is the topic's value before the change, or 0 if that is unknown.
+// nil. minISR is the topic's value before the change, or 0 if that is unknown.
 func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
 	t := s.Topic(c.Topic)
 	if c.Action != Update || t == nil || !s.CapsMinISR() {
@@ -57,8 +57,8 @@ func (h MinISRHold) Risk() Risk {
 	risk := Risk{
 		Code:     "min_isr_held",
 		Severity: config.SeverityWarning,
-		Message: fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies. Otherwise Kafka would refuse writes with acks=all until they end.",
-			h.Value, h.Before),
+		Message: fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies. "+
+			"Otherwise Kafka would refuse writes with acks=all until they end.", h.Value, h.Before),
 	}
 	if h.Weakened > 0 {
 		risk.Message += fmt.Sprintf(" This weakens %s with more replicas: meanwhile, writes need only %s in sync.",

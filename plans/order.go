@@ -10,12 +10,11 @@ import (
 	"ballast/state"
 )
 
-// Order returns the steps that carry a plan out. They follow from its changes and cordons, the
-// moves in flight and the apply settings alone: plan shows them, the safety check
-// plays them through, and apply follows them.
+// Order returns the steps that carry out a plan. They follow from the plan's other fields
+// alone, so that Decode can verify them.
 //
-// Topics do not wait for one another, with one exception: deletions come after
-// all moves, or with reclaim_first before them.
+// Topics do not wait for one another, with one exception: deletions come after all moves, or
+// with reclaim_first before them.
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
@@ -30,12 +29,12 @@ func Order(p *Plan) []Step {
 	if p.Apply.ReclaimFirst {
 		o.deletions(changes)
 	}
-	flying := map[string][]*InFlight{}
+	moving := map[string][]*InFlight{}
 	for i := range inFlight {
-		flying[inFlight[i].Topic] = append(flying[inFlight[i].Topic], &inFlight[i])
+		moving[inFlight[i].Topic] = append(moving[inFlight[i].Topic], &inFlight[i])
 	}
 	for _, c := range updates(changes, inFlight) {
-		o.update(c, flying[c.Topic])
+		o.update(c, moving[c.Topic])
 	}
 	o.logDirMoves(p.LogDirMoves)
 	if !p.Apply.ReclaimFirst {
@@ -54,18 +53,20 @@ type order struct {
 	moves     []int                  // the steps that move something
 }
 
-// updates returns the changes of existing topics, by name. A topic of which only moves in
-// flight are waited for gets an empty one.
+// updates returns the changes of existing topics, sorted by name. A topic gets an empty change
+// if the plan only waits for its moves in flight.
 func updates(changes []Change, inFlight []InFlight) (out []*Change) {
 	known := map[string]bool{}
 	for i := range changes {
 		if c := &changes[i]; c.Action == Update {
-			out, known[c.Topic] = append(out, c), true
+			out = append(out, c)
+			known[c.Topic] = true
 		}
 	}
 	for _, f := range inFlight {
 		if f.Wanted && !known[f.Topic] {
-			out, known[f.Topic] = append(out, &Change{Topic: f.Topic}), true
+			out = append(out, &Change{Topic: f.Topic})
+			known[f.Topic] = true
 		}
 	}
 	slices.SortFunc(out, func(a, b *Change) int { return cmp.Compare(a.Topic, b.Topic) })
@@ -93,6 +94,9 @@ func (o *order) add(s Step, after ...int) int {
 	o.steps = append(o.steps, s)
 	return s.ID
 }
+
+// step returns the step with an id. The pointer is valid until the next add.
+func (o *order) step(id int) *Step { return &o.steps[id-1] }
 
 // need makes the step depend on the success of another one. An id of 0 is no step.
 func (s *Step) need(id int) {
@@ -130,9 +134,9 @@ func moveOf(topic string, a *Assignment) Move {
 	return Move{Topic: topic, Partition: a.Partition, Before: a.Before, After: a.After}
 }
 
-// deletions are deletion steps. So that the list of what waits for what stays
-// short, one of them waits for all moves and the others for that one; with
-// reclaim_first the last waits for the others, and all moves wait for it.
+// deletions adds the steps that delete topics. To keep waits_for short, only the first one
+// waits for all moves, and the others wait for the first. With reclaim_first, the last one
+// waits for the others, and all moves wait for the last.
 func (o *order) deletions(changes []Change) {
 	var ids []int
 	for i := range changes {
@@ -147,87 +151,103 @@ func (o *order) deletions(changes []Change) {
 		s := Step{Kind: DeleteTopic, Topic: c.Topic, MaxBytes: c.MaxBytes, AllowRemote: c.AllowRemote}
 		ids = append(ids, o.add(s, waits...))
 	}
-	if n := len(ids) - 1; n >= 0 && o.settings.ReclaimFirst {
-		o.reclaimed = ids[n]
-		o.steps[ids[n]-1].WaitsFor = append([]int(nil), ids[:n]...)
+	if len(ids) > 0 && o.settings.ReclaimFirst {
+		last := len(ids) - 1
+		o.reclaimed = ids[last]
+		o.step(o.reclaimed).WaitsFor = append([]int(nil), ids[:last]...) // nil if empty, as in a decoded plan
 	}
 }
 
-// update writes the steps of an existing topic: configs that its moves may need,
-// its moves, and after these new partitions, elections, and configs that need the
-// new replicas or delete data.
-func (o *order) update(c *Change, flying []*InFlight) {
-	var moves, added, elections []Move
-	early, late := sortConfigs(c.Config, o.settings.ReclaimFirst)
-	reassign := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.Highest()}
-	for _, f := range flying {
-		if f.Wanted {
-			moves = append(moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
-		}
+// update adds the steps of an existing topic. Configs that its moves may need come first,
+// and then the moves. New partitions, elections and the other configs come after them.
+func (o *order) update(c *Change, moving []*InFlight) {
+	early, late := splitConfigs(c.Config, o.settings.ReclaimFirst)
+	var earlyID int
+	if len(early) > 0 {
+		earlyID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
 	}
+	reassignID := o.reassign(c, moving, earlyID)
+
+	var added, elections []Move
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		switch m := moveOf(c.Topic, a); {
-		case len(a.Before) == 0:
-			added = append(added, m)
-			continue
-		case !slices.Equal(a.Before, a.After):
-			moves = append(moves, m)
-			if a.Bytes != nil {
-				reassign.Bytes += *a.Bytes
-			}
-		}
-		if needsElection(a, flying) {
+		if len(a.Before) == 0 {
+			added = append(added, moveOf(c.Topic, a))
+		} else if needsElection(a, moving) {
 			elections = append(elections, Move{Topic: c.Topic, Partition: a.Partition, Before: a.After, After: a.After})
 		}
 	}
-	first, moved := 0, 0
-	if len(early) > 0 {
-		first = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
-	}
-	if len(moves) > 0 {
-		slices.SortFunc(moves, func(a, b Move) int { return cmp.Compare(a.Partition, b.Partition) })
-		reassign.Moves = moves
-		reassign.Seconds = secondsAlone(c, reassign.Throttle)
-		if first > 0 && o.steps[first-1].Changed(state.MinISRConfig) != nil {
-			reassign.need(first) // fewer replicas need the lower value
-		}
-		moved = o.add(reassign, o.reclaimed, first)
-		o.moves = append(o.moves, moved)
-	}
 	if len(added) > 0 {
-		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, moved)
+		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, reassignID)
 	}
 	if len(elections) > 0 {
 		elect := Step{Kind: ElectLeaders, Topic: c.Topic, Moves: elections}
-		elect.need(moved)
+		elect.need(reassignID)
 		o.add(elect)
 	}
 	if len(late) > 0 {
 		last := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
-		last.need(first) // the configs were only checked together
+		last.need(earlyID) // the configs were only checked together
 		if last.Changed(state.MinISRConfig) != nil {
-			last.need(moved)
+			last.need(reassignID)
 		}
-		o.add(last, moved)
+		o.add(last, reassignID)
 	}
 }
 
-// needsElection reports whether the preferred leader of a partition may have to be
-// elected. Where the leader goes with its replica, Kafka hands over to the first of
-// the new list by itself (KIP-455); the election then only makes sure of it.
-func needsElection(a *Assignment, flying []*InFlight) bool {
+// reassign adds the step that moves a topic's partitions, after the step with configID. It
+// returns the id of the new step, or 0 if nothing moves.
+func (o *order) reassign(c *Change, moving []*InFlight, configID int) int {
+	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.Highest()}
+	for _, f := range moving {
+		if f.Wanted {
+			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
+		}
+	}
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
+			continue
+		}
+		s.Moves = append(s.Moves, moveOf(c.Topic, a))
+		if a.Bytes != nil {
+			s.Bytes += *a.Bytes
+		}
+	}
+	if len(s.Moves) == 0 {
+		return 0
+	}
+	slices.SortFunc(s.Moves, func(a, b Move) int { return cmp.Compare(a.Partition, b.Partition) })
+	s.Seconds = secondsAlone(c, s.Throttle)
+	if configID > 0 && o.step(configID).Changed(state.MinISRConfig) != nil {
+		s.need(configID) // fewer replicas need the lower value
+	}
+	id := o.add(s, o.reclaimed, configID)
+	o.moves = append(o.moves, id)
+	return id
+}
+
+// needsElection reports whether the preferred leader of a partition may have to be elected. If
+// a move removes the leader's replica, Kafka itself elects the first of the new list
+// (KIP-455). The election then only confirms that.
+func needsElection(a *Assignment, moving []*InFlight) bool {
 	if a.LeaderAfter != a.After[0] {
 		return false // the preferred one is dead
 	}
-	moving := slices.ContainsFunc(flying, func(f *InFlight) bool { return f.Partition == a.Partition })
-	return a.LeaderBefore != a.LeaderAfter || (moving && !slices.Contains(a.Before, a.LeaderBefore))
+	isMoving := slices.ContainsFunc(moving, func(f *InFlight) bool { return f.Partition == a.Partition })
+	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
+	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }
 
-// secondsAlone is how long a topic's copies take the busiest broker at a rate, if
-// nothing else is copied.
+// secondsAlone returns how long a topic's copies take the busiest broker if nothing else is
+// copied. The rate is in bytes per second. Without one, the result is 0.
 func secondsAlone(c *Change, rate int64) int64 {
-	in, out, busiest := map[state.BrokerID]int64{}, map[state.BrokerID]int64{}, int64(0)
+	if rate <= 0 {
+		return 0
+	}
+	received := map[state.BrokerID]int64{}
+	sent := map[state.BrokerID]int64{}
+	var busiest int64
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if a.Bytes == nil {
@@ -235,16 +255,13 @@ func secondsAlone(c *Change, rate int64) int64 {
 		}
 		added := state.Without(a.After, a.Before)
 		for _, b := range added {
-			in[b] += *a.Bytes / int64(len(added))
-			busiest = max(busiest, in[b])
+			received[b] += *a.Bytes / int64(len(added))
+			busiest = max(busiest, received[b])
 		}
 		if a.LeaderBefore != state.NoLeader {
-			out[a.LeaderBefore] += *a.Bytes
-			busiest = max(busiest, out[a.LeaderBefore])
+			sent[a.LeaderBefore] += *a.Bytes
+			busiest = max(busiest, sent[a.LeaderBefore])
 		}
-	}
-	if rate <= 0 {
-		return 0
 	}
 	return int64(math.Ceil(float64(busiest) / float64(rate)))
 }
@@ -252,7 +269,12 @@ func secondsAlone(c *Change, rate int64) int64 {
 // LimitsOf returns the limits that an apply block sets for moves.
 func LimitsOf(s config.Apply) schedule.Limits {
 	return schedule.Limits{
-		PerBroker: s.MaxMovesPerBroker, Partitions: s.MaxBatchPartitions, Bytes: s.MaxBatchBytes, Headroom: s.DiskHeadroom,
-		Rate: s.Highest(), Leaders: s.Elections.Count, Every: float64(s.Elections.Every),
+		PerBroker:  s.MaxMovesPerBroker,
+		Partitions: s.MaxBatchPartitions,
+		Bytes:      s.MaxBatchBytes,
+		Headroom:   s.DiskHeadroom,
+		Rate:       s.Highest(),
+		Leaders:    s.Elections.Count,
+		Every:      float64(s.Elections.Every),
 	}
 }

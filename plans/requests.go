@@ -68,20 +68,23 @@ func (r Requests) addCopy(a Address, size state.Size) {
 	}
 }
 
+// addTopic charges each copy to its cause. The topic's own address gets no request if only a
+// drain or the balance moves it.
 func (r Requests) addTopic(c *Change) {
 	own := TopicAddress(c.Topic)
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		copies := a.Copies()
 		for _, cause := range a.ChargedTo(c.Topic) {
-			r.at(cause)
+			r.at(cause) // a new leader is a request, too
 			if copies > 0 {
 				r.addCopy(cause, a.CopySize())
 			}
 		}
 	}
 	changesValues := c.Partitions != nil || c.ReplicationFactor != nil || len(c.Config) > 0
-	if r[own] != nil || c.Action != Update || changesValues || removed(c) > 0 {
+	isCharged := r[own] != nil
+	if isCharged || c.Action != Update || changesValues || droppedReplicas(c) > 0 {
 		r.at(own).Topic = c
 	}
 }
@@ -96,30 +99,4 @@ func (r Requests) addCordon(b *Broker) {
 	default:
 		r.addAction(BrokerAddress(b.ID), "lose its cordon")
 	}
-}
-
-// Copies returns how many replicas are copied. A new partition copies none.
-func (a *Assignment) Copies() int {
-	if len(a.Before) == 0 {
-		return 0
-	}
-	return len(state.Without(a.After, a.Before))
-}
-
-// CopySize returns the size of one of the copies. It is unknown if there are none.
-func (a *Assignment) CopySize() state.Size {
-	if a.Bytes == nil || a.Copies() == 0 {
-		return state.Size{}
-	}
-	return state.KnownSize(*a.Bytes / int64(a.Copies()))
-}
-
-// ChargedTo returns one address for each copy of an assignment of a topic. Without copies,
-// it returns the one address that causes the change.
-func (a *Assignment) ChargedTo(topic string) []Address {
-	causes := append([]Address(nil), a.Causes...)
-	for len(causes) < max(1, a.Copies()) {
-		causes = append(causes, TopicAddress(topic))
-	}
-	return causes
 }

@@ -4,142 +4,179 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// Stale returns what has changed in a cluster since a plan was made, so that the plan must
-// not be applied. Changes that the plan itself has made do not count. Whether brokers
-// are alive does not matter here: the gates of apply check it.
-func Stale(p *Plan, s *state.Snapshot) []string {
-	var out []string
-	differs := func(what, planned, live string) {
-		if planned != live {
-			out = append(out, fmt.Sprintf("%s: planned from %s, is now %s", what, planned, live))
-		}
-	}
-	differs("the cluster", p.Cluster.ID, s.ClusterID)
-	places := false // some replicas are not placed yet
+// Stale returns a sentence for each change in the cluster that makes a plan unsafe to apply.
+// Changes that the plan itself has made do not count. Whether brokers are alive does not
+// matter here: the gates of apply check it.
+func Stale(p *Plan, live *state.Snapshot) []string {
+	s := &staleCheck{plan: p, live: live}
+	s.compare("the cluster", p.Cluster.ID, live.ClusterID)
 	for i := range p.Changes {
-		c, t := &p.Changes[i], s.Topic(p.Changes[i].Topic)
-		switch {
-		case t != nil && c.TopicID != "" && t.ID != c.TopicID:
-			differs(fmt.Sprintf("topic %q", c.Topic), "the topic with id "+c.TopicID, "another topic of that name")
-		case c.Action == Delete:
-		case t != nil:
-			places = stalePartitions(c, t, differs) || places
-			staleConfigs(p, c, t, differs)
-		case c.Action == Create:
-			places = true
-		default:
-			differs(fmt.Sprintf("topic %q", c.Topic), "an existing topic", "deleted")
-		}
+		s.checkTopic(&p.Changes[i])
 	}
-	staleLogDirs(p, s, differs)
-	if places {
-		staleBrokers(p, s, differs)
+	s.checkLogDirs()
+	if s.placesReplicas {
+		s.checkBrokers()
 	}
-	return out
+	return s.found
 }
 
-// stalePartitions compares partitions with what the plan was made from and with what it
-// wants. It reports whether some are not as wanted yet.
-func stalePartitions(c *Change, t *state.Topic, differs func(what, planned, live string)) (places bool) {
-	n := len(t.Partitions)
-	grows := c.Partitions != nil && n != c.Partitions.After
-	if grows && (c.Action == Create || n != c.Partitions.Before) {
-		differs(fmt.Sprintf("topic %q", c.Topic), phrase.Count(c.Partitions.Before, "partition"), phrase.Count(n, "partition"))
-		return false
+// staleCheck compares what a plan assumes with a cluster.
+type staleCheck struct {
+	plan           *Plan
+	live           *state.Snapshot
+	placesReplicas bool // some replicas are not yet on their planned brokers
+	found          []string
+}
+
+// compare records a difference, unless both descriptions are equal.
+func (s *staleCheck) compare(subject, planned, live string) {
+	if planned != live {
+		s.found = append(s.found, fmt.Sprintf("%s: planned from %s, is now %s", subject, planned, live))
+	}
+}
+
+func (s *staleCheck) checkTopic(c *Change) {
+	t := s.live.Topic(c.Topic)
+	subject := TopicAddress(c.Topic).Words()
+	isRecreated := t != nil && c.TopicID != "" && t.ID != c.TopicID
+	switch {
+	case isRecreated:
+		s.compare(subject, "the topic with id "+c.TopicID, "another topic of that name")
+	case c.Action == Delete: // its step measures the topic again
+	case t != nil:
+		s.checkPartitions(subject, c, t)
+		s.checkConfigs(subject, c, t)
+	case c.Action == Create:
+		s.placesReplicas = true
+	default:
+		s.compare(subject, "an existing topic", "deleted")
+	}
+}
+
+// checkPartitions accepts each partition as it is before the change, or after it.
+func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) {
+	count := len(t.Partitions)
+	grows := c.Partitions != nil && count != c.Partitions.After
+	if grows && (c.Action == Create || count != c.Partitions.Before) {
+		s.compare(subject, phrase.Count(c.Partitions.Before, "partition"), phrase.Count(count, "partition"))
+		return
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if grows && len(a.Before) == 0 {
-			places = true
+			s.placesReplicas = true
 			continue
 		}
-		live := []state.BrokerID{}
-		if int(a.Partition) < n {
-			live = t.Partitions[a.Partition].Target()
+		var replicas []state.BrokerID
+		if int(a.Partition) < count {
+			replicas = t.Partitions[a.Partition].Target()
 		}
-		if !slices.Equal(live, a.After) {
-			differs(moveOf(c.Topic, a).Key().String(), fmt.Sprint(a.Before), fmt.Sprint(live))
-			places = true
+		if !slices.Equal(replicas, a.After) {
+			s.compare(moveOf(c.Topic, a).Key().String(), fmt.Sprint(a.Before), fmt.Sprint(replicas))
+			s.placesReplicas = true
 		}
 	}
-	return places
 }
 
-// staleConfigs compares the overrides that the plan answers for: those that it changes, and
-// those that it read and leaves.
-func staleConfigs(p *Plan, c *Change, t *state.Topic, differs func(what, planned, live string)) {
-	read, known := p.Bound.Overrides[c.Topic]
-	if c.Action == Update && (!known || t.Config == nil) {
+// checkConfigs accepts each override as it is before the change, or after it. That includes
+// the overrides that the plan keeps, but not those of other tools.
+func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
+	before, wasReadable := s.plan.Bound.Overrides[c.Topic]
+	if c.Action == Update && (!wasReadable || t.Config == nil) {
 		if len(c.Config) > 0 {
-			differs(fmt.Sprintf("topic %q", c.Topic), "readable configs", "unreadable ones")
+			s.compare(subject, "readable configs", "unreadable ones")
 		}
 		return
 	}
-	live, wanted := t.Overrides(), map[string]string{}
-	maps.Copy(wanted, read)
-	for _, k := range c.Config {
-		if delete(wanted, k.Name); k.AfterSource == state.SourceTopic && k.After != nil {
-			wanted[k.Name] = *k.After
-		}
-	}
-	same := func(key string, a, b map[string]string) bool {
-		x, inA := a[key]
-		y, inB := b[key]
-		return inA == inB && (!inA || config.SameValue(key, x, y))
-	}
-	show := func(values map[string]string, key string) string {
-		if v, ok := values[key]; ok {
-			return fmt.Sprintf("%q", v)
-		}
-		return "no override"
-	}
-	keys := maps.Clone(wanted)
-	maps.Copy(keys, read)
-	for key := range live {
-		if c.Action == Update && !config.IsForeignKey(key, p.Bound.Ignored[c.Topic]) {
-			keys[key] = ""
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		what := fmt.Sprintf("topic %q, %s", c.Topic, key)
+	after := overridesAfter(before, c.Config)
+	live := t.Overrides()
+	managed := maps.Clone(live)
+	maps.DeleteFunc(managed, func(key, _ string) bool {
+		return c.Action != Update || config.IsForeignKey(key, s.plan.Bound.Ignored[c.Topic])
+	})
+	for _, key := range keysOf(before, after, managed) {
 		switch {
-		case same(key, live, wanted):
+		case haveSameOverride(live, after, key):
 		case c.Action == Create && t.Config != nil: // somebody else has created it
-			differs(what, "no topic", "a topic with "+show(live, key))
-		case !same(key, live, read):
-			differs(what, show(read, key), show(live, key))
+			s.compare(subject+", "+key, "no topic", "a topic with "+describeOverride(live, key))
+		case !haveSameOverride(live, before, key):
+			s.compare(subject+", "+key, describeOverride(before, key), describeOverride(live, key))
 		}
 	}
 }
 
-// staleBrokers compares the registered brokers and their racks. Some clusters do not list a
-// dead broker, or not with its rack: it counts as it was.
-func staleBrokers(p *Plan, s *state.Snapshot, differs func(what, planned, live string)) {
-	show := func(registered bool, rack string) string {
-		if !registered {
-			return "not registered"
-		}
-		return fmt.Sprintf("registered in rack %q", rack)
-	}
-	planned := map[state.BrokerID]string{}
-	for _, b := range p.Bound.Brokers {
-		planned[b.ID] = b.Rack
-		now := s.Broker(b.ID)
-		if now == nil && !slices.ContainsFunc(s.Topics, func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }) {
-			differs(fmt.Sprintf("broker %d", b.ID), show(true, b.Rack), show(false, ""))
-		} else if now != nil && (now.Alive || now.Rack != "" && b.Rack != "") {
-			differs(fmt.Sprintf("broker %d", b.ID), show(true, b.Rack), show(true, now.Rack))
+func overridesAfter(before map[string]string, changes []ConfigChange) map[string]string {
+	after := map[string]string{}
+	maps.Copy(after, before)
+	for _, k := range changes {
+		if value := k.Step().After; value != nil {
+			after[k.Name] = *value
+		} else {
+			delete(after, k.Name)
 		}
 	}
-	for _, b := range s.Brokers {
-		if _, ok := planned[b.ID]; !ok {
-			differs(fmt.Sprintf("broker %d", b.ID), show(false, ""), show(true, b.Rack))
+	return after
+}
+
+func haveSameOverride(a, b map[string]string, key string) bool {
+	valueA, inA := a[key]
+	valueB, inB := b[key]
+	return inA == inB && config.SameValue(key, valueA, valueB)
+}
+
+func describeOverride(overrides map[string]string, key string) string {
+	if value, ok := overrides[key]; ok {
+		return strconv.Quote(value)
+	}
+	return "no override"
+}
+
+// checkLogDirs accepts a replica in the log dir that it moves from or to. A replica that its
+// broker does not report is left to the gates of apply.
+func (s *staleCheck) checkLogDirs() {
+	for _, m := range s.plan.LogDirMoves {
+		subject := fmt.Sprintf("%s on broker %d", m.TopicPartition, m.Broker)
+		partition := s.live.Partition(m.TopicPartition)
+		if partition == nil || !slices.Contains(partition.Replicas, m.Broker) {
+			s.compare(subject, strconv.Quote(m.From), "not on this broker")
+		} else if path := partition.LogDirs.On(m.Broker); path != "" && path != m.To {
+			s.compare(subject, strconv.Quote(m.From), strconv.Quote(path))
+		}
+	}
+}
+
+// checkBrokers compares the registered brokers and their racks. Some clusters do not list a
+// broker that is down, or not its rack. Such a broker counts as unchanged.
+func (s *staleCheck) checkBrokers() {
+	const unregistered = "not registered"
+	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }
+	planned := map[state.BrokerID]bool{}
+	for _, b := range s.plan.Bound.Brokers {
+		planned[b.ID] = true
+		subject := BrokerAddress(b.ID).Words()
+		now := s.live.Broker(b.ID)
+		if now == nil {
+			hasReplicas := slices.ContainsFunc(s.live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(b.ID) })
+			if !hasReplicas {
+				s.compare(subject, registeredIn(b.Rack), unregistered)
+			}
+			continue
+		}
+		bothRacksKnown := now.Rack != "" && b.Rack != ""
+		if now.Alive || bothRacksKnown {
+			s.compare(subject, registeredIn(b.Rack), registeredIn(now.Rack))
+		}
+	}
+	for _, b := range s.live.Brokers {
+		if !planned[b.ID] {
+			s.compare(BrokerAddress(b.ID).Words(), unregistered, registeredIn(b.Rack))
 		}
 	}
 }
