@@ -2,68 +2,95 @@ package schedule
 
 import "math"
 
-// delivered is the part of a throttle's rate that Kafka lets through.
-const delivered = 0.8
+// Unthrottled is how many bytes per second a broker is assumed to copy if nothing
+// throttles it: about what producers leave of 10 Gbit/s and common disks.
+const Unthrottled = 200_000_000
 
-// slack is how much more than it needs on average a broker may copy, since it
-// cannot be busy all the time.
-const slack = 1.25
+// throttleEfficiency is the part of a throttle's rate that Kafka lets through.
+const throttleEfficiency = 0.8
+
+// idleAllowance raises a broker's share above what it needs on average, since it cannot be
+// busy all the time.
+const idleAllowance = 1.25
 
 // minRate is the lowest throttle for a broker that copies, in bytes per
 // second: a replica fetches 1 MB at a time, and below that it copies in bursts.
 const minRate = 1_000_000
 
-// Shares returns, by broker, the part of the limit that its incoming copies need so
-// that all brokers end together: what arrives on it, against the busiest
-// broker's traffic. A share is at least 1/PerBroker, so that as many copies as
-// may run at a time can use all of what their source may send.
+// Shares returns by broker the fraction of the throttle that it needs for receiving, so that all
+// brokers finish together. A broker that receives half as many bytes as the busiest one needs
+// about half the rate. No share is below 1/perBroker, so that perBroker receivers together can
+// use the whole rate of their sender.
 func Shares(moves []*Move, brokers, perBroker int) []float64 {
-	in, out := Traffic(moves, brokers)
-	busiest := 0.0
-	for b := range in {
-		busiest = math.Max(busiest, math.Max(in[b], out[b]))
-	}
+	received, busiest := traffic(moves, brokers)
 	shares := make([]float64, brokers)
-	for b := range in {
-		shares[b] = min(1, slack/float64(max(perBroker, 1)))
+	for b := range shares {
+		share := idleAllowance / float64(max(perBroker, 1))
 		if busiest > 0 {
-			shares[b] = math.Max(shares[b], math.Min(1, slack*in[b]/busiest))
+			share = max(share, idleAllowance*received[b]/busiest)
 		}
+		shares[b] = min(1, share)
 	}
 	return shares
 }
 
-// Traffic returns how many bytes arrive on each broker and leave it. A partition of
-// unknown size counts as the mean of the known ones.
-func Traffic(moves []*Move, brokers int) (in, out []float64) {
-	sum := 0.0
-	known := 0.0
+// traffic returns the bytes that each broker receives, and the most that any broker receives or
+// sends. A partition of unknown size counts as the mean of the known ones.
+func traffic(moves []*Move, brokers int) (received []float64, busiest float64) {
+	received = make([]float64, brokers)
+	sent := make([]float64, brokers)
+	mean := meanCopySize(moves)
+	for _, m := range moves {
+		size := float64(m.Bytes)
+		if m.Bytes < 0 {
+			size = mean
+		}
+		for _, b := range m.To {
+			received[b] += size
+			if m.Source != None {
+				sent[m.Source] += size
+			}
+		}
+	}
+	for b := range brokers {
+		busiest = max(busiest, received[b], sent[b])
+	}
+	return received, busiest
+}
+
+// meanCopySize returns the mean bytes of the partitions that are copied, or 0 if no size is known.
+func meanCopySize(moves []*Move) float64 {
+	var sum, known float64
 	for _, m := range moves {
 		if m.Bytes >= 0 && len(m.To) > 0 {
 			sum += float64(m.Bytes)
 			known++
 		}
 	}
-	in = make([]float64, brokers)
-	out = make([]float64, brokers)
-	for _, m := range moves {
-		size := float64(m.Bytes)
-		if m.Bytes < 0 {
-			size = sum / math.Max(known, 1)
-		}
-		for _, b := range m.To {
-			in[b] += size
-			if m.Source != None {
-				out[m.Source] += size
-			}
-		}
-	}
-	return in, out
+	return sum / max(known, 1)
 }
 
-// RateOf returns a broker's throttle: its share of the limit, in bytes per second.
+// RateOf returns a broker's follower.replication.throttled.rate (KIP-73) for its share of a
+// limit. Both rates are bytes per second.
 func RateOf(share float64, limit int64) int64 {
-	return min(max(int64(math.Ceil(share*float64(limit))), minRate), limit)
+	rate := int64(math.Ceil(share * float64(limit)))
+	return min(max(rate, minRate), limit)
+}
+
+// lowerThrottle returns the stricter of two throttles. 0 means no throttle.
+func lowerThrottle(a, b int64) int64 {
+	if a > 0 && b > 0 {
+		return min(a, b)
+	}
+	return max(a, b)
+}
+
+// deliveredRate returns the bytes per second that Kafka copies under a throttle. 0 means no throttle.
+func deliveredRate(throttle int64) float64 {
+	if throttle <= 0 {
+		return Unthrottled
+	}
+	return float64(throttle) * throttleEfficiency
 }
 
 // catchUpRate returns how fast a copy catches up at a rate while producers write to its partition, in
@@ -72,7 +99,7 @@ func RateOf(share float64, limit int64) int64 {
 func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	lost := float64(writeRate)
 	if throttled {
-		lost *= 1 - delivered
+		lost *= 1 - throttleEfficiency
 	}
 	return max(rate-lost, rate/10)
 }
@@ -80,5 +107,11 @@ func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 // CopySeconds returns how long one copy takes alone. Rates are bytes per second, and a throttle
 // of 0 means unthrottled.
 func CopySeconds(bytes, throttle, writeRate int64) float64 {
-	return float64(bytes) / catchUpRate(rate(throttle, 0), writeRate, throttle > 0)
+	return float64(bytes) / catchUpRate(deliveredRate(throttle), writeRate, throttle > 0)
+}
+
+// minSeconds returns how long the busiest broker needs under a throttle. No order is faster.
+func minSeconds(moves []*Move, brokers int, throttle int64) float64 {
+	_, busiest := traffic(moves, brokers)
+	return busiest / deliveredRate(throttle)
 }

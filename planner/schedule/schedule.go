@@ -3,260 +3,274 @@ package schedule
 import (
 	"cmp"
 	"math"
+	"slices"
 )
 
 // None is the source of a move without a live leader.
 const None = -1
 
-// Move is a partition's move as far as time and disk space go. Brokers are
-// numbered from 0.
+// Move is the reassignment of one partition. Each new replica is one copy from the leader.
+// Brokers are numbered from 0.
 type Move struct {
-	Bytes     int64   // that each new replica copies; -1 if unknown
-	Arrived   int64   // of these, of a move in flight
-	WriteRate int64   // bytes per second that producers add, if known
-	Source    int32   // the leader that they copy from, or None
+	Bytes     int64   // size of each copy; -1 if unknown
+	Arrived   int64   // the part of Bytes that a move in flight has already copied
+	WriteRate int64   // bytes per second that producers add; 0 if unknown
+	Source    int32   // the leader, or None
 	To        []int32 // brokers that get a replica
 	From      []int32 // brokers whose replica is removed at the end
 	NewLeader bool    // the present leader's replica is removed, so another one takes over
 	Urgent    bool    // the partition gets more live replicas than it has
-	Live      int     // and has this many
+	Live      int     // live replicas before the move
 }
 
-// left returns the bytes that each new replica must still copy.
-func (m *Move) left() int64 { return max(m.Bytes-m.Arrived, 0) }
+// size returns the bytes of each copy, or 0 if they are unknown.
+func (m *Move) size() int64 { return max(m.Bytes, 0) }
 
-// Compare orders moves as they begin: those of partitions short of replicas first, the
-// fewer they have the earlier, then the largest.
+// remaining returns the bytes that each new replica must still copy.
+func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
+
+// Compare orders moves as they start. Urgent ones come first, those with the fewest live replicas
+// before others. Then the largest come first, so that no long copy is left for the end.
 func Compare(a, b *Move) int {
-	live := func(m *Move) int {
+	priority := func(m *Move) int {
 		if m.Urgent {
 			return m.Live
 		}
 		return math.MaxInt
 	}
-	return cmp.Or(cmp.Compare(live(a), live(b)), cmp.Compare(b.Bytes, a.Bytes))
+	return cmp.Or(cmp.Compare(priority(a), priority(b)), cmp.Compare(b.Bytes, a.Bytes))
 }
 
-// Limits says how much can be in flight at the same time.
+// Limits says how much can be in flight at the same time. A small copy ends within a round, so
+// PerBroker and Bytes never hold it back.
 type Limits struct {
-	PerBroker  int     // large copies onto one broker, and off one broker
-	Partitions int     // partitions
-	Bytes      int64   // bytes onto one broker, and off one broker; a larger copy goes alone
-	Headroom   float64 // free disk space wanted, as a multiple of what arrives
-	Rate       int64   // bytes per second and broker; 0 if there is no throttle
-	Leaders    int     // leader changes that may begin per interval
+	PerBroker  int     // large copies that one broker receives, and that it sends
+	Partitions int     // moves in the whole cluster
+	Bytes      int64   // bytes that one broker receives, and that it sends; a larger copy goes alone
+	Headroom   float64 // free disk space that a copy needs, as a multiple of its size
+	Rate       int64   // the throttle, in bytes per second and broker; 0 if there is none
+	Leaders    int     // leader changes that can start per interval
 	Every      float64 // the length of that interval in seconds
 }
 
-// smallWithoutRate is how many bytes of small copies may be in flight per broker
-// if there is no throttle.
-const smallWithoutRate = 50_000_000
-
-// bytesPerSecond returns what a broker copies in one second.
-func (l Limits) bytesPerSecond() int64 {
-	if l.Rate > 0 {
-		return l.Rate
-	}
-	return smallWithoutRate
-}
-
-// side is what is in flight onto a broker, or off it.
-type side struct {
-	large int32   // copies that use a slot
-	small int64   // bytes of those that use none
-	bytes int64   // of all
-	ends  []int32 // the brokers at the other end of each copy
-}
-
-// Window is what is in flight, and what else there is room for.
+// Window counts the moves in flight, and decides which others fit beside them.
 type Window struct {
 	Limits
-	// LeaderChanges is how many leaders may still change in the present interval.
+	// LeaderChanges is how many leaders can still change in the present interval.
 	LeaderChanges int
-	// Seconds is how much time is left for a copy; 0 if there is no end.
+	// Seconds is how much time is left for a copy; 0 if there is no deadline.
 	Seconds float64
-	// PollSeconds is the time until moves are chosen again, if that is long.
+	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
-
-	// Shares are the parts of the limit at which brokers copy; nil: all of it.
+	// Shares is the result of [Shares]. If it is nil, each broker receives at the full Rate.
 	Shares []float64
 
-	free       []int64 // bytes of disk space by broker; -1 if unknown
-	in, out    []side
+	free       []int64     // by broker: bytes of disk space; -1 if unknown
+	in, out    []transfers // by broker: what it receives, and what it sends
 	partitions int
 }
 
-// NewWindow has nothing in flight. Free is the disk space by broker, -1 if it
-// is unknown, and is changed as moves are added.
-func NewWindow(l Limits, free []int64) *Window {
-	return &Window{Limits: l, LeaderChanges: math.MaxInt, free: free, in: make([]side, len(free)), out: make([]side, len(free))}
+// transfers is the copies in flight that a broker receives, or those that it sends.
+type transfers struct {
+	peers       []int32 // by copy: the broker at the other end
+	bytes       int64
+	smallBytes  int64 // the part of bytes in small copies
+	largeCopies int
 }
 
-// Add counts a move that is in flight.
+func (t *transfers) add(peer int32, bytes int64, isSmall bool) {
+	t.peers = append(t.peers, peer)
+	t.bytes += bytes
+	if isSmall {
+		t.smallBytes += bytes
+	} else {
+		t.largeCopies++
+	}
+}
+
+// NewWindow returns a window with nothing in flight. free is the disk space by broker in bytes,
+// or -1 if it is unknown.
+func NewWindow(l Limits, free []int64) *Window {
+	w := &Window{Limits: l, in: make([]transfers, len(free)), out: make([]transfers, len(free))}
+	w.reset(free)
+	return w
+}
+
+// reset forgets all moves in flight. It reuses the memory, since a simulation has many rounds.
+func (w *Window) reset(free []int64) {
+	w.LeaderChanges = math.MaxInt
+	w.partitions = 0
+	w.free = append(w.free[:0], free...)
+	for b := range free {
+		w.in[b] = transfers{peers: w.in[b].peers[:0]}
+		w.out[b] = transfers{peers: w.out[b].peers[:0]}
+	}
+}
+
+// Add counts a move that is in flight, and reserves its disk space.
 func (w *Window) Add(m *Move) {
 	w.partitions++
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
-	size := m.left()
-	small := w.small(m)
-	take := func(s *side, other int32) {
-		s.ends = append(s.ends, other)
-		s.bytes += size
-		if small {
-			s.small += size
-		} else {
-			s.large++
-		}
-	}
+	bytes := m.remaining()
+	reserved := int64(float64(bytes) * max(w.Headroom, 1))
+	isSmall := w.isSmall(m)
 	for _, b := range m.To {
-		take(&w.in[b], m.Source)
+		w.in[b].add(m.Source, bytes, isSmall)
 		if m.Source != None {
-			take(&w.out[m.Source], b)
+			w.out[m.Source].add(b, bytes, isSmall)
 		}
-	}
-	for _, b := range m.To {
 		if w.free[b] >= 0 {
-			w.free[b] = max(0, w.free[b]-int64(float64(m.left())*max(w.Headroom, 1)))
+			w.free[b] = max(0, w.free[b]-reserved)
 		}
 	}
 }
 
-// small reports whether a move's copies, with the small ones in flight, take
-// every broker concerned less than a round.
-func (w *Window) small(m *Move) bool {
-	if m.Bytes < 0 {
-		return false
-	}
-	for _, b := range m.To {
-		if w.in[b].small+m.Bytes > w.bytesPerRound() {
-			return false
+// Start chooses the moves that start now, counts them as in flight, and returns their indexes.
+// Pass the waiting moves in the order of [Compare].
+//
+// Idle receivers are served first. A broker gets only enough large copies to keep it busy: more
+// would share its rate, and occupy senders that other brokers wait for.
+func (w *Window) Start(waiting []*Move) (chosen []int) {
+	started := make([]bool, len(waiting))
+	for _, needsCopy := range []func(int32) bool{w.isIdle, w.isUnderused} {
+		for i, m := range waiting {
+			if w.partitions >= w.Partitions {
+				return chosen
+			}
+			if started[i] {
+				continue
+			}
+			isUseful := len(m.To) == 0 || w.isSmall(m) || slices.ContainsFunc(m.To, needsCopy)
+			if isUseful && w.fits(m) {
+				w.Add(m)
+				started[i] = true
+				chosen = append(chosen, i)
+			}
 		}
 	}
-	return m.Source == None || w.out[m.Source].small+m.Bytes*int64(len(m.To)) <= w.bytesPerRound()
+	return chosen
 }
 
-// bytesPerRound returns what a broker copies until moves are chosen again, or in a second if that is more.
-func (w *Window) bytesPerRound() int64 {
-	return int64(max(1, w.PollSeconds) * float64(w.bytesPerSecond()))
-}
-
-// fits reports whether there is room for a move now.
+// fits reports whether the limits of leader changes, disks, brokers and time allow a move now.
 func (w *Window) fits(m *Move) bool {
-	if w.partitions >= w.Partitions || (m.NewLeader && w.LeaderChanges <= 0) {
+	if m.NewLeader && w.LeaderChanges <= 0 {
 		return false
 	}
 	if len(m.To) == 0 {
 		return true
 	}
-	if _, lacks := w.Lacks(m); lacks {
+	if w.brokerWithoutSpace(m) != None {
 		return false
 	}
-	small := w.small(m)
-	if !small && m.Source != None && !w.hasSlots(&w.out[m.Source], m, len(m.To)) {
+	if !w.isSmall(m) && !w.fitsBrokerLimits(m) {
 		return false
+	}
+	return w.Seconds <= 0 || w.estimateSeconds(m) <= w.Seconds
+}
+
+// isSmall reports whether the brokers of a move can finish it within a round, together with
+// their other small copies.
+func (w *Window) isSmall(m *Move) bool {
+	if m.Bytes < 0 {
+		return false
+	}
+	perRound := w.fullRate()
+	if w.PollSeconds > 1 {
+		perRound *= w.PollSeconds
 	}
 	for _, b := range m.To {
-		if !small && !w.hasSlots(&w.in[b], m, 1) {
+		if w.in[b].smallBytes+m.Bytes > int64(perRound) {
 			return false
 		}
 	}
-	return w.Seconds <= 0 || w.endsIn(m) <= w.Seconds
+	return m.Source == None || w.out[m.Source].smallBytes+m.Bytes*int64(len(m.To)) <= int64(perRound)
 }
 
-// hasSlots reports whether one side of a broker has room for n large copies.
-func (w *Window) hasSlots(s *side, m *Move, n int) bool {
-	if s.large == 0 && s.bytes == s.small {
-		return true
+// fitsBrokerLimits reports whether the sender and all receivers can take a large move.
+func (w *Window) fitsBrokerLimits(m *Move) bool {
+	canTake := func(t *transfers, copies int) bool {
+		if t.largeCopies == 0 {
+			return true // otherwise a move that exceeds a limit by itself would never start
+		}
+		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
 	}
-	return int(s.large)+n <= w.PerBroker && s.bytes+int64(n)*max(m.Bytes, 0) <= w.Bytes
-}
-
-// Lacks returns the first broker without the disk space for a move.
-func (w *Window) Lacks(m *Move) (broker int32, lacks bool) {
 	for _, b := range m.To {
-		if w.free[b] >= 0 && float64(w.free[b]) < float64(max(m.Bytes, 0))*w.Headroom {
-			return b, true
+		if !canTake(&w.in[b], 1) {
+			return false
 		}
 	}
-	return None, false
+	return m.Source == None || canTake(&w.out[m.Source], len(m.To))
 }
 
-// endsIn estimates the seconds that a move takes, given those in flight.
-func (w *Window) endsIn(m *Move) float64 {
+// brokerWithoutSpace returns the first receiver that lacks the disk space for a move, or None.
+func (w *Window) brokerWithoutSpace(m *Move) int32 {
+	for _, b := range m.To {
+		if w.free[b] >= 0 && float64(w.free[b]) < float64(m.size())*w.Headroom {
+			return b
+		}
+	}
+	return None
+}
+
+// estimateSeconds returns how long the brokers of a move need for it and for their copies in
+// flight. Without a throttle their speed is unknown, and it returns 0.
+func (w *Window) estimateSeconds(m *Move) float64 {
 	if w.Rate <= 0 {
 		return 0
 	}
-	most := int64(0)
-	for _, b := range m.To {
-		most = max(most, w.in[b].bytes+m.Bytes)
-	}
+	seconds := 0.0
 	if m.Source != None {
-		most = max(most, w.out[m.Source].bytes+int64(len(m.To))*m.Bytes)
+		sent := w.out[m.Source].bytes + int64(len(m.To))*m.size()
+		seconds = float64(sent) / deliveredRate(w.Rate)
 	}
-	return float64(most) / (delivered * float64(w.Rate))
+	for _, b := range m.To {
+		received := w.in[b].bytes + m.size()
+		seconds = max(seconds, float64(received)/deliveredRate(w.Rate))
+	}
+	return seconds
 }
 
-// Start picks from the open moves, in their order, those that begin now, and counts
-// them as in flight. It returns their indexes. Idle receivers come first. A broker gets only
-// enough copies to keep it busy: more would share its rate, and occupy senders that other
-// brokers wait for.
-func (w *Window) Start(open []*Move) (begin []int) {
-	begun := make([]bool, len(open))
-	for _, onlyIdle := range []bool{true, false} {
-		for i, m := range open {
-			if w.partitions >= w.Partitions {
-				return begin
-			}
-			if !begun[i] && w.usesSpareRate(m, onlyIdle) && w.fits(m) {
-				w.Add(m)
-				begun[i] = true
-				begin = append(begin, i)
-			}
-		}
-	}
-	return begin
-}
+// isIdle reports whether a broker receives nothing.
+func (w *Window) isIdle(b int32) bool { return w.in[b].bytes == 0 }
 
 // backlogSeconds is for how long a broker should have copies in flight, so that it is
 // still busy when the next ones are chosen.
 const backlogSeconds = 3
 
-// usesSpareRate reports whether one of the move's brokers could copy more than it does.
-func (w *Window) usesSpareRate(m *Move, onlyIdle bool) bool {
-	if len(m.To) == 0 || w.small(m) {
-		return true
-	}
-	for _, b := range m.To {
-		idle := w.in[b].bytes == 0
-		if idle || (!onlyIdle && w.underused(b)) {
-			return true
-		}
-	}
-	return false
+// isUnderused reports whether a broker receives less than it could, or will soon run out of copies.
+func (w *Window) isUnderused(b int32) bool {
+	rate := w.fullRate() * w.share(b)
+	backlog := int64(max(backlogSeconds, 2*w.PollSeconds) * rate)
+	return w.isIdle(b) || w.in[b].bytes < backlog || w.offeredRate(b) < rate
 }
 
-// underused reports whether a broker copies below its rate, or will soon run out of copies.
-func (w *Window) underused(b int32) bool {
-	backlog := int64(max(backlogSeconds, 2*w.PollSeconds) * w.rate(b))
-	return w.inflow(b) < w.rate(b) || w.in[b].bytes < backlog
-}
-
-// rate returns how many bytes per second a broker can copy.
-func (w *Window) rate(b int32) float64 {
-	if w.Shares == nil {
-		return float64(w.bytesPerSecond())
-	}
-	return w.Shares[b] * float64(w.bytesPerSecond())
-}
-
-// inflow is how many bytes per second would arrive on a broker without its own limit.
-func (w *Window) inflow(b int32) float64 {
-	sum := 0.0
-	for _, s := range w.in[b].ends {
-		if s != None {
-			sum += float64(w.bytesPerSecond()) / float64(len(w.out[s].ends))
+// offeredRate returns the bytes per second that senders have for a broker, if each divides its
+// rate equally among its copies.
+func (w *Window) offeredRate(b int32) (sum float64) {
+	for _, sender := range w.in[b].peers {
+		if sender != None {
+			sum += w.fullRate() / float64(len(w.out[sender].peers))
 		}
 	}
 	return sum
+}
+
+// fullRate returns the throttle in bytes per second. Without one it assumes slow brokers, so
+// that few copies count as small.
+func (w *Window) fullRate() float64 {
+	const cautiousRate = 50_000_000
+	if w.Rate > 0 {
+		return float64(w.Rate)
+	}
+	return cautiousRate
+}
+
+// share returns the fraction of the throttle at which a broker receives.
+func (w *Window) share(b int32) float64 {
+	if w.Shares == nil {
+		return 1
+	}
+	return w.Shares[b]
 }

@@ -10,8 +10,8 @@ const gb = 1_000_000_000
 
 var limits = Limits{PerBroker: 5, Partitions: 1000, Bytes: 500 * gb, Headroom: 1.2, Rate: 50_000_000, Leaders: 1000, Every: 1}
 
-// roomy are brokers with disks of unknown size.
-func roomy(n int) []Broker {
+// unknownDisks returns brokers with disks of unknown size.
+func unknownDisks(n int) []Broker {
 	out := make([]Broker, n)
 	for i := range out {
 		out[i].Free = -1
@@ -32,7 +32,7 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 		"mixed":  func() int64 { return int64(r.Float64() * 2 * gb) },
 		"skewed": func() int64 { return int64(r.ExpFloat64() * r.ExpFloat64() * gb) },
 	}
-	two := func(n int) (int32, int32, int32) {
+	threeBrokers := func(n int) (int32, int32, int32) {
 		p := r.Perm(n)
 		return int32(p[0]), int32(p[1]), int32(p[2])
 	}
@@ -43,8 +43,8 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 		"6 brokers become 9":        {9, 300, func(n int64) *Move { return copyOf(n, int32(r.Intn(6)), int32(6+r.Intn(3))) }},
 		"270 brokers become 300":    {300, 60000, func(n int64) *Move { return copyOf(n, int32(r.Intn(270)), int32(270+r.Intn(30))) }},
 		"one of 50 drains, RF 1":    {50, 1000, func(n int64) *Move { return copyOf(n, 0, int32(1+r.Intn(49))) }},
-		"RF is raised from 1 to 3":  {6, 300, func(n int64) *Move { a, b, c := two(6); return copyOf(n, a, b, c) }},
-		"everything is rebalanced":  {12, 500, func(n int64) *Move { a, b, _ := two(12); return copyOf(n, a, b) }},
+		"RF is raised from 1 to 3":  {6, 300, func(n int64) *Move { a, b, c := threeBrokers(6); return copyOf(n, a, b, c) }},
+		"everything is rebalanced":  {12, 500, func(n int64) *Move { a, b, _ := threeBrokers(12); return copyOf(n, a, b) }},
 		"one of 50 drains, RF 3":    {50, 1000, func(n int64) *Move { return copyOf(n, int32(r.Intn(3)*r.Intn(17)), int32(40+r.Intn(10))) }},
 		"a single partition of 300": {6, 300, func(n int64) *Move { return copyOf(n/300, 1, int32(2+r.Intn(4))) }},
 	} {
@@ -54,11 +54,11 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 			longest := 0.0
 			for range c.moves {
 				m := c.move(size())
-				moves, longest = append(moves, m), max(longest, float64(m.Bytes)/float64(limits.Rate)/delivered)
+				moves, longest = append(moves, m), max(longest, float64(m.Bytes)/float64(limits.Rate)/throttleEfficiency)
 			}
 			slices.SortStableFunc(moves, Compare)
-			p := Simulate(moves, limits, roomy(c.brokers))
-			least := max(MinSeconds(moves, c.brokers, limits.Rate), longest)
+			p := Simulate(moves, limits, unknownDisks(c.brokers))
+			least := max(minSeconds(moves, c.brokers, limits.Rate), longest)
 			if ratio := p.Seconds / least; ratio < 0.99 || ratio > 1.15 {
 				t.Errorf("%s, %s sizes: %.0f s, and the busiest broker needs %.0f: %.2f", name, kind, p.Seconds, least, ratio)
 			}
@@ -87,7 +87,7 @@ func TestALargeCopyGoesAlone(t *testing.T) {
 	}
 }
 
-func TestSpaceIsWantedForAllThatArrives(t *testing.T) {
+func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 	moves := []*Move{copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1)}
 	p := Simulate(moves, limits, []Broker{{Free: -1}, {Free: 13 * gb}})
 	if len(p.Blocked) != 1 || !p.Tight[1] || p.Free[1] != 3*gb {
@@ -112,26 +112,26 @@ func TestLeadersChangeAFewAtATime(t *testing.T) {
 		m.NewLeader = true
 		moves = append(moves, m)
 	}
-	if p := Simulate(moves, l, roomy(2)); p.Seconds < 30 || p.Seconds > 31 || p.Requests != 4 {
+	if p := Simulate(moves, l, unknownDisks(2)); p.Seconds < 30 || p.Seconds > 31 || p.Requests != 4 {
 		t.Errorf("%+v", p)
 	}
 }
 
-func TestAThrottleThatIsThereAlreadyHoldsCopies(t *testing.T) {
+func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 	l := limits
 	l.Rate = 0
 	moves := []*Move{copyOf(gb, 0, 1)}
-	brokers := roomy(2)
+	brokers := unknownDisks(2)
 	if p := Simulate(moves, l, brokers); p.Seconds != gb/Unthrottled {
 		t.Errorf("without a throttle: %+v", p)
 	}
 	brokers[0].Out = 10_000_000
-	if p := Simulate(moves, l, brokers); p.Seconds != gb/10_000_000/delivered {
+	if p := Simulate(moves, l, brokers); p.Seconds != gb/10_000_000/throttleEfficiency {
 		t.Errorf("%+v", p)
 	}
 }
 
-// Leader changes are limited per interval. A large plan is played in longer steps than
+// Leader changes are limited per interval. A large plan is simulated in longer steps than
 // that, and each step has the leader changes of all its intervals.
 func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
 	var moves []*Move
@@ -142,7 +142,7 @@ func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
 	}
 	l := limits
 	l.Leaders, l.Every = 50, 10
-	p, least := Simulate(moves, l, roomy(60)), MinSeconds(moves, 60, l.Rate)
+	p, least := Simulate(moves, l, unknownDisks(60)), minSeconds(moves, 60, l.Rate)
 	if p.Seconds > 1.2*least {
 		t.Errorf("%.0f s, the busiest broker needs %.0f", p.Seconds, least)
 	}
