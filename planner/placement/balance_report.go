@@ -152,9 +152,10 @@ func (b *balancer) racksForbidShares(m Measure) bool {
 
 // heaviestPartition returns the partition with the highest load of a measure.
 func (m *model) heaviestPartition(measure Measure) *partition {
+	load := func(p *partition) float64 { return p.loadWith(len(p.brokers))[measure] }
 	heaviest := &m.partitions[0]
 	for i := range m.partitions {
-		if p := &m.partitions[i]; p.loadWith(len(p.brokers))[measure] > heaviest.loadWith(len(heaviest.brokers))[measure] {
+		if p := &m.partitions[i]; load(p) > load(heaviest) {
 			heaviest = p
 		}
 	}

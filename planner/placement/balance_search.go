@@ -5,21 +5,22 @@ import (
 	"slices"
 )
 
-// A gauge outside of its band pays a penalty. A step is taken if it saves more in penalties than
-// it costs. Rates start so low that only leader changes pay, and rise for each gauge that stays
+// The search is a penalty method. A gauge outside of its band pays a penalty: about the square of
+// the distance, times a multiplier. A step is taken if it saves more in penalties than it costs.
+// Multipliers start so low that only leader changes pay, and rise for each gauge that stays
 // outside. So moves follow in the order of their gain per byte. Costs count from the cluster as
 // it is: undoing a step refunds it, and sending a copy elsewhere is free.
 
-// Rates of penalties. Copying an average broker costs about 1.
+// Multipliers of penalties. Copying an average broker costs about 1.
 const (
-	initialRate      = 0.01
-	compromiseRate   = 1_000 // the highest if the bands are out of reach
-	maxRate          = 30_000
-	rateGrowth       = 1.3 // per round
-	fullDiskPriority = 20  // raises the ceiling for a disk that is nearly full
-	// minRateRatio keeps every rate near the highest. Otherwise a heavy partition is handed
-	// from one broker with a low rate to the next.
-	minRateRatio = 0.02
+	initialMultiplier    = 0.01
+	compromiseMultiplier = 1_000 // the highest if the bands are out of reach
+	maxMultiplier        = 30_000
+	multiplierGrowth     = 1.3 // per round
+	fullDiskPriority     = 20  // raises the ceiling for a disk that is nearly full
+	// minMultiplierRatio keeps every multiplier near the highest. Otherwise a heavy partition is handed
+	// from one broker with a low multiplier to the next.
+	minMultiplierRatio = 0.02
 )
 
 const (
@@ -31,7 +32,7 @@ const (
 // penalty returns what the gauge pays at a load.
 func (g *gauge) penalty(load float64) float64 {
 	d := g.band.outside(load) * g.perShare
-	return g.rate * d * (d + linearPenalty)
+	return g.multiplier * d * (d + linearPenalty)
 }
 
 // penaltyChange returns how much more the gauge pays with more load, or with less.
@@ -46,20 +47,20 @@ func (g *gauge) slope() float64 {
 	if d == 0 {
 		return 0
 	}
-	return math.Copysign(g.rate*(2*d+linearPenalty)*g.perShare, g.load-g.band.low)
+	return math.Copysign(g.multiplier*(2*d+linearPenalty)*g.perShare, g.load-g.band.low)
 }
 
-// descend searches with rates from firstRate up to ceiling. It reports whether all gauges end
+// descend searches with multipliers from firstMultiplier up to ceiling. It reports whether all gauges end
 // within their bands.
-func (b *balancer) descend(firstRate, ceiling float64) bool {
-	b.updateRates(func(_ int16, m Measure, _ *gauge) float64 { return min(firstRate, ceiling*importance[m]) })
+func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
+	b.updateMultipliers(func(_ int16, m Measure, _ *gauge) float64 { return min(firstMultiplier, ceiling*importance[m]) })
 	return b.takeSteps(ceiling)
 }
 
-// takeSteps gives each item its best step and raises the rates, round after round.
+// takeSteps gives each item its best step and raises the multipliers, round after round.
 func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 	const swapEvery = 3       // rounds; looking for swaps is slow
-	const minProgress = 0.002 // of the excess per round, once the rates are at the ceiling
+	const minProgress = 0.002 // of the excess per round, once the multipliers are at the ceiling
 	rising := true
 	for round := range maxRounds {
 		before := b.excess().sum()
@@ -72,7 +73,7 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 			return true
 		}
 		wasRising := rising
-		rising = b.raiseRates(ceiling)
+		rising = b.raiseMultipliers(ceiling)
 		if !wasRising && !rising && stalled() {
 			break
 		}
@@ -134,44 +135,44 @@ func (b *balancer) findUnderloaded() {
 	}
 }
 
-// raiseRates raises the rate of each gauge outside of its band. It reports whether any rose.
-func (b *balancer) raiseRates(ceiling float64) (rose bool) {
+// raiseMultipliers raises the multiplier of each gauge outside of its band. It reports whether any rose.
+func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 	highest := 0.0
-	b.updateRates(func(broker int16, m Measure, g *gauge) float64 {
-		rate := g.rate
+	b.updateMultipliers(func(broker int16, m Measure, g *gauge) float64 {
+		multiplier := g.multiplier
 		limit := ceiling * importance[m]
-		if m == DiskUse && b.disks[broker].pressureAtEnd(0) > roomy {
+		if m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyFree {
 			limit *= fullDiskPriority
 		}
-		if g.distance(g.load) > 0 && rate < limit {
-			rate = min(rate*rateGrowth, limit)
+		if g.distance(g.load) > 0 && multiplier < limit {
+			multiplier = min(multiplier*multiplierGrowth, limit)
 			rose = true
 		}
-		highest = max(highest, rate)
-		return rate
+		highest = max(highest, multiplier)
+		return multiplier
 	})
-	b.updateRates(func(_ int16, _ Measure, g *gauge) float64 { return max(g.rate, highest*minRateRatio) })
+	b.updateMultipliers(func(_ int16, _ Measure, g *gauge) float64 { return max(g.multiplier, highest*minMultiplierRatio) })
 	return rose
 }
 
-// updateRates sets the rate of every gauge that is balanced.
-func (b *balancer) updateRates(rate func(broker int16, m Measure, g *gauge) float64) {
+// updateMultipliers sets the multiplier of every gauge that is balanced.
+func (b *balancer) updateMultipliers(multiplier func(broker int16, m Measure, g *gauge) float64) {
 	for _, broker := range b.usable {
 		for _, m := range b.Balance.Measures {
 			g := &b.gauges[broker][m]
-			g.rate = rate(broker, m, g)
+			g.multiplier = multiplier(broker, m, g)
 		}
 	}
 }
 
-// undoDoubtfulSteps lowers the rates, so that the least useful steps are undone, and searches
+// undoMarginalSteps lowers the multipliers, so that the least useful steps are undone, and searches
 // again. It keeps the result if that is within the bands and cheaper.
-func (b *balancer) undoDoubtfulSteps() {
-	const rateCut = 30
+func (b *balancer) undoMarginalSteps() {
+	const multiplierCut = 30
 	first := b.save()
 	firstCost := b.totalCost()
-	b.updateRates(func(_ int16, _ Measure, g *gauge) float64 { return g.rate / rateCut })
-	if !b.takeSteps(maxRate) || b.totalCost() >= firstCost {
+	b.updateMultipliers(func(_ int16, _ Measure, g *gauge) float64 { return g.multiplier / multiplierCut })
+	if !b.takeSteps(maxMultiplier) || b.totalCost() >= firstCost {
 		b.restore(first)
 	}
 }
@@ -182,7 +183,7 @@ func (b *balancer) undoDoubtfulSteps() {
 func (b *balancer) centerTraffic(aim loads) {
 	const rounds = 5
 	const centerAim = 0.3
-	const gentleRate = 3
+	const gentleMultiplier = 3
 	const heavy = 0.1 // of an average broker's load
 	if b.noise() == 0 || len(b.items) == 0 || b.items[0].heaviness < heavy {
 		return
@@ -193,11 +194,11 @@ func (b *balancer) centerTraffic(aim loads) {
 	centered := aim
 	centered[NetworkOut] = centerAim // leader changes are enough for it
 	b.setBands(centered)
-	b.updateRates(func(_ int16, m Measure, _ *gauge) float64 {
+	b.updateMultipliers(func(_ int16, m Measure, _ *gauge) float64 {
 		if m == NetworkOut {
-			return gentleRate
+			return gentleMultiplier
 		}
-		return maxRate
+		return maxMultiplier
 	})
 	for range rounds {
 		b.stepAll()

@@ -8,7 +8,8 @@ import (
 // Rules can forbid equal shares: a small rack carries more per broker, a broker class has its
 // own topics, and undeclared topics do not move. The search must not chase what it cannot
 // reach. So this file finds the most even load that the rules allow if partitions could be
-// split at will (a fractional relaxation), by water-filling.
+// split at will (a fractional relaxation), by water-filling: load is poured onto the brokers
+// that can carry it, and always raises the lowest level. A level is load divided by share.
 
 // pool is the load of all partitions with the same rules.
 type pool struct {
@@ -51,7 +52,12 @@ func (b *balancer) pools() []pool {
 	index := map[rules]int{}
 	for i := range b.items {
 		it := &b.items[i]
-		key := rules{it.topic.brokerSet, &it.bounds[0], len(it.brokers), b.leaderRank(it.topic, it.leader)}
+		key := rules{
+			brokers:    it.topic.brokerSet,
+			bounds:     &it.bounds[0],
+			replicas:   len(it.brokers),
+			leaderRank: b.leaderRank(it.topic, it.leader),
+		}
 		at, ok := index[key]
 		if !ok {
 			at = len(pools)
@@ -88,7 +94,8 @@ func (b *balancer) newBasin(p pool, m Measure) *basin {
 			out.total = load
 			bound.Lo = 0
 		}
-		out.racks = append(out.racks, rackBasin{bounds: band{load * float64(bound.Lo), load * float64(bound.Hi)}, perBroker: load})
+		bounds := band{low: load * float64(bound.Lo), high: load * float64(bound.Hi)}
+		out.racks = append(out.racks, rackBasin{bounds: bounds, perBroker: load})
 	}
 	for _, broker := range t.Eligible {
 		g := &b.gauges[broker][m]
@@ -162,7 +169,7 @@ func (r *rackBasin) boundedIntake(level float64) float64 {
 // findLevel returns the level at which a rising function reaches amount, by bisection.
 func findLevel(amount float64, intake func(level float64) float64) float64 {
 	const steps = 40
-	levels := band{0, 1 << 16}
+	levels := band{low: 0, high: 1 << 16}
 	for range steps {
 		middle := (levels.low + levels.high) / 2
 		if intake(middle) < amount {

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"math"
 	"slices"
 )
 
@@ -10,6 +9,11 @@ type step struct {
 	*item
 	from, to  int16 // both none if no replica moves
 	newLeader int16 // can be the present one
+}
+
+// leaderStep returns the step that only changes the preferred leader.
+func (it *item) leaderStep(newLeader int16) step {
+	return step{item: it, from: none, to: none, newLeader: newLeader}
 }
 
 func (s step) movesReplica() bool { return s.from != none }
@@ -47,7 +51,7 @@ func (it *item) leaderCost(broker int16) float64 {
 
 // replicaCost returns the cost of ending with a replica on a broker.
 func (it *item) replicaCost(broker int16) float64 {
-	if it.wasOn(broker) {
+	if has(it.oldBrokers, broker) {
 		return 0
 	}
 	return it.copyCost
@@ -80,23 +84,23 @@ func (b *balancer) leaderPrice(it *item, broker int16, sign float64) float64 {
 // of penalties. Replicas and leaders have separate measures, so their prices add up.
 type stepFinder struct {
 	*balancer
-	it           *item
-	best         step
-	bestPrice    float64
-	resignPrice  float64   // of taking the leadership from the present leader
-	leaderPrices []float64 // by replica: of making it the leader
+	it            *item
+	best          step
+	bestPrice     float64
+	handoverPrice float64   // of taking the leadership from the present leader
+	leaderPrices  []float64 // by replica: of making it the leader
 }
 
 // bestStep returns the step of an item that gains most, if any gains.
 func (b *balancer) bestStep(it *item) (step, bool) {
-	f := stepFinder{balancer: b, it: it, bestPrice: -roundingError, resignPrice: b.leaderPrice(it, it.leader, loses)}
+	f := stepFinder{balancer: b, it: it, bestPrice: -roundingError, handoverPrice: b.leaderPrice(it, it.leader, loses)}
 	f.leaderPrices = slices.Grow(b.scratch[:0], len(it.brokers))[:len(it.brokers)]
 	b.scratch = f.leaderPrices
 	for i, broker := range it.brokers {
 		f.leaderPrices[i] = 0
 		if broker != it.leader {
-			f.leaderPrices[i] = f.resignPrice + b.leaderPrice(it, broker, gets)
-			f.consider(step{it, none, none, broker}, f.leaderPrices[i])
+			f.leaderPrices[i] = f.handoverPrice + b.leaderPrice(it, broker, gets)
+			f.consider(it.leaderStep(broker), f.leaderPrices[i])
 		}
 	}
 	for _, from := range it.brokers {
@@ -117,9 +121,9 @@ func (f *stepFinder) consider(s step, price float64) {
 func (f *stepFinder) considerMovesFrom(from int16) {
 	it := f.it
 	leavePrice := f.replicaPenalty(it, from, loses)
-	if it.changed {
+	if it.changed { // a return to an old broker needs no copy
 		leavePrice -= it.replicaCost(from)
-		for _, to := range it.Replicas {
+		for _, to := range it.oldBrokers {
 			f.considerMove(from, to, leavePrice)
 		}
 	}
@@ -146,7 +150,7 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 func (f *stepFinder) lowestArrivalPrice(slopes *loads) float64 {
 	load := &f.it.load
 	replica := slopes[DiskUse]*load[DiskUse] + slopes[NetworkIn]*load[NetworkIn] + slopes[ReplicaCount]
-	leader := f.resignPrice + f.it.electionCost + slopes[NetworkOut]*load[NetworkOut] + slopes[LeaderCount]
+	leader := f.handoverPrice + f.it.electionCost + slopes[NetworkOut]*load[NetworkOut] + slopes[LeaderCount]
 	if leader < 0 {
 		return replica + leader
 	}
@@ -189,131 +193,10 @@ func (f *stepFinder) considerMove(from, to int16, price float64) {
 	price += f.replicaPenalty(it, to, gets)
 	for i, broker := range it.brokers {
 		if broker != from {
-			f.consider(step{it, from, to, broker}, price+f.leaderPrices[i])
+			f.consider(step{item: it, from: from, to: to, newLeader: broker}, price+f.leaderPrices[i])
 		}
 	}
-	f.consider(step{it, from, to, to}, price+f.resignPrice+f.leaderPrice(it, to, gets))
-}
-
-// isAllowed reports whether the partition's rules, the budget and the disks allow a step.
-func (b *balancer) isAllowed(s step) bool {
-	if b.onlyFree || !s.Movable {
-		addsElection := s.movesLeader() && s.leader == s.oldLeader
-		if addsElection || s.wasOn(s.from) {
-			return false
-		}
-	}
-	if !b.followsLeaderPreference(s) {
-		return false
-	}
-	if !s.movesReplica() {
-		return true
-	}
-	if has(s.OutOfISR, s.to) || !s.allows(s.from) || !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
-		return false
-	}
-	if !b.hasRoom(s.partition, s.from, s.to, true) {
-		b.lackedRoom[s.to] = true
-		return false
-	}
-	return true
-}
-
-// isAffordable reports whether a move fits in the budget. A copy of unknown size fits only if
-// there is no limit.
-func (b *balancer) isAffordable(s step) bool {
-	if s.addedCopies() <= 0 {
-		return true
-	}
-	if s.Size < 0 {
-		return b.Balance.MaxCopy == math.MaxInt64
-	}
-	return b.Balance.MaxCopy > 0 && s.addedBytes() <= b.budget-b.spent
-}
-
-// followsLeaderPreference reports whether the leader after a step ranks no worse than the one
-// before it, or than any other replica.
-func (b *balancer) followsLeaderPreference(s step) bool {
-	rank := b.leaderRank(s.topic, s.newLeader)
-	ranksBetter := func(broker int16) bool { return b.leaderRank(s.topic, broker) < rank }
-	if s.movesReplica() && ranksBetter(s.to) {
-		return false
-	}
-	if !s.movesLeader() {
-		return true
-	}
-	canLead := s.canBecomeLeader(s.newLeader) && !b.Brokers[s.newLeader].NoLeaders
-	return canLead && !slices.ContainsFunc(s.brokers, ranksBetter)
-}
-
-// topicSpread counts the replicas and the leaders of one topic by broker.
-type topicSpread struct {
-	replicas  []int32
-	leaders   []int32
-	perWeight float64 // replicas per unit of weight, if they are spread evenly
-}
-
-func (b *balancer) spreadOf(t *topic) *topicSpread {
-	if b.spreads[t.index] == nil {
-		s := &topicSpread{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
-		t.countReplicas(s.replicas)
-		t.countLeaders(s.leaders)
-		var replicas, weight float64
-		for _, broker := range t.Eligible {
-			replicas += float64(s.replicas[broker])
-			weight += b.weight(broker)
-		}
-		s.perWeight = replicas / max(1, weight)
-		b.spreads[t.index] = s
-	}
-	return b.spreads[t.index]
-}
-
-// keepsReplicasSpread reports whether a step leaves the topic's replicas spread well enough. With
-// EvenReplicas, and for new partitions, whose load is yet to come, the skew must not grow.
-// Otherwise a broker must not end far above its share: an idle topic is cheap to move, and
-// would pile up on a new broker.
-func (b *balancer) keepsReplicasSpread(s step) bool {
-	if !s.movesReplica() {
-		return true
-	}
-	spread := b.spreadOf(s.topic)
-	if b.skewChange(spread.replicas, s.from, s.to) <= 0 {
-		return true
-	}
-	if s.topic.EvenReplicas || s.isNew() {
-		return false
-	}
-	byWeight := spread.perWeight * b.weight(s.to)
-	byCapacity := b.gauges[s.to][DiskUse].fraction * float64(len(s.topic.partitions)*len(s.brokers))
-	return s.wasOn(s.to) || float64(spread.replicas[s.to]) <= b.maxPile*max(byWeight, byCapacity)
-}
-
-// pileLimit returns how many times its share of a topic a broker can get, plus one replica.
-// Unequal disks need up to twice as much freedom: small ones must specialize in topics with
-// much traffic and little data.
-func (b *balancer) pileLimit() float64 {
-	const usual = 1.5
-	var perWeight []float64
-	for _, broker := range b.usable {
-		if fraction := b.gauges[broker][DiskUse].fraction; fraction > 0 {
-			perWeight = append(perWeight, fraction/b.weight(broker))
-		}
-	}
-	if len(perWeight) == 0 || !slices.Contains(b.Balance.Measures, NetworkIn) {
-		return usual
-	}
-	return usual * min(2, slices.Max(perWeight)/slices.Min(perWeight))
-}
-
-// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders, which cannot pile up
-// beyond the replicas.
-func (b *balancer) keepsLeadersSpread(s step) bool {
-	mustStayEven := s.topic.EvenLeaders || s.isNew()
-	if !s.movesLeader() || !mustStayEven {
-		return true
-	}
-	return b.skewChange(b.spreadOf(s.topic).leaders, s.leader, s.newLeader) <= 0
+	f.consider(step{item: it, from: from, to: to, newLeader: to}, price+f.handoverPrice+f.leaderPrice(it, to, gets))
 }
 
 // ends returns the brokers between which a step moves a measure. They are equal if it moves none.

@@ -97,7 +97,7 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 					price += b.transferPenalty(m, broker, partner, give.moved[m]-get.moved[m])
 				}
 				if price < best.price && b.canCombine(give.step, get.step) {
-					best = swap{*give, get, partner, price}
+					best = swap{give: *give, get: get, partner: partner, price: price}
 				}
 			}
 		}
@@ -108,12 +108,12 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 // offers returns the allowed steps that hand one broker's part in some items to another broker.
 func (b *balancer) offers(items []*item, from, to int16) (out []offer) {
 	for _, it := range items {
-		s := step{it, from, to, it.leader}
+		s := step{item: it, from: from, to: to, newLeader: it.leader}
 		if it.leader == from {
 			s.newLeader = to
 		}
 		if has(it.brokers, to) {
-			s = step{it, none, none, s.newLeader}
+			s = it.leaderStep(s.newLeader)
 		}
 		changesSomething := s.movesReplica() || s.movesLeader()
 		if !has(it.brokers, from) || !changesSomething || !b.isAllowed(s) {

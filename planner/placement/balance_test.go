@@ -138,8 +138,8 @@ func worstDistance(p *Problem, s *Solution, brokers []int16) (worst float64) {
 	return worst
 }
 
-// checkCalm fails if a plan after s changes anything, with 5 % of noise in the traffic.
-func checkCalm(t *testing.T, p *Problem, s *Solution) {
+// checkStableUnderNoise fails if a plan after s changes anything, with 5 % of noise in the traffic.
+func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 	t.Helper()
 	next := after(p, s)
 	random := rand.New(rand.NewPCG(5, 6))
@@ -177,7 +177,7 @@ func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 	if copied := bytesCopied(p, s); copied > stored/4 {
 		t.Errorf("%d of %d bytes are copied, the new brokers' share is a quarter", copied, stored)
 	}
-	checkCalm(t, p, s)
+	checkStableUnderNoise(t, p, s)
 }
 
 func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
@@ -245,7 +245,7 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 			if worst := worstDistance(p, s, c.peers); worst > 0.12 {
 				t.Errorf("the other brokers are up to %.3f from their mean", worst)
 			}
-			checkCalm(t, p, s)
+			checkStableUnderNoise(t, p, s)
 		})
 	}
 }

@@ -25,7 +25,7 @@ func (m *model) copiesBound() int {
 				forced += m.forcedCopies(p)
 			}
 		}
-		if t.copiesToSpread {
+		if t.mustBeEven {
 			t.countReplicas(after)
 			forced = max(forced, m.forcedArrivals(t.Eligible, before, after)-created)
 		}

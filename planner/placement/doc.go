@@ -1,32 +1,47 @@
 // Package placement decides which broker holds which replica, and which replica is the
-// preferred leader. It works on indexes, not on Kafka's names, and always gives the same
-// answer to the same problem. docs/placement.md explains the method with examples.
+// preferred leader: the first of a partition's list. A move is a list that differs from the
+// present one. The package works on indexes, not on Kafka's names, and always gives the same
+// answer to the same problem. docs/placement.md has examples.
 //
 // Read problem.go for the input and the output, then solve.go. There are two stages, and
 // both use the same tests of what is legal:
 //
-//	model.go     the problem in flat arrays, with the placement so far
-//	rules.go     where the rules allow a replica, and whether they can be met
-//	space.go     where the disks have room for it
+//	model.go  the problem in flat arrays, with the placement so far
+//	rules.go  where the rules allow a replica (feasibility.go: whether they can be met at all)
+//	space.go  where the disks have room for it
 //
-// The first stage meets the rules of each topic with the fewest copies. It is exact. Other
-// topics only break ties between brokers that could receive a replica.
+// # First stage: rules
 //
-//	keep.go      chooses the replicas that stay
-//	fill.go      gives missing replicas a broker
-//	spread*.go   spread a topic evenly, as a min-cost flow (flow.go, cost.go)
-//	exchange.go  evens out the bytes that brokers receive
-//	leaders.go   chooses preferred leaders, also as a min-cost flow
-//	bound.go     computes a lower bound for the copies, without the steps above
+// It meets the rules of each topic with the fewest copies. Other topics only break ties between
+// brokers that could receive a replica. Take a partition on brokers [1 2 3], of which 1 drains:
 //
-// The second stage is optional. It brings the load of each broker close to its share, and
-// copies few bytes. It is a local search with growing penalties.
+//  1. keep.go keeps as many replicas as the rules allow: those on 2 and 3.
+//  2. fill.go gives the missing replica to a legal broker with room and with the fewest replicas
+//     of the topic, say 4. That is greedy: it can take the only good place of a later partition.
+//  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
+//     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
+//     could stay, the smallest first.
+//  4. exchange.go swaps copies between receivers, so that these get about the same bytes.
+//  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
+//     chooses among 2, 3 and 4, for an even number of leaders.
 //
-//	balance.go         when to search, and which result to keep
-//	balance_bands.go   the range of load that is good enough for each broker
-//	balance_shares.go  the most even load that the rules allow
-//	balance_search.go  the search; its steps are in balance_steps.go and balance_swaps.go
-//	balance_report.go  what remains uneven, and why
+// bound.go computes a lower bound for the copies, independently of these steps.
+//
+// # Second stage: balance
+//
+// It is optional. It brings the load of each broker close to its share, and copies few bytes.
+// Partitions differ in size and traffic, so they are not the equal units that a flow needs.
+// This stage is a local search with growing penalties, and does not prove its result.
+//
+//	balance.go              plans again until nothing changes
+//	balance_run.go          one run: whether to search, and which result to keep
+//	balance_loads.go        the load and the share of each broker
+//	balance_shares.go       the most even load that the rules allow
+//	balance_bands.go        the range of load that is good enough for each broker
+//	balance_search.go       the rounds of the search, and their penalties
+//	balance_steps.go        the best step for one partition (balance_swaps.go: for two)
+//	balance_constraints.go  which steps are allowed
+//	balance_report.go       what remains uneven, and why
 //
 // Last, failover.go chooses the second replica of each list that changes. That replica
 // takes over if the leader fails.

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Rules and numbers of copies are held against every placement that there is. The
+// Rules and numbers of copies are compared with every possible placement. The
 // rules are written down once more here, in the plainest way.
 
 func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
@@ -29,7 +29,7 @@ func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
 	})
 }
 
-// value is what a placement costs: unevenness where balance is asked for, then copies.
+// value is what a placement costs: unevenness if balance is asked for, then copies.
 type value struct{ uneven, copies int }
 
 func (a value) less(b value) bool {

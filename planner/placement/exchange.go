@@ -17,7 +17,8 @@ func (m *model) evenOutReceivedBytes() {
 		for j, b := range p.brokers {
 			if !p.fixed && !p.isNew() && !p.wasOn(b) {
 				e.received[b] += p.bytes()
-				e.incoming[b] = append(e.incoming[b], incomingCopy{p.bytes(), int32(p.topic.index), p.firstSlot + int32(j)})
+				c := incomingCopy{bytes: p.bytes(), topic: int32(p.topic.index), slot: p.firstSlot + int32(j)}
+				e.incoming[b] = append(e.incoming[b], c)
 			}
 		}
 	}
@@ -47,7 +48,10 @@ type incomingCopy struct {
 }
 
 func (a incomingCopy) compare(b incomingCopy) int {
-	return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.bytes, b.bytes), cmp.Compare(a.slot, b.slot))
+	if a.topic != b.topic {
+		return cmp.Compare(a.topic, b.topic)
+	}
+	return cmp.Or(cmp.Compare(a.bytes, b.bytes), cmp.Compare(a.slot, b.slot))
 }
 
 // evenOut has the heaviest broker exchange copies with the lightest that it can, until they are
@@ -65,16 +69,13 @@ func (e *exchanger) evenOut(brokers []int16) {
 	}
 }
 
-// weight returns a broker's share compared with others.
-func (m *model) weight(b int16) float64 { return float64(max(1, m.Brokers[b].Weight)) }
-
 // gap returns how many bytes should go from a heavy broker to a light one. It is 0 if they
 // differ by less than 5 %.
 func (e *exchanger) gap(heavy, light int16) int64 {
 	both := float64(e.received[heavy] + e.received[light])
 	fair := both * e.weight(heavy) / (e.weight(heavy) + e.weight(light))
 	gap := int64(float64(e.received[heavy]) - fair)
-	if gap <= e.received[heavy]/40 {
+	if gap <= e.received[heavy]/40 { // the gap is half of the difference
 		return 0
 	}
 	return gap
@@ -109,7 +110,8 @@ func (e *exchanger) counterpart(small incomingCopy, gap int64, heavy, light int1
 	leastMiss := gap
 	for _, c := range copies[max(0, at-neighbours):min(len(copies), at+neighbours)] {
 		miss := max(c.bytes-ideal.bytes, ideal.bytes-c.bytes)
-		if c.topic == small.topic && miss < leastMiss && e.canRedirect(c, heavy, light) && e.canRedirect(small, light, heavy) {
+		isCloser := c.topic == small.topic && miss < leastMiss
+		if isCloser && e.canRedirect(c, heavy, light) && e.canRedirect(small, light, heavy) {
 			best = c
 			leastMiss = miss
 		}
@@ -119,7 +121,7 @@ func (e *exchanger) counterpart(small incomingCopy, gap int64, heavy, light int1
 
 func (e *exchanger) canRedirect(c incomingCopy, from, to int16) bool {
 	p := e.partitionAt(c.slot)
-	return !p.wasOn(to) && e.canMove(p, from, to) && e.hasRoom(p, from, to, true)
+	return !p.wasOn(to) && e.canMove(p, from, to) && e.hasRoom(p, from, to, atPeak)
 }
 
 // redirect sends a copy to another broker.

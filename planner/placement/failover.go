@@ -1,66 +1,18 @@
 package placement
 
 import (
+	"cmp"
 	"runtime"
+	"slices"
 	"sync"
 )
-
-// When a broker fails, each partition that it led goes to the next live replica of its
-// list. If two brokers share many partitions, one of them then gets most of what the other
-// led. So among equally good brokers, replicas go to those that share few partitions, and
-// the second place of a list is chosen as carefully as the first. None of this costs a copy
-// or a change of leader.
-
-// maxPairs bounds the memory of a pairCounts.
-const maxPairs = 4 << 20
-
-// pairCounts counts partitions by pairs of brokers.
-type pairCounts struct {
-	brokers int
-	counts  []int32 // nil for very large clusters
-}
-
-func newPairCounts(brokers int) *pairCounts {
-	s := &pairCounts{brokers: brokers}
-	if brokers*brokers <= maxPairs {
-		s.counts = make([]int32, brokers*brokers)
-	}
-	return s
-}
-
-// add adds n to the pairs of b and each other broker of a list.
-func (s *pairCounts) add(b int16, list []int16, n int32) {
-	for _, other := range list {
-		if s.counts != nil && other != none && other != b {
-			s.counts[int(b)*s.brokers+int(other)] += n
-		}
-	}
-}
-
-// addBothWays is like add, and also adds n to the reversed pairs.
-func (s *pairCounts) addBothWays(b int16, list []int16, n int32) {
-	for _, other := range list {
-		if s.counts != nil && other != none && other != b {
-			s.counts[int(b)*s.brokers+int(other)] += n
-			s.counts[int(other)*s.brokers+int(b)] += n
-		}
-	}
-}
-
-// fewer reports whether a shares fewer partitions with the brokers of a list than b does.
-func (s *pairCounts) fewer(a, b int16, list []int16) bool {
-	difference := int32(0)
-	for _, other := range list {
-		if s.counts != nil && other != none {
-			difference += s.counts[int(a)*s.brokers+int(other)] - s.counts[int(b)*s.brokers+int(other)]
-		}
-	}
-	return difference < 0
-}
 
 // chooseNextLeaders chooses the second broker of each list that changes, so that no broker
 // leads much more than others after a failure. It returns them by partition, with none for
 // lists that stay as they are.
+//
+// If a leader fails, Kafka elects the first replica of the list that is alive and in sync. So the
+// second place matters, and choosing it costs neither a copy nor an election.
 func (m *model) chooseNextLeaders() []int16 {
 	next := make([]int16, len(m.partitions))
 	led := make([][]int32, len(m.Brokers))
@@ -90,89 +42,95 @@ func (m *model) chooseNextLeaders() []int16 {
 	return next
 }
 
-// failover plans the failure of one broker after the other. Its units are partitions.
+// failover plans the failure of one broker after the other. It is a network whose units are
+// indexes of open.
 type failover struct {
 	*model
-	*flow
+	flow       *flow
 	led        [][]int32 // by broker: the partitions that it leads
-	nextLeader []int16   // by partition
+	nextLeader []int16   // by partition: the result
 	leaders    []int32   // by broker: how many partitions it leads after the failure
-	open       []int32   // partitions of the failed broker whose list changes
+	open       []takeover
+}
+
+// takeover is a partition of the failed broker whose second place can be chosen.
+type takeover struct {
+	partition  int32
+	candidates []int16
+	chosen     int16
 }
 
 // spreadLeadersOf chooses the brokers that take over from a failed one.
 func (f *failover) spreadLeadersOf(failed int16) {
 	f.open = f.open[:0]
-	f.nodes = f.nodes[:0]
+	f.flow.nodes = f.flow.nodes[:0]
 	for b := range f.leaders {
 		f.leaders[b] = int32(len(f.led[b]))
 	}
 	for _, i := range f.led[failed] {
 		p := &f.partitions[i]
 		if !p.pinned && !p.keepsList() {
-			f.chooseLater(i)
+			f.addOpen(i)
 		} else if b := f.firstAlive(p.Replicas, failed); b != none {
 			f.leaders[b]++
 		}
 	}
-	for _, i := range f.open {
-		f.nextLeader[i] = f.leastBusyFollower(&f.partitions[i])
-		f.leaders[f.nextLeader[i]]++
+	for i := range f.open {
+		t := &f.open[i]
+		t.chosen = slices.MinFunc(t.candidates, func(a, b int16) int { return cmp.Compare(f.leaders[a], f.leaders[b]) })
+		f.leaders[t.chosen]++
 	}
-	for _, b := range f.nodes {
+	for _, b := range f.flow.nodes {
 		f.updateCosts(b)
 	}
-	f.optimize(f)
+	f.flow.optimize(f)
+	for _, t := range f.open {
+		f.nextLeader[t.partition] = t.chosen
+	}
 }
 
-// chooseLater adds a partition to open, if any of its replicas can take over.
-func (f *failover) chooseLater(i int32) {
+// addOpen adds a partition to open, if any of its replicas can take over.
+func (f *failover) addOpen(i int32) {
 	p := &f.partitions[i]
-	if f.leastBusyFollower(p) == none {
+	candidates := f.candidates(p)
+	if len(candidates) == 0 {
 		return
 	}
-	f.open = append(f.open, i)
+	f.open = append(f.open, takeover{partition: i, candidates: candidates})
 	for _, b := range p.brokers {
-		if !has(f.nodes, b) {
-			f.nodes = append(f.nodes, b)
+		if !has(f.flow.nodes, b) {
+			f.flow.nodes = append(f.flow.nodes, b)
 		}
 	}
 }
 
-// leastBusyFollower returns the broker that can take a partition over and leads the fewest, or none.
-func (f *failover) leastBusyFollower(p *partition) int16 {
-	best := int16(none)
-	for _, b := range p.brokers {
-		if f.canTakeOver(p, b) && (best == none || f.leaders[b] < f.leaders[best]) {
-			best = b
-		}
-	}
-	return best
+// candidates returns the followers that can take a partition over.
+func (f *failover) candidates(p *partition) []int16 {
+	return slices.DeleteFunc(slices.Clone(p.brokers), func(b int16) bool { return b == p.leader || !f.Brokers[b].Alive })
 }
 
-func (f *failover) canTakeOver(p *partition, b int16) bool {
-	return b != p.leader && f.Brokers[b].Alive
-}
-
+// updateCosts sets what a broker's last leader and one more cost.
 func (f *failover) updateCosts(b int16) {
-	f.nextUnit[b] = cost{topicSkew: int64(f.leaders[b]) + 1}
-	f.lastUnit[b] = cost{topicSkew: int64(f.leaders[b])}
+	f.flow.nextUnit[b] = cost{topicSkew: int64(f.leaders[b]) + 1}
+	f.flow.lastUnit[b] = cost{topicSkew: int64(f.leaders[b])}
 }
 
+// relaxArcs offers each second place to the other candidates. That is free: the list changes anyway.
 func (f *failover) relaxArcs() {
-	for _, i := range f.open {
-		p := &f.partitions[i]
-		for _, b := range p.brokers {
-			if b != f.nextLeader[i] && f.canTakeOver(p, b) {
-				f.relax(f.nextLeader[i], b, i, &cost{})
+	var free cost
+	for unit := range f.open {
+		t := &f.open[unit]
+		for _, b := range t.candidates {
+			if b != t.chosen {
+				f.flow.relax(t.chosen, b, int32(unit), &free)
 			}
 		}
 	}
 }
 
-func (f *failover) move(i int32, to int16) {
-	from := f.nextLeader[i]
-	f.nextLeader[i] = to
+func (f *failover) move(unit int32, to int16) {
+	from := f.open[unit].chosen
+	f.open[unit].chosen = to
 	f.leaders[from]--
 	f.leaders[to]++
 	f.updateCosts(from)

@@ -53,8 +53,8 @@ func (f *filler) repack(partitions []*partition) {
 	}
 }
 
-// complete gives the missing replicas of a partition their brokers. The one that its leader
-// needs comes first.
+// complete gives the missing replicas of a partition their brokers. If no replica has the
+// leader rank that the partition needs, the first one goes to a broker that has.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {
@@ -65,7 +65,7 @@ func (f *filler) complete(p *partition) {
 			worstRank = p.neededRank
 		}
 		to := f.bestBroker(p, worstRank)
-		if f.pressureWith(p, to, true) >= fullAtPeak {
+		if f.pressureWith(p, to, atPeak) >= fullAtPeak {
 			f.ranOutOfSpace = true
 		}
 		f.assign(p, i, to)
@@ -91,15 +91,18 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 			for _, b := range brokers {
 				score := f.score(p, b)
 				order := slices.Compare(score[:], bestScore[:])
+				isWorse := best != none && order > 0
+				if isWorse || !p.canAdd(b) {
+					continue
+				}
 				switch {
-				case (best != none && order > 0) || !p.canAdd(b):
 				case best == none || order < 0:
 					best = b
 					bestScore = score
 					ties = 1
 				case ties < maxTies:
 					ties++
-					if f.shared.fewer(b, best, p.brokers) {
+					if f.shared.sharesFewer(b, best, p.brokers) {
 						best = b
 					}
 				}
@@ -111,7 +114,7 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 
 // score rates a broker for a partition's next replica. Lower is better, the first part first.
 func (f *filler) score(p *partition, b int16) [3]int64 {
-	grade := int64(f.pressureWith(p, b, true))
+	grade := int64(f.pressureWith(p, b, atPeak))
 	if f.byFreeSpace {
 		return [3]int64{grade, -f.disks[b].freeAtEnd}
 	}

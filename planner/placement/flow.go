@@ -3,12 +3,19 @@ package placement
 import "slices"
 
 // flow solves a min-cost flow problem with convex costs. Its nodes are brokers, and an arc
-// moves one unit between two of them. Units are replicas, leaders, or places in a list.
+// moves one unit between two of them. Units are replicas (spreader), preferred leaders
+// (leaderChooser), or second places in a list (failover). Each further unit costs a broker more
+// than the one before, so an even placement is the cheapest.
 //
-// An augmenting path is a series of arcs: one broker gives a unit to a second one, which gives
-// another to a third, and so on. Only the first and the last broker end with another load.
-// A cycle changes no load, but can save copies. The flow is optimal if no path and no cycle
-// has a negative cost. The Bellman-Ford algorithm finds both.
+// An augmenting path is a series of arcs. Say A has 3 replicas, B has 2 and C has 1, and the
+// rules allow none of A's on C. No single move helps, but the path A -> B -> C does: A gives a
+// replica to B, and B gives another one to C. Only the ends change their load, so the path costs
+//
+//	-lastUnit[A] + the costs of its arcs + nextUnit[C]
+//
+// To augment is to make the moves of a path whose cost is negative. A cycle changes no load, but
+// can save copies: an arc that undoes a move has a negative cost. The flow is optimal if no path
+// and no cycle is negative. The Bellman-Ford algorithm finds both.
 type flow struct {
 	nodes    []int16        // the brokers that take part
 	nextUnit []cost         // by broker: what one more unit costs there
@@ -17,8 +24,8 @@ type flow struct {
 	relaxed  bool           // a label has improved in this pass
 	blocked  map[int32]bool // units whose path broke a rule, see augment
 	visited  []int32        // by broker: the stamp of the last walk that passed it
-	stamp    int32
-	path     []arc
+	stamp    int32          // rises with each walk, so that visited needs no clearing
+	path     []arc          // see tracePath
 }
 
 // arc is one move of a unit.
@@ -34,7 +41,7 @@ type label struct {
 	from int16
 }
 
-// network has the units that a flow moves.
+// network has the units that a flow moves. Its arcs are never stored: they change with each move.
 type network interface {
 	// relaxArcs calls flow.relax for each move that the rules allow by itself.
 	relaxArcs()
@@ -55,10 +62,10 @@ func newFlow(brokers int) *flow {
 	}
 }
 
-// relax extends the path to from by one arc, if that is the cheapest path to to so far.
+// relax updates the label of an arc's target, if the arc gives it a cheaper path.
 func (f *flow) relax(from, to int16, unit int32, arcCost *cost) {
 	if pathCost := &f.labels[from].cost; pathCost.plusLess(arcCost, &f.labels[to].cost) {
-		f.labels[to] = label{pathCost.plus(arcCost), unit, from}
+		f.labels[to] = label{cost: pathCost.plus(arcCost), unit: unit, from: from}
 		f.relaxed = true
 	}
 }
@@ -102,10 +109,11 @@ func (f *flow) improve(n network) bool {
 // findShortestPaths labels each broker with the cheapest path to it. If it finds a negative
 // cycle, it returns a broker on it, and otherwise none.
 func (f *flow) findShortestPaths(n network) int16 {
+	// A path can begin at any broker, which then saves the cost of its last unit.
 	for _, b := range f.nodes {
 		f.labels[b] = label{cost: new(cost).minus(&f.lastUnit[b]), unit: none}
 	}
-	for range f.nodes {
+	for range f.nodes { // a path has fewer arcs than there are nodes
 		f.relaxed = false
 		n.relaxArcs()
 		if !f.relaxed {
@@ -137,7 +145,7 @@ func (f *flow) findCycle() int16 {
 // cheapestEnd returns the broker at the end of the path that gains most, or none.
 func (f *flow) cheapestEnd(n network) int16 {
 	best := int16(none)
-	var least cost
+	var least cost // zero, so that only negative paths count
 	for _, b := range f.nodes {
 		l := &f.labels[b]
 		if l.unit == none {
@@ -158,7 +166,7 @@ func (f *flow) tracePath(end int16) {
 	f.path = f.path[:0]
 	for b := end; f.labels[b].unit != none; {
 		l := &f.labels[b]
-		f.path = append(f.path, arc{l.unit, l.from, b})
+		f.path = append(f.path, arc{unit: l.unit, from: l.from, to: b})
 		b = l.from
 		if b == end {
 			return
@@ -167,7 +175,8 @@ func (f *flow) tracePath(end int16) {
 }
 
 // augment moves the units of path. Each move is legal by itself, but two of the same
-// partition can break a rule together. Then it undoes all, and returns false.
+// partition can break a rule together. Then it undoes all, blocks one of these units for the next
+// search, and returns false.
 func (f *flow) augment(n network) bool {
 	for _, a := range f.path {
 		n.move(a.unit, a.to)
@@ -193,7 +202,8 @@ func (f *flow) augmentDisjointPaths(n network) {
 	f.stampPath()
 	for _, b := range f.nodes {
 		l := &f.labels[b]
-		if f.visited[b] == f.stamp || l.unit == none || !l.cost.plusLess(&f.nextUnit[b], &cost{}) {
+		gains := l.unit != none && l.cost.plusLess(&f.nextUnit[b], &cost{})
+		if !gains || f.visited[b] == f.stamp {
 			continue
 		}
 		f.tracePath(b)

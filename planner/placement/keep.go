@@ -37,6 +37,7 @@ type selection struct {
 	inSync  int
 }
 
+// worse reports whether a selection keeps fewer replicas, or as many with fewer in sync.
 func (s selection) worse(than selection) bool {
 	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
 }
@@ -87,32 +88,38 @@ func (t *topic) allowedRanks(replicas []presentReplica) []int16 {
 // presentReplica is a replica that can stay.
 type presentReplica struct {
 	broker int16
-	health int8
+	health health
 }
 
-// The health of a replica, best first.
+// health grades a replica, the best first.
+type health int8
+
 const (
-	leading int8 = iota
+	leading health = iota
 	inSync
 	outOfSync
 	brokerDown
 )
+
+func (k *keeper) healthOf(p *partition, b int16) health {
+	switch {
+	case k.isDown(b):
+		return brokerDown
+	case b == p.Leader:
+		return leading
+	case has(p.OutOfISR, b):
+		return outOfSync
+	}
+	return inSync
+}
 
 // bestFirst returns the replicas of a partition that can stay. Of equally healthy ones, those
 // on brokers with fewer replicas come first.
 func (k *keeper) bestFirst(p *partition) []presentReplica {
 	out := make([]presentReplica, 0, len(p.Replicas))
 	for _, b := range p.Replicas {
-		switch {
-		case !p.allows(b) && !k.isExempt(p.Partition, b):
-		case k.isDown(b):
-			out = append(out, presentReplica{b, brokerDown})
-		case b == p.Leader:
-			out = append(out, presentReplica{b, leading})
-		case has(p.OutOfISR, b):
-			out = append(out, presentReplica{b, outOfSync})
-		default:
-			out = append(out, presentReplica{b, inSync})
+		if p.allows(b) || k.isExempt(p.Partition, b) {
+			out = append(out, presentReplica{broker: b, health: k.healthOf(p, b)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b presentReplica) int {

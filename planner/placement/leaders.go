@@ -1,7 +1,10 @@
 package placement
 
-// chooseLeaders chooses each partition's preferred leader among its replicas: one with the best
-// leader rank, and of these the present one, unless the topic has EvenLeaders.
+// chooseLeaders chooses each partition's preferred leader among its replicas. That copies nothing.
+//
+// Only replicas with the best leader rank can lead. If the present leader is one of them, it
+// stays, unless the topic has EvenLeaders. The other partitions are open: a min-cost flow gives
+// them the leaders that make the topic most even, with the fewest changes.
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:     m,
@@ -14,7 +17,8 @@ func (m *model) chooseLeaders() {
 	}
 	open := make([][]*partition, len(m.topics))
 	for i := range m.partitions {
-		if p := &m.partitions[i]; l.keepLeader(p) {
+		p := &m.partitions[i]
+		if isOpen := l.keepLeader(p); isOpen {
 			open[p.topic.index] = append(open[p.topic.index], p)
 		}
 	}
@@ -25,11 +29,11 @@ func (m *model) chooseLeaders() {
 	}
 }
 
-// leaderChooser moves leadership between the replicas of each partition. Its units are
-// indexes of open.
+// leaderChooser moves leadership between the replicas of each partition. It is a network whose
+// units are indexes of open.
 type leaderChooser struct {
 	*model
-	*flow
+	flow      *flow
 	leadCost  []int8      // by slot: the cost of making it the leader, or cannotLead
 	total     []int32     // by broker: leaders of all topics
 	followers *pairCounts // by leader and follower: their partitions
@@ -85,7 +89,8 @@ func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 	return bestRank != anyRank
 }
 
-// rankFor is leaderRank, except that a broker with KeepsLeaders still suits what it leads.
+// rankFor is leaderRank, except that a broker with KeepsLeaders keeps its rank for the
+// partitions that it leads now.
 func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 	if l.Brokers[b].KeepsLeaders && !p.isNew() && b == p.Replicas[0] {
 		return p.topic.rank(b)
@@ -102,6 +107,8 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 // costToLead returns what it costs that b leads a partition. Reordering the list costs more
 // than an election.
 func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (n int8) {
+	const reorderCost = 2
+	const electionCost = 1
 	if !p.canBecomeLeader(b) || l.rankFor(p, b) != bestRank {
 		return cannotLead
 	}
@@ -109,10 +116,10 @@ func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (n int8) {
 		return 0
 	}
 	if b != p.Replicas[0] {
-		n += 2
+		n += reorderCost
 	}
 	if b != p.Leader {
-		n++
+		n += electionCost
 	}
 	return n
 }
@@ -131,13 +138,13 @@ func (l *leaderChooser) setLeader(p *partition, b int16) {
 // spread evens out the leaders of a topic by changing those of the open partitions.
 func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.open = open
-	l.nodes = t.Eligible
+	l.flow.nodes = t.Eligible
 	t.countLeaders(l.ofTopic)
 	clear(l.inRack)
 	for b, n := range l.ofTopic {
 		l.inRack[l.rackOf[b]] += n
 	}
-	for _, b := range l.nodes {
+	for _, b := range l.flow.nodes {
 		l.updateCosts(b)
 	}
 	for unit, p := range open {
@@ -145,7 +152,7 @@ func (l *leaderChooser) spread(t *topic, open []*partition) {
 			l.move(int32(unit), l.leastBusyReplica(int32(unit)))
 		}
 	}
-	l.optimize(l)
+	l.flow.optimize(l)
 }
 
 // leastBusyReplica returns the broker that can lead a partition and leads the fewest.
@@ -153,11 +160,13 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	p := l.open[unit]
 	best := int16(none)
 	for i, b := range p.brokers {
+		if l.leadCost[int(p.firstSlot)+i] == cannotLead {
+			continue
+		}
 		switch {
-		case l.leadCost[int(p.firstSlot)+i] == cannotLead:
-		case best == none || l.nextUnit[b].less(&l.nextUnit[best]):
+		case best == none || l.flow.nextUnit[b].less(&l.flow.nextUnit[best]):
 			best = b
-		case l.nextUnit[b] == l.nextUnit[best] && l.prefers(unit, b, best):
+		case l.flow.nextUnit[b] == l.flow.nextUnit[best] && l.prefers(unit, b, best):
 			best = b
 		}
 	}
@@ -166,15 +175,15 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 
 // updateCosts sets what a broker's last leader and one more cost.
 func (l *leaderChooser) updateCosts(b int16) {
-	l.nextUnit[b] = l.marginalCost(b, l.ofTopic[b], l.total[b])
-	l.lastUnit[b] = l.marginalCost(b, l.ofTopic[b]-1, l.total[b]-1)
+	l.flow.nextUnit[b] = l.marginalCost(b, l.ofTopic[b], l.total[b])
+	l.flow.lastUnit[b] = l.marginalCost(b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
 // maxExactLeaders is the largest topic for which the number of leader changes is minimal. For
 // larger ones, undoing a change earns nothing: that is much faster, for a few more changes.
 const maxExactLeaders = 20_000
 
-// relaxArcs offers each open partition to its other replicas.
+// relaxArcs offers the leadership of each open partition to its other replicas.
 func (l *leaderChooser) relaxArcs() {
 	for unit, p := range l.open {
 		costs := l.leadCost[p.firstSlot:]
@@ -192,11 +201,12 @@ func (l *leaderChooser) relaxArcs() {
 			if len(l.open) > maxExactLeaders {
 				arcCost[changes] = 1
 			}
-			l.relax(p.leader, b, int32(unit), &arcCost)
+			l.flow.relax(p.leader, b, int32(unit), &arcCost)
 		}
 	}
 }
 
+// move makes another replica the preferred leader.
 func (l *leaderChooser) move(unit int32, to int16) {
 	p := l.open[unit]
 	from := p.leader
@@ -225,5 +235,5 @@ func (l *leaderChooser) prefers(unit int32, a, b int16) bool {
 	if difference := perBroker(l.rackOf[a]) - perBroker(l.rackOf[b]); difference != 0 {
 		return difference < 0
 	}
-	return l.followers.fewer(a, b, p.brokers)
+	return l.followers.sharesFewer(a, b, p.brokers)
 }

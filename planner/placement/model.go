@@ -29,11 +29,11 @@ type model struct {
 type topic struct {
 	*Topic
 	*brokerSet
-	index          int
-	partitions     []partition // its part of model.partitions
-	infeasible     *Infeasible
-	copiesToSpread bool // EvenReplicas, unless the topic is Passive
-	lackedRoom     bool // spreading it passed over a broker for lack of disk space
+	index      int
+	partitions []partition // its part of model.partitions
+	infeasible *Infeasible
+	mustBeEven bool // an even spread is worth extra copies: EvenReplicas, unless Passive
+	lackedRoom bool // spreading it passed over a broker for lack of disk space
 }
 
 // brokerSet is the brokers that a topic can use. Topics with the same eligible brokers and
@@ -52,7 +52,8 @@ type group struct {
 	brokers    []int16
 }
 
-// partition is a Partition with its placement so far.
+// partition is a Partition with its placement so far. Replicas and Leader are the state before
+// the plan, brokers and leader the state after it.
 type partition struct {
 	*Partition
 	topic      *topic
@@ -70,7 +71,7 @@ type partition struct {
 	serves     Measure // and did so for this measure
 }
 
-// newModel lays a problem out. Partitions that are not fixed have no brokers yet.
+// newModel builds the model of a problem. Partitions that are not fixed have no brokers yet.
 func newModel(in *Problem) *model {
 	m := &model{
 		Problem:     in,
@@ -99,7 +100,7 @@ func newModel(in *Problem) *model {
 		}
 		t := &m.topics[i]
 		*t = topic{Topic: &in.Topics[i], brokerSet: sets[key], index: i}
-		t.copiesToSpread = t.EvenReplicas && !t.Passive
+		t.mustBeEven = t.EvenReplicas && !t.Passive
 		t.infeasible = m.firstInfeasible(t)
 		m.addPartitions(t)
 	}
@@ -138,7 +139,8 @@ func (m *model) addPartitions(t *topic) {
 		default:
 			m.addSlots(&p, int(p.RF))
 		}
-		if !untouched && (!p.fixed || p.Movable) {
+		someStageMovesIt := !untouched && (!p.fixed || p.Movable)
+		if someStageMovesIt {
 			p.bounds = m.reachableBounds(t, p.Partition, usualBounds)
 		}
 		m.partitions = append(m.partitions, p)
@@ -192,6 +194,9 @@ func (m *model) assignAll(p *partition, list []int16) {
 
 // partitionAt returns the partition that a slot belongs to.
 func (m *model) partitionAt(slot int32) *partition { return &m.partitions[m.partitionOf[slot]] }
+
+// weight returns a broker's share compared with others.
+func (m *model) weight(b int16) float64 { return float64(max(1, m.Brokers[b].Weight)) }
 
 // firstAlive returns the first live broker of a list other than except, or none.
 func (m *model) firstAlive(list []int16, except int16) int16 {
@@ -276,9 +281,12 @@ func (p *Partition) bytes() int64 { return max(0, p.Size) }
 
 // copies counts the replicas that the placement so far has to copy.
 func (p *partition) copies() int {
+	if p.isNew() {
+		return 0
+	}
 	n := 0
 	for _, b := range p.brokers {
-		if !p.isNew() && !p.wasOn(b) {
+		if !p.wasOn(b) {
 			n++
 		}
 	}

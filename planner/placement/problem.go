@@ -68,7 +68,7 @@ type Topic struct {
 
 // Partition is one partition as it is now, and its rules.
 type Partition struct {
-	RF        int16
+	RF        int16   // the replication factor that it must get
 	Leader    int16   // the live leader, or -1
 	Frozen    bool    // rules must not change its list
 	Movable   bool    // balance can change its list, even if it is Frozen; never set with Pin
@@ -84,7 +84,7 @@ type Partition struct {
 	ReadRate  int64   // bytes per second that consumers read; only balance uses it
 }
 
-// Bound is how many replicas of a partition a rack may hold.
+// Bound is the fewest and the most replicas of a partition that a rack can hold.
 type Bound struct{ Lo, Hi int16 }
 
 // Balance asks for an even load over the whole cluster.

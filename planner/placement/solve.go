@@ -3,7 +3,8 @@ package placement
 import "slices"
 
 // Solve places the replicas of a problem and chooses their preferred leaders. It does not
-// change the problem.
+// change the problem. A topic whose rules cannot be met gets an [Infeasible], and the others are
+// still placed.
 func Solve(in *Problem) *Solution {
 	m := newModel(in)
 	m.followRules()
@@ -25,7 +26,8 @@ func Solve(in *Problem) *Solution {
 	return out
 }
 
-// followRules is the first stage: it meets the rules of each topic with the fewest copies.
+// followRules is the first stage: it meets the rules of each topic with the fewest copies. The
+// package comment follows a partition through its steps.
 func (m *model) followRules() {
 	m.keep()
 	m.fill()
@@ -92,7 +94,8 @@ func (s *Solution) count(m *model, p *partition, list []int16) {
 		return
 	}
 	s.LeaderMoves++
-	if p.Leader != none && (p.pinned || !p.allows(p.Leader)) {
+	isForced := p.Leader != none && (p.pinned || !p.allows(p.Leader))
+	if isForced {
 		s.LeaderMovesBound++
 	}
 }

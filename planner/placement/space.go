@@ -29,7 +29,7 @@ func (d *disk) capacity() float64 {
 type pressure int
 
 const (
-	roomy      pressure = iota
+	plentyFree pressure = iota
 	low                 // less than lowPercent is free at the end
 	critical            // less than criticalPercent is free at the end
 	fullAtPeak          // the copies fit only if other replicas leave first
@@ -81,7 +81,7 @@ func (m *model) occupy(p *partition, b int16, bytes int64) {
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= d.Capacity/100*lowPercent:
-		return roomy
+		return plentyFree
 	case free >= d.Capacity/100*criticalPercent:
 		return low
 	case free >= 0:
@@ -90,9 +90,16 @@ func (d *disk) pressureAtEnd(added int64) pressure {
 	return full
 }
 
-// pressureWith grades the disk of b if it gets a copy of a partition. It ignores the peak of
-// the run unless atPeak is set.
-func (m *model) pressureWith(p *partition, b int16, atPeak bool) pressure {
+// moment is the time at which a copy must fit on its disk.
+type moment int
+
+const (
+	atEnd  moment = iota // once the plan is applied
+	atPeak               // also if all copies arrive before any replica leaves
+)
+
+// pressureWith grades the disk of b if it gets a copy of a partition.
+func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	d := &m.disks[b]
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
@@ -102,7 +109,7 @@ func (m *model) pressureWith(p *partition, b int16, atPeak bool) pressure {
 	switch {
 	case needed > min(d.freeAtEnd, inOneDirectory):
 		return full
-	case atPeak && needed > d.freeAtPeak():
+	case when == atPeak && needed > d.freeAtPeak():
 		return fullAtPeak
 	}
 	return d.pressureAtEnd(p.bytes())
@@ -110,33 +117,36 @@ func (m *model) pressureWith(p *partition, b int16, atPeak bool) pressure {
 
 // hasRoom reports whether the disk space lets a replica move between two brokers: it must
 // fit, and must not go to a disk with a higher pressure.
-func (m *model) hasRoom(p *partition, from, to int16, atPeak bool) bool {
+func (m *model) hasRoom(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
-	target := m.pressureWith(p, to, atPeak)
-	return target == roomy || target <= min(critical, m.disks[from].pressureAtEnd(0))
+	target := m.pressureWith(p, to, when)
+	return target == plentyFree || target <= min(critical, m.disks[from].pressureAtEnd(0))
 }
 
 // brokersWithoutRoom returns the brokers that would get more replicas of a topic with
 // EvenReplicas if they had the disk space.
 func (m *model) brokersWithoutRoom(t *topic) []int16 {
-	if !t.copiesToSpread || !t.lackedRoom {
+	if !t.mustBeEven || !t.lackedRoom {
 		return nil
 	}
 	counts := make([]int32, len(m.Brokers))
 	t.countReplicas(counts)
 	var out []int16
 	for _, to := range t.Eligible {
-		blocked := func(p partition) bool {
-			return !p.fixed && slices.ContainsFunc(p.brokers, func(from int16) bool {
-				wanted := p.allows(from) && m.skewChange(counts, from, to) < 0
-				return wanted && m.canMove(&p, from, to) && !m.hasRoom(&p, from, to, false)
-			})
-		}
+		blocked := func(p partition) bool { return !p.fixed && m.onlySpacePrevents(&p, to, counts) }
 		if slices.ContainsFunc(t.partitions, blocked) {
 			out = append(out, to)
 		}
 	}
 	return out
+}
+
+// onlySpacePrevents reports whether a legal move to a broker would even out counts, but has no room.
+func (m *model) onlySpacePrevents(p *partition, to int16, counts []int32) bool {
+	return slices.ContainsFunc(p.brokers, func(from int16) bool {
+		evensOut := p.allows(from) && m.skewChange(counts, from, to) < 0
+		return evensOut && m.canMove(p, from, to) && !m.hasRoom(p, from, to, atEnd)
+	})
 }

@@ -2,11 +2,12 @@ package placement
 
 import "slices"
 
-// spreader spreads the replicas of one topic after the other evenly over their brokers. Its
-// units are slots. Without EvenReplicas, it moves only replicas that are copied or new anyway.
+// spreader spreads the replicas of one topic after the other evenly over their brokers. It is a
+// network whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
+// new anyway.
 type spreader struct {
 	*model
-	*flow
+	flow        *flow
 	topic       *topic
 	ofTopic     []int32 // by broker: replicas of the topic
 	inRack      []int16 // by rack: replicas of one partition
@@ -27,17 +28,18 @@ func newSpreader(m *model) *spreader {
 const maxReturnTests = 2_000_000
 
 // spread spreads a topic, and reports whether a replica moved. Single moves do most of the
-// work. Augmenting paths finish it, and last come paths that return replicas to their brokers.
+// work, and augmenting paths finish it. Arcs that return a replica to its old broker save copies,
+// but are slow to find, so they join last.
 func (s *spreader) spread(t *topic) bool {
 	if !t.hasReplicasToSpread() {
 		return false
 	}
-	s.begin(t)
+	s.prepare(t)
 	byMoves := s.moveGreedily()
 	s.returnBudget = 0
-	byPaths := s.optimize(s)
+	byPaths := s.flow.optimize(s)
 	s.returnBudget = maxReturnTests
-	byReturns := s.optimize(s)
+	byReturns := s.flow.optimize(s)
 	return byMoves || byPaths || byReturns
 }
 
@@ -48,7 +50,7 @@ func (s *spreader) useReleasedSpace() {
 	for range maxPasses {
 		moved := false
 		for i := range s.topics {
-			if t := &s.topics[i]; t.copiesToSpread && t.lackedRoom && s.spread(t) {
+			if t := &s.topics[i]; t.mustBeEven && t.lackedRoom && s.spread(t) {
 				moved = true
 			}
 		}
@@ -61,23 +63,25 @@ func (s *spreader) useReleasedSpace() {
 // hasReplicasToSpread reports whether the first stage has any choice for the topic.
 func (t *topic) hasReplicasToSpread() bool {
 	for i := range t.partitions {
-		if p := &t.partitions[i]; !p.fixed && (t.copiesToSpread || p.isNew() || p.copies() > 0) {
+		p := &t.partitions[i]
+		hasChoice := t.mustBeEven || p.isNew() || p.copies() > 0
+		if hasChoice && !p.fixed {
 			return true
 		}
 	}
 	return false
 }
 
-// begin prepares the costs and the queues for a topic.
-func (s *spreader) begin(t *topic) {
+// prepare sets up the costs and the queues for a topic.
+func (s *spreader) prepare(t *topic) {
 	s.topic = t
-	s.nodes = t.Eligible
-	s.blocked = nil
+	s.flow.nodes = t.Eligible
+	s.flow.blocked = nil
 	s.displaced = s.displaced[:0]
 	s.isDisplaced = make([]bool, len(t.partitions))
 	s.resetQueues()
 	t.countReplicas(s.ofTopic)
-	for _, b := range s.nodes {
+	for _, b := range s.flow.nodes {
 		s.updateCosts(b)
 	}
 	for i := range t.partitions {
@@ -90,7 +94,7 @@ func (s *spreader) begin(t *topic) {
 			continue // it is on all of its brokers
 		}
 		s.enqueueAll(p)
-		if t.copiesToSpread && slices.ContainsFunc(p.Replicas, p.canAdd) {
+		if t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd) {
 			s.markDisplaced(p)
 		}
 	}
@@ -102,7 +106,7 @@ func (p *partition) rankToKeep() int16 {
 	switch t := p.topic; {
 	case t.ranks == nil:
 		return anyRank
-	case !t.copiesToSpread:
+	case !t.mustBeEven:
 		return p.bestRank(none)
 	case t.LeaderRequired:
 		return t.LeaderRanks - 1
@@ -119,8 +123,8 @@ func (s *spreader) markDisplaced(p *partition) {
 
 // updateCosts sets what a broker's last replica and one more cost.
 func (s *spreader) updateCosts(b int16) {
-	s.nextUnit[b] = s.marginalCost(b, s.ofTopic[b], s.replicas[b])
-	s.lastUnit[b] = s.marginalCost(b, s.ofTopic[b]-1, s.replicas[b]-1)
+	s.flow.nextUnit[b] = s.marginalCost(b, s.ofTopic[b], s.replicas[b])
+	s.flow.lastUnit[b] = s.marginalCost(b, s.ofTopic[b]-1, s.replicas[b]-1)
 	s.invalidateHeads(b)
 }
 
@@ -131,7 +135,11 @@ func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
 		return false
 	}
-	if s.disks[to].Disk != nil && !s.hasRoom(p, from, to, !s.topic.copiesToSpread) {
+	when := atPeak
+	if s.topic.mustBeEven {
+		when = atEnd
+	}
+	if s.disks[to].Disk != nil && !s.hasRoom(p, from, to, when) {
 		s.topic.lackedRoom = true
 		return false
 	}
@@ -176,5 +184,5 @@ func (s *spreader) legal(slot int32) bool {
 
 // prefers favours brokers that share few partitions with the partition's other brokers.
 func (s *spreader) prefers(slot int32, a, b int16) bool {
-	return s.shared.fewer(a, b, s.partitionAt(slot).brokers)
+	return s.shared.sharesFewer(a, b, s.partitionAt(slot).brokers)
 }

@@ -3,9 +3,9 @@ package placement
 // relaxArcs offers each broker the cheapest replica that it can take. Most brokers of a group
 // can take the same one, so that is found once per group.
 func (s *spreader) relaxArcs() {
-	if len(s.blocked) != s.blockedSeen {
-		s.blockedSeen = len(s.blocked)
-		for _, b := range s.nodes {
+	if len(s.flow.blocked) != s.blockedSeen {
+		s.blockedSeen = len(s.flow.blocked)
+		for _, b := range s.flow.nodes {
 			s.invalidateHeads(b)
 		}
 	}
@@ -18,9 +18,9 @@ func (s *spreader) relaxArcs() {
 		p := s.partitionAt(c.slot)
 		for _, to := range s.topic.groups[g].brokers {
 			switch {
-			case !s.labels[from].cost.plusLess(&c.cost, &s.labels[to].cost): // no arc is cheap enough
+			case !s.flow.labels[from].cost.plusLess(&c.cost, &s.flow.labels[to].cost): // no arc is cheap enough
 			case s.accepts(p, from, to):
-				s.relax(from, to, c.slot, &c.cost)
+				s.flow.relax(from, to, c.slot, &c.cost)
 			default:
 				s.relaxArcsTo(g, to)
 			}
@@ -39,9 +39,9 @@ func (s *spreader) relaxArcs() {
 func (s *spreader) cheapestSource(g int) int16 {
 	best := int16(none)
 	var least cost
-	for _, from := range s.nodes {
+	for _, from := range s.flow.nodes {
 		c := s.head(g, from)
-		pathCost := &s.labels[from].cost
+		pathCost := &s.flow.labels[from].cost
 		if c.slot != none && (best == none || pathCost.plusLess(&c.cost, &least)) {
 			best = from
 			least = pathCost.plus(&c.cost)
@@ -52,7 +52,7 @@ func (s *spreader) cheapestSource(g int) int16 {
 
 // relaxArcsTo offers a broker the cheapest replica of each other broker that it can take.
 func (s *spreader) relaxArcsTo(g int, to int16) {
-	for _, from := range s.nodes {
+	for _, from := range s.flow.nodes {
 		slot := s.head(g, from).slot
 		if slot == none || from == to {
 			continue
@@ -62,7 +62,7 @@ func (s *spreader) relaxArcsTo(g int, to int16) {
 		}
 		if slot != none {
 			arcCost := s.partitionAt(slot).moveCost(from)
-			s.relax(from, to, slot, &arcCost)
+			s.flow.relax(from, to, slot, &arcCost)
 		}
 	}
 }
@@ -76,14 +76,14 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 		}
 		for i, from := range p.brokers {
 			slot := p.firstSlot + int32(i)
-			if !p.allows(from) || s.blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
+			if !p.allows(from) || s.flow.blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
 			arcCost := cost{changes: -1}
 			if p.wasOn(from) {
 				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}
 			}
-			s.relax(from, to, slot, &arcCost)
+			s.flow.relax(from, to, slot, &arcCost)
 		}
 	}
 }

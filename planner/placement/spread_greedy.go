@@ -44,7 +44,7 @@ type groupMove struct {
 
 // sourcesFor returns the brokers that have something to give to a group.
 func (s *spreader) sourcesFor(g int) (out []int16) {
-	for _, b := range s.nodes {
+	for _, b := range s.flow.nodes {
 		if len(s.queue(g, b).entries) > 0 {
 			out = append(out, b)
 		}
@@ -75,7 +75,7 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	}
 	if best != nil {
 		if to := s.emptiestTarget(g, best); to != none {
-			return groupMove{sources: sources, slot: best.slot, to: to, cost: s.nextUnit[to].minus(&best.gain)}
+			return groupMove{sources: sources, slot: best.slot, to: to, cost: s.flow.nextUnit[to].minus(&best.gain)}
 		}
 	}
 	return groupMove{sources: sources, slot: none}
@@ -89,7 +89,7 @@ func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	least := &c.gain
 	for _, brokers := range rotated(s.topic.groups[g].brokers, c.slot) {
 		for _, b := range brokers {
-			next := &s.nextUnit[b]
+			next := &s.flow.nextUnit[b]
 			if least.less(next) {
 				continue
 			}

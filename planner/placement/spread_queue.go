@@ -14,9 +14,10 @@ type queue struct {
 type candidate struct {
 	slot int32 // or none
 	cost cost  // of moving it
-	gain cost  // of having one replica less, after that cost
+	gain cost  // what its broker saves without it, less that cost
 }
 
+// queue returns what broker b could give to the group with index g.
 func (s *spreader) queue(g int, b int16) *queue { return &s.queues[g*len(s.ofTopic)+int(b)] }
 
 // resetQueues provides empty queues for the topic, and reuses their memory.
@@ -40,11 +41,11 @@ func (s *spreader) enqueueAll(p *partition) {
 // enqueue queues a replica for the groups that it can go to, if it can move at all.
 func (s *spreader) enqueue(p *partition, slot int32) {
 	b := s.brokerOf[slot]
-	mustStay := !s.topic.copiesToSpread && p.wasOn(b)
+	mustStay := !s.topic.mustBeEven && p.wasOn(b)
 	if mustStay || !p.allows(b) {
 		return
 	}
-	e := entry{sortKey(p.moveCost(b), slot), slot}
+	e := entry{key: sortKey(p.moveCost(b), slot), slot: slot}
 	s.invalidateHeads(b)
 	for g := range s.topic.groups {
 		if s.canGive(g, b, slot) {
@@ -86,22 +87,22 @@ func (s *spreader) findHead(g int, from int16) {
 	if len(q.entries) > 0 {
 		q.head.slot = q.entries[0].slot
 	}
-	if s.blocked[q.head.slot] {
+	if s.flow.blocked[q.head.slot] {
 		q.head.slot = s.scanQueue(g, from, none)
 	}
 	if q.head.slot != none {
 		q.head.cost = s.partitionAt(q.head.slot).moveCost(from)
-		q.head.gain = s.lastUnit[from].minus(&q.head.cost)
+		q.head.gain = s.flow.lastUnit[from].minus(&q.head.cost)
 	}
 }
 
-// scanQueue returns the cheapest slot of a queue that is not blocked, and that broker to
-// accepts unless to is none. It is slow, but seldom needed.
+// scanQueue returns the cheapest slot of a queue that is not blocked, or none. If a target is
+// given, that broker must accept the replica. It is slow, but seldom needed.
 func (s *spreader) scanQueue(g int, from, to int16) int32 {
 	best := entry{slot: none}
 	for _, e := range s.queue(g, from).entries {
 		isCheaper := best.slot == none || e.key < best.key
-		if !isCheaper || s.blocked[e.slot] || !s.canGive(g, from, e.slot) {
+		if !isCheaper || s.flow.blocked[e.slot] || !s.canGive(g, from, e.slot) {
 			continue
 		}
 		if to == none || s.accepts(s.partitionAt(e.slot), from, to) {

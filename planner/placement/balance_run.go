@@ -1,0 +1,299 @@
+package placement
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// balancer searches for a placement in which every gauge is within its band.
+type balancer struct {
+	*model
+	gauges           []gauges           // by broker
+	items            []item             // see sortItems
+	maxLoad          loads              // of one partition, see capHeavyPartitions
+	triggered        [measureCount]bool // some broker was beyond the tolerance at the start
+	spreads          []*topicSpread     // by topic; nil until it is needed
+	maxConcentration float64            // see concentrationLimit
+
+	onlyFree   bool   // take only steps that add no copy and no leader change
+	shuffled   bool   // visit the items in an arbitrary order
+	budget     int64  // for balanceBytes
+	spent      int64  // the part of it that is used
+	lackedRoom []bool // by broker: it was passed over for lack of disk space
+
+	round        int32
+	slopes       []loads   // by broker: the penalty for one more unit of load
+	underloaded  [][]int16 // by rack: brokers below a band at the start of the round
+	lowestSlopes loads     // of any of them
+	scratch      []float64 // memory for stepFinder
+}
+
+// item is a partition that the search can change.
+type item struct {
+	*partition
+	brokers      []int16 // the same slice as partition.brokers; having it here saves the search a cache miss
+	load         loads
+	heaviness    float64 // its largest part of an average broker's bytes or traffic
+	copyCost     float64 // of one replica; copying an average broker costs about 1
+	electionCost float64
+	oldBrokers   []int16 // the replicas before the plan
+	oldLeader    int16   // the preferred leader before the plan, or none
+	changed      bool    // its list differs from the one before the plan
+}
+
+// Besides its bytes, each change costs a fee, as a part of an average replica. Without it, plans
+// have several times as many moves for the same bytes.
+const (
+	copyFee     = 0.2
+	electionFee = copyFee / 4
+)
+
+func newBalancer(m *model) *balancer {
+	b := &balancer{
+		model:       m,
+		gauges:      make([]gauges, len(m.Brokers)),
+		spreads:     make([]*topicSpread, len(m.topics)),
+		lackedRoom:  make([]bool, len(m.Brokers)),
+		slopes:      make([]loads, len(m.Brokers)),
+		underloaded: make([][]int16, m.rackCount),
+	}
+	b.setShares()
+	b.collectItems()
+	b.setReachableShares()
+	b.setLimits()
+	b.maxConcentration = b.concentrationLimit()
+	return b
+}
+
+// collectItems finds the partitions that the search can change, and what that costs.
+func (b *balancer) collectItems() {
+	total := b.totalLoad()
+	brokers := float64(len(b.usable))
+	var bytes float64
+	for i := range b.partitions {
+		bytes += float64(b.partitions[i].bytes()) * float64(len(b.partitions[i].brokers))
+	}
+	averageReplica := brokers / max(1, total[ReplicaCount])
+	b.items = make([]item, 0, len(b.partitions))
+	for i := range b.partitions {
+		p := &b.partitions[i]
+		if !p.canBalance() {
+			continue
+		}
+		slices.Sort(p.brokers) // the result must not depend on the order of followers
+		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, changed: !p.keepsList()}
+		for _, m := range b.Balance.Measures {
+			if !m.isCount() {
+				it.heaviness = max(it.heaviness, it.load[m]*brokers/max(1, total[m]))
+			}
+		}
+		if !p.isNew() {
+			it.oldBrokers = p.Replicas
+			it.oldLeader = p.Replicas[0]
+			it.copyCost = float64(p.bytes())*brokers/max(1, bytes) + copyFee*averageReplica
+			it.electionCost = electionFee * averageReplica
+		}
+		b.items = append(b.items, it)
+	}
+}
+
+// sortItems puts the heaviest items first, and equal ones in an arbitrary order.
+func (b *balancer) sortItems() {
+	slices.SortFunc(b.items, func(x, y item) int {
+		if x.heaviness != y.heaviness {
+			return cmp.Compare(y.heaviness, x.heaviness)
+		}
+		return cmp.Compare(hash(uint64(x.firstSlot)), hash(uint64(y.firstSlot)))
+	})
+}
+
+// canBalance reports whether the second stage can change a partition. If it is not Movable,
+// the search can still choose where the copies go that its rules need. A partition with a
+// replica out of sync is left alone: apply would wait for it.
+func (p *partition) canBalance() bool {
+	if p.bounds == nil || p.pinned || p.leader == none {
+		return false
+	}
+	lags := slices.ContainsFunc(p.OutOfISR, func(b int16) bool { return has(p.brokers, b) })
+	return !lags && (p.Movable || p.ruleCopies > 0)
+}
+
+// run balances within a budget of bytes. It reports whether a larger budget would achieve more.
+//
+// It searches without the budget first, so a budget that is large enough never changes the result.
+func (b *balancer) run(budget int64) (overBudget bool) {
+	triggered := slices.Contains(b.triggered[:], true)
+	if !triggered && !b.changesAnyList() {
+		return false
+	}
+	b.sortItems()
+	byRules := b.save()
+	defer b.markBalanced(byRules)
+	b.setBands(narrowAim)
+	b.budget = math.MaxInt64
+	if b.changesAnyList() {
+		b.takeFreeSteps()
+	}
+	if !triggered {
+		return false
+	}
+	start := b.save()
+	b.search(start)
+	if !b.isWorthwhile(start) {
+		b.restore(start)
+		return false
+	}
+	if b.spent <= budget {
+		return false
+	}
+	b.searchWithin(budget, start)
+	return true
+}
+
+// searchWithin searches again from start, and spends a budget on the steps that gain most per
+// byte. Even a small gain counts, since the next plans continue the work.
+func (b *balancer) searchWithin(budget int64, start checkpoint) {
+	b.restore(start)
+	b.budget = budget
+	b.descend(initialMultiplier, compromiseMultiplier)
+	madeProgress := b.spent > 0 && b.excess().sum() < start.excess.sum()
+	if !madeProgress && !b.isWorthwhile(start) {
+		b.restore(start)
+	}
+}
+
+// takeFreeSteps sends the copies and the leaders that the rules move anyway to the brokers that
+// need them most.
+func (b *balancer) takeFreeSteps() {
+	start := b.save()
+	b.onlyFree = true
+	b.descend(compromiseMultiplier, compromiseMultiplier)
+	b.onlyFree = false
+	if b.excess().sum() >= start.excess.sum() {
+		b.restore(start)
+	}
+}
+
+// search brings all brokers into the narrowest bands that it can. If even the widest are out of
+// reach, it takes the steps that gain much per byte.
+func (b *balancer) search(start checkpoint) {
+	defer b.setBands(narrowAim)
+	for aim := narrowAim; ; {
+		b.setBands(aim)
+		if b.descend(initialMultiplier, maxMultiplier) || b.restart(start) {
+			b.undoMarginalSteps()
+			b.centerTraffic(aim)
+			return
+		}
+		wider := widen(aim, b.excess())
+		outOfReach := wider == aim || b.isBeyondLimits(b.Balance.Tolerance)
+		b.restore(start)
+		if outOfReach {
+			break
+		}
+		aim = wider
+	}
+	b.setBands(narrowAim)
+	b.descend(initialMultiplier, compromiseMultiplier)
+}
+
+// restart searches again from start, with the items in other orders, and reports whether that
+// reaches the bands. With few partitions, a search often ends in a local optimum, and another try
+// is cheap.
+func (b *balancer) restart(start checkpoint) bool {
+	const tries = 12
+	const fewItems = 100
+	if len(b.items) > fewItems {
+		return false
+	}
+	first := b.save()
+	b.shuffled = true
+	defer func() { b.shuffled = false }()
+	for range tries {
+		b.restore(start)
+		if b.descend(maxMultiplier, maxMultiplier) {
+			return true
+		}
+	}
+	b.restore(first)
+	return false
+}
+
+// isWorthwhile reports whether the placement is enough of an improvement over start. Small gains
+// are not, or noise in the measured traffic would cause one plan after the other.
+func (b *balancer) isWorthwhile(start checkpoint) bool {
+	if start.clearlyUneven && !b.isBeyondLimits(0) {
+		return true
+	}
+	excess := b.excess()
+	totalGain := start.excess.sum() - excess.sum()
+	for _, m := range b.Balance.Measures {
+		if !b.triggered[m] {
+			continue
+		}
+		gain := min(totalGain, start.excess[m]-excess[m])
+		if gain > 0 && gain >= start.excess[m]/3 {
+			return true
+		}
+		// A broker that nothing helps must not hide a large gain on another one.
+		large := b.Balance.Tolerance
+		gainsMuch := func(broker int16) bool {
+			g := &b.gauges[broker][m]
+			return g.distance(start.gauges[broker][m].load)-g.distance(g.load) >= large
+		}
+		if gain >= large*importance[m] && slices.ContainsFunc(b.usable, gainsMuch) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkpoint is a placement that the search can return to.
+type checkpoint struct {
+	brokerOf      []int16 // by slot
+	leaders       []int16 // by item
+	gauges        []gauges
+	spent         int64
+	excess        loads
+	clearlyUneven bool // some broker is beyond the tolerance by more than noise explains
+}
+
+func (b *balancer) save() checkpoint {
+	c := checkpoint{
+		brokerOf:      slices.Clone(b.brokerOf),
+		leaders:       make([]int16, len(b.items)),
+		gauges:        slices.Clone(b.gauges),
+		spent:         b.spent,
+		excess:        b.excess(),
+		clearlyUneven: b.isBeyondLimits(b.noise()),
+	}
+	for i := range b.items {
+		c.leaders[i] = b.items[i].leader
+	}
+	return c
+}
+
+// brokers returns the brokers that a partition had at the checkpoint.
+func (c *checkpoint) brokers(p *partition) []int16 { return c.brokerOf[p.firstSlot:][:len(p.brokers)] }
+
+func (b *balancer) restore(c checkpoint) {
+	for i := range b.items {
+		it := &b.items[i]
+		b.assignAll(it.partition, c.brokers(it.partition))
+		it.leader = c.leaders[i]
+		it.changed = !it.keepsList()
+	}
+	copy(b.gauges, c.gauges)
+	clear(b.spreads)
+	b.spent = c.spent
+}
+
+// markBalanced marks the partitions that differ from a checkpoint.
+func (b *balancer) markBalanced(c checkpoint) {
+	for i := range b.items {
+		it := &b.items[i]
+		moved := slices.ContainsFunc(c.brokers(it.partition), func(broker int16) bool { return !has(it.brokers, broker) })
+		it.balanced = moved || it.leader != c.leaders[i]
+	}
+}
