@@ -6,5 +6,5 @@
 //
 // Read forecast.go first. The assignors are in assignors.go and, for the sticky ones,
 // in sticky_equal.go (all members subscribe to the same topics) and sticky_mixed.go
-// (they do not).
+// (they do not). They work on the indexes of group.go.
 package consumer

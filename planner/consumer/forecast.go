@@ -49,10 +49,10 @@ func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 	}
 	after, rebalances := assign(a, members, s)
 	f := &Forecast{Assignor: a, Rebalances: rebalances, After: SpreadOf(after), Moved: []state.TopicPartition{}, Members: Compare(g, after)}
-	had := union(Present(g))
-	has := union(after)
-	f.Added = without(has, had)
-	f.Gone = without(had, has)
+	ownedBefore := union(Present(g))
+	ownedAfter := union(after)
+	f.Added = without(ownedAfter, ownedBefore)
+	f.Gone = without(ownedBefore, ownedAfter)
 	for _, c := range f.Members {
 		f.Moved = append(f.Moved, without(c.Lost, f.Gone)...)
 	}

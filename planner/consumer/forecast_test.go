@@ -24,7 +24,7 @@ func two(topics ...string) *state.Group {
 }
 
 // From 4 to 6 partitions range moves partition 2, by 0-2 and 3-5.
-func TestAGrowthIsForeseen(t *testing.T) {
+func TestAddedPartitionsArePredicted(t *testing.T) {
 	f := Predict(Range, two("t"), cluster(map[string]int32{"t": 6}))
 	want := &Forecast{
 		Assignor: Range, Moved: tps("t", 2), Added: tps("t", 4, 5), Gone: tps("t"), Rebalances: 1, After: Spread{Partitions: 6, Least: 3, Most: 3},
@@ -49,7 +49,7 @@ func TestPartitionsThatCannotExistAreGone(t *testing.T) {
 	}
 }
 
-func TestWhatOfATopicThatIsDeletedGoesDoesNotChangeHands(t *testing.T) {
+func TestPartitionsOfADeletedTopicDoNotCountAsMoved(t *testing.T) {
 	for _, a := range Assignors {
 		f := Predict(a, two("t"), cluster(nil))
 		if len(f.Moved) > 0 || len(f.Gone) != 4 || f.After.Idle != 2 {
@@ -58,7 +58,7 @@ func TestWhatOfATopicThatIsDeletedGoesDoesNotChangeHands(t *testing.T) {
 	}
 }
 
-func TestStickyOnesMoveNothingWhereATopicGrows(t *testing.T) {
+func TestStickyAssignorsMoveNothingIfPartitionsAreAdded(t *testing.T) {
 	for _, a := range []Assignor{Sticky, CooperativeSticky} {
 		f := Predict(a, two("t"), cluster(map[string]int32{"t": 6}))
 		if len(f.Moved) > 0 || f.After.Least != 3 || f.Rebalances != 1 {
@@ -67,7 +67,7 @@ func TestStickyOnesMoveNothingWhereATopicGrows(t *testing.T) {
 	}
 }
 
-func TestRacksAreLookedAtWhereTheyMakeADifference(t *testing.T) {
+func TestRacksCountOnlyIfTheyMakeADifference(t *testing.T) {
 	racks := func(replicas ...[]state.BrokerID) *state.Snapshot {
 		s := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Rack: "r1"}, {ID: 2, Rack: "r2"}}, Topics: []state.Topic{{Name: "t"}}}
 		for i, r := range replicas {

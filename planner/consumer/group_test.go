@@ -88,7 +88,7 @@ func checkReaders(t *rapid.T, a Assignor, topics map[string]int32, members []mem
 	}
 }
 
-func TestOrderOfMembersMeansNothing(t *testing.T) {
+func TestTheOrderOfMembersDoesNotMatter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		topics, members := drawGroup(t)
 		shuffled := rapid.Permutation(members).Draw(t, "shuffled")
@@ -102,7 +102,7 @@ func TestOrderOfMembersMeansNothing(t *testing.T) {
 	})
 }
 
-func TestCompareTellsWhoGainsAndLoses(t *testing.T) {
+func TestCompareReportsGainedAndLostPartitions(t *testing.T) {
 	g := &state.Group{Members: []state.GroupMember{{ID: "b", Assigned: tps("t", 2)}, {ID: "a", Assigned: tps("t", 1, 0)}}}
 	got := Compare(g, Assignment{"a": tps("t", 3, 0)})
 	want := []Change{

@@ -12,30 +12,31 @@ import (
 // roundrobin never does, range looks at each topic, and the sticky assignors look at all
 // topics together.
 func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
-	members := map[string]bool{}
+	reportsRack := func(m state.GroupMember) bool { return m.Rack != "" }
+	if a == RoundRobin || !slices.ContainsFunc(g.Members, reportsRack) {
+		return false
+	}
+	memberRacks := map[string]bool{}
 	topics := []string{}
 	for i := range g.Members {
-		members[g.Members[i].Rack] = true
+		memberRacks[g.Members[i].Rack] = true
 		topics = append(topics, g.Members[i].Topics...)
 	}
 	slices.Sort(topics)
 	topics = slices.Compact(topics)
-	racks := map[state.BrokerID]string{}
+	rackOf := map[state.BrokerID]string{}
 	for i := range s.Brokers {
-		racks[s.Brokers[i].ID] = s.Brokers[i].Rack
+		rackOf[s.Brokers[i].ID] = s.Brokers[i].Rack
 	}
-	switch {
-	case a == RoundRobin || (len(members) == 1 && members[""]):
-		return false
-	case a == Range:
-		return slices.ContainsFunc(topics, func(name string) bool { return racksMatter(members, racks, s, name) })
+	if a == Range {
+		return slices.ContainsFunc(topics, func(name string) bool { return racksMatter(memberRacks, rackOf, s, name) })
 	}
-	return racksMatter(members, racks, s, topics...)
+	return racksMatter(memberRacks, rackOf, s, topics...)
 }
 
 // racksMatter reports whether members are in racks with replicas of these topics, and some
 // partitions do not have replicas in all of the topics' racks.
-func racksMatter(members map[string]bool, of map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
+func racksMatter(memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
 	all := map[string]bool{}
 	shared := false
 	fewest := math.MaxInt
@@ -47,10 +48,10 @@ func racksMatter(members map[string]bool, of map[state.BrokerID]string, s *state
 		for i := range t.Partitions {
 			racks := map[string]bool{}
 			for _, id := range t.Partitions[i].Replicas {
-				if rack := of[id]; rack != "" {
+				if rack := rackOf[id]; rack != "" {
 					racks[rack] = true
 					all[rack] = true
-					shared = shared || members[rack]
+					shared = shared || memberRacks[rack]
 				}
 			}
 			fewest = min(fewest, len(racks))

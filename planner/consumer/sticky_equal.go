@@ -11,78 +11,86 @@ type equalShares struct {
 	*group
 	owners   []int
 	count    []int // by member
-	least    int   // floor of an even share
-	most     int   // ceil
-	over     int   // members that have more than the floor
-	overMost int   // how many may
-	under    []int // members that have less than the floor
-	exactly  []int // members that have the floor and may get one more
+	minQuota int   // an even share, rounded down
+	maxQuota int   // and rounded up
+	extras   int   // how many more members can keep one partition above minQuota
+	belowMin []int // members with less than minQuota
+	atMin    []int // members with minQuota that can get one more
 }
 
+// stickyEqual returns the owners by partition.
 func (g *group) stickyEqual() []int {
 	n := len(g.members)
 	total := len(g.topicOf)
 	if n == 0 {
 		return nil
 	}
-	k := &equalShares{group: g, owners: g.unowned(), count: make([]int, n), least: total / n, most: (total + n - 1) / n, overMost: total % n}
-	has := make([][]int, n)
-	for p, m := range g.has {
+	s := &equalShares{
+		group:    g,
+		owners:   g.unowned(),
+		count:    make([]int, n),
+		minQuota: total / n,
+		maxQuota: (total + n - 1) / n,
+		extras:   total % n,
+	}
+	owned := make([][]int, n)
+	for p, m := range g.presentOwners {
 		if m != nobody {
-			has[m] = append(has[m], p)
+			owned[m] = append(owned[m], p)
 		}
 	}
 	for m := range g.members {
-		k.keep(m, has[m])
+		s.keep(m, owned[m])
 	}
-	k.fill()
-	return k.owners
+	s.fill()
+	return s.owners
 }
 
 // keep leaves a member what it has, up to its share.
-func (k *equalShares) keep(m int, has []int) {
-	slices.SortStableFunc(has, func(a, b int) int { return cmp.Compare(k.number(a), k.number(b)) })
-	kept := min(len(has), k.least)
+func (s *equalShares) keep(m int, owned []int) {
+	slices.SortStableFunc(owned, func(a, b int) int { return cmp.Compare(s.number(a), s.number(b)) })
+	kept := min(len(owned), s.minQuota)
 	switch {
-	case len(has) < k.least:
-		k.under = append(k.under, m)
-	case len(has) >= k.most && k.over < k.overMost:
-		kept = k.most
-		if k.over++; k.over == k.overMost {
-			k.exactly = nil
+	case len(owned) < s.minQuota:
+		s.belowMin = append(s.belowMin, m)
+	case len(owned) >= s.maxQuota && s.extras > 0:
+		kept = s.maxQuota
+		s.extras--
+		if s.extras == 0 {
+			s.atMin = nil
 		}
-	case k.over < k.overMost:
-		k.exactly = append(k.exactly, m)
+	case s.extras > 0:
+		s.atMin = append(s.atMin, m)
 	}
-	for _, p := range has[:kept] {
-		k.give(p, m)
+	for _, p := range owned[:kept] {
+		s.give(p, m)
 	}
 }
 
-func (k *equalShares) give(p, m int) {
-	k.owners[p] = m
-	k.count[m]++
+func (s *equalShares) give(p, m int) {
+	s.owners[p] = m
+	s.count[m]++
 }
 
-// fill gives out what nobody has, in turn: first to members below the floor, then
+// fill gives out what nobody has, in turn: first to members below minQuota, then
 // to those at it.
-func (k *equalShares) fill() {
+func (s *equalShares) fill() {
 	turn := 0
-	for p, owner := range k.owners {
+	for p, owner := range s.owners {
 		if owner != nobody {
 			continue
 		}
-		if len(k.under) == 0 {
-			k.give(p, k.exactly[0])
-			k.exactly = k.exactly[1:]
+		if len(s.belowMin) == 0 {
+			s.give(p, s.atMin[0])
+			s.atMin = s.atMin[1:]
 			continue
 		}
-		turn %= len(k.under)
-		m := k.under[turn]
-		k.give(p, m)
-		if k.count[m] == k.least {
-			k.under = slices.Delete(k.under, turn, turn+1)
-			k.exactly = append(k.exactly, m)
+		turn %= len(s.belowMin)
+		m := s.belowMin[turn]
+		s.give(p, m)
+		if s.count[m] == s.minQuota {
+			s.belowMin = slices.Delete(s.belowMin, turn, turn+1)
+			s.atMin = append(s.atMin, m)
 		} else {
 			turn++
 		}

@@ -21,7 +21,7 @@ type Classic struct {
 	First      int // number of partitions that already exist
 }
 
-// Errors that both allocators return for requests that Kafka refuses.
+// Errors for requests that Kafka refuses. Only Classic returns ErrSomeRacks.
 var (
 	ErrNoPartitions = errors.New("the number of partitions must be above 0")
 	ErrSomeRacks    = errors.New("some brokers have a rack and some have none")
@@ -120,7 +120,8 @@ func placeAcrossRacks(brokers []state.Broker, racks, first, shift, rf int) []sta
 	used := map[string]bool{brokers[first].Rack: true}
 	for i := 0; len(list) < rf; i++ {
 		b := brokers[follower(first, shift, i, len(brokers))]
-		if (!used[b.Rack] || len(used) == racks) && !slices.Contains(list, b.ID) {
+		rackAllows := !used[b.Rack] || len(used) == racks
+		if rackAllows && !slices.Contains(list, b.ID) {
 			list = append(list, b.ID)
 			used[b.Rack] = true
 		}

@@ -99,8 +99,8 @@ func (p *placer) place(rf int) []state.BrokerID {
 	if p.first == len(p.inTurn) {
 		p.first = 0
 	}
-	leaderRack := p.first
-	list := []state.BrokerID{p.leader(&leaderRack)}
+	leader, leaderRack := p.nextLeader()
+	list := []state.BrokerID{leader}
 	for at := p.first; len(list) < rf; at = (at + 1) % len(p.inTurn) {
 		if at == leaderRack {
 			leaderRack = -1 // it has its replica of the first round
@@ -113,13 +113,12 @@ func (p *placer) place(rf int) []state.BrokerID {
 	return list
 }
 
-// leader returns the next live broker, and moves at to the rack that it is in.
-func (p *placer) leader(at *int) state.BrokerID {
-	for {
-		if id, ok := p.inTurn[*at].alive.next(p.placed); ok {
-			return id
+// nextLeader returns the next live broker, and the index of its rack in inTurn.
+func (p *placer) nextLeader() (state.BrokerID, int) {
+	for at := p.first; ; at = (at + 1) % len(p.inTurn) {
+		if id, ok := p.inTurn[at].alive.next(p.placed); ok {
+			return id, at
 		}
-		*at = (*at + 1) % len(p.inTurn)
 	}
 }
 
@@ -143,8 +142,10 @@ func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
 // ring gives each of its brokers once per partition, and begins with another one
 // for each partition.
 type ring struct {
-	ids                      []state.BrokerID
-	partition, index, offset int
+	ids       []state.BrokerID
+	partition int // the one that is being placed
+	index     int // how many brokers it has got
+	offset    int // the index in ids of its first one
 }
 
 func (c *ring) start(r *javaRandom) {

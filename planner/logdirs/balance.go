@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	noise = 0.01 // of a disk: a smaller difference from its share starts nothing
-	aim   = 0.5  // of the tolerance: balance goes this far, so that it does not start again soon
-	dust  = 1e-5 // of a disk: a smaller replica is not worth a move
+	negligible  = 0.01 // of a disk: a smaller difference from its share starts nothing
+	aim         = 0.5  // of the tolerance: balance goes this far, so that it does not start again soon
+	minMoveSize = 1e-5 // of a disk: a smaller replica is not worth a move
 )
 
 // Balance evens out the log dirs of each broker that has one outside of the tolerance. A log
@@ -27,7 +27,9 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 		for improved := true; improved; {
 			improved = false
 			for _, b := range uneven {
-				improved = b.improve(goal, &budget) || improved
+				if b.improve(goal, &budget) {
+					improved = true
+				}
 			}
 		}
 	}
@@ -59,12 +61,13 @@ func (b *Broker) shares() shares {
 	return s
 }
 
+// outside reports whether a log dir is further from its share than a tolerance allows.
 func (s shares) outside(d *Dir, tolerance float64) bool {
-	return math.Abs(d.use()-s.mean) > max(tolerance*s.mean, noise)
+	return math.Abs(d.fullness()-s.mean) > max(tolerance*s.mean, negligible)
 }
 
-// use returns the fraction of the log dir that is used.
-func (d *Dir) use() float64 { return float64(d.Used) / float64(d.Total) }
+// fullness returns the fraction of the log dir that is used.
+func (d *Dir) fullness() float64 { return float64(d.Used) / float64(d.Total) }
 
 // balancer moves the replicas of one broker.
 type balancer struct {
@@ -74,19 +77,19 @@ type balancer struct {
 }
 
 func newBalancer(b *Broker) *balancer {
-	x := &balancer{Broker: b, shares: b.shares(), movable: map[*Dir][]*Replica{}}
-	for _, r := range slices.Backward(b.Replicas) {
+	out := &balancer{Broker: b, shares: b.shares(), movable: map[*Dir][]*Replica{}}
+	for _, r := range slices.Backward(b.Replicas) { // Place has sorted them, the largest first
 		if r.Movable && r.To != nil {
-			x.movable[r.To] = append(x.movable[r.To], r)
+			out.movable[r.To] = append(out.movable[r.To], r)
 		}
 	}
-	return x
+	return out
 }
 
 // improve moves one replica from a fuller log dir to an emptier one, of which at least one is
 // outside of the tolerance. It reports whether there was such a move.
 func (b *balancer) improve(tolerance float64, budget *int64) bool {
-	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.use(), x.use()) })
+	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.fullness(), x.fullness()) })
 	for i, from := range b.dirs {
 		for _, to := range slices.Backward(b.dirs[i+1:]) {
 			if !b.outside(from, tolerance) && !b.outside(to, tolerance) {
@@ -105,14 +108,15 @@ func (b *balancer) improve(tolerance float64, budget *int64) bool {
 // If there is none, it takes the smallest, provided that this brings the two closer together.
 func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	replicas := b.movable[from]
-	equalizing := (from.use() - to.use()) / (1/float64(from.Total) + 1/float64(to.Total))
+	// Moving this many bytes would leave both equally full.
+	equalizing := (from.fullness() - to.fullness()) / (1/float64(from.Total) + 1/float64(to.Total))
 	const overshoot = 1.8 // at 2, the log dirs would only change places
 	most := min(int64(overshoot*equalizing), b.room(to), budget)
-	surplus := (from.use() - b.mean) * float64(from.Total)
-	deficit := (b.mean - to.use()) * float64(to.Total)
+	surplus := (from.fullness() - b.mean) * float64(from.Total)
+	deficit := (b.mean - to.fullness()) * float64(to.Total)
 	ideal := min(int64(min(surplus, deficit)), most)
 
-	smallest := countUpTo(replicas, int64(dust*float64(from.Total)))
+	smallest := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
 	index = max(countUpTo(replicas, ideal)-1, smallest)
 	return index, index < len(replicas) && replicas[index].Size <= most
 }

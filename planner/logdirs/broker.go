@@ -11,21 +11,21 @@ import (
 type Broker struct {
 	Dirs     []*Dir
 	Replicas []*Replica
-	Headroom float64 // free space that a copy needs, as a multiple of its size
+	Headroom float64 // free space that a copy needs, as a multiple of its size; at least 1
 	ByShare  bool    // copies go where they leave the lowest use in percent, not the most free bytes
 }
 
-// Dir is a log dir.
+// Dir is a log dir. Its sizes are bytes.
 type Dir struct {
 	Path    string
-	Total   int64 // 0 if unknown: everything fits then
+	Total   int64 // the capacity; 0 if unknown: everything fits then
 	Used    int64 // once the plan has ended, including data that is not Kafka's
-	Leaving int64 // of replicas that go to other brokers; not in Used, but there until they have
+	Leaving int64 // replicas that move to other brokers; not in Used, but on disk until their move ends
 	Closed  bool  // it gets no replicas
 	Drains  bool  // its replicas must leave; it must also be Closed
 
-	vacated int64 // of replicas that move to another Dir; not in Used, but there until the end
-	growth  int64 // that small new replicas are expected to need
+	vacated int64 // replicas that move to another Dir; not in Used, but on disk until the plan ends
+	growth  int64 // what small new replicas are expected to grow by
 }
 
 // Replica is a replica that the broker has after the plan.
@@ -77,7 +77,8 @@ func (b *Broker) choose(size int64) *Dir {
 			later = append(later, d)
 		}
 	}
-	fullness := func(d *Dir) float64 {
+	// The lowest score wins.
+	score := func(d *Dir) float64 {
 		used := float64(d.Used + d.growth + size)
 		if b.ByShare && d.Total > 0 {
 			return used / float64(d.Total)
@@ -86,7 +87,7 @@ func (b *Broker) choose(size int64) *Dir {
 	}
 	for _, dirs := range [][]*Dir{now, later} {
 		if len(dirs) > 0 {
-			return slices.MinFunc(dirs, func(x, y *Dir) int { return cmp.Compare(fullness(x), fullness(y)) })
+			return slices.MinFunc(dirs, func(x, y *Dir) int { return cmp.Compare(score(x), score(y)) })
 		}
 	}
 	return nil
@@ -107,7 +108,8 @@ func (b *Broker) Place() (unplaced []*Replica) {
 		}
 		r.put(d)
 		// Empty replicas grow. If they counted as nothing, one log dir would get all of them.
-		d.growth += max(0, max(d.Total, d.Used)/1000+1-r.Size)
+		expectedSize := max(d.Total, d.Used)/1000 + 1
+		d.growth += max(0, expectedSize-r.Size)
 	}
 	return unplaced
 }

@@ -23,9 +23,8 @@ type brokerLimit struct {
 	unit      Unit
 	unchecked string // why no broker is checked, or ""
 	missing   string // why a broker without a known limit is not checked
-	// read returns what a broker would carry, and its limit if that is known. rf is
-	// the number of replicas that are alive.
-	read func(b *Broker, s share, rf int) (value, limit int64, known bool)
+	// measure returns what a broker would carry with its share, or nil if its limit is unknown.
+	measure func(b *Broker, s share) *Measure
 }
 
 // brokerLimits returns the limits of brokers in the order in which they are shown.
@@ -34,30 +33,50 @@ func brokerLimits(in *Input, r *Report) []brokerLimit {
 	if in.Network == 0 {
 		noNetwork = "the network bandwidth of brokers is not given"
 	}
-	rate := r.ratePerPartition()
-	network := int64(float64(in.Network) / 100 * float64(100-in.NetworkHeadroom))
-	// Kafka deletes whole segments, so up to one more than the retention stays.
-	size := rate*float64(in.Retention) + min(segmentBytes, rate*segmentSeconds)
+	w := workload{Input: in, rate: r.ratePerPartition()}
 	return []brokerLimit{
-		{code: "replicas", unit: Replicas, read: func(b *Broker, s share, _ int) (int64, int64, bool) {
-			return int64(b.Replicas) + s.replicas, int64(in.MaxReplicas), true
-		}},
-		{code: "network_in", unit: BytesPerSecond, unchecked: noNetwork, read: func(_ *Broker, s share, _ int) (int64, int64, bool) {
-			return roundUp(rate * float64(s.replicas)), network, true
-		}},
-		// A leader sends each record to every group and every follower.
-		{code: "network_out", unit: BytesPerSecond, unchecked: noNetwork, read: func(_ *Broker, s share, rf int) (int64, int64, bool) {
-			return roundUp(rate * float64(s.leaders) * float64(in.Groups+rf-1)), network, true
-		}},
-		// Kafka puts a new replica into the log dir with the fewest partitions.
-		{code: "disk", unit: Bytes, missing: "the free disk space of some brokers is unknown", read: func(b *Broker, s share, _ int) (int64, int64, bool) {
-			free, dirs, known := smallestLogDir(b.LogDirs)
-			if !known {
-				return 0, 0, false
-			}
-			return roundUp(size * float64(ceilDiv(s.replicas, dirs)) * in.DiskHeadroom), free + b.Held/dirs, true
-		}},
+		{code: "replicas", unit: Replicas, measure: w.replicas},
+		{code: "network_in", unit: BytesPerSecond, measure: w.networkIn, unchecked: noNetwork},
+		{code: "network_out", unit: BytesPerSecond, measure: w.networkOut, unchecked: noNetwork},
+		{code: "disk", unit: Bytes, measure: w.disk, missing: "the free disk space of some brokers is unknown"},
 	}
+}
+
+// workload turns a broker's share of the topic into load.
+type workload struct {
+	*Input
+	rate float64 // bytes per second that producers write to one partition
+}
+
+func (w workload) replicas(b *Broker, s share) *Measure {
+	return &Measure{Value: int64(b.Replicas) + s.replicas, Limit: int64(w.MaxReplicas)}
+}
+
+func (w workload) networkIn(_ *Broker, s share) *Measure {
+	return &Measure{Value: roundUp(w.rate * float64(s.replicas)), Limit: w.usableBandwidth()}
+}
+
+// networkOut counts each record once for every consumer group and every follower.
+func (w workload) networkOut(_ *Broker, s share) *Measure {
+	sent := w.rate * float64(s.leaders) * float64(w.Groups+s.followers)
+	return &Measure{Value: roundUp(sent), Limit: w.usableBandwidth()}
+}
+
+func (w workload) usableBandwidth() int64 {
+	return int64(float64(w.Network) / 100 * float64(100-w.NetworkHeadroom))
+}
+
+// disk measures the log dir with the least free space. It gets as many replicas as the others,
+// since Kafka puts a new replica into the log dir with the fewest partitions.
+func (w workload) disk(b *Broker, s share) *Measure {
+	free, dirs, known := smallestLogDir(b.LogDirs)
+	if !known {
+		return nil
+	}
+	// Kafka deletes whole segments, so up to one more than the retention stays.
+	replicaSize := w.rate*float64(w.Retention) + min(segmentBytes, w.rate*segmentSeconds)
+	needed := replicaSize * float64(ceilDiv(s.replicas, dirs)) * w.DiskHeadroom
+	return &Measure{Value: roundUp(needed), Limit: free + b.Held/dirs}
 }
 
 // smallestLogDir returns the free space of the fullest log dir that is online, and
@@ -70,7 +89,8 @@ func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
 		if !d.Usable.Known {
 			return 0, 0, false
 		}
-		if dirs++; dirs == 1 || d.Usable.Bytes < free {
+		dirs++
+		if dirs == 1 || d.Usable.Bytes < free {
 			free = d.Usable.Bytes
 		}
 	}
@@ -89,10 +109,12 @@ func checks(in *Input, r *Report) []Check {
 	for _, l := range brokerLimits(in, r) {
 		out = append(out, l.check(in, r))
 	}
-	out = append(out, Check{Code: "request", Unit: Partitions, Alive: &Measure{Value: int64(r.Partitions - r.Existing), Limit: maxInRequest}})
+	added := &Measure{Value: int64(r.Partitions - r.Existing), Limit: maxInRequest}
+	out = append(out, Check{Code: "request", Unit: Partitions, Alive: added})
 	if in.Consumers > 0 {
 		most := ceilDiv(int64(r.Partitions), int64(in.Consumers)) // partitions of one member
-		out = append(out, Check{Code: "consumers", Unit: BytesPerSecond, Alive: &Measure{Value: roundUp(r.ratePerPartition() * float64(most)), Limit: in.ConsumerRate}})
+		busiest := &Measure{Value: roundUp(r.ratePerPartition() * float64(most)), Limit: in.ConsumerRate}
+		out = append(out, Check{Code: "consumers", Unit: BytesPerSecond, Alive: busiest})
 	}
 	for i := range out {
 		switch c := &out[i]; {
@@ -116,13 +138,13 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 	}
 	c.Alive = l.worst(in, r, in.Brokers)
 	for i := range in.Brokers {
-		if m := l.worst(in, r, without(in.Brokers, i)); m != nil && (c.Dead == nil || m.isTighterThan(c.Dead)) {
+		if m := l.worst(in, r, afterFailure(in.Brokers, i)); m.isTighterThan(c.Dead) {
 			m.Failed = &in.Brokers[i].ID
 			c.Dead = m
 		}
 	}
 	switch {
-	case slices.ContainsFunc(in.Brokers, func(b Broker) bool { _, _, known := l.read(&b, share{}, 1); return !known }):
+	case slices.ContainsFunc(in.Brokers, func(b Broker) bool { return l.measure(&b, share{}) == nil }):
 		c.Unchecked = l.missing
 	case c.Alive == nil:
 		c.Unchecked = "the replicas do not fit on the brokers"
@@ -134,17 +156,17 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 // above it; nil if no broker can be measured.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 	rf := min(in.RF, len(brokers))
-	shares, ok := spread(brokers, r.Partitions, rf, in.Spread)
-	if !ok { // too few brokers in a rack are left
-		shares, ok = spread(brokers, r.Partitions, rf, false)
+	shares, ok := spread(brokers, byRack(brokers), r.Partitions, rf)
+	if !in.Spread || !ok { // after a failure, a rack can have too few brokers
+		shares, ok = spread(brokers, asOneRack(brokers), r.Partitions, rf)
 	}
 	if !ok || in.RF > len(in.Brokers) {
 		return nil
 	}
 	var worst *Measure
 	for i := range brokers {
-		value, limit, known := l.read(&brokers[i], shares[i], rf)
-		if m := (&Measure{Value: value, Limit: limit, Broker: &brokers[i].ID}); known && (worst == nil || m.isTighterThan(worst)) {
+		if m := l.measure(&brokers[i], shares[i]); m.isTighterThan(worst) {
+			m.Broker = &brokers[i].ID
 			worst = m
 		}
 	}
@@ -153,14 +175,18 @@ func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 
 func (m *Measure) isBroken() bool { return m != nil && m.Value > m.Limit }
 
-// isTighterThan reports whether a measure is nearer to its limit than another.
+// isTighterThan reports whether a measure is nearer to its limit than another. Any measure is
+// tighter than nil.
 func (m *Measure) isTighterThan(other *Measure) bool {
+	if m == nil || other == nil {
+		return m != nil
+	}
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 
-// without returns the brokers without a dead one, whose other replicas move to
-// them.
-func without(brokers []Broker, dead int) []Broker {
+// afterFailure returns the brokers that are left if one is dead. They share its replicas of
+// other topics.
+func afterFailure(brokers []Broker, dead int) []Broker {
 	left := slices.Delete(slices.Clone(brokers), dead, dead+1)
 	for i := range left {
 		left[i].Replicas += int(ceilDiv(int64(brokers[dead].Replicas), int64(len(left))))

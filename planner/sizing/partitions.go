@@ -65,6 +65,6 @@ func ceilDiv(a, b int64) int64 { return a/b + min(a%b, 1) }
 // consumersNeeded returns how many members a group needs, so that none gets more
 // than it can read.
 func consumersNeeded(partitions int, demand, rate int64) int {
-	each := int64(float64(rate) * float64(partitions) / float64(demand))
-	return int(ceilDiv(int64(partitions), min(max(each, 1), int64(partitions))))
+	perMember := int64(float64(rate) * float64(partitions) / float64(demand))
+	return int(ceilDiv(int64(partitions), min(max(perMember, 1), int64(partitions))))
 }

@@ -144,8 +144,8 @@ const (
 // maxRate is a petabyte per second.
 const maxRate = 1e15
 
-// Make sizes a topic. It expects values within the limits above, and returns an error if
-// they lead too far.
+// Make sizes a topic. It expects values within the limits above. It returns an error if there is
+// no broker, if a rate is out of range, or if the topic would need more than MaxPartitions.
 func Make(in Input) (*Report, error) {
 	switch {
 	case len(in.Brokers) == 0:
@@ -155,9 +155,18 @@ func Make(in Input) (*Report, error) {
 	case float64(in.Throughput)*in.Growth > maxRate || in.Network > maxRate:
 		return nil, errors.New("a rate must be at most 1PB/s")
 	}
-	r := &Report{Format: Format, Version: Version, Tool: in.Tool, Topic: in.Topic, Growth: in.Growth, RF: in.RF,
-		Brokers: len(in.Brokers), Racks: len(byRack(in.Brokers, true)), Existing: in.Existing}
-	r.Demand = int64(math.Ceil(float64(in.Throughput) * in.Growth))
+	r := &Report{
+		Format:   Format,
+		Version:  Version,
+		Tool:     in.Tool,
+		Topic:    in.Topic,
+		Demand:   int64(math.Ceil(float64(in.Throughput) * in.Growth)),
+		Growth:   in.Growth,
+		RF:       in.RF,
+		Brokers:  len(in.Brokers),
+		Racks:    len(byRack(in.Brokers)),
+		Existing: in.Existing,
+	}
 	r.countPartitions(&in)
 	if r.Needed > MaxPartitions {
 		return nil, fmt.Errorf("it would take %d partitions, but the limit is %d: look at the rates", r.Needed, MaxPartitions)

@@ -7,47 +7,55 @@ import (
 )
 
 // share is what a broker gets of the topic, at most.
-type share struct{ replicas, leaders int64 }
+type share struct {
+	replicas  int64
+	leaders   int64
+	followers int // of each partition that it leads
+}
 
-// byRack returns the indices of brokers by rack, without brokers that have none. If
-// racks do not matter, all brokers are in one.
-func byRack(brokers []Broker, racksMatter bool) [][]int {
-	at := map[string][]int{}
+// byRack returns the indexes of brokers by rack, without brokers that have none.
+func byRack(brokers []Broker) (racks [][]int) {
+	byName := map[string][]int{}
 	for i, b := range brokers {
-		rack := ""
-		if racksMatter {
-			rack = b.Rack
-		}
-		at[rack] = append(at[rack], i)
-	}
-	var out [][]int
-	for _, name := range slices.Sorted(maps.Keys(at)) {
-		if !racksMatter || name != "" {
-			out = append(out, at[name])
+		if b.Rack != "" {
+			byName[b.Rack] = append(byName[b.Rack], i)
 		}
 	}
-	return out
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		racks = append(racks, byName[name])
+	}
+	return racks
+}
+
+// asOneRack is like byRack if racks do not matter.
+func asOneRack(brokers []Broker) [][]int {
+	all := make([]int, len(brokers))
+	for i := range all {
+		all[i] = i
+	}
+	return [][]int{all}
 }
 
 // spread places partitions evenly: at most one replica of a partition per broker,
 // and floor or ceil of rf/racks per rack. It returns false if that is impossible.
-func spread(brokers []Broker, partitions, rf int, racksMatter bool) ([]share, bool) {
-	racks := byRack(brokers, racksMatter)
-	n := int64(len(racks))
-	p := int64(partitions)
-	if n == 0 || rf > len(brokers) {
+//
+// The method is water-filling: it finds the lowest level, in replicas per unit of weight, at
+// which all replicas fit. A rack that reaches its maximum before that stays at a lower level.
+func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool) {
+	if len(racks) == 0 || rf > len(brokers) {
 		return nil, false
 	}
-	least := int64(rf) / n * p
-	most := ceilDiv(int64(rf), n) * p
+	p := int64(partitions)
+	minPerRack := int64(rf/len(racks)) * p
+	maxPerRack := ceilDiv(int64(rf), int64(len(racks))) * p
 	fits := func(level int64) bool {
 		sum := int64(0)
 		for _, rack := range racks {
 			room := capacity(brokers, rack, level, p)
-			if room < least {
+			if room < minPerRack {
 				return false
 			}
-			sum += min(room, most)
+			sum += min(room, maxPerRack)
 		}
 		return sum >= p*int64(rf)
 	}
@@ -55,17 +63,18 @@ func spread(brokers []Broker, partitions, rf int, racksMatter bool) ([]share, bo
 	if !fits(level) {
 		return nil, false
 	}
-	weights := int64(0)
+	totalWeight := int64(0)
 	for _, b := range brokers {
-		weights += weight(b)
+		totalWeight += weight(b)
 	}
 	out := make([]share, len(brokers))
 	for _, rack := range racks {
-		want := min(capacity(brokers, rack, level, p), most)
-		own := lowestLevel(p, func(l int64) bool { return capacity(brokers, rack, l, p) >= want })
+		inRack := min(capacity(brokers, rack, level, p), maxPerRack)
+		rackLevel := lowestLevel(p, func(level int64) bool { return capacity(brokers, rack, level, p) >= inRack })
 		for _, b := range rack {
-			replicas := min(own*weight(brokers[b]), p)
-			out[b] = share{replicas, min(replicas, ceilDiv(p*weight(brokers[b]), weights))}
+			replicas := min(rackLevel*weight(brokers[b]), p)
+			leaders := min(replicas, ceilDiv(p*weight(brokers[b]), totalWeight))
+			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
 	}
 	return out, true

@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// brokers are n alike, in racks a, b, c in turn; 0 racks: none.
+// brokers returns n equal brokers, in racks a, b, c in turn; 0 racks: none.
 func brokers(n, racks int) (out []Broker) {
 	for i := range n {
 		b := Broker{ID: state.BrokerID(i + 1), Weight: 1}
@@ -23,9 +23,9 @@ func brokers(n, racks int) (out []Broker) {
 	return out
 }
 
-// ask is an input on 6 brokers in 3 racks: 60 MB/s, of which a partition takes
+// exampleInput returns an input on 6 brokers in 3 racks: 60 MB/s, of which a partition takes
 // 10 and gives 5, kept for an hour.
-func ask(change func(*Input)) Input {
+func exampleInput(change func(*Input)) Input {
 	in := Input{Topic: "t", Throughput: 60e6, Growth: 1, ProducerRate: 10e6, ConsumerRate: 5e6, Groups: 1, RF: 3, Retention: 3600,
 		Brokers: brokers(6, 3), Spread: true, MaxReplicas: DefaultMaxReplicas, NetworkHeadroom: 20, DiskHeadroom: 1.2}
 	if change != nil {
@@ -34,7 +34,7 @@ func ask(change func(*Input)) Input {
 	return in
 }
 
-func made(t rapid.TB, in Input) *Report {
+func mustMake(t rapid.TB, in Input) *Report {
 	t.Helper()
 	r, err := Make(in)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *Report) of(code string) Check {
 func TestPartitionsAreEnoughAndOneMultipleFewerIsNot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		racks := rapid.IntRange(0, 3).Draw(t, "racks")
-		in := ask(func(in *Input) {
+		in := exampleInput(func(in *Input) {
 			in.Throughput = rapid.Int64Range(1, 1e9).Draw(t, "throughput")
 			in.Growth = rapid.SampledFrom([]float64{1, 1.3, 2}).Draw(t, "growth")
 			in.ProducerRate, in.ConsumerRate = rapid.Int64Range(1e5, 1e8).Draw(t, "producer"), rapid.Int64Range(1e5, 1e8).Draw(t, "consumer")
@@ -63,14 +63,14 @@ func TestPartitionsAreEnoughAndOneMultipleFewerIsNot(t *testing.T) {
 			in.Existing, in.Multiple = rapid.IntRange(0, 50).Draw(t, "existing"), rapid.IntRange(0, 7).Draw(t, "multiple")
 			in.Brokers, in.Spread = brokers(rapid.IntRange(max(1, racks), 12).Draw(t, "brokers"), racks), racks > 0
 		})
-		r := made(t, in)
-		bears := func(n int64) bool {
+		r := mustMake(t, in)
+		isEnough := func(n int64) bool {
 			return n*in.ProducerRate >= r.Demand && (in.Groups == 0 || n*in.ConsumerRate >= r.Demand) && n >= int64(in.Consumers) && n >= int64(in.Existing) && n > 0
 		}
-		if !bears(int64(r.Partitions)) || r.Partitions%r.Multiple != 0 {
-			t.Errorf("%d partitions, a multiple of %d, do not bear %+v", r.Partitions, r.Multiple, in)
+		if !isEnough(int64(r.Partitions)) || r.Partitions%r.Multiple != 0 {
+			t.Errorf("%d partitions, a multiple of %d, are too few for %+v", r.Partitions, r.Multiple, in)
 		}
-		if bears(int64(r.Partitions - r.Multiple)) {
+		if isEnough(int64(r.Partitions - r.Multiple)) {
 			t.Errorf("%d partitions would do, not %d", r.Partitions-r.Multiple, r.Partitions)
 		}
 		if r.MultipleOf == OfBrokers && r.Partitions%len(in.Brokers) != 0 {
@@ -79,8 +79,7 @@ func TestPartitionsAreEnoughAndOneMultipleFewerIsNot(t *testing.T) {
 	})
 }
 
-// What a broker gets at most is what the planner gives the broker that it gives
-// most.
+// The largest share equals the most replicas that the planner gives any broker.
 func TestSharesAreWhatThePlannerGives(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		racks := rapid.IntRange(0, 3).Draw(t, "racks")
@@ -97,7 +96,11 @@ func TestSharesAreWhatThePlannerGives(t *testing.T) {
 		partitions, rf := rapid.IntRange(1, 30).Draw(t, "partitions"), rapid.IntRange(1, len(list)).Draw(t, "rf")
 		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t", Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{}}}}
 		p := planner.Make(d, s, planner.Options{})
-		shares, ok := spread(list, partitions, rf, racks > 0)
+		grouped := asOneRack(list)
+		if racks > 0 {
+			grouped = byRack(list)
+		}
+		shares, ok := spread(list, grouped, partitions, rf)
 		if ok == p.Errored {
 			t.Fatalf("fits: %v, planned: %v", ok, !p.Errored)
 		}
@@ -139,7 +142,7 @@ func TestCountOnPaper(t *testing.T) {
 		}, 12, OfBrokers},
 		{"12, by 5", func(in *Input) { in.Multiple = 5 }, 15, OfGiven},
 	} {
-		if r := made(t, ask(c.change)); r.Partitions != c.want || r.MultipleOf != c.of {
+		if r := mustMake(t, exampleInput(c.change)); r.Partitions != c.want || r.MultipleOf != c.of {
 			t.Errorf("%s: %d, a multiple of %s", c.what, r.Partitions, r.MultipleOf)
 		}
 	}
@@ -148,7 +151,7 @@ func TestCountOnPaper(t *testing.T) {
 // 12 partitions of 5 MB/s, 3 replicas on 6 brokers: 6 replicas and 2 leaders
 // each. With one dead its rack has one broker, which then holds 12.
 func TestLimitsOnPaper(t *testing.T) {
-	r := made(t, ask(func(in *Input) { in.Network = 100e6 }))
+	r := mustMake(t, exampleInput(func(in *Input) { in.Network = 100e6 }))
 	for code, want := range map[string][2]int64{
 		"replicas":    {6, 12},
 		"network_in":  {30e6, 60e6},
@@ -180,7 +183,7 @@ func TestDiskIsOfTheFullestLogDir(t *testing.T) {
 		return append(out, state.LogDir{Offline: true})
 	}
 	on := func(list []state.LogDir) Check {
-		return made(t, ask(func(in *Input) {
+		return mustMake(t, exampleInput(func(in *Input) {
 			for i := range in.Brokers {
 				in.Brokers[i].LogDirs = dirs(900e9, 900e9)
 			}
@@ -199,36 +202,36 @@ func TestDiskIsOfTheFullestLogDir(t *testing.T) {
 }
 
 func TestOtherTopicsCountOnADeadBroker(t *testing.T) {
-	in := ask(func(in *Input) {
+	in := exampleInput(func(in *Input) {
 		in.Brokers, in.Spread, in.MaxReplicas = brokers(6, 0), false, 110
 		for i := range in.Brokers {
 			in.Brokers[i].Replicas = 100
 		}
 	})
-	c := made(t, in).of("replicas")
+	c := mustMake(t, in).of("replicas")
 	if c.Verdict != Broken || c.Alive.Value != 106 || c.Dead.Value != 100+20+8 {
 		t.Errorf("%+v %+v %+v", c, c.Alive, c.Dead)
 	}
 }
 
-func TestMembersThatCannotKeepUpAreTold(t *testing.T) {
-	c := made(t, ask(func(in *Input) { in.Consumers = 5 })).of("consumers")
+func TestTooFewConsumersBreakALimit(t *testing.T) {
+	c := mustMake(t, exampleInput(func(in *Input) { in.Consumers = 5 })).of("consumers")
 	if c.Verdict != Broken || c.Alive.Value != 15e6 || c.Alive.Limit != 5e6 {
 		t.Errorf("5 members read 12 partitions of 5 MB/s: %+v %+v", c, c.Alive)
 	}
 }
 
 func TestMoreReplicasThanBrokersBreakOneLimit(t *testing.T) {
-	r := made(t, ask(func(in *Input) { in.RF = 7 }))
+	r := mustMake(t, exampleInput(func(in *Input) { in.RF = 7 }))
 	if r.Broken != 1 || r.of("replication_factor").Verdict != Broken || r.of("replicas").Verdict != Unchecked {
 		t.Errorf("%+v", r.Checks)
 	}
-	if r := made(t, ask(func(in *Input) { in.RF = 6 })); r.of("replication_factor").Verdict != OK || r.of("replicas").Dead == nil {
+	if r := mustMake(t, exampleInput(func(in *Input) { in.RF = 6 })); r.of("replication_factor").Verdict != OK || r.of("replicas").Dead == nil {
 		t.Errorf("%+v", r.Checks)
 	}
 }
 
-func TestWhatCannotBeIsRefused(t *testing.T) {
+func TestInvalidInputIsRefused(t *testing.T) {
 	for what, change := range map[string]func(*Input){
 		"too many":     func(in *Input) { in.Throughput, in.ProducerRate = 1e15, 1 },
 		"beyond rates": func(in *Input) { in.Throughput, in.Growth = 1<<62, 1000 },
@@ -236,7 +239,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 		"no producers": func(in *Input) { in.ProducerRate = 0 },
 		"no consumers": func(in *Input) { in.ConsumerRate = 0 },
 	} {
-		if r, err := Make(ask(change)); err == nil {
+		if r, err := Make(exampleInput(change)); err == nil {
 			t.Errorf("%s: %+v", what, r)
 		}
 	}

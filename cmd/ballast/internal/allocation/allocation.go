@@ -114,9 +114,9 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	desired.Unmanaged = config.Unmanaged{}
 	d.Brokers = brokers(r, planner.Eligible(&desired, r.Snapshot, &t))
 	p := planner.Make(&desired, r.Snapshot, planner.Options{Tool: r.Tool})
-	for _, x := range p.Diagnostics {
-		if x.Severity == config.SeverityError {
-			d.Diagnostics = append(d.Diagnostics, x)
+	for _, diagnostic := range p.Diagnostics {
+		if diagnostic.Severity == config.SeverityError {
+			d.Diagnostics = append(d.Diagnostics, diagnostic)
 		}
 	}
 	if len(d.Diagnostics) > 0 {

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// handed is an answer of one of Kafka's own classes.
-type handed struct {
+// kafkaCase is an answer of one of Kafka's own classes.
+type kafkaCase struct {
 	Brokers []struct {
 		ID     int32
 		Rack   *string
@@ -30,13 +30,13 @@ type handed struct {
 	Error      string
 }
 
-func answers(t *testing.T, name string) []handed {
+func answers(t *testing.T, name string) []kafkaCase {
 	t.Helper()
 	text, err := os.ReadFile("../../../../planner/kafkaplacer/testdata/" + name + ".json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var d struct{ Cases []handed }
+	var d struct{ Cases []kafkaCase }
 	if err := json.Unmarshal(text, &d); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func answers(t *testing.T, name string) []handed {
 }
 
 // request asks for what Kafka's class was asked.
-func (h *handed) request(allocator Allocator) Request {
+func (h *kafkaCase) request(allocator Allocator) Request {
 	s := &state.Snapshot{}
 	for _, b := range h.Brokers {
 		broker := state.Broker{ID: state.BrokerID(b.ID), Alive: !b.Fenced}
@@ -72,7 +72,7 @@ func ids(s *state.Snapshot) (out []state.BrokerID) {
 	return out
 }
 
-func (h *handed) sorted() bool {
+func (h *kafkaCase) sorted() bool {
 	return slices.IsSortedFunc(h.Brokers, func(a, b struct {
 		ID     int32
 		Rack   *string
@@ -129,7 +129,7 @@ func TestRowsAreWhatKafkasStripedPlacerAnswered(t *testing.T) {
 
 // On racks of 4, 4 and 2 brokers the striped placer begins at each rack as often
 // as at the others, so that two of the ten brokers lead about a third of all partitions.
-func TestFiguresTellWhatTheStripedPlacerDoesToASmallRack(t *testing.T) {
+func TestFiguresShowThatTheStripedPlacerOverloadsASmallRack(t *testing.T) {
 	s := &state.Snapshot{}
 	for id := range 10 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: true, Rack: []string{"a", "a", "a", "a", "b", "b", "b", "b", "c", "c"}[id]})
@@ -147,7 +147,7 @@ func TestFiguresTellWhatTheStripedPlacerDoesToASmallRack(t *testing.T) {
 	}
 }
 
-func TestOneSideThatGivesNothingLeavesTheOther(t *testing.T) {
+func TestOnePlacementIsShownIfTheOtherFails(t *testing.T) {
 	s := &state.Snapshot{}
 	for id := range 3 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: id > 0})

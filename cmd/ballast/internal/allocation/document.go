@@ -82,17 +82,16 @@ type Span struct {
 	Most  int `json:"most"`
 }
 
-// Figures are what decides between two placements. Those of the topic count the
-// partitions that were there before, except UnevenRacks.
+// Figures say how good a placement is. All but UnevenRacks include the existing partitions.
 type Figures struct {
 	Replicas    Span    `json:"replicas_per_broker"`
 	Leaders     Span    `json:"leaders_per_broker"`
-	AboveShare  float64 `json:"replicas_above_share"` // the most, over a broker's share by weight
+	AboveShare  float64 `json:"replicas_above_share"` // the most that a broker has beyond its share by weight
 	Unused      int     `json:"brokers_unused"`       // eligible ones without a replica
 	UnevenRacks *int    `json:"partitions_uneven_over_racks,omitempty"`
 	Dead        int     `json:"replicas_on_dead_brokers"`
 	Draining    int     `json:"replicas_on_draining_brokers"`
-	Outside     int     `json:"replicas_outside_the_rules"` // on live brokers that are not eligible, the draining ones aside
+	Outside     int     `json:"replicas_outside_the_rules"` // on live brokers that are neither eligible nor draining
 	AllReplicas *Span   `json:"replicas_per_broker_all_topics,omitempty"`
 	AllLeaders  *Span   `json:"leaders_per_broker_all_topics,omitempty"`
 }

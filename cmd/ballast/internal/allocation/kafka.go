@@ -80,7 +80,14 @@ func alive(d *Document) []state.Broker {
 }
 
 func classic(d *Document, start, shift int) (replicas, error) {
-	return kafkaplacer.Classic{Brokers: alive(d), Partitions: d.Partitions - d.Existing, RF: d.RF, Start: start, Shift: shift, First: d.Existing}.Place()
+	return kafkaplacer.Classic{
+		Brokers:    alive(d),
+		Partitions: d.Partitions - d.Existing,
+		RF:         d.RF,
+		Start:      start,
+		Shift:      shift,
+		First:      d.Existing,
+	}.Place()
 }
 
 func striped(d *Document, seed int64) (replicas, error) {

@@ -43,7 +43,7 @@ func BenchmarkPromised(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(m.Seconds(), "s/plan")
 			b.ReportMetric(float64(m.MiB), "MiB")
-			if over := m.Over(); over != "" {
+			if over := m.BrokenPromises(); over != "" {
 				b.Error(over)
 			}
 			if len(runs) == 0 || runs[len(runs)-1].Scenario.Name != s.Name {
@@ -78,10 +78,10 @@ func TestASmallRunIsMeasured(t *testing.T) {
 	if m.MiB < 1 || m.Wall <= 0 || m.CPU <= 0 || m.Copies < 1 || m.Copies < m.Bound || m.Takeover < 1 {
 		t.Errorf("%+v", m)
 	}
-	if m.ShortReplicas != 0 || m.ShortLeaders > 25 || m.Again != 0 || m.Busiest < 1 {
+	if m.ShortReplicas != 0 || m.ShortLeaders > 25 || m.SecondPlanChanges != 0 || m.Busiest < 1 {
 		t.Errorf("%+v", m)
 	}
-	if over := m.Over(); !strings.Contains(over, "promised are 1e-09; ") || !strings.Contains(over, "MiB, promised are 1") {
+	if over := m.BrokenPromises(); !strings.Contains(over, "promised are 1e-09; ") || !strings.Contains(over, "MiB, promised are 1") {
 		t.Error(over)
 	}
 	if table := Table([]Measured{m}); !strings.Contains(table, "| small | ") {

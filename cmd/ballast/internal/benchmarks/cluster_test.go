@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// Cluster is a cluster to be made up. Kafka's own allocator placed its topics, before
+// Cluster is a generated cluster. Kafka's own allocator placed its topics, before
 // some of its brokers were added.
 type Cluster struct {
 	Racks      []int // brokers in each rack
@@ -26,7 +26,7 @@ type Cluster struct {
 // brokerDisk is far more than a broker holds, so that disks never matter.
 const brokerDisk = 20_000_000_000_000
 
-// Snapshot makes the cluster up, the same one each time.
+// Snapshot generates the cluster, the same one each time.
 func (c Cluster) Snapshot() (*state.Snapshot, error) {
 	s := &state.Snapshot{ClusterID: "benchmark-000000000001", TakenAt: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 	var used []state.Broker
@@ -41,7 +41,7 @@ func (c Cluster) Snapshot() (*state.Snapshot, error) {
 	}
 	random := rand.New(rand.NewPCG(1, 1))
 	for i := range c.Topics {
-		lists, err := c.place(used, i, random)
+		lists, err := c.place(used, random)
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +60,8 @@ func (c Cluster) isNew(rack, position int) bool {
 // have as many as the rack rule allows. A rack that is small compared with the others
 // holds one replica of each partition, and its brokers cannot have more than that.
 func (c Cluster) share(rack int) (replicas, leaders float64) {
-	brokers, partitions := 0, float64(c.Topics*c.Partitions)
+	brokers := 0
+	partitions := float64(c.Topics * c.Partitions)
 	for _, n := range c.Racks {
 		brokers += n
 	}
@@ -69,7 +70,7 @@ func (c Cluster) share(rack int) (replicas, leaders float64) {
 	return replicas, partitions / float64(brokers)
 }
 
-func (c Cluster) place(brokers []state.Broker, topic int, random *rand.Rand) ([][]state.BrokerID, error) {
+func (c Cluster) place(brokers []state.Broker, random *rand.Rand) ([][]state.BrokerID, error) {
 	if c.Striped {
 		return kafkaplacer.Striped{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Seed: random.Int64()}.Place()
 	}

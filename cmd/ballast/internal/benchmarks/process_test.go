@@ -20,16 +20,16 @@ type Used struct {
 	MiB  int           // peak resident memory
 }
 
-// aloneEnv makes the test binary run only the command in its arguments, and print what
+// launcherEnv makes the test binary run only the command in its arguments, and print what
 // that used. Its value is how long the command may take.
-const aloneEnv = "BALLAST_BENCHMARK_ALONE"
+const launcherEnv = "BALLAST_BENCHMARK_LAUNCHER"
 
 func TestMain(m *testing.M) {
-	patience := os.Getenv(aloneEnv)
-	if patience == "" {
+	timeout := os.Getenv(launcherEnv)
+	if timeout == "" {
 		os.Exit(m.Run())
 	}
-	u, err := timed(patience, os.Args[1:])
+	u, err := timed(timeout, os.Args[1:])
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(u)
 	}
@@ -39,35 +39,37 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// run runs a command in a directory and returns what it used. It ends the command once
-// patience is over. On Linux a process begins with the peak memory of the one that
+// run runs a command in a directory and returns what it used. It ends the command after
+// the timeout. On Linux a process begins with the peak memory of the one that
 // started it. This program is large by then, so it starts itself once more to start the
 // command.
-func run(patience time.Duration, dir string, command ...string) (u Used, err error) {
+func run(timeout time.Duration, dir string, command ...string) (u Used, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return u, err
 	}
 	cmd := exec.Command(self, command...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), aloneEnv+"="+patience.String())
-	var out, said strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &said
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), launcherEnv+"="+timeout.String())
+	var out, stderr strings.Builder
+	cmd.Stdout = &out
+	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil {
-		return u, fmt.Errorf("%w: %s", err, said.String())
+		return u, fmt.Errorf("%w: %s", err, stderr.String())
 	}
 	return u, json.Unmarshal([]byte(out.String()), &u)
 }
 
 // timed runs a command and returns what it used.
-func timed(patience string, command []string) (u Used, err error) {
-	most, err := time.ParseDuration(patience)
+func timed(timeout string, command []string) (u Used, err error) {
+	most, err := time.ParseDuration(timeout)
 	if err != nil {
 		return u, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), most)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), aloneEnv+"=")
+	cmd.Env = append(os.Environ(), launcherEnv+"=")
 	cmd.Stderr = os.Stderr
 	start := time.Now()
 	err = cmd.Run()

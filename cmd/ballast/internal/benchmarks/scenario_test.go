@@ -24,14 +24,17 @@ func Promised() (all []Scenario) {
 	large := Cluster{Racks: []int{100, 100, 100}, New: 10, Topics: 2000, Partitions: 100, RF: 3}
 	add := func(name, balance string, seconds float64, mib int, change func(*Cluster)) {
 		for _, striped := range []bool{false, true} {
-			c, layout := large, "ZooKeeper"
-			if c.Striped = striped; striped {
+			c := large
+			c.Striped = striped
+			layout := "ZooKeeper"
+			if striped {
 				layout = "KRaft"
 			}
 			if change != nil {
 				change(&c)
 			}
-			all = append(all, Scenario{Name: fmt.Sprintf("%s, %s, %s", name, balance, layout), Cluster: c, Balance: balance, Seconds: seconds, MiB: mib})
+			title := fmt.Sprintf("%s, %s, %s", name, balance, layout)
+			all = append(all, Scenario{Name: title, Cluster: c, Balance: balance, Seconds: seconds, MiB: mib})
 		}
 	}
 	for _, balance := range []string{"topic", "counts"} {
@@ -41,8 +44,10 @@ func Promised() (all []Scenario) {
 		add("racks of 120, 90, 60 and 30", balance, 20, 512, func(c *Cluster) { c.Racks = []int{120, 90, 60, 30} })
 	}
 	add("30 of 300 brokers new", "load", 20, 1024, func(c *Cluster) { c.Traffic = true })
-	drained, quiet := large, Cluster{Racks: []int{10, 10, 10}, Topics: 5000, Partitions: 10, RF: 3, Striped: true}
-	drained.New, drained.Striped = 0, true
+	quiet := Cluster{Racks: []int{10, 10, 10}, Topics: 5000, Partitions: 10, RF: 3, Striped: true}
+	drained := large
+	drained.New = 0
+	drained.Striped = true
 	return append(all,
 		Scenario{Name: "30 of 300 brokers drained", Cluster: drained, Drain: 10, Seconds: 4, MiB: 512},
 		Scenario{Name: "5,000 topics, nothing to do", Cluster: quiet, Seconds: 1, MiB: 512})

@@ -21,9 +21,11 @@ func advice(g *state.Group, own consumer.Assignor, spread consumer.Spread) []str
 	uneven := own == consumer.Range && len(first) > 1 && spread.Most-spread.Least > 1
 	switch {
 	case !same:
-		out = append(out, "Members subscribe to different topics. Use one group per set of topics, so that a change to one does not rebalance the others.")
+		out = append(out, "Members subscribe to different topics. "+
+			"Use one group per set of topics, so that a change to one does not rebalance the others.")
 	case uneven:
-		out = append(out, fmt.Sprintf("range gives the first members more of each topic: %d partitions, others have %d. Use cooperative-sticky.", spread.Most, spread.Least))
+		out = append(out, fmt.Sprintf("range gives the first members more of each topic: %d partitions, others have %d. "+
+			"Use cooperative-sticky.", spread.Most, spread.Least))
 	case own != "" && own != consumer.CooperativeSticky:
 		out = append(out, "Use cooperative-sticky. Only partitions that move then pause during a rebalance.")
 	}

@@ -50,14 +50,16 @@ func Resized(before, after *state.Snapshot) (out []Topic) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if x := (Topic{name, partitions(before, name), partitions(after, name)}); x.Before != x.After {
-			out = append(out, x)
+		t := Topic{Topic: name, Before: partitionCount(before, name), After: partitionCount(after, name)}
+		if t.Before != t.After {
+			out = append(out, t)
 		}
 	}
 	return out
 }
 
-func partitions(s *state.Snapshot, topic string) int {
+// partitionCount returns 0 for a topic that does not exist.
+func partitionCount(s *state.Snapshot, topic string) int {
 	if t := s.Topic(topic); t != nil {
 		return len(t.Partitions)
 	}

@@ -80,15 +80,14 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 // predict adds the requested forecasts, or why they are missing, and advice.
 func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	own, why := ownAssignor(g)
-	list := r.Assignors
-	if list == nil && own != "" {
-		list = []consumer.Assignor{own}
-	} else if list == nil {
+	assignors := r.Assignors
+	if assignors == nil && own != "" {
+		assignors = []consumer.Assignor{own}
+	} else if assignors == nil {
 		out.Notes = append(out.Notes, why)
 	}
 	spread := *out.Now
-	others := false
-	for _, a := range list {
+	for _, a := range assignors {
 		if why := unpredictable(a, g, r.After); why != "" {
 			out.Notes = append(out.Notes, why)
 			continue
@@ -98,11 +97,11 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 		if f.Own {
 			spread = f.After
 		}
-		others = others || !f.Own
 		out.Forecasts = append(out.Forecasts, *f)
 	}
-	if others {
-		out.Notes = append(out.Notes, "This is not the group's own assignor. Changing it needs a restart of all members, and only static members then keep their partitions.")
+	if slices.ContainsFunc(out.Forecasts, func(f consumer.Forecast) bool { return !f.Own }) {
+		out.Notes = append(out.Notes, "This is not the group's own assignor. "+
+			"Changing it needs a restart of all members, and only static members then keep their partitions.")
 	}
 	var deleted []string
 	for _, t := range resized {
@@ -111,7 +110,8 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 		}
 	}
 	if len(deleted) > 0 && len(out.Forecasts) > 0 {
-		out.Notes = append(out.Notes, "Members still read topics that the plan deletes: "+phrase.List("%s", deleted)+". Stop or change them first.")
+		names := phrase.List("%s", deleted)
+		out.Notes = append(out.Notes, "Members still read topics that the plan deletes: "+names+". Stop or change them first.")
 	}
 	out.Advice = advice(g, own, spread)
 }
@@ -119,7 +119,8 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 // reads reports whether a member subscribes to a topic, or has a partition of it.
 func reads(g *state.Group, topic string) bool {
 	return slices.ContainsFunc(g.Members, func(m state.GroupMember) bool {
-		return slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Assigned, func(tp state.TopicPartition) bool { return tp.Topic == topic })
+		hasPartition := slices.ContainsFunc(m.Assigned, func(tp state.TopicPartition) bool { return tp.Topic == topic })
+		return hasPartition || slices.Contains(m.Topics, topic)
 	})
 }
 
@@ -139,8 +140,8 @@ func HasUnassigned(g *state.Group, s *state.Snapshot) bool {
 	if obstacle(g) != "" {
 		return false
 	}
-	unread, _ := unassigned(g, s)
-	return len(unread) > 0
+	partitions, _ := unassigned(g, s)
+	return len(partitions) > 0
 }
 
 // unassigned returns the partitions of subscribed topics that no member has now, and the
@@ -149,13 +150,13 @@ func unassigned(g *state.Group, s *state.Snapshot) (out []state.TopicPartition, 
 	out = []state.TopicPartition{}
 	missing = []string{}
 	names := map[string]bool{}
-	had := map[state.TopicPartition]bool{}
+	assigned := map[state.TopicPartition]bool{}
 	for i := range g.Members {
 		for _, name := range g.Members[i].Topics {
 			names[name] = true
 		}
 		for _, tp := range g.Members[i].Assigned {
-			had[tp] = true
+			assigned[tp] = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
@@ -165,7 +166,7 @@ func unassigned(g *state.Group, s *state.Snapshot) (out []state.TopicPartition, 
 			continue
 		}
 		for p := range int32(len(t.Partitions)) {
-			if tp := (state.TopicPartition{Topic: name, Partition: p}); !had[tp] {
+			if tp := (state.TopicPartition{Topic: name, Partition: p}); !assigned[tp] {
 				out = append(out, tp)
 			}
 		}

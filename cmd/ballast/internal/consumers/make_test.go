@@ -31,12 +31,12 @@ func group(change func(*state.Group)) state.Group {
 	return g
 }
 
-func made(g state.Group, err error, assignors ...consumer.Assignor) Group {
+func describeGroup(g state.Group, err error, assignors ...consumer.Assignor) Group {
 	s := cluster("t", 1, 2)
 	return Make(&Reading{Before: s, After: s, Groups: []state.Group{g}, Errors: []error{err}, Assignors: assignors}).Groups[0]
 }
 
-func TestWhatCannotBeForeseenIsSaid(t *testing.T) {
+func TestANoteExplainsAMissingForecast(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*state.Group)
@@ -53,14 +53,14 @@ func TestWhatCannotBeForeseenIsSaid(t *testing.T) {
 		{"racks", func(g *state.Group) { g.Members[0].Rack = "r1" }, nil, "range considers them (KIP-881)"},
 		{"a pattern", func(g *state.Group) { g.Type, g.Members[0].Pattern = state.ConsumerGroup, "t.*" }, []consumer.Assignor{consumer.Sticky}, "with a pattern that the coordinator resolves"},
 	} {
-		g := made(group(c.change), nil, c.asked...)
+		g := describeGroup(group(c.change), nil, c.asked...)
 		if len(g.Forecasts) > 0 || len(g.Notes) != 1 || !strings.Contains(g.Notes[0], c.want) {
 			t.Errorf("%s: %+v", c.name, g)
 		}
 	}
 }
 
-func TestAGroupThatHasNotHeardOfNewPartitionsIsBehind(t *testing.T) {
+func TestNewPartitionsAreUnassignedUntilARebalance(t *testing.T) {
 	same := func(*state.Group) {}
 	for _, c := range []struct {
 		name   string
@@ -79,15 +79,15 @@ func TestAGroupThatHasNotHeardOfNewPartitionsIsBehind(t *testing.T) {
 	}
 }
 
-func TestACoordinatorsGroupIsForeseenWhereAnAssignorIsAsked(t *testing.T) {
-	g := made(group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" }), nil, consumer.Sticky)
+func TestAServerAssignedGroupIsPredictedForAGivenAssignor(t *testing.T) {
+	g := describeGroup(group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" }), nil, consumer.Sticky)
 	if len(g.Forecasts) != 1 || g.Forecasts[0].Own || len(g.Forecasts[0].Moved) > 0 {
 		t.Errorf("%+v", g)
 	}
 }
 
-func TestAGroupThatCouldNotBeReadHasItsErrorAlone(t *testing.T) {
-	g := made(group(func(*state.Group) {}), errors.New("may not"))
+func TestAnUnreadableGroupHasOnlyItsError(t *testing.T) {
+	g := describeGroup(group(func(*state.Group) {}), errors.New("may not"))
 	if g.Error != "may not" || len(g.Members) > 0 || g.Now != nil {
 		t.Errorf("%+v", g)
 	}
@@ -111,8 +111,8 @@ func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 	}
 }
 
-func TestTopicsThatMembersNameAndThatAreNotThereAreSaid(t *testing.T) {
-	g := made(group(func(g *state.Group) {
+func TestMissingSubscribedTopicsAreReported(t *testing.T) {
+	g := describeGroup(group(func(g *state.Group) {
 		g.Members[0].Topics = []string{"gone", "t"}
 		g.Members[1].Assigned = nil
 	}), nil)

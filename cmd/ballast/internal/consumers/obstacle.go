@@ -16,7 +16,8 @@ func obstacle(g *state.Group) string {
 	case g.Type == state.StreamsGroup:
 		return "This is a Kafka Streams group whose coordinator assigns tasks. ballast cannot predict them."
 	case g.ProtocolType == "connect":
-		return `Its members are not consumers: they use the protocol "connect" of Kafka Connect workers. Sink connectors have their own groups, connect-NAME.`
+		return `Its members are not consumers: they use the protocol "connect" of Kafka Connect workers. ` +
+			`Sink connectors have their own groups, connect-NAME.`
 	case g.ProtocolType != "" && g.ProtocolType != state.ConsumerProtocol:
 		return fmt.Sprintf("Its members are not consumers: they use the protocol %q.", g.ProtocolType)
 	case len(g.Members) == 0:
@@ -46,7 +47,8 @@ func unpredictable(a consumer.Assignor, g *state.Group, after *state.Snapshot) s
 // ownAssignor returns the assignor of a group, or why it cannot be predicted.
 func ownAssignor(g *state.Group) (consumer.Assignor, string) {
 	if g.Type == state.ConsumerGroup {
-		return "", fmt.Sprintf("The coordinator assigns partitions (KIP-848, assignor %q), which ballast cannot predict. To see what a client assignor would do, use -assignor NAME.", g.Assignor)
+		return "", fmt.Sprintf("The coordinator assigns partitions (KIP-848, assignor %q), which ballast cannot predict. "+
+			"To see what a client assignor would do, use -assignor NAME.", g.Assignor)
 	}
 	a := consumer.Assignor(g.Assignor)
 	if slices.Contains(consumer.Assignors, a) {

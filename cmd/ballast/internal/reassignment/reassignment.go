@@ -36,8 +36,10 @@ func Of(p *plans.Plan) Document {
 	d := Document{Version: 1, Partitions: []Partition{}}
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			if c.Action == plans.Update && len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
-				d.Partitions = append(d.Partitions, Partition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)})
+			exists := c.Action == plans.Update && len(a.Before) > 0
+			if exists && !slices.Equal(a.Before, a.After) {
+				moved := Partition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)}
+				d.Partitions = append(d.Partitions, moved)
 			}
 		}
 	}
@@ -112,8 +114,16 @@ func (d Document) check() error {
 	return nil
 }
 
+// topicHeader opens a topic block, up to its pins.
+const topicHeader = `topic %q {
+  ignore_config = ["*"] # keeps the configs that the topic has
+
+  replicas {
+    pin = {
+`
+
 // Pins writes the document as HCL topic blocks that pin each partition to its
-// replicas.
+// replicas. The caller must check the topic names: they are not escaped for HCL.
 func (d Document) Pins(w io.Writer) error {
 	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
@@ -121,7 +131,7 @@ func (d Document) Pins(w io.Writer) error {
 	var b strings.Builder
 	for i, p := range rows {
 		if i == 0 || rows[i-1].Topic != p.Topic {
-			fmt.Fprintf(&b, "topic %q {\n  ignore_config = [\"*\"] # keeps the configs that the topic has\n\n  replicas {\n    pin = {\n", p.Topic)
+			fmt.Fprintf(&b, topicHeader, p.Topic)
 		}
 		fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", "))
 		if i == len(rows)-1 || rows[i+1].Topic != p.Topic {
