@@ -6,16 +6,17 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/allocation"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 func allocateCommand() *cli.Command {
+	allocator := stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)")
 	return &cli.Command{
 		Name:      "allocate",
 		Usage:     "compare ballast's placement of partitions with Kafka's own",
@@ -27,13 +28,15 @@ func allocateCommand() *cli.Command {
 			"  ballast allocate -topic orders -partitions 24 prod\tadd partitions to an existing topic\n" +
 			"  ballast allocate -brokers 6 -racks 3 -partitions 9\twithout a cluster",
 		Flags: append([]cli.Flag{
-			stringFlag("topic", "add partitions to the topic `NAME` (default: a new topic)", ""),
-			intFlag("partitions", "give the topic `N` partitions in all (default: as declared)", 0),
+			stringFlag("topic", "add partitions to the topic `NAME` (default: a new topic)"),
+			intFlag("partitions", "give the topic `N` partitions in total (default: as declared)", 0),
 			between(1, math.MaxInt16, intFlag("replication-factor", "give each partition `N` replicas (default: as declared, else 3)", 0)),
-			oneOf(stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)", string(allocation.Striped)), string(allocation.Striped), string(allocation.Classic)),
+			oneOf(withDefault(string(allocation.Striped), allocator), string(allocation.Striped), string(allocation.Classic)),
 			intFlag("seed", "use `N` as the random seed of striped (default: 0)", 0),
-			between(0, maxIndex, intFlag("start-index", "start classic at the broker with index `N` (default: 0, or the first leader of an existing topic)", 0)),
-			between(0, maxIndex, intFlag("shift", "put the second replica of classic `N` brokers after the first (default: the start index)", 0)),
+			between(0, maxIndex,
+				intFlag("start-index", "start classic at broker index `N` (default: 0, or the first leader of an existing topic)", 0)),
+			between(0, maxIndex,
+				intFlag("shift", "put the second replica of classic `N` brokers after the first (default: the start index)", 0)),
 			between(0, maxRequested, intFlag("draws", "try `N` random placements to show what to expect; 0 turns this off", 100)),
 			jsonFlag(),
 			fullFlag(),
@@ -43,28 +46,29 @@ func allocateCommand() *cli.Command {
 }
 
 func runAllocate(c *cli.Context) error {
-	r, err := allocationOf(c)
+	r, err := allocationRequest(c)
 	if err != nil {
 		return err
 	}
-	l, snap, err := readBrokers(c)
+	loaded, snap, err := readBrokers(c)
 	if err != nil {
 		return err
 	}
-	r.Desired = l.Desired
+	r.Desired = loaded.Desired
 	r.Snapshot = snap
-	if r.Topic, err = allocatedTopic(c, l.Desired, snap); err != nil {
+	if r.Topic, err = allocatedTopic(c, loaded.Desired, snap); err != nil {
 		return err
 	}
 	if given(c, "draws") && r.Allocator == allocation.Classic && snap.Topic(r.Topic.Name) != nil {
-		return fail("-draws has no effect on an existing topic with -allocator classic", "Nothing is random: classic starts at the leader of partition 0. Leave out -draws.")
+		return fail("-draws has no effect on an existing topic with -allocator classic",
+			"Nothing is random: classic starts at the leader of partition 0. Leave out -draws.")
 	}
 	d := allocation.Make(r)
 	if err := printDocument(c, d, render.Allocation); err != nil {
 		return err
 	}
 	if len(d.Diagnostics) > 0 {
-		l.Print(c.App.ErrWriter, d.Diagnostics, diagnosticView(c))
+		loaded.Print(c.App.ErrWriter, d.Diagnostics, diagnosticOptions(c))
 	}
 	switch {
 	case d.Refused != "":
@@ -81,21 +85,31 @@ const (
 	maxIndex     = 1_000_000
 )
 
-// allocationOf returns the request of the flags for Kafka's allocator.
-func allocationOf(c *cli.Context) (allocation.Request, error) {
-	r := allocation.Request{Tool: tool(), Allocator: allocation.Allocator(c.String("allocator")), Seed: int64(c.Int("seed")), Draws: c.Int("draws"),
-		Start: index(c, "start-index"), Shift: index(c, "shift")}
-	ofOther := map[allocation.Allocator][]string{allocation.Striped: {"start-index", "shift"}, allocation.Classic: {"seed"}}
-	for _, name := range ofOther[r.Allocator] {
+// allocationRequest reads the flags for Kafka's allocator.
+func allocationRequest(c *cli.Context) (allocation.Request, error) {
+	r := allocation.Request{
+		Tool:      toolName(),
+		Allocator: allocation.Allocator(c.String("allocator")),
+		Seed:      int64(c.Int("seed")),
+		Draws:     c.Int("draws"),
+		Start:     optionalInt(c, "start-index"),
+		Shift:     optionalInt(c, "shift"),
+	}
+	unused := []string{"start-index", "shift"}
+	if r.Allocator == allocation.Classic {
+		unused = []string{"seed"}
+	}
+	for _, name := range unused {
 		if given(c, name) {
-			return r, fail("-"+name+" has no effect with -allocator "+string(r.Allocator), "Use -seed with striped, and -start-index and -shift with classic.")
+			return r, fail("-"+name+" has no effect with -allocator "+string(r.Allocator),
+				"Use -seed with striped, and -start-index and -shift with classic.")
 		}
 	}
 	return r, nil
 }
 
-// index returns the value of a flag with an index, or nil if it is not set.
-func index(c *cli.Context, name string) *int {
+// optionalInt returns the value of a flag, or nil if it is not set.
+func optionalInt(c *cli.Context, name string) *int {
 	if !c.IsSet(name) {
 		return nil
 	}
@@ -108,23 +122,26 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 	if err != nil {
 		return t, err
 	}
-	if n := c.Int("partitions"); c.IsSet("partitions") {
-		t.Partitions = n
+	if c.IsSet("partitions") {
+		t.Partitions = c.Int("partitions")
 	}
 	existing := 0
 	if live := snap.Topic(t.Name); live != nil {
-		if existing = len(live.Partitions); existing == 0 {
+		existing = len(live.Partitions)
+		if existing == 0 {
 			return t, fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
 		}
 		if rf := len(live.Partitions[0].Replicas); c.IsSet("replication-factor") && t.ReplicationFactor != rf {
-			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, english.Plural(rf, "replica", "replicas")), "Kafka gives added partitions as many replicas as partition 0 has. Leave out -replication-factor.")
+			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(rf, "replica")),
+				"Kafka gives added partitions as many replicas as partition 0 has. Leave out -replication-factor.")
 		}
 	}
 	switch added := t.Partitions - existing; {
 	case t.Partitions == 0 && !c.IsSet("partitions"):
 		return t, fail("-partitions is missing", "Usage: %s", c.Command.UsageText)
 	case added < 1 && existing > 0:
-		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, english.Plural(existing, "partition", "partitions")), "-partitions is the number in all. Use a larger one.")
+		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
+			"-partitions is the new total. Use a larger number.")
 	case added < 1, added > maxRequested:
 		return t, fail(fmt.Sprintf("Cannot place %d partitions", added), "Kafka accepts 1 to %d in one request.", maxRequested)
 	}
@@ -136,7 +153,8 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 func requestedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (config.Topic, error) {
 	name := c.String("topic")
 	if name == "" {
-		for name = "new-topic"; snap.Topic(name) != nil || d.Topic(name) != nil; {
+		name = "new-topic"
+		for snap.Topic(name) != nil || d.Topic(name) != nil {
 			name += "-1"
 		}
 	}

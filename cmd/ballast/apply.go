@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/review"
 	"ballast/config"
 	"ballast/plans"
@@ -35,18 +33,19 @@ func applyCommand() *cli.Command {
 		Flags: writeFlags(
 			configFlag(),
 			listFlag("approved", "apply only what the reviewed plan in `FILE` approves (repeatable)"),
-			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…", ""),
-			checked(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none", ""), func(text string) error {
+			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…"),
+			withCheck(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none"), func(text string) error {
 				_, err := config.ParseThrottle(text)
 				return err
 			}),
-			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`", ""),
+			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`"),
 			floatFlag("speed", "run -sandbox at `X` times real speed (default: as fast as possible)", 0),
 			boolFlag("resume", "continue the run that stopped"),
-			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)", ""),
-			stringFlag("report", "write the result to `FILE` as Markdown", ""),
+			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)"),
+			stringFlag("report", "write the result to `FILE` as Markdown"),
 			timeLimitFlag("max-duration", "start only work that can finish within `TIME`, such as 5h, then exit with 3"),
-			listFlag("target", "apply only `ADDRESS`, such as topic.NAME, team.NAME, broker.ID or balance; * matches any text (repeatable)"),
+			listFlag("target",
+				"apply only `ADDRESS`, such as topic.NAME, team.NAME, broker.ID or balance; * matches any text (repeatable)"),
 			trafficFlag(),
 			fullFlag(),
 			quietFlag(),
@@ -55,7 +54,7 @@ func applyCommand() *cli.Command {
 	}
 }
 
-// applyRun is one run of the command.
+// applyRun is one run of `ballast apply`.
 type applyRun struct {
 	*planning // the plan is nil with -resume until the journal is read
 	c         *cli.Context
@@ -92,7 +91,7 @@ func (r *applyRun) execute() (apply.Result, error) {
 	if err := r.useJournal(); err != nil {
 		return apply.Result{}, err
 	}
-	result, err := runInterruptibly(r.c, &r.live, eventView(r.c), r.applyPlan)
+	result, err := runInterruptibly(r.c, &r.workspace, eventOptions(r.c), r.applyPlan)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
 		r.printDifferences()
 		refusal.Next = "Plan again, review the new plan, and apply it: " + r.planAgain(file)
@@ -121,34 +120,6 @@ func (r *applyRun) close() {
 	}
 }
 
-// checkApplyFlags refuses flags that contradict each other or the PLAN_FILE.
-func checkApplyFlags(c *cli.Context, file string) error {
-	rehearses := c.String("sandbox") != ""
-	resumes := c.Bool("resume")
-	hasTargets := len(targets(c)) > 0
-	switch {
-	case given(c, "bootstrap") && given(c, "sandbox"):
-		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
-	case given(c, "speed") && !rehearses:
-		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
-	case resumes && rehearses:
-		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
-	case resumes && given(c, "approved"):
-		return fail("-resume and -approved cannot be used together", "-resume continues a plan that was approved when it began. To plan again, leave out -resume.")
-	case resumes && hasTargets:
-		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
-	case resumes && file != "":
-		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
-	case given(c, "traffic") && (resumes || file != ""):
-		return fail("-traffic cannot be used with -resume or a PLAN_FILE", "The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
-	case file != "" && given(c, "approved"):
-		return fail("-approved cannot be used with a PLAN_FILE", "A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shellWord(file))
-	case file != "" && hasTargets:
-		return fail("-target cannot be used with a PLAN_FILE", "A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shellWord(file))
-	}
-	return nil
-}
-
 // throttleOf returns the value of -throttle, or nil if it is not set.
 func throttleOf(c *cli.Context) *config.Throttle {
 	if c.String("throttle") == "" {
@@ -167,17 +138,17 @@ func (r *applyRun) prepareNewPlan() error {
 	if usesApprovals(c) {
 		r.planApproved()
 	} else {
-		r.planning = makePlan(c, r.dir, targets(c), r.throttle)
+		r.planning = makePlan(c, r.dir)
 	}
 	if r.snapshot == nil {
-		r.printDiagnostics(c, formatText)
+		r.printErrors(c)
 		return exit(exitError)
 	}
-	if err := printPlan(c, r.plan, formatText, true); err != nil {
+	if err := r.printPlan(c); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer)
-	r.printDiagnostics(c, formatText)
+	r.printErrors(c)
 	if err := r.checkPlan(); err != nil {
 		return err
 	}
@@ -198,75 +169,16 @@ func (r *applyRun) prepareSavedPlan(file string) (err error) {
 	return r.useJournalOfPlan()
 }
 
-// printDifferences shows how a new plan would differ from the reviewed one.
-func (r *applyRun) printDifferences() {
-	m := newPlanning(r.c, r.dir, nil, nil)
-	defer m.close()
-	m.options.Scope = r.plan.Scope
-	if !m.observe(r.c) {
-		return
-	}
-	m.plan = m.planWithin(r.c, m.loaded.Desired, r.plan.Scope)
-	differences := plans.Compare(r.plan, m.plan)
-	if m.plan.Errored || len(differences) == 0 {
-		return
-	}
-	fmt.Fprintln(r.c.App.ErrWriter, "How a plan made now differs from the reviewed one:")
-	_ = render.Differences(r.c.App.ErrWriter, differences)
-	fmt.Fprintln(r.c.App.ErrWriter)
-}
-
-// planAgain returns the command that makes the plan again, and saves it to a file.
-func (r *applyRun) planAgain(file string) string {
-	var flags []string
-	if r.plan.Review != nil {
-		flags = append(flags, "-base", "BASE_DIR")
-	}
-	for _, target := range r.plan.Targets {
-		flags = append(flags, "-target", target)
-	}
-	return r.suggest(r.c, "plan", append(flags, "-out", file)...)
-}
-
 // connect connects to the cluster of the configuration, or to the rehearsal's.
 func (r *applyRun) connect() error {
 	if err := r.startRehearsal(); err != nil {
 		return err
 	}
-	l, err := connect(r.c, r.dir)
+	ws, err := connect(r.c, r.dir)
 	if err == nil {
-		r.live = *l
+		r.workspace = *ws
 	}
 	return err
-}
-
-// end reports how a run has ended, and returns its exit code.
-func (r *applyRun) end(result apply.Result) error {
-	if r.rehearsal != nil {
-		result.CanResume = false
-		result.CanCancel = false
-	}
-	leftOut := r.leftOut(result.Wrote)
-	switch {
-	case leftOut == nil:
-		return afterWrites(r.c, result.Exit, r.writeReport(result, nil), r.printResult(result))
-	case result.Exit == apply.ExitDone && !result.Wrote:
-		return r.endRefused(leftOut)
-	}
-	return afterWrites(r.c, apply.ExitStopped, r.printResult(result), leftOut, r.writeReport(result, leftOut))
-}
-
-// endRefused reports why nothing was written. Every refusal replaces the file of -report, which
-// could otherwise show the success of an earlier run.
-func (r *applyRun) endRefused(reason error) error {
-	report(r.c.App, reason)
-	if errors.Is(reason, exit(exitError)) { // the errors are already printed
-		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
-	}
-	if err := r.writeReport(apply.Result{Exit: apply.ExitRefused}, reason); err != nil {
-		return err
-	}
-	return exit(exitError)
 }
 
 // useJournal opens the journal that the run writes to. That of a saved plan or a rehearsal can
@@ -281,22 +193,16 @@ func (r *applyRun) useJournal() error {
 	return r.openJournal(r.c, r.plan)
 }
 
-// printResult prints how the run ended.
-func (r *applyRun) printResult(result apply.Result) error {
-	c := r.c
-	if err := render.Result(c.App.Writer, result, r.view(c)); err != nil {
-		return err
-	}
-	if r.rehearsal != nil {
-		fmt.Fprintln(c.App.Writer, rehearsalSummary(result))
-	}
-	return nil
-}
-
 // applyPlan applies the plan, or the journal's.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
 	env.Events = r.warnOfLocalJournal(env.Events)
-	o := apply.Options{Env: env, Plan: r.plan, Approve: r.approve, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
+	o := apply.Options{
+		Env:         env,
+		Plan:        r.plan,
+		Approve:     r.approve,
+		Rate:        rateFactors(ctx),
+		MaxDuration: r.c.Duration("max-duration"),
+	}
 	if own := r.Principals(ctx); len(own) > 0 {
 		o.Principal = shellWord(own[0])
 	}
@@ -329,23 +235,27 @@ func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, 
 // continue it, if it runs without a terminal and no journal is declared.
 func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) {
 	declared := r.loaded.Desired.Journal.Source != (config.Source{})
-	_, readsTerminal := terminal(r.c.App.Reader)
-	_, writesTerminal := terminal(r.c.App.ErrWriter)
-	interactive := readsTerminal || writesTerminal
+	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
 	if interactive || declared || r.rehearsal != nil {
 		return next
 	}
+	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +
+		`To keep it in the cluster, add: journal { backend = "kafka" }`
 	warned := false
 	return func(e apply.Event) {
-		if !warned && e.Kind != apply.EventWarning { // those come before the start, too
+		if !warned && e.Kind != apply.EventWarning { // a run that is refused can warn, too
 			warned = true
-			next(apply.Event{Kind: apply.EventWarning, At: e.At, Message: "The journal is a local file, so locking and -resume work only on this machine. To keep it in the cluster, add: journal { backend = \"kafka\" }"})
+			next(apply.Event{Kind: apply.EventWarning, At: e.At, Message: warning})
 		}
 		next(e)
 	}
 }
 
-// writeReport writes the file of -report.
-func (r *applyRun) writeReport(result apply.Result, failed error) error {
-	return reportOutput.write(r.c, r.c.String("report"), func(w io.Writer) error { return render.Report(w, r.plan, result, failed, r.view(r.c)) })
+// changedTopics returns the topics that a plan changes.
+func changedTopics(p *plans.Plan) []string {
+	names := make([]string, len(p.Changes))
+	for i := range p.Changes {
+		names[i] = p.Changes[i].Topic
+	}
+	return names
 }

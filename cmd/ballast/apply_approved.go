@@ -35,7 +35,8 @@ func usesApprovals(c *cli.Context) bool {
 // planApproved plans what the files of -approved approve and earlier runs have left open.
 func (r *applyRun) planApproved() {
 	c := r.c
-	r.planning = newPlanning(c, r.dir, nil, r.throttle)
+	r.planning = newPlanning(c, r.dir)
+	r.overrideThrottle(r.throttle)
 	r.trafficWindow = mergeTrafficWindow
 	merge := &review.Merge{Desired: r.loaded.Desired, Drift: &plans.Plan{}}
 	r.beforeRead = func() error { return r.readApprovals(merge) }
@@ -63,11 +64,17 @@ func (r *applyRun) readApprovals(merge *review.Merge) error {
 			merge.Reviews = append(merge.Reviews, reviewed)
 		}
 	}
-	if r.rehearsal == nil { // the run that this one replaces can still change the cluster and the journal
-		events := render.NewEvents(r.c.App.ErrWriter, eventView(r.c))
+	// The lock comes before the plan, because the previous run can still change the cluster and the journal.
+	if r.rehearsal == nil {
+		events := render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c))
 		r.began = time.Now()
 		timeout := apply.LockTimeoutWithin(r.c.Duration("lock-timeout"), r.c.Duration("max-duration"))
-		memory, err := apply.Lock(r.c.Context, apply.Env{Journal: r.journal, Events: events.Event, Holder: holder(r.c), LockTimeout: timeout})
+		memory, err := apply.Lock(r.c.Context, apply.Env{
+			Journal:     r.journal,
+			Events:      events.Event,
+			Holder:      lockHolder(r.c),
+			LockTimeout: timeout,
+		})
 		if r.c.Err() != nil {
 			return interrupted()
 		}
@@ -80,7 +87,7 @@ func (r *applyRun) readApprovals(merge *review.Merge) error {
 	for _, approval := range merge.Open() {
 		open = append(open, approval.Address)
 	}
-	r.options.Scope = plans.Only(open...) // it says whether traffic is needed
+	r.options.Scope = plans.Only(open...) // traffic is measured only if balance is in the scope
 	return nil
 }
 
@@ -147,7 +154,8 @@ func (r *applyRun) leftOut(wrote bool) error {
 		}
 	}
 	if len(d.Postponed) > 0 {
-		lines = append(lines, "Postponed: "+phrase.List("%s", d.Postponed)+". They do not fit into one plan with the others. Run this command again.")
+		lines = append(lines, "Postponed: "+phrase.List("%s", d.Postponed)+". "+
+			"They do not fit into one plan with the others. Run this command again.")
 	}
 	if len(d.Refused) == 0 {
 		return fail("Some approved changes need another run", "%s", lines[0])
@@ -156,6 +164,7 @@ func (r *applyRun) leftOut(wrote bool) error {
 		lines = append(lines, "Nothing was written.")
 	}
 	first := slices.Min(slices.Collect(maps.Keys(d.Refused)))
-	return fail("Some changes ask for more than was approved", "%s\nThey count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
+	return fail("Some changes ask for more than was approved", "%s\n"+
+		"They count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
 		strings.Join(lines, "\n"), r.suggest(r.c, "apply", "-target", string(first)))
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/urfave/cli/v2"
+
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
@@ -17,7 +19,7 @@ import (
 // package apply calls approve, and has all other checks.
 
 // approve checks a plan against the current configuration. A saved plan can be older, and
-// others could have written the one in the journal.
+// anyone with access to the journal could have written the plan in it.
 func (r *applyRun) approve(p *plans.Plan, live *state.Snapshot) error {
 	resumed := r.plan == nil
 	r.plan = p
@@ -38,7 +40,9 @@ func (r *applyRun) approve(p *plans.Plan, live *state.Snapshot) error {
 func (r *applyRun) checkPlan() error {
 	p := r.plan
 	if want := r.c.String("expect-digest"); want != "" && want != p.Digest {
-		return fail("This is not the expected plan", "Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s", p.Digest, config.Safe(want), r.suggest(r.c, "plan"))
+		return fail("This is not the expected plan",
+			"Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s",
+			p.Digest, config.Safe(want), r.suggest(r.c, "plan"))
 	}
 	return apply.CheckPlan(p)
 }
@@ -74,9 +78,10 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 		return nil
 	}
 	diags := planner.Judge(r.loaded.Desired, r.plan, snap)
-	r.loaded.Print(r.c.App.ErrWriter, render.Alike(diags), diagnosticView(r.c))
+	r.loaded.Print(r.c.App.ErrWriter, render.MergeSimilar(diags), diagnosticOptions(r.c))
 	if config.HasErrors(diags) {
-		return fail("This plan fails policies and cannot be applied", "Nothing was written. Correct the configuration and plan again: %s", r.planAgain("FILE"))
+		return fail("This plan fails policies and cannot be applied",
+			"Nothing was written. Correct the configuration and plan again: %s", r.planAgain("FILE"))
 	}
 	return nil
 }
@@ -87,8 +92,11 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 func (r *applyRun) useJournalOfPlan() error {
 	planned := r.plan.Journal
 	declared := &r.loaded.Desired.Journal
-	if len(r.loaded.Desired.Files) > 0 && (declared.Backend != planned.Backend || declared.Topic != planned.Topic) {
-		return fail("The journal has moved since the plan was made", "The plan uses %s, the configuration %s. Nothing was written. Plan again: %s", describeJournal(planned), describeJournal(*declared), r.planAgain("FILE"))
+	differs := declared.Backend != planned.Backend || declared.Topic != planned.Topic
+	if len(r.loaded.Desired.Files) > 0 && differs {
+		return fail("The journal has moved since the plan was made",
+			"The plan uses %s, the configuration %s. Nothing was written. Plan again: %s",
+			describeJournal(planned), describeJournal(*declared), r.planAgain("FILE"))
 	}
 	declared.Backend = planned.Backend
 	declared.Topic = planned.Topic
@@ -102,11 +110,34 @@ func describeJournal(j config.Journal) string {
 	return "a local file"
 }
 
-// changedTopics returns the topics that a plan changes.
-func changedTopics(p *plans.Plan) []string {
-	names := make([]string, len(p.Changes))
-	for i := range p.Changes {
-		names[i] = p.Changes[i].Topic
+// checkApplyFlags refuses flags that contradict each other or the PLAN_FILE.
+func checkApplyFlags(c *cli.Context, file string) error {
+	rehearses := c.String("sandbox") != ""
+	resumes := c.Bool("resume")
+	hasTargets := len(targets(c)) > 0
+	switch {
+	case given(c, "bootstrap") && given(c, "sandbox"):
+		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
+	case given(c, "speed") && !rehearses:
+		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
+	case resumes && rehearses:
+		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
+	case resumes && given(c, "approved"):
+		return fail("-resume and -approved cannot be used together",
+			"-resume continues a plan that was approved when it began. To plan again, leave out -resume.")
+	case resumes && hasTargets:
+		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
+	case resumes && file != "":
+		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
+	case given(c, "traffic") && (resumes || file != ""):
+		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
+			"The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
+	case file != "" && given(c, "approved"):
+		return fail("-approved cannot be used with a PLAN_FILE",
+			"A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shellWord(file))
+	case file != "" && hasTargets:
+		return fail("-target cannot be used with a PLAN_FILE",
+			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shellWord(file))
 	}
-	return names
+	return nil
 }

@@ -25,7 +25,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 		return args
 	}
 	ordered := args[:2:2]
-	arguments := []string(nil)
+	var arguments []string
 	for rest := args[2:]; len(rest) > 0; {
 		arg := rest[0]
 		rest = rest[1:]
@@ -96,7 +96,7 @@ func given(c *cli.Context, flag string) bool {
 func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		for name, value := range givenFlags(c) {
-			if len(addresses(value)) == 0 {
+			if len(splitList(value)) == 0 {
 				return fail("-"+name+" is empty", "Nothing was written. Give the flag a value, or leave it out.")
 			}
 		}
@@ -111,7 +111,8 @@ func unknownCommand(c *cli.Context) error {
 		names = append(names, command.Name)
 	}
 	name := c.Args().First()
-	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hintOr(config.HabitCommand, name, didYouMean("`ballast %s`", name, names)))
+	hint := hintOr(config.HabitCommand, name, didYouMean("`ballast %s`", name, names))
+	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hint)
 }
 
 // hintOr returns the hint for a word from another tool, with a space after it, or else a guess.
@@ -140,14 +141,7 @@ var invalidValue = regexp.MustCompile(`(?s)^(invalid|could not parse) [a-z ]*("(
 func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	command := c.Command
 	if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: "); unknown {
-		if !inCommand {
-			return fail("Flag "+name+" comes before the command", "%sFlags follow the command: ballast COMMAND [flags] [DIR]. `ballast help` lists the commands.", hintOr(config.HabitFlag, name[1:], ""))
-		}
-		var names []string
-		for _, f := range command.Flags {
-			names = append(names, f.Names()[0])
-		}
-		return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote(name), "%s`ballast help %s` lists its flags.", hintOr(config.HabitFlag, name[1:], didYouMean("-%s", name[1:], names)), command.Name)
+		return unknownFlag(command, strings.TrimPrefix(name, "-"), inCommand)
 	}
 	if name, missing := strings.CutPrefix(err.Error(), "flag needs an argument: "); missing {
 		return fail("Flag "+name+" needs a value", "`ballast help %s` shows which.", command.Name)
@@ -156,12 +150,14 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	if m == nil {
 		return err
 	}
-	source := "-" + m[3]
-	if m[1] != "invalid" {
-		source = variable(m[3])[0]
+	quotedValue := m[2]
+	flag := m[3]
+	source := "-" + flag
+	if fromEnvironment := m[1] == "could not parse"; fromEnvironment {
+		source = envVarsOf(flag)[0]
 	}
 	valid := "a valid value"
-	switch findFlag(command, m[3]).(type) {
+	switch findFlag(command, flag).(type) {
 	case *cli.IntFlag, *cli.IntSliceFlag:
 		valid = "a whole number"
 	case *cli.Float64Flag:
@@ -171,11 +167,27 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	case *cli.GenericFlag:
 		valid = "a duration, such as 90s, 30m, 24h or 7d"
 	}
-	return fail("Invalid "+source+" "+m[2], "Use %s. `ballast help %s` lists the flags.", valid, command.Name)
+	return fail("Invalid "+source+" "+quotedValue, "Use %s. `ballast help %s` lists the flags.", valid, command.Name)
 }
 
-// takes returns a check that a command has at least and at most so many arguments.
-func takes(least, most int) cli.BeforeFunc {
+// unknownFlag reports a flag that a command does not have, or that stands before the command.
+func unknownFlag(command *cli.Command, name string, inCommand bool) error {
+	if !inCommand {
+		hint := hintOr(config.HabitFlag, name, "")
+		return fail("Flag -"+name+" comes before the command",
+			"%sFlags follow the command: ballast COMMAND [flags] [DIR]. `ballast help` lists the commands.", hint)
+	}
+	var names []string
+	for _, f := range command.Flags {
+		names = append(names, f.Names()[0])
+	}
+	hint := hintOr(config.HabitFlag, name, didYouMean("-%s", name, names))
+	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
+		"%s`ballast help %s` lists its flags.", hint, command.Name)
+}
+
+// requireArgs returns a check of the number of arguments. most is 0 or 1.
+func requireArgs(least, most int) cli.BeforeFunc {
 	return func(c *cli.Context) error {
 		if n := c.NArg(); n >= least && n <= most {
 			return nil
@@ -188,8 +200,8 @@ func takes(least, most int) cli.BeforeFunc {
 	}
 }
 
-// directory returns the argument, which is a DIR or a file, or else the current directory.
-func directory(c *cli.Context) string {
+// pathArgument returns the argument, which is a DIR or a file, or else the current directory.
+func pathArgument(c *cli.Context) string {
 	if c.NArg() == 0 {
 		return "."
 	}

@@ -14,7 +14,7 @@ import (
 
 func brokerFlags() []cli.Flag {
 	return clusterFlags(
-		stringFlag("snapshot", "use the brokers of the snapshot in `FILE`", ""),
+		stringFlag("snapshot", "use the brokers of the snapshot in `FILE`"),
 		intFlag("brokers", "assume `N` empty brokers, without a cluster or configuration", 0),
 		intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 0),
 	)
@@ -25,11 +25,13 @@ func brokerFlags() []cli.Flag {
 func brokerSource(c *cli.Context) (source string, err error) {
 	sources := []string{"snapshot", "brokers", "bootstrap"}
 	for _, name := range sources {
-		if given(c, name) && source != "" {
-			return "", fail("-"+source+" and -"+name+" cannot be used together", "Each says which brokers there are. Use one of them.")
-		} else if given(c, name) {
-			source = name
+		if !given(c, name) {
+			continue
 		}
+		if source != "" {
+			return "", fail("-"+source+" and -"+name+" cannot be used together", "Each says which brokers there are. Use one of them.")
+		}
+		source = name
 	}
 	for _, name := range sources {
 		if source == "" && c.IsSet(name) {
@@ -54,12 +56,12 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		snap, err := assumedBrokers(c)
 		return noConfiguration(), snap, err
 	case "snapshot":
-		if _, err := hclFiles(directory(c)); err != nil && c.NArg() > 0 {
+		if _, err := hclFiles(pathArgument(c)); err != nil && c.NArg() > 0 {
 			return nil, nil, err
 		}
-		return readState(c, directory(c), c.String("snapshot"))
+		return readState(c, pathArgument(c), c.String("snapshot"))
 	}
-	return readState(c, directory(c), "")
+	return readState(c, pathArgument(c), "")
 }
 
 // assumedBrokers returns the cluster of -brokers, with log dirs of unknown size.

@@ -29,43 +29,43 @@ func cancelCommand() *cli.Command {
 }
 
 func runCancel(c *cli.Context) error {
-	l, err := openLive(c, directory(c))
+	ws, err := openWorkspace(c, pathArgument(c))
 	if err != nil {
 		return err
 	}
-	defer l.close()
-	if err := confirmCancel(c, l); err != nil {
+	defer ws.close()
+	if err := confirmCancel(c, ws); err != nil {
 		return err
 	}
-	o := eventView(c)
-	o.Quiet = o.Quiet || !o.JSON // the result has the rest
-	result, err := runInterruptibly(c, l, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
+	o := eventOptions(c)
+	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
+	result, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
 		return apply.Cancel(ctx, env, c.Bool("all"))
 	})
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.CancelResult(c.App.Writer, result, l.view(c)))
+	return afterWrites(c, result.Exit, render.CancelResult(c.App.Writer, result, ws.textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.
-func confirmCancel(c *cli.Context, l *live) error {
+func confirmCancel(c *cli.Context, ws *workspace) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
-	moves, err := l.Reassignments(c.Context)
+	moves, err := ws.Reassignments(c.Context)
 	if err != nil {
-		return notRead(c, err)
+		return readError(c, err)
 	}
-	snap, err := l.Snapshot(c.Context)
+	snap, err := ws.Snapshot(c.Context)
 	if err != nil {
-		return notRead(c, err)
+		return readError(c, err)
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
 		return nil
 	}
-	memory, err := readJournal(c.Context, l.journal)
+	memory, err := readJournal(c.Context, ws.journal)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -74,15 +74,16 @@ func confirmCancel(c *cli.Context, l *live) error {
 		if memory.HasMove(m.Topic, m.Partition) || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.By(memory.HasMove(m.Topic, m.Partition)))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(memory.HasMove(m.Topic, m.Partition)))
 	}
 	for _, m := range dirMoves {
 		ours := memory.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.By(ours))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?", chosen, len(moves)+len(dirMoves), strconv.Quote(l.ClusterID())))
+	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?",
+		chosen, len(moves)+len(dirMoves), strconv.Quote(ws.ClusterID())))
 }

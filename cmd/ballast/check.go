@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/apply"
 	"ballast/cmd/ballast/internal/check"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
@@ -26,7 +25,11 @@ func checkCommand() *cli.Command {
 			"  ballast check -wait 10m prod\tafter it: wait until all replicas are in sync\n" +
 			"  ballast check -without-rack r2 -accept 'tmp-*' prod\tthese topics can be unavailable",
 		Flags: clusterFlags(
-			&cli.IntSliceFlag{Name: "without-broker", Usage: "check that the broker or controller with `ID` can stop (repeatable)", EnvVars: variable("without-broker")},
+			&cli.IntSliceFlag{
+				Name:    "without-broker",
+				Usage:   "check that the broker or controller with `ID` can stop (repeatable)",
+				EnvVars: envVarsOf("without-broker"),
+			},
 			listFlag("without-rack", "check that all brokers in `RACK` can stop (repeatable)"),
 			listFlag("accept", "let topics that match `GLOB` pass if they can never survive the stop (repeatable)"),
 			durationFlag("wait", "check again until it passes, for up to `TIME`, such as 10m"),
@@ -42,7 +45,7 @@ func runCheck(c *cli.Context) error {
 	if err := checkSource(c); err != nil {
 		return err
 	}
-	o := check.Options{Tool: tool(), WithoutRacks: c.StringSlice("without-rack"), Accept: c.StringSlice("accept")}
+	o := check.Options{Tool: toolName(), WithoutRacks: c.StringSlice("without-rack"), Accept: c.StringSlice("accept")}
 	for _, id := range c.IntSlice("without-broker") {
 		if id < 0 || id > math.MaxInt32 {
 			return fail(fmt.Sprintf("Invalid -without-broker %d", id), "Use the id of a broker. `ballast status` lists them.")
@@ -70,7 +73,7 @@ func checkSnapshot(c *cli.Context, o check.Options) (*check.Report, error) {
 	if c.Duration("wait") > 0 {
 		return nil, fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
-	loaded, snap, err := readState(c, directory(c), c.String("snapshot"))
+	loaded, snap, err := readState(c, pathArgument(c), c.String("snapshot"))
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +84,7 @@ func checkSnapshot(c *cli.Context, o check.Options) (*check.Report, error) {
 // checkLive checks the cluster once, or with -wait until it passes twice in a row. Brokers
 // learn of a change one after another, and the next command may ask a slower one.
 func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
-	loaded, err := loadForCluster(c, directory(c))
+	loaded, err := loadForCluster(c, pathArgument(c))
 	if err != nil {
 		return nil, err
 	}
@@ -94,8 +97,10 @@ func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
 		r, err := checkOnce(c, loaded.Desired, o)
 		passed := err == nil && r.OK
 		obstacle, isTemporary := checkObstacle(r, err)
-		if (passed && passedBefore) || !isTemporary || !time.Now().Before(deadline) {
-			return r, inSource(loaded, err)
+		passedTwice := passed && passedBefore
+		canWait := isTemporary && time.Now().Before(deadline)
+		if passedTwice || !canWait {
+			return r, withSource(loaded, err)
 		}
 		if !passed && obstacle != announced {
 			fmt.Fprintf(c.App.ErrWriter, "Waiting: %s\n", config.Safe(obstacle))
@@ -104,14 +109,14 @@ func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
 		passedBefore = passed
 
 		pause := max(time.Second, time.Since(began)) // a large cluster is read less often
-		if (apply.WallClock{}).Sleep(c.Context, min(pause, time.Until(deadline))) != nil {
+		if sleep(c.Context, min(pause, time.Until(deadline))) != nil {
 			return nil, interrupted()
 		}
 	}
 }
 
 // checkObstacle returns the first reason why a check has not passed, if any, and whether
-// waiting can help. It can if there is no connection: the bootstrap broker may be restarting.
+// waiting can help. It can help without a connection: the bootstrap broker may be restarting.
 func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary bool) {
 	switch {
 	case err != nil:
@@ -123,7 +128,7 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 	return r.Reasons[0].Summary, !r.FailsPermanently()
 }
 
-// checkOnce connects to the cluster, reads it and judges it.
+// checkOnce connects to the cluster, reads it and checks it.
 func checkOnce(c *cli.Context, d *config.Desired, o check.Options) (*check.Report, error) {
 	client, err := dial(c, d)
 	if err != nil {

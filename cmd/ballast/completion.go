@@ -17,7 +17,7 @@ func completionCommand() *cli.Command {
 			"  source <(ballast completion bash)\tfor this shell\n" +
 			"  ballast completion zsh > ~/.zfunc/_ballast\n" +
 			"  ballast completion fish > ~/.config/fish/completions/ballast.fish",
-		Before: takes(1, 1),
+		Before: requireArgs(1, 1),
 		Action: func(c *cli.Context) error {
 			script := completions.Lookup(c.Args().First())
 			if script == nil {

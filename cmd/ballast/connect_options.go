@@ -17,7 +17,7 @@ import (
 )
 
 func commandConfigFlag() cli.Flag {
-	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`", "")
+	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`")
 }
 
 // flagsNameCluster reports whether a command can connect without a configuration.
@@ -28,7 +28,11 @@ func flagsNameCluster(c *cli.Context) bool {
 // clusterOfFlags returns a cluster block for a new configuration in a directory. It connects
 // as the flags do.
 func clusterOfFlags(c *cli.Context, dir, id string) config.Cluster {
-	block := config.Cluster{Bootstrap: addresses(c.String("bootstrap")), ClusterID: id, PropertiesFile: c.String("command-config")}
+	block := config.Cluster{
+		Bootstrap:      splitList(c.String("bootstrap")),
+		ClusterID:      id,
+		PropertiesFile: c.String("command-config"),
+	}
 	if block.PropertiesFile == "" || filepath.IsAbs(block.PropertiesFile) {
 		return block
 	}
@@ -40,14 +44,14 @@ func clusterOfFlags(c *cli.Context, dir, id string) config.Cluster {
 	return block
 }
 
-// connection returns the options of a cluster block and the flags. A block with errors
+// connectionOptions returns the options of a cluster block and the flags. A block with errors
 // is refused: the connection could lack its encryption.
-func connection(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
+func connectionOptions(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
 	if block.Broken {
 		return o, fail("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
 	}
 	if c.String("sandbox") == "" { // an embedded cluster is local, and has no authentication
-		if o, err = security(c, block); err != nil {
+		if o, err = securityOptions(c, block); err != nil {
 			return o, err
 		}
 		if o.Proxy, err = kafka.ProxyFromEnvironment(); err != nil {
@@ -56,7 +60,7 @@ func connection(c *cli.Context, block config.Cluster) (o kafka.Options, err erro
 	}
 	o.ClusterID = block.ClusterID
 	if bootstrap := c.String("bootstrap"); bootstrap != "" {
-		o.Bootstrap = addresses(bootstrap)
+		o.Bootstrap = splitList(bootstrap)
 	} else if block.Bootstrap != nil {
 		o.Bootstrap = block.Bootstrap
 	}
@@ -66,7 +70,8 @@ func connection(c *cli.Context, block config.Cluster) (o kafka.Options, err erro
 		}
 	}
 	if len(o.Bootstrap) == 0 {
-		return o, fail("No cluster is configured", "Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
+		return o, fail("No cluster is configured",
+			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
 	}
 	return o, findRegion(&o, block)
 }
@@ -76,8 +81,8 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 	if o.SASL == nil || o.SASL.Mechanism != kafka.AWSMSKIAM {
 		return nil
 	}
-	ofAddresses := kafka.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
-	o.SASL.Region = cmp.Or(o.SASL.Region, ofAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	fromAddresses := kafka.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
+	o.SASL.Region = cmp.Or(o.SASL.Region, fromAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	if o.SASL.Region != "" {
 		return nil
 	}
@@ -86,12 +91,13 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 		at = block.SASL.Source
 	}
 	return failAt(at, "region_unknown", "Unknown AWS region",
-		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
+		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. "+
+			"Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
 }
 
-// security returns the encryption and authentication: those of -command-config, or else
+// securityOptions returns the encryption and authentication: those of -command-config, or else
 // those of the cluster block. A properties file can also have addresses.
-func security(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
+func securityOptions(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
 	var at config.Source
 	switch file := c.String("command-config"); {
 	case file != "":

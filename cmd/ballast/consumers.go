@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/consumers"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/planner/consumer"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -34,8 +34,10 @@ func consumersCommand() *cli.Command {
 			"  ballast consumers -group billing -assignor all prod\tcompare Kafka's assignors",
 		Flags: clusterFlags(
 			listFlag("group", "show only the group `NAME`, which can be a glob (repeatable)"),
-			listFlag("assignor", "predict `ASSIGNOR`: range, roundrobin, sticky, cooperative-sticky or all (repeatable; default: each group's own)"),
-			oneOf(stringFlag("format", "print as `FORMAT`: text, markdown (for a pull request) or json", ""), formatText, formatMarkdown, formatJSON),
+			listFlag("assignor",
+				"predict `ASSIGNOR`: range, roundrobin, sticky, cooperative-sticky or all (repeatable; default: each group's own)"),
+			oneOf(stringFlag("format", "print as `FORMAT`: text, markdown (for a pull request) or json"),
+				formatText, formatMarkdown, formatJSON),
 			jsonFlag(),
 			fullFlag(),
 			configFlag(),
@@ -54,7 +56,7 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r := &consumers.Reading{Tool: tool(), Before: m.snapshot, After: m.snapshot, Assignors: assignors}
+	r := &consumers.Reading{Tool: toolName(), Before: m.snapshot, After: m.snapshot, Assignors: assignors}
 	if m.plan != nil {
 		r.Plan = m.plan.Digest
 		r.After = consumers.After(m.snapshot, m.plan)
@@ -79,7 +81,7 @@ func runConsumers(c *cli.Context) error {
 }
 
 // planForConsumers plans a directory, or reads a saved plan and the cluster that it is
-// for. With -bootstrap and without a configuration, there is no plan. The caller closes
+// for. With -bootstrap and without a configuration, the plan is nil. The caller closes
 // the result, also after an error.
 func planForConsumers(c *cli.Context) (*planning, error) {
 	m := &planning{}
@@ -87,10 +89,11 @@ func planForConsumers(c *cli.Context) (*planning, error) {
 	if err != nil {
 		return m, err
 	}
-	if files, _ := hclFiles(dir); file == "" && (len(files) > 0 || !flagsNameCluster(c)) {
-		m = makePlan(c, dir, nil, nil)
+	onlyCluster := flagsNameCluster(c) && !hasConfiguration(dir)
+	if file == "" && !onlyCluster {
+		m = makePlan(c, dir)
 		if m.plan.Errored {
-			m.printDiagnostics(c, formatMarkdown)
+			m.printDiagnostics(c)
 		}
 		if m.snapshot == nil {
 			return m, exit(exitError)
@@ -102,19 +105,21 @@ func planForConsumers(c *cli.Context) (*planning, error) {
 			return m, err
 		}
 	}
-	l, err := connect(c, dir)
+	ws, err := connect(c, dir)
 	if err != nil {
 		return m, err
 	}
-	m.live = *l
+	m.workspace = *ws
 	if m.plan != nil && m.plan.Cluster.ID != m.ClusterID() {
-		return m, fail("The plan is for another cluster", "It is for cluster %s, but connected is cluster %s. Check -config and -bootstrap.", strconv.Quote(m.plan.Cluster.ID), strconv.Quote(m.ClusterID()))
+		return m, fail("The plan is for another cluster",
+			"It is for cluster %s, but the brokers belong to cluster %s. Check -config and -bootstrap.",
+			strconv.Quote(m.plan.Cluster.ID), strconv.Quote(m.ClusterID()))
 	}
 	if m.plan != nil && m.plan.Errored {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the plan has errors, so the prediction can be incomplete.")
 	}
 	if m.snapshot, err = m.Metadata(c.Context, nil); err != nil {
-		return m, notRead(c, err)
+		return m, readError(c, err)
 	}
 	return m, nil
 }
@@ -160,7 +165,9 @@ func readGroups(c *cli.Context, client *kafka.Client, r *consumers.Reading) (mis
 		if len(globs) == 0 && r.Plan != "" && !affected {
 			continue
 		}
-		missed = missed || (unread != nil && slices.Contains(globs, g.Name))
+		if unread != nil && slices.Contains(globs, g.Name) {
+			missed = true
+		}
 		r.Groups = append(r.Groups, *g)
 		r.Errors = append(r.Errors, explainUnread(g.Name, unread, listed))
 	}
@@ -183,7 +190,8 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return config.MatchGlob(glob, l.Name) }); {
 		case found:
 		case strings.ContainsAny(glob, "*?"):
-			return nil, fail("No consumer group matches "+strconv.Quote(glob), "You can describe %s. `ballast consumers -group '*'` shows all.", english.Plural(len(listed), "group", "groups"))
+			return nil, fail("No consumer group matches "+strconv.Quote(glob),
+				"You can describe %s. `ballast consumers -group '*'` shows all.", phrase.Count(len(listed), "group"))
 		default:
 			out = append(out, state.GroupListing{Name: glob})
 		}
@@ -191,19 +199,19 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 	return out, nil
 }
 
-// explainUnread adds to the error of a group what to do.
+// explainUnread adds advice to the error of a group.
 func explainUnread(name string, err error, listed []state.GroupListing) error {
-	var of *state.Error
+	var answer *state.Error
 	switch {
-	case !errors.As(err, &of):
+	case !errors.As(err, &answer):
 		return err
-	case of.Code == kerr.GroupIDNotFound.Code:
+	case answer.Code == kerr.GroupIDNotFound.Code:
 		names := make([]string, len(listed))
 		for i, l := range listed {
 			names[i] = l.Name
 		}
 		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", didYouMean("%q", name, names))
-	case of.Code == kerr.GroupAuthorizationFailed.Code:
+	case answer.Code == kerr.GroupAuthorizationFailed.Code:
 		return errors.New("GROUP_AUTHORIZATION_FAILED: reading it needs Describe on the group")
 	}
 	return err

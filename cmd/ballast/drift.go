@@ -19,7 +19,7 @@ func driftCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "drift",
 		Usage: "report differences between the cluster and its configuration",
-		Description: "Exits with 0 if there are no differences, 2 if there are, and 1 on an error, for use in cron jobs.\n" +
+		Description: "Exits with 0 if the cluster matches, 2 if it differs, and 1 on an error, for use in cron jobs.\n" +
 			"Temporary differences, such as a broker that is down, and leftovers, such as a throttle without a\n" +
 			"move, count only with -include transient.\n\n" +
 			"Examples:\n" +
@@ -28,9 +28,9 @@ func driftCommand() *cli.Command {
 			"  ballast drift -against approved.json prod\tfind out which side has changed",
 		Flags: clusterFlags(
 			jsonFlag(),
-			stringFlag("metrics", "write Prometheus metrics to `FILE`", ""),
-			oneOf(stringFlag("include", "count `transient` differences and leftovers, too", ""), "transient"),
-			stringFlag("against", "show which side has changed since the snapshot or plan in `FILE`", ""),
+			stringFlag("metrics", "write Prometheus metrics to `FILE`"),
+			oneOf(stringFlag("include", "count `transient` differences and leftovers, too"), "transient"),
+			stringFlag("against", "show which side has changed since the snapshot or plan in `FILE`"),
 			targetFlag(),
 			trafficFlag(),
 			snapshotFlag(),
@@ -45,10 +45,10 @@ func runDrift(c *cli.Context) error {
 	if err := errors.Join(metricsOutput.check(c.String("metrics")), checkSource(c)); err != nil {
 		return err
 	}
-	m := makePlan(c, directory(c), targets(c), nil)
+	m := makePlan(c, pathArgument(c))
 	defer m.close()
-	m.printDiagnostics(c, formatText)
-	r := drift.Make(tool(), m.plan, m.snapshot, m.loaded.Desired)
+	m.printErrors(c)
+	r := drift.Make(toolName(), m.plan, m.snapshot, m.loaded.Desired)
 	if m.snapshot == nil {
 		// The metrics keep the time of the last success, so that alerts can use its age.
 		if c.Bool("json") {
@@ -95,29 +95,31 @@ func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 
 // compareDrift compares a report with the snapshot or plan in a file.
 func compareDrift(m *planning, r *drift.Report, file string) error {
-	isPlan, err := planOutput.isIn(file)
+	isPlan, err := planOutput.matchesFile(file)
 	if err != nil {
 		return fail("Cannot read -against "+strconv.Quote(file), "%v", err)
 	}
 	if isPlan {
 		earlier, err := readPlan(file)
-		if err == nil {
-			err = m.checkCluster(file, earlier.Cluster.ID)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			r.CompareWithPlan(file, m.plan, earlier)
+		if err := m.checkCluster(file, earlier.Cluster.ID); err != nil {
+			return err
 		}
+		r.CompareWithPlan(file, m.plan, earlier)
+		return nil
+	}
+	earlier, _, err := readSnapshot(file)
+	if err != nil {
 		return err
 	}
-	earlier, _, err := readSnapshot(file, 0)
-	if err == nil {
-		err = m.checkCluster(file, earlier.ClusterID)
+	if err := m.checkCluster(file, earlier.ClusterID); err != nil {
+		return err
 	}
-	if err == nil {
-		planned := planner.Make(m.loaded.Desired, earlier, planner.Options{Tool: tool(), Targets: m.options.Targets})
-		r.CompareWithState(file, m.plan, planned)
-	}
-	return err
+	planned := planner.Make(m.loaded.Desired, earlier, planner.Options{Tool: toolName(), Targets: m.options.Targets})
+	r.CompareWithState(file, m.plan, planned)
+	return nil
 }
 
 // checkCluster refuses the file of -against if it is from another cluster.
@@ -125,11 +127,13 @@ func (m *planning) checkCluster(file, cluster string) error {
 	if cluster == m.snapshot.ClusterID {
 		return nil
 	}
-	return fail(strconv.Quote(file)+" is from another cluster", "It is from cluster %s, not %s.\nUse -against with an earlier snapshot or plan of the same cluster.", strconv.Quote(cluster), strconv.Quote(m.snapshot.ClusterID))
+	return fail(strconv.Quote(file)+" is from another cluster",
+		"It is from cluster %s, not %s.\nUse -against with an earlier snapshot or plan of the same cluster.",
+		strconv.Quote(cluster), strconv.Quote(m.snapshot.ClusterID))
 }
 
-// runningPlan returns the plan that an apply is carrying out now. It returns nil if there is
-// none, or if that is unknown: the differences then count as drift.
+// runningPlan returns the plan that an apply is working on now. It returns nil if no apply
+// runs, or if that is unknown: the differences then count as drift.
 func (m *planning) runningPlan(c *cli.Context) *plans.Plan {
 	if m.journal == nil {
 		return nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
@@ -33,14 +32,14 @@ func electCommand() *cli.Command {
 }
 
 func runElect(c *cli.Context) error {
-	l, err := openLive(c, directory(c))
+	ws, err := openWorkspace(c, pathArgument(c))
 	if err != nil {
 		return err
 	}
-	defer l.close()
-	snap, err := l.Metadata(c.Context, nil)
+	defer ws.close()
+	snap, err := ws.Metadata(c.Context, nil)
 	if err != nil {
-		return notRead(c, err)
+		return readError(c, err)
 	}
 	chosen, err := chooseTopics(snap, c.StringSlice("topic"))
 	if err != nil {
@@ -49,13 +48,13 @@ func runElect(c *cli.Context) error {
 	if n, err := confirmElections(c, snap, chosen); err != nil || n == 0 {
 		return err
 	}
-	result, err := runInterruptibly(c, l, eventView(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
-		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, l.loaded.Desired.Apply.Elections)
+	result, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
+		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, ws.loaded.Desired.Apply.Elections)
 	})
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, view(c)))
+	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
 // chooseTopics returns the topics that match globs, or all without globs.
@@ -75,7 +74,8 @@ func chooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 			}
 		}
 		if !found {
-			return nil, fail("No topic matches "+strconv.Quote(glob), "%sTo see all topics: ballast plan -full", didYouMean("%q", glob, names))
+			return nil, fail("No topic matches "+strconv.Quote(glob),
+				"%sCheck the name, or leave out -topic for all topics.", didYouMean("%q", glob, names))
 		}
 	}
 	return chosen, nil
@@ -84,26 +84,28 @@ func chooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 // confirmElections shows the partitions that other replicas lead and asks for
 // confirmation. It returns how many preferred leaders can be elected.
 func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bool) (int, error) {
-	able, unable := notPreferred(snap, chosen)
-	if lines := append(slices.Clone(able), unable...); len(lines) > 0 {
+	electable, blocked := describeElections(snap, chosen)
+	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
 	}
 	switch {
-	case len(able)+len(unable) == 0:
+	case len(electable)+len(blocked) == 0:
 		_, err := fmt.Fprintln(c.App.Writer, "Every partition is led by its preferred leader.")
 		return 0, err
-	case len(able) == 0:
-		return 0, fail("No preferred leader can be elected now", "Nothing was written. Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again.")
+	case len(electable) == 0:
+		return 0, fail("No preferred leader can be elected now",
+			"Nothing was written. Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again.")
 	case c.Bool("auto-approve"):
-		return len(able), nil
+		return len(electable), nil
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return len(able), confirm(c, fmt.Sprintf("Elect %s on cluster %s?", english.Plural(len(able), "preferred leader", "preferred leaders"), strconv.Quote(snap.ClusterID)))
+	return len(electable), confirm(c, fmt.Sprintf("Elect %s on cluster %s?",
+		phrase.Count(len(electable), "preferred leader"), strconv.Quote(snap.ClusterID)))
 }
 
-// notPreferred describes the partitions that are not led by their preferred leader:
+// describeElections describes the partitions that are not led by their preferred leader:
 // those whose preferred leader can be elected, and the others with the reason.
-func notPreferred(snap *state.Snapshot, chosen map[string]bool) (able, unable []string) {
+func describeElections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
 	for _, t := range snap.Topics {
 		if !chosen[t.Name] {
 			continue
@@ -117,13 +119,14 @@ func notPreferred(snap *state.Snapshot, chosen map[string]bool) (able, unable []
 			preferred := p.Replicas[0]
 			switch b := snap.Broker(preferred); {
 			case b == nil || !b.Alive:
-				unable = append(unable, name+fmt.Sprintf("keeps leader %d, because broker %d is down", p.Leader, preferred))
+				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because broker %d is down", p.Leader, preferred))
 			case !slices.Contains(p.ISR, preferred):
-				unable = append(unable, name+fmt.Sprintf("keeps leader %d, because the replica on broker %d is out of sync", p.Leader, preferred))
+				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because the replica on broker %d is out of sync",
+					p.Leader, preferred))
 			default:
-				able = append(able, name+fmt.Sprintf("leader %d -> %d", p.Leader, preferred))
+				electable = append(electable, name+fmt.Sprintf("leader %d -> %d", p.Leader, preferred))
 			}
 		}
 	}
-	return able, unable
+	return electable, blocked
 }

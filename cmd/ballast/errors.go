@@ -16,7 +16,7 @@ import (
 const (
 	exitDone    = 0 // done, or nothing to do
 	exitError   = 1 // failed, refused or declined; nothing partially applied
-	exitChanges = 2 // there are changes
+	exitChanges = 2 // changes, drift or problems were found
 	exitPartWay = 3 // apply stopped part way, and the journal says where
 )
 
@@ -42,15 +42,20 @@ func fail(summary, detail string, args ...any) error {
 // failAt returns a failure with a code for documents, and a place.
 func failAt(at config.Source, code, summary, detail string, args ...any) error {
 	return &failure{Diagnostic: config.Diagnostic{
-		Severity: config.SeverityError, Code: code, Summary: summary, Detail: fmt.Sprintf(detail, args...), File: at.File, Line: at.Line,
+		Severity: config.SeverityError,
+		Code:     code,
+		Summary:  summary,
+		Detail:   fmt.Sprintf(detail, args...),
+		File:     at.File,
+		Line:     at.Line,
 	}}
 }
 
-// inSource adds the configuration to a failure, so that its line can be shown.
-func inSource(l *config.Loaded, err error) error {
+// withSource adds the configuration to a failure, so that its line can be shown.
+func withSource(loaded *config.Loaded, err error) error {
 	var f *failure
 	if errors.As(err, &f) {
-		f.loaded = l
+		f.loaded = loaded
 	}
 	return err
 }
@@ -64,13 +69,13 @@ func diagnosticOf(err error, code string) config.Diagnostic {
 		return d
 	}
 	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	first := []rune(summary)
-	first[0] = unicode.ToUpper(first[0])
-	return config.Diagnostic{Severity: config.SeverityError, Code: code, Summary: string(first), Detail: strings.Trim(detail, "\n")}
+	letters := []rune(summary)
+	letters[0] = unicode.ToUpper(letters[0])
+	return config.Diagnostic{Severity: config.SeverityError, Code: code, Summary: string(letters), Detail: strings.Trim(detail, "\n")}
 }
 
-// report prints an error and returns its exit code.
-func report(app *cli.App, err error) int {
+// printError prints an error and returns its exit code.
+func printError(app *cli.App, err error) int {
 	var code exit
 	switch {
 	case err == nil:
@@ -78,11 +83,19 @@ func report(app *cli.App, err error) int {
 	case errors.As(err, &code):
 		return int(code)
 	}
-	l := &config.Loaded{}
-	if f := (*failure)(nil); errors.As(err, &f) && f.loaded != nil {
-		l = f.loaded
+	loaded := &config.Loaded{}
+	if f, ok := errors.AsType[*failure](err); ok && f.loaded != nil {
+		loaded = f.loaded
 	}
 	// Lines are not wrapped: they can have commands to copy.
-	l.Print(app.ErrWriter, []config.Diagnostic{diagnosticOf(err, "")}, config.PrintOptions{Color: color(app.ErrWriter)})
+	loaded.Print(app.ErrWriter, []config.Diagnostic{diagnosticOf(err, "")}, config.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
+}
+
+// withCode returns an error with a code for documents, if it has none.
+func withCode(code string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &failure{Diagnostic: diagnosticOf(err, code)}
 }

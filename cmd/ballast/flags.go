@@ -14,33 +14,38 @@ import (
 	"ballast/config"
 )
 
-// variable returns the environment variable of a flag: BALLAST_ and its name.
-func variable(flag string) []string {
+// envVarsOf returns the environment variable of a flag: BALLAST_ and its name.
+func envVarsOf(flag string) []string {
 	return []string{"BALLAST_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))}
 }
 
 func boolFlag(name, usage string) *cli.BoolFlag {
-	return &cli.BoolFlag{Name: name, Usage: usage, EnvVars: variable(name)}
+	return &cli.BoolFlag{Name: name, Usage: usage, EnvVars: envVarsOf(name)}
 }
 
-func stringFlag(name, usage, value string) *cli.StringFlag {
-	return &cli.StringFlag{Name: name, Usage: usage, Value: value, EnvVars: variable(name)}
+func stringFlag(name, usage string) *cli.StringFlag {
+	return &cli.StringFlag{Name: name, Usage: usage, EnvVars: envVarsOf(name)}
+}
+
+func withDefault(value string, f *cli.StringFlag) *cli.StringFlag {
+	f.Value = value
+	return f
 }
 
 func listFlag(name, usage string) *cli.StringSliceFlag {
-	return &cli.StringSliceFlag{Name: name, Usage: usage, EnvVars: variable(name)}
+	return &cli.StringSliceFlag{Name: name, Usage: usage, EnvVars: envVarsOf(name)}
 }
 
 func intFlag(name, usage string, value int) *cli.IntFlag {
-	return &cli.IntFlag{Name: name, Usage: usage, Value: value, EnvVars: variable(name)}
+	return &cli.IntFlag{Name: name, Usage: usage, Value: value, EnvVars: envVarsOf(name)}
 }
 
 func floatFlag(name, usage string, value float64) *cli.Float64Flag {
-	return &cli.Float64Flag{Name: name, Usage: usage, Value: value, EnvVars: variable(name)}
+	return &cli.Float64Flag{Name: name, Usage: usage, Value: value, EnvVars: envVarsOf(name)}
 }
 
 func durationFlag(name, usage string) *cli.GenericFlag {
-	return &cli.GenericFlag{Name: name, Usage: usage, Value: new(duration), EnvVars: variable(name)}
+	return &cli.GenericFlag{Name: name, Usage: usage, Value: new(duration), EnvVars: envVarsOf(name)}
 }
 
 // timeLimitFlag is a durationFlag that refuses 0, which would mean no limit at all.
@@ -72,8 +77,8 @@ func (d *duration) String() string {
 	return time.Duration(*d).String()
 }
 
-// checked refuses values of a flag for which a function returns an error.
-func checked(f *cli.StringFlag, check func(string) error) cli.Flag {
+// withCheck refuses values of a flag for which a function returns an error.
+func withCheck(f *cli.StringFlag, check func(string) error) cli.Flag {
 	f.Action = func(_ *cli.Context, text string) error {
 		if err := check(text); text != "" && err != nil {
 			return fail("Invalid -"+f.Name+" "+strconv.Quote(text), "%v", err)
@@ -109,25 +114,27 @@ func between(least, most int, f *cli.IntFlag) cli.Flag {
 
 // Flags that several commands have.
 
-// configFlags adds to the flags of a command those that set variables of a configuration.
+// configFlags adds the flags that set variables of a configuration.
 func configFlags(flags ...cli.Flag) []cli.Flag {
 	return append(flags,
 		listFlag("var", "set a variable of the configuration: `NAME=VALUE` (repeatable)"),
 		listFlag("var-file", "read variables from `FILE` (repeatable)"))
 }
 
-// clusterFlags adds those of commands that use a cluster.
+// clusterFlags adds the flags of commands that use a cluster.
 func clusterFlags(flags ...cli.Flag) []cli.Flag {
-	return configFlags(append(flags, stringFlag("bootstrap", "connect to `HOST:PORT,…` instead of the configured brokers", ""), commandConfigFlag())...)
+	bootstrap := stringFlag("bootstrap", "connect to `HOST:PORT,…` instead of the configured brokers")
+	return configFlags(append(flags, bootstrap, commandConfigFlag())...)
 }
 
-// writeFlags adds those of commands that write to a cluster.
+// writeFlags adds the flags of commands that write to a cluster.
 func writeFlags(flags ...cli.Flag) []cli.Flag {
 	return clusterFlags(append(flags,
 		boolFlag("auto-approve", "write to the cluster without asking for confirmation"),
 		localJournalFlag(),
 		durationFlag("lock-timeout", "wait up to `TIME` for another run to end, such as 10m"),
-		oneOf(stringFlag("log-format", "write progress to standard error as `FORMAT`: text or json", formatText), formatText, formatJSON))...)
+		oneOf(withDefault(formatText, stringFlag("log-format", "write progress to standard error as `FORMAT`: text or json")),
+			formatText, formatJSON))...)
 }
 
 func allowEnvFlag() cli.Flag {
@@ -154,7 +161,7 @@ func targetFlag() cli.Flag {
 }
 
 func snapshotFlag() cli.Flag {
-	return stringFlag("snapshot", "read the snapshot in `FILE` instead of a cluster", "")
+	return stringFlag("snapshot", "read the snapshot in `FILE` instead of a cluster")
 }
 
 func maxSnapshotAgeFlag() cli.Flag {
@@ -162,7 +169,7 @@ func maxSnapshotAgeFlag() cli.Flag {
 }
 
 func configFlag() cli.Flag {
-	return stringFlag("config", "read the configuration in `DIR` if a PLAN_FILE is given (default: .)", "")
+	return stringFlag("config", "read the configuration in `DIR` if a PLAN_FILE is given (default: .)")
 }
 
 // Output formats of documents.
@@ -174,7 +181,7 @@ const (
 )
 
 func planFormatFlag() cli.Flag {
-	return oneOf(stringFlag("format", "print the plan as `FORMAT`: text, markdown (for a pull request), html (one page) or json", ""),
+	return oneOf(stringFlag("format", "print the plan as `FORMAT`: text, markdown (for a pull request), html (one page) or json"),
 		formatText, formatMarkdown, formatHTML, formatJSON)
 }
 
@@ -189,8 +196,8 @@ func formatOf(c *cli.Context) string {
 	return formatText
 }
 
-// addresses splits a comma-separated list such as HOST:PORT,HOST:PORT.
-func addresses(list string) []string {
+// splitList splits a comma-separated list such as HOST:PORT,HOST:PORT.
+func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
@@ -206,7 +213,7 @@ func targets(c *cli.Context) []string {
 			if strings.Contains(target, ":") {
 				all = append(all, strings.TrimSpace(target))
 			} else {
-				all = append(all, addresses(target)...)
+				all = append(all, splitList(target)...)
 			}
 		}
 	}

@@ -32,11 +32,11 @@ func fmtCommand() *cli.Command {
 }
 
 func runFmt(c *cli.Context) error {
-	files, err := hclFiles(directory(c))
+	files, err := hclFiles(pathArgument(c))
 	if err != nil {
 		return err
 	}
-	dir := directory(c)
+	dir := pathArgument(c)
 	if files[0] == dir { // a single FILE
 		dir = filepath.Dir(dir)
 	}
@@ -67,13 +67,13 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	}
 	after, diags := config.Format(file, before)
 	if config.HasErrors(diags) {
-		return false, config.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticView(c))
+		return false, config.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticOptions(c))
 	}
 	if bytes.Equal(before, after) {
 		return true, nil
 	}
 	if c.Bool("diff") {
-		err = render.UnifiedDiff(c.App.Writer, file, string(before), string(after), view(c))
+		err = render.UnifiedDiff(c.App.Writer, file, string(before), string(after), textOptions(c))
 	} else {
 		_, err = fmt.Fprintln(c.App.Writer, config.Safe(file))
 	}
@@ -87,7 +87,10 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 func rewriteFile(file string, text []byte) error {
 	info, err := os.Stat(file)
 	if err == nil {
-		err = replaceFile(file, info.Mode().Perm(), func(w io.Writer) error { _, err := w.Write(text); return err })
+		err = replaceFile(file, info.Mode().Perm(), func(w io.Writer) error {
+			_, err := w.Write(text)
+			return err
+		})
 	}
 	if err != nil {
 		return fail("Cannot write "+strconv.Quote(file), "%v", err)

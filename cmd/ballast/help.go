@@ -55,10 +55,10 @@ func runHelp(c *cli.Context) error {
 func init() {
 	cli.FlagStringer = flagHelp
 	cli.HelpFlag.(*cli.BoolFlag).Hidden = true
-	cli.VersionPrinter = func(c *cli.Context) { fmt.Fprintln(c.App.Writer, tool()) }
+	cli.VersionPrinter = func(c *cli.Context) { fmt.Fprintln(c.App.Writer, toolName()) }
 }
 
-// flagHelp returns a flag with its value, and what it does with its default.
+// flagHelp returns the line of a flag in the help: "-name VALUE", a tab, its usage and its default.
 func flagHelp(f cli.Flag) string {
 	doc := f.(cli.DocGenerationFlag)
 	name := "-" + f.Names()[0]

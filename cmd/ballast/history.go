@@ -42,19 +42,26 @@ type historyDocument struct {
 }
 
 func runHistory(c *cli.Context) error {
-	l, err := openLive(c, directory(c))
+	ws, err := openWorkspace(c, pathArgument(c))
 	if err != nil {
 		return err
 	}
-	defer l.close()
-	runs, err := l.journal.History(c.Context)
+	defer ws.close()
+	runs, err := ws.journal.History(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
 	if formatOf(c) == formatJSON {
-		return printJSON(c, historyDocument{Format: "ballast-history", Version: 1, Tool: tool(), ClusterID: l.ClusterID(), Journal: l.journal.Name(), Runs: state.NotNil(runs)})
+		return printJSON(c, historyDocument{
+			Format:    "ballast-history",
+			Version:   1,
+			Tool:      toolName(),
+			ClusterID: ws.ClusterID(),
+			Journal:   ws.journal.Name(),
+			Runs:      state.NotNil(runs),
+		})
 	}
-	return render.History(c.App.Writer, l.journal.Name(), runs, view(c))
+	return render.History(c.App.Writer, ws.journal.Name(), runs, textOptions(c))
 }
 
 // commitOf returns the commit that an apply runs from, or "". It asks -commit, then Git, then

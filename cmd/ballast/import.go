@@ -29,11 +29,11 @@ func importCommand() *cli.Command {
 			"  ballast import -update -team payments\tkeep changes that were made by hand",
 		Flags: clusterFlags(
 			listFlag("topic", "import only topics that match `GLOB` (repeatable)"),
-			stringFlag("team", "import only what belongs to team `NAME`", ""),
+			stringFlag("team", "import only what belongs to team `NAME`"),
 			boolFlag("update", "write live values into existing blocks instead of adding blocks"),
 			boolFlag("internal", "import the topics that Kafka and applications manage, too"),
-			stringFlag("out-dir", "write to `DIR`, like the argument", ""),
-			stringFlag("separator", "write one file per name prefix before `SEP`", ""),
+			stringFlag("out-dir", "write to `DIR`, like the argument"),
+			stringFlag("separator", "write one file per name prefix before `SEP`"),
 			snapshotFlag(),
 		),
 		Action: runImport,
@@ -48,27 +48,27 @@ func runImport(c *cli.Context) error {
 	if err := checkSource(c); err != nil {
 		return err
 	}
-	files, _ := hclFiles(dir)
-	if len(files) == 0 && c.String("snapshot") == "" && !flagsNameCluster(c) {
+	needsClusterBlock := !hasConfiguration(dir) && c.String("snapshot") == ""
+	if needsClusterBlock && !flagsNameCluster(c) {
 		return fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
 	}
-	l, snap, err := readForImport(c, dir)
+	loaded, snap, err := readForImport(c, dir)
 	if err != nil {
 		return err
 	}
 	o := importer.Options{Topics: c.StringSlice("topic"), Internal: c.Bool("internal"), Separator: c.String("separator")}
 	if name := c.String("team"); name != "" {
-		if o.Team, err = l.Desired.Team(name); err != nil {
+		if o.Team, err = loaded.Desired.Team(name); err != nil {
 			return fail("Invalid -team", "Cannot use it, because %v", err)
 		}
 	}
 	if c.Bool("update") {
-		return updateBlocks(c, dir, l, snap, o)
+		return updateBlocks(c, dir, loaded, snap, o)
 	}
-	if len(files) == 0 && c.String("snapshot") == "" {
+	if needsClusterBlock {
 		o.Cluster = new(clusterOfFlags(c, dir, snap.ClusterID))
 	}
-	return addBlocks(c, dir, l, snap, o)
+	return addBlocks(c, dir, loaded, snap, o)
 }
 
 // readForImport is readState with the ACLs. It leaves out a min ISR that an apply has lowered
@@ -77,37 +77,38 @@ func readForImport(c *cli.Context, dir string) (*config.Loaded, *state.Snapshot,
 	if file := c.String("snapshot"); file != "" {
 		return readState(c, dir, file)
 	}
-	open := openLive
-	if files, _ := hclFiles(dir); len(files) == 0 {
-		open = connect // there is no journal yet
+	open := openWorkspace
+	if !hasConfiguration(dir) {
+		open = connect // a new configuration has no journal
 	}
-	l, err := open(c, dir)
+	ws, err := open(c, dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer l.close()
-	snap, err := l.Snapshot(c.Context)
+	defer ws.close()
+	snap, err := ws.Snapshot(c.Context)
 	if err == nil {
-		snap.Access, err = l.Access(c.Context)
+		snap.Access, err = ws.Access(c.Context)
 	}
 	if err != nil {
-		return nil, nil, notRead(c, err)
+		return nil, nil, readError(c, err)
 	}
-	if l.journal == nil {
-		return l.loaded, snap, nil
+	if ws.journal == nil {
+		return ws.loaded, snap, nil
 	}
-	memory, err := readJournal(c.Context, l.journal)
+	memory, err := readJournal(c.Context, ws.journal)
 	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: cannot read the journal: %s\nIf an apply is running, check min_insync_replicas in the result.\n", config.Safe(err.Error()))
+		fmt.Fprintf(c.App.ErrWriter, "Warning: cannot read the journal: %s\n"+
+			"If an apply is running, check min_insync_replicas in the result.\n", config.Safe(err.Error()))
 	}
-	return l.loaded, temporary.WithoutHolds(snap, memory.SortedSettings()), nil
+	return ws.loaded, temporary.WithoutHolds(snap, memory.SortedSettings()), nil
 }
 
 // addBlocks writes new files for what is not declared yet.
-func addBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snapshot, o importer.Options) error {
+func addBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state.Snapshot, o importer.Options) error {
 	skipInvalidNames(c, snap)
-	result := importer.Write(l.Desired, snap, o)
-	l.Print(c.App.ErrWriter, result.Warnings, diagnosticView(c))
+	result := importer.Write(loaded.Desired, snap, o)
+	loaded.Print(c.App.ErrWriter, result.Warnings, diagnosticOptions(c))
 	switch {
 	case len(result.Files) > 0:
 	case len(snap.Topics) == 0:
@@ -122,29 +123,31 @@ func addBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snapsho
 		}
 	}
 	fmt.Fprintf(c.App.ErrWriter, "Imported %s into %s. Next: `%s`, which has no changes.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, l))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, loaded))
 	return nil
 }
 
 // updateBlocks writes live values into the files of a configuration.
-func updateBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snapshot, o importer.Options) error {
-	switch want := l.Desired.Cluster.ClusterID; {
-	case len(l.Desired.Files) == 0:
+func updateBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state.Snapshot, o importer.Options) error {
+	switch want := loaded.Desired.Cluster.ClusterID; {
+	case len(loaded.Desired.Files) == 0:
 		return fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
 	case given(c, "separator") || given(c, "internal"):
 		return fail("-update cannot be used with -separator or -internal", "It adds no blocks. Run import again without -update for that.")
 	case want != "" && want != snap.ClusterID:
-		return fail("This is another cluster", "The configuration is for cluster %q, but the snapshot is of %q. Use another snapshot.", want, snap.ClusterID)
+		return fail("This is another cluster",
+			"The configuration is for cluster %q, but the snapshot is of %q. Use another snapshot.", want, snap.ClusterID)
 	}
-	result := importer.Update(l, snap, o)
+	result := importer.Update(loaded, snap, o)
 	edited := map[string][]byte{}
 	for _, f := range result.Files {
 		edited[f.Name] = f.Text
 	}
-	after := l.With(edited)
+	after := loaded.With(edited)
 	if config.HasErrors(after.Diagnostics) {
-		after.Print(c.App.ErrWriter, after.Diagnostics, diagnosticView(c))
-		return fail("The live values contradict other settings", "No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
+		after.Print(c.App.ErrWriter, after.Diagnostics, diagnosticOptions(c))
+		return fail("The live values contradict other settings",
+			"No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
 	}
 	for _, f := range result.Files {
 		file := filepath.Join(dir, f.Name)
@@ -154,9 +157,9 @@ func updateBlocks(c *cli.Context, dir string, l *config.Loaded, snap *state.Snap
 		fmt.Fprintln(c.App.Writer, config.Safe(file))
 	}
 	left := importer.Update(after, snap, o).Warnings // with the lines of the new texts
-	after.Print(c.App.ErrWriter, left, diagnosticView(c))
+	after.Print(c.App.ErrWriter, left, diagnosticOptions(c))
 	fmt.Fprintf(c.App.ErrWriter, "Updated %s in %s. Next: `%s`, which shows what still differs.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, l))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, loaded))
 	return nil
 }
 
@@ -185,7 +188,7 @@ func skipInvalidNames(c *cli.Context, snap *state.Snapshot) {
 // importDir returns the directory to write to, from -out-dir or the argument.
 func importDir(c *cli.Context) (string, error) {
 	if c.String("out-dir") == "" {
-		return directory(c), nil
+		return pathArgument(c), nil
 	}
 	if c.NArg() > 0 {
 		return "", fail("-out-dir and DIR cannot be used together", "Leave out one of them.")
@@ -208,10 +211,4 @@ func writeImported(c *cli.Context, dir string, f importer.File) error {
 	}
 	_, err := fmt.Fprintln(c.App.Writer, config.Safe(path))
 	return err
-}
-
-// suggestPlan returns the command that plans what import or init has written.
-func suggestPlan(c *cli.Context, dir string, loaded *config.Loaded) string {
-	written := live{dir: dir, loaded: loaded}
-	return written.suggest(c, "plan")
 }

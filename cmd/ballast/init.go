@@ -20,7 +20,7 @@ func initCommand() *cli.Command {
 		Description: "Writes cluster.hcl with comments. An existing file is not changed.\n\n" +
 			"Examples:\n" +
 			"  ballast init -bootstrap kafka-1:9092 prod\tcreate prod/cluster.hcl for this cluster",
-		Flags:  []cli.Flag{stringFlag("bootstrap", "fill in the cluster at `HOST:PORT,…`", ""), commandConfigFlag()},
+		Flags:  []cli.Flag{stringFlag("bootstrap", "fill in the cluster at `HOST:PORT,…`"), commandConfigFlag()},
 		Action: runInit,
 	}
 }
@@ -33,14 +33,14 @@ func runInit(c *cli.Context) error {
 			return err
 		}
 		defer client.Close()
-		block = clusterOfFlags(c, directory(c), client.ClusterID())
+		block = clusterOfFlags(c, pathArgument(c), client.ClusterID())
 	}
-	file := filepath.Join(directory(c), "cluster.hcl")
+	file := filepath.Join(pathArgument(c), "cluster.hcl")
 	if err := writeNew(file, config.Starter(block)); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, config.Safe(file))
-	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", suggestPlan(c, directory(c), noConfiguration()))
+	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", suggestPlan(c, pathArgument(c), noConfiguration()))
 	return nil
 }
 

@@ -18,24 +18,24 @@ import (
 )
 
 func localJournalFlag() cli.Flag {
-	return stringFlag("local-journal", "use a journal in `DIR` instead of the configured one; it locks out no other machine", "")
+	return stringFlag("local-journal", "use a journal in `DIR` instead of the configured one; it locks out no other machine")
 }
 
 // openJournal opens the journal that the configuration declares, unless -local-journal names
 // another. It writes nothing. p is the plan to apply, or nil.
-func (l *live) openJournal(c *cli.Context, p *plans.Plan) error {
-	declared := l.loaded.Desired.Journal
+func (ws *workspace) openJournal(c *cli.Context, p *plans.Plan) error {
+	declared := ws.loaded.Desired.Journal
 	switch {
 	case c.String("local-journal") != "":
-		return l.openLocalJournal(c.String("local-journal"))
+		return ws.openLocalJournal(c.String("local-journal"))
 	case declared.Backend != config.KafkaJournal:
 		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
-		return l.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), l.dir))
+		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.dir))
 	}
-	log, err := l.OpenLog(c.Context, kafka.LogOptions{
+	log, err := ws.OpenLog(c.Context, kafka.LogOptions{
 		Topic:  declared.Topic,
-		Avoid:  leavingBrokers(l.loaded.Desired, p),
-		Advice: l.localJournalAdvice(c),
+		Avoid:  leavingBrokers(ws.loaded.Desired, p),
+		Advice: ws.localJournalAdvice(c),
 	})
 	if c.Err() != nil {
 		return interrupted()
@@ -43,42 +43,42 @@ func (l *live) openJournal(c *cli.Context, p *plans.Plan) error {
 	if err != nil {
 		return fail("Cannot open the journal", "%v", err)
 	}
-	l.setJournal(log)
+	ws.setJournal(log)
 	return nil
 }
 
-func (l *live) openLocalJournal(dir string) error {
+func (ws *workspace) openLocalJournal(dir string) error {
 	if _, err := os.Stat(dir); err != nil { // a lock would create it
 		return fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
 	}
-	log, err := journal.OpenFile(dir, l.ClusterID())
+	log, err := journal.OpenFile(dir, ws.ClusterID())
 	if err != nil {
 		return fail("Cannot open the journal", "%v", err)
 	}
-	l.setJournal(log)
+	ws.setJournal(log)
 	return nil
 }
 
 // setJournal replaces the journal that is open, if any.
-func (l *live) setJournal(log journal.Log) {
-	if l.journal != nil {
-		l.journal.Close()
+func (ws *workspace) setJournal(log journal.Log) {
+	if ws.journal != nil {
+		ws.journal.Close()
 	}
-	l.journal = journal.Open(log, l.ClusterID())
+	ws.journal = journal.Open(log, ws.ClusterID())
 }
 
 // localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
-func (l *live) localJournalAdvice(c *cli.Context) string {
-	flags := []string{"-local-journal", l.dir}
+func (ws *workspace) localJournalAdvice(c *cli.Context) string {
+	flags := []string{"-local-journal", ws.dir}
 	for _, target := range targets(c) {
 		flags = append(flags, "-target", target)
 	}
 	// Confirmation is skipped only if the suggested command does the same as this one.
-	plansTheSame := c.Command.Name == "apply" && directory(c) == l.dir && !c.Bool("resume") && !usesApprovals(c)
+	plansTheSame := c.Command.Name == "apply" && pathArgument(c) == ws.dir && !c.Bool("resume") && !usesApprovals(c)
 	if plansTheSame && c.Bool("auto-approve") {
 		flags = append(flags, "-auto-approve")
 	}
-	return "Start its brokers, or repair the cluster with a local journal:\n  " + l.suggest(c, "apply", flags...) +
+	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.suggest(c, "apply", flags...) +
 		"\nA local journal locks nobody out. First make sure that no other run is active"
 }
 
@@ -100,8 +100,8 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 	return ids
 }
 
-// holder describes this process to others that wait for the lock, and to the history.
-func holder(c *cli.Context) journal.Holder {
+// lockHolder describes this process to others that wait for the lock, and to the history.
+func lockHolder(c *cli.Context) journal.Holder {
 	h := journal.Holder{PID: os.Getpid(), Command: c.Command.Name, Commit: commitOf(c), Since: time.Now().UTC().Truncate(time.Second)}
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username

@@ -29,7 +29,7 @@ func loadOptions(c *cli.Context) config.Options {
 		VarFiles: c.StringSlice("var-file"),
 		Env:      os.LookupEnv,
 		Offline:  isOffline(c),
-		AllowEnv: addresses(strings.Join(c.StringSlice("allow-env"), ",")),
+		AllowEnv: splitList(strings.Join(c.StringSlice("allow-env"), ",")),
 	}
 }
 
@@ -39,22 +39,22 @@ func isOffline(c *cli.Context) bool {
 	return c.Command.Name == "validate" || (c.Command.Name == "plan" && c.String("snapshot") != "")
 }
 
-// loadAll is load for commands that need a valid configuration. It prints all
+// loadValid is load for commands that need a valid configuration. It prints all
 // diagnostics and ends the command if there are errors.
-func loadAll(c *cli.Context, dir string) (*config.Loaded, error) {
-	l := load(c, dir)
-	l.Print(c.App.ErrWriter, l.Diagnostics, diagnosticView(c))
-	if l.Desired == nil || config.HasErrors(l.Diagnostics) {
+func loadValid(c *cli.Context, dir string) (*config.Loaded, error) {
+	loaded := load(c, dir)
+	loaded.Print(c.App.ErrWriter, loaded.Diagnostics, diagnosticOptions(c))
+	if loaded.Desired == nil || config.HasErrors(loaded.Diagnostics) {
 		return nil, exit(exitError)
 	}
-	return l, nil
+	return loaded, nil
 }
 
-// loadAny is loadAll for commands that work without a configuration, too. The directory must
+// loadOptional is loadValid for commands that work without a configuration, too. The directory must
 // exist: a typo must not skip the policies and the cluster_id.
-func loadAny(c *cli.Context, dir string) (*config.Loaded, error) {
+func loadOptional(c *cli.Context, dir string) (*config.Loaded, error) {
 	if hasConfiguration(dir) {
-		return loadAll(c, dir)
+		return loadValid(c, dir)
 	}
 	createsDir := c.Command.Name == "import"
 	if _, err := os.ReadDir(dir); err != nil && !createsDir {
@@ -68,37 +68,37 @@ func hasConfiguration(dir string) bool {
 	return err == nil
 }
 
-// loadForCluster is loadAll for commands that only need a cluster. If flags name it, they work
+// loadForCluster is loadValid for commands that only need a cluster. If flags name it, they work
 // without a configuration.
 func loadForCluster(c *cli.Context, dir string) (*config.Loaded, error) {
 	if flagsNameCluster(c) {
-		return loadAny(c, dir)
+		return loadOptional(c, dir)
 	}
-	return loadAll(c, dir)
+	return loadValid(c, dir)
 }
 
 // readState returns the snapshot in a file, or that of the live cluster if the name is
 // empty, with the configuration in a directory. A snapshot needs no configuration.
 func readState(c *cli.Context, dir, file string) (*config.Loaded, *state.Snapshot, error) {
 	if file == "" {
-		l, err := connect(c, dir)
+		ws, err := connect(c, dir)
 		if err != nil {
 			return nil, nil, err
 		}
-		defer l.close()
-		snap, err := l.Snapshot(c.Context)
+		defer ws.close()
+		snap, err := ws.Snapshot(c.Context)
 		if err != nil {
-			return nil, nil, notRead(c, err)
+			return nil, nil, readError(c, err)
 		}
-		return l.loaded, snap, nil
+		return ws.loaded, snap, nil
 	}
-	l, err := loadAny(c, dir)
+	loaded, err := loadOptional(c, dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	snap, warnings, err := readSnapshot(file, 0)
-	l.Print(c.App.ErrWriter, warnings, diagnosticView(c))
-	return l, snap, err
+	snap, warnings, err := readSnapshot(file)
+	loaded.Print(c.App.ErrWriter, warnings, diagnosticOptions(c))
+	return loaded, snap, err
 }
 
 // noConfiguration returns a configuration with defaults only.
@@ -130,27 +130,27 @@ func hclFiles(target string) ([]string, error) {
 // planArgument returns the directory of the configuration, and the PLAN_FILE if the
 // argument is one. Without a DIR, -config names the directory.
 func planArgument(c *cli.Context) (dir, file string, err error) {
-	target := directory(c)
-	config := cmp.Or(c.String("config"), ".")
+	target := pathArgument(c)
+	configDir := cmp.Or(c.String("config"), ".")
 	info, err := os.Stat(target)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return "", "", fail("File or directory "+strconv.Quote(target)+" not found", "Use a DIR with *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
+		return "", "", fail("File or directory "+strconv.Quote(target)+" not found",
+			"Use a DIR with *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
 	case err != nil:
 		return "", "", fail("Cannot read "+strconv.Quote(target), "%v", err)
 	case !info.IsDir():
-		return config, target, nil
+		return configDir, target, nil
 	case c.NArg() == 0:
-		return config, "", nil
+		return configDir, "", nil
 	case given(c, "config"):
 		return "", "", fail("-config cannot be used with a DIR", "The DIR is itself the configuration.")
 	}
 	return target, "", nil
 }
 
-// readSnapshot reads a snapshot document and returns it with warnings. If there is a
-// limit, an older snapshot is an error.
-func readSnapshot(file string, limit time.Duration) (*state.Snapshot, []config.Diagnostic, error) {
+// readSnapshot reads a snapshot document and returns it with warnings.
+func readSnapshot(file string) (*state.Snapshot, []config.Diagnostic, error) {
 	f, err := openInput(file, "a snapshot", "ballast snapshot -out "+shellWord(file))
 	if err != nil {
 		return nil, nil, err
@@ -162,16 +162,43 @@ func readSnapshot(file string, limit time.Duration) (*state.Snapshot, []config.D
 	}
 	var diags []config.Diagnostic
 	for _, w := range warnings {
-		diags = append(diags, config.Diagnostic{Severity: config.SeverityWarning, Code: "snapshot_field", Summary: "The snapshot has missing or unknown fields", Detail: w})
-	}
-	now := time.Now()
-	if age := now.Sub(snap.TakenAt); limit > 0 && age.Abs() > limit {
-		problem := "too old"
-		if age < 0 {
-			problem = "from the future"
-		}
-		return nil, nil, failAt(config.Source{}, "snapshot_too_old", "The snapshot is "+problem, "It was taken at %s. Now it is %s, and -max-snapshot-age allows %s.\nTake a new one: ballast snapshot -out FILE",
-			snap.TakenAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), limit)
+		diags = append(diags, config.Diagnostic{
+			Severity: config.SeverityWarning,
+			Code:     "snapshot_field",
+			Summary:  "The snapshot has missing or unknown fields",
+			Detail:   w,
+		})
 	}
 	return snap, diags, nil
+}
+
+// checkSnapshotAge refuses a snapshot that is older than the limit. 0 means no limit.
+func checkSnapshotAge(snap *state.Snapshot, limit time.Duration) error {
+	now := time.Now()
+	age := now.Sub(snap.TakenAt)
+	if limit == 0 || age.Abs() <= limit {
+		return nil
+	}
+	summary := "The snapshot is too old"
+	if age < 0 {
+		summary = "The snapshot is from the future"
+	}
+	return failAt(config.Source{}, "snapshot_too_old", summary,
+		"It was taken at %s. Now it is %s, and -max-snapshot-age allows %s.\nTake a new one: ballast snapshot -out FILE",
+		snap.TakenAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), limit)
+}
+
+// openInput opens a document for reading. The error says how to create it.
+func openInput(file, what, create string) (*os.File, error) {
+	f, err := os.Open(file)
+	if err == nil {
+		return f, nil
+	}
+	if file == "-" {
+		return nil, fail("\"-\" is not supported", "Use /dev/stdin for standard input.")
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, fail("File "+strconv.Quote(file)+" not found", "It should be %s. Create it with: %s", what, create)
+	}
+	return nil, fail("Cannot read "+strconv.Quote(file), "%v.", errors.Unwrap(err))
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"slices"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -19,23 +20,22 @@ func main() {
 }
 
 // commands returns all commands, grouped as in the help text.
-func commands() (all []*cli.Command) {
-	for _, group := range []struct {
-		name     string
-		commands []*cli.Command
-	}{
-		{"Configure", []*cli.Command{initCommand(), importCommand(), fmtCommand(), validateCommand()}},
-		{"Plan and apply", []*cli.Command{planCommand(), showCommand(), applyCommand()}},
-		{"Inspect", []*cli.Command{statusCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()}},
-		{"Recover", []*cli.Command{cancelCommand(), electCommand(), throttleCommand()}},
-		{"Tools", []*cli.Command{snapshotCommand(), sandboxCommand(), sizeCommand(), allocateCommand(), reassignmentCommand(), completionCommand(), versionCommand(), helpCommand()}},
-	} {
-		for _, c := range group.commands {
-			c.Category = group.name
-			all = append(all, c)
-		}
+func commands() []*cli.Command {
+	return slices.Concat(
+		category("Configure", initCommand(), importCommand(), fmtCommand(), validateCommand()),
+		category("Plan and apply", planCommand(), showCommand(), applyCommand()),
+		category("Inspect", statusCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()),
+		category("Recover", cancelCommand(), electCommand(), throttleCommand()),
+		category("Tools", snapshotCommand(), sandboxCommand(), sizeCommand(), allocateCommand(), reassignmentCommand(),
+			completionCommand(), versionCommand(), helpCommand()),
+	)
+}
+
+func category(name string, commands ...*cli.Command) []*cli.Command {
+	for _, c := range commands {
+		c.Category = name
 	}
-	return all
+	return commands
 }
 
 func newApp() *cli.App {
@@ -65,7 +65,7 @@ func newApp() *cli.App {
 			c.UsageText = "ballast " + c.Name + " [flags] [DIR]"
 		}
 		if c.Before == nil {
-			c.Before = takes(0, 1)
+			c.Before = requireArgs(0, 1)
 		}
 	}
 	return app
@@ -79,10 +79,10 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	app.Writer = out
 	app.ErrWriter = errOut
 	if err := startDebugLog(errOut); err != nil {
-		return report(app, err)
+		return printError(app, err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	return report(app, app.RunContext(ctx, reorderArgs(app, args)))
+	return printError(app, app.RunContext(ctx, reorderArgs(app, args)))
 }

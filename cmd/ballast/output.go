@@ -22,16 +22,36 @@ import (
 // never replaces a file of another kind, and replaces files only as a whole.
 type output struct {
 	flag   string // that names the file
-	what   string // the kind of document, with its article
+	kind   string // the kind of document, with its article
 	mode   os.FileMode
-	begins *regexp.Regexp // matches the beginning of such documents
+	prefix *regexp.Regexp // matches the beginning of such documents
 }
 
 var (
-	planOutput     = output{"-out", "a plan", 0o600, regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-plan"`)}
-	snapshotOutput = output{"-out", "a snapshot", 0o644, regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-snapshot"`)}
-	metricsOutput  = output{"-metrics", "a metrics file", 0o644, regexp.MustCompile(`^# HELP ballast_`)}
-	reportOutput   = output{"-report", "a report", 0o644, regexp.MustCompile(`^<!-- ballast-apply -->`)}
+	planOutput = output{
+		flag:   "-out",
+		kind:   "a plan",
+		mode:   0o600,
+		prefix: regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-plan"`),
+	}
+	snapshotOutput = output{
+		flag:   "-out",
+		kind:   "a snapshot",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-snapshot"`),
+	}
+	metricsOutput = output{
+		flag:   "-metrics",
+		kind:   "a metrics file",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^# HELP ballast_`),
+	}
+	reportOutput = output{
+		flag:   "-report",
+		kind:   "a report",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^<!-- ballast-apply -->`),
+	}
 )
 
 // standardOutput is the file name for standard output.
@@ -48,35 +68,35 @@ func (o output) check(file string) error {
 	info, err := os.Stat(file)
 	switch exists := err == nil; {
 	case file == "-":
-		return fail(o.flag+" needs a file name", "Standard output is for people. Use a file name, or %s.", standardOutput)
+		return fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", standardOutput)
 	case ext == ".hcl" || ext == ".hclvars":
-		return fail(name+" would overwrite configuration", "Nothing was written. Use a name for %s that does not end in %s.", o.what, ext)
+		return fail(name+" would overwrite configuration", "Nothing was written. Use a name for %s that does not end in %s.", o.kind, ext)
 	case exists && info.IsDir():
 		return fail(name+" is a directory", "Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
 	case exists && !info.Mode().IsRegular():
 		return nil
 	case exists && info.Size() > 0:
-		if same, err := o.isIn(file); err != nil {
+		if same, err := o.matchesFile(file); err != nil {
 			return o.cannotWrite(file, err)
 		} else if !same {
-			return fail(name+" already exists and is not "+o.what, "It was not changed. Use another name, or remove it first.")
+			return fail(name+" already exists and is not "+o.kind, "It was not changed. Use another name, or remove it first.")
 		}
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // as writing it will
+	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // write needs such a file, too
 	if err != nil {
 		return o.cannotWrite(file, err)
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// isIn reports whether a file is such a document.
-func (o output) isIn(file string) (bool, error) {
+// matchesFile reports whether a file is such a document.
+func (o output) matchesFile(file string) (bool, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return false, err
 	}
 	defer f.Close()
-	return o.begins.MatchReader(bufio.NewReader(f)), nil
+	return o.prefix.MatchReader(bufio.NewReader(f)), nil
 }
 
 // write writes a document, which encode produces.
@@ -95,9 +115,10 @@ func (o output) write(c *cli.Context, file string, encode func(io.Writer) error)
 
 func (o output) cannotWrite(file string, err error) error {
 	if dir := filepath.Dir(file); errors.Is(err, fs.ErrNotExist) {
-		return fail("Directory "+strconv.Quote(dir)+" of "+o.flag+" not found", "Nothing was written. Create it with: mkdir -p %s", shellWord(dir))
+		return fail("Directory "+strconv.Quote(dir)+" of "+o.flag+" not found",
+			"Nothing was written. Create it with: mkdir -p %s", shellWord(dir))
 	}
-	if path := (*os.PathError)(nil); errors.As(err, &path) {
+	if path, ok := errors.AsType[*os.PathError](err); ok {
 		err = path.Err
 	}
 	return fail("Cannot write "+o.flag+" "+strconv.Quote(file), "%v.", err)
@@ -119,27 +140,12 @@ func replaceFile(file string, mode os.FileMode, encode func(io.Writer) error) er
 	return state.ReplaceFile(file, mode, encode)
 }
 
-// openInput opens a document for reading. The error says how to create it.
-func openInput(file, what, create string) (*os.File, error) {
-	f, err := os.Open(file)
-	if err == nil {
-		return f, nil
-	}
-	if file == "-" {
-		return nil, fail("\"-\" is not supported", "Use /dev/stdin for standard input.")
-	}
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, fail("File "+strconv.Quote(file)+" not found", "It should be %s. Create it with: %s", what, create)
-	}
-	return nil, fail("Cannot read "+strconv.Quote(file), "%v.", errors.Unwrap(err))
-}
-
 // printDocument prints a document as text, or as JSON if the flags ask for that.
 func printDocument[T any](c *cli.Context, document T, text func(io.Writer, T, render.Options) error) error {
 	if formatOf(c) == formatJSON {
 		return printJSON(c, document)
 	}
-	return text(c.App.Writer, document, view(c))
+	return text(c.App.Writer, document, textOptions(c))
 }
 
 // printJSON prints a document on standard output.

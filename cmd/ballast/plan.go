@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/plans"
 )
@@ -28,16 +30,16 @@ func planCommand() *cli.Command {
 			"  ballast plan -base ../main\tplan only what a pull request changes\n" +
 			"  ballast plan -target 'topic.orders*'\tplan only some topics",
 		Flags: clusterFlags(
-			stringFlag("out", "save the plan to `FILE`", ""),
+			stringFlag("out", "save the plan to `FILE`"),
 			planFormatFlag(),
 			jsonFlag(),
 			fullFlag(),
 			quietFlag(),
 			boolFlag("detailed-exitcode", "exit with 2 if there are changes"),
 			boolFlag("check", "exit with 1 also if the plan deletes records without allow_data_loss"),
-			stringFlag("base", "plan only what differs from the configuration in `DIR`, and the targets", ""),
+			stringFlag("base", "plan only what differs from the configuration in `DIR`, and the targets"),
 			targetFlag(),
-			stringFlag("explain", "explain the placement of `topic.NAME[PARTITION]`", ""),
+			stringFlag("explain", "explain the placement of `topic.NAME[PARTITION]`"),
 			trafficFlag(),
 			snapshotFlag(),
 			maxSnapshotAgeFlag(),
@@ -48,8 +50,7 @@ func planCommand() *cli.Command {
 }
 
 func runPlan(c *cli.Context) error {
-	dir := directory(c)
-	format := formatOf(c)
+	dir := pathArgument(c)
 	out := c.String("out")
 	if err := errors.Join(planOutput.check(out), checkSource(c), checkBase(c), checkExplain(c)); err != nil {
 		return err
@@ -58,7 +59,7 @@ func runPlan(c *cli.Context) error {
 	if base := c.String("base"); base != "" {
 		m = planFromBase(c, dir, base)
 	} else {
-		m = makePlan(c, dir, targets(c), nil)
+		m = makePlan(c, dir)
 	}
 	defer m.close()
 	if c.String("explain") != "" {
@@ -69,13 +70,15 @@ func runPlan(c *cli.Context) error {
 			return err
 		}
 	}
-	if err := printPlan(c, m.plan, format, true); err != nil {
+	if err := m.printPlan(c); err != nil {
 		return err
 	}
-	if format == formatText && m.plan.Errored {
+	if formatOf(c) != formatText {
+		m.printDiagnostics(c) // the plan goes to a file or a program
+	} else if m.plan.Errored {
 		fmt.Fprintln(c.App.ErrWriter) // between the summary and the errors
+		m.printErrors(c)
 	}
-	m.printDiagnostics(c, format)
 	if out != "" && m.snapshot != nil {
 		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), m.nextAfterSaving(c, out))
 	} else if out != "" {
@@ -92,21 +95,30 @@ func runPlan(c *cli.Context) error {
 	return nil
 }
 
-// printDiagnostics prints errors with their source lines on standard error, and
-// warnings if the plan's output does not show them there. Without -full it prints
-// equal diagnostics of several topics once.
-func (m *planning) printDiagnostics(c *cli.Context, format string) {
-	var shown []config.Diagnostic
-	for _, d := range m.plan.Diagnostics {
-		if d.Severity == config.SeverityError || format != formatText {
-			shown = append(shown, d)
-		}
-	}
+// printPlan prints the new plan. As text it has no errors: printErrors shows them with their source.
+func (m *planning) printPlan(c *cli.Context) error {
+	o := textOptions(c)
+	o.ErrorsElsewhere = true
+	return printPlan(c, m.plan, o)
+}
+
+// printDiagnostics prints the plan's errors and warnings on standard error.
+func (m *planning) printDiagnostics(c *cli.Context) { m.printWithSource(c, m.plan.Diagnostics) }
+
+// printErrors prints the plan's errors on standard error.
+func (m *planning) printErrors(c *cli.Context) {
+	isWarning := func(d config.Diagnostic) bool { return d.Severity != config.SeverityError }
+	m.printWithSource(c, slices.DeleteFunc(slices.Clone(m.plan.Diagnostics), isWarning))
+}
+
+// printWithSource prints diagnostics with their source lines. Without -full, it prints equal
+// diagnostics of several topics once.
+func (m *planning) printWithSource(c *cli.Context, diags []config.Diagnostic) {
 	if !c.Bool("full") {
-		shown = render.Alike(shown)
+		diags = render.MergeSimilar(diags)
 	}
-	if len(shown) > 0 {
-		m.loaded.Print(c.App.ErrWriter, shown, diagnosticView(c))
+	if len(diags) > 0 {
+		m.loaded.Print(c.App.ErrWriter, diags, diagnosticOptions(c))
 	}
 }
 
@@ -142,7 +154,7 @@ func checkExplain(c *cli.Context) error {
 // explain prints the reasons for the placement of one partition.
 func (m *planning) explain(c *cli.Context) error {
 	if m.snapshot == nil {
-		m.printDiagnostics(c, formatOf(c))
+		m.printErrors(c)
 		return exit(exitError)
 	}
 	topic, partition, err := planner.ParsePartition(c.String("explain"))
@@ -151,7 +163,7 @@ func (m *planning) explain(c *cli.Context) error {
 	}
 	e, err := planner.Explain(m.loaded.Desired, m.snapshot, m.options, topic, partition)
 	if err != nil {
-		m.printDiagnostics(c, formatOf(c))
+		m.printErrors(c)
 		return fail("Cannot explain this partition", "%v", err)
 	}
 	return printDocument(c, e, render.Explanation)
@@ -176,10 +188,9 @@ func readPlan(file string) (*plans.Plan, error) {
 	return p, nil
 }
 
-// printPlan prints a plan on standard output. Its errors can be left out, to print them
-// with the lines of the configuration.
-func printPlan(c *cli.Context, p *plans.Plan, format string, errorsElsewhere bool) error {
-	switch format {
+// printPlan prints a plan on standard output. The options are for the text format.
+func printPlan(c *cli.Context, p *plans.Plan, o render.Options) error {
+	switch formatOf(c) {
 	case formatJSON:
 		return writePlan(c.App.Writer, p)
 	case formatMarkdown:
@@ -187,7 +198,16 @@ func printPlan(c *cli.Context, p *plans.Plan, format string, errorsElsewhere boo
 	case formatHTML:
 		return render.HTML(c.App.Writer, p)
 	}
-	o := view(c)
-	o.ErrorsElsewhere = errorsElsewhere
 	return render.Text(c.App.Writer, p, o)
+}
+
+// missingConsent returns the error of -check for a plan that deletes records.
+func missingConsent(p *plans.Plan) error {
+	var topics []string
+	for _, change := range plans.Unconfirmed(p) {
+		topics = append(topics, change.Topic)
+	}
+	return fail("Apply would refuse this plan",
+		"It deletes records of %s. If you agree to the loss, add allow_data_loss = true to the block of each topic.",
+		phrase.List("%q", topics))
 }

@@ -3,15 +3,12 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/review"
 	"ballast/config"
-	"ballast/internal/phrase"
-	"ballast/plans"
 	"ballast/state"
 )
 
@@ -20,12 +17,13 @@ import (
 func planFromBase(c *cli.Context, dir, baseDir string) *planning {
 	loading := make(chan *config.Loaded)
 	go func() { loading <- loadBase(c, dir, baseDir) }()
-	m := newPlanning(c, dir, targets(c), nil)
+	m := newPlanning(c, dir)
 	base := <-loading
-	if base.Desired == nil {
-		m.options.Targets = nil // the scope is everything
+	if base.Desired != nil { // otherwise the scope is everything
+		m.options.Targets = targets(c)
 	}
-	m.beforeRead = func() error { // without live topics, the scope already says whether traffic is needed
+	// Traffic is measured only if balance is in the scope. That is known without the live topics.
+	m.beforeRead = func() error {
 		m.options.Scope = review.Scope(base, m.loaded, &state.Snapshot{})
 		return nil
 	}
@@ -45,27 +43,29 @@ func checkBase(c *cli.Context) error {
 		return nil
 	}
 	if _, err := os.ReadDir(dir); err != nil {
-		return fail("Cannot read -base "+strconv.Quote(dir), "Use the directory with the configuration before the change. For a new cluster, use an empty directory.")
+		return fail("Cannot read -base "+strconv.Quote(dir),
+			"Use the directory with the configuration before the change. For a new cluster, use an empty directory.")
 	}
 	return nil
 }
 
 // loadBase reads the configuration before a pull request. An empty directory declares nothing.
 func loadBase(c *cli.Context, dir, baseDir string) *config.Loaded {
-	if files, _ := hclFiles(baseDir); len(files) == 0 {
+	if !hasConfiguration(baseDir) {
 		return noConfiguration()
 	}
 	options := loadOptions(c)
 	options.VarFiles = nil
 	for _, file := range c.StringSlice("var-file") {
-		options.VarFiles = append(options.VarFiles, inBase(file, dir, baseDir))
+		if earlier := inBase(file, dir, baseDir); earlier != "" {
+			options.VarFiles = append(options.VarFiles, earlier)
+		}
 	}
-	options.VarFiles = slices.DeleteFunc(options.VarFiles, func(file string) bool { return file == "" })
 	return config.Load(baseDir, options)
 }
 
 // inBase returns the base's version of a variable file, which the pull request can change,
-// too. It returns "" for a new file in dir, and the file itself for another one.
+// too. It returns "" for a new file in dir, and the file itself if it is outside of dir.
 func inBase(file, dir, baseDir string) string {
 	absoluteDir, _ := filepath.Abs(dir) // if this fails, so does Rel
 	absoluteFile, _ := filepath.Abs(file)
@@ -81,13 +81,4 @@ func inBase(file, dir, baseDir string) string {
 		return ""
 	}
 	return file
-}
-
-// missingConsent returns the error of -check for a plan that deletes records.
-func missingConsent(p *plans.Plan) error {
-	var topics []string
-	for _, change := range plans.Unconfirmed(p) {
-		topics = append(topics, change.Topic)
-	}
-	return fail("Apply would refuse this plan", "It deletes records of %s. If you agree to the loss, add allow_data_loss = true to the block of each topic.", phrase.List("%q", topics))
 }

@@ -16,20 +16,21 @@ import (
 // planning is a plan with what it was made from. plan, apply, drift and consumers share
 // it, so that they see the same changes.
 type planning struct {
-	live     // without a client and a journal if a snapshot is planned
-	plan     *plans.Plan
-	options  planner.Options
-	snapshot *state.Snapshot // nil if nothing could be read
+	workspace // without a client and a journal if a snapshot is planned
+	plan      *plans.Plan
+	options   planner.Options
+	snapshot  *state.Snapshot // nil if nothing could be read
 
 	beforeRead    func() error  // runs between connecting to a cluster and reading it; can be nil
 	trafficWindow time.Duration // used if the balance needs traffic and -traffic is not given
 }
 
 // makePlan loads the configuration, reads a snapshot or the cluster, and plans. It
-// always returns a plan, which contains the errors. A throttle replaces the configured
-// one, unless it is nil.
-func makePlan(c *cli.Context, dir string, targets []string, throttle *config.Throttle) *planning {
-	m := newPlanning(c, dir, targets, throttle)
+// always returns a plan, which contains the errors.
+func makePlan(c *cli.Context, dir string) *planning {
+	m := newPlanning(c, dir)
+	m.options.Targets = targets(c)
+	m.overrideThrottle(throttleOf(c))
 	if m.observe(c) {
 		m.plan = m.planWithin(c, m.loaded.Desired, plans.Scope{})
 	}
@@ -37,18 +38,21 @@ func makePlan(c *cli.Context, dir string, targets []string, throttle *config.Thr
 }
 
 // newPlanning is the first part of makePlan: it loads the configuration.
-func newPlanning(c *cli.Context, dir string, targets []string, throttle *config.Throttle) *planning {
-	m := &planning{live: live{dir: dir, loaded: load(c, dir)}, trafficWindow: defaultTrafficWindow}
+func newPlanning(c *cli.Context, dir string) *planning {
+	m := &planning{workspace: workspace{dir: dir, loaded: load(c, dir)}, trafficWindow: defaultTrafficWindow}
 	m.options = planner.Options{
-		Tool:              tool(),
-		Targets:           targets,
+		Tool:              toolName(),
 		WarnOfUnchanged:   c.Command.Name == "drift",
 		ConfigDiagnostics: slices.Clone(m.loaded.Diagnostics),
 	}
+	return m
+}
+
+// overrideThrottle replaces the configured throttle, unless the new one is nil.
+func (m *planning) overrideThrottle(throttle *config.Throttle) {
 	if throttle != nil && m.loaded.Desired != nil {
 		m.loaded.Desired.Apply.Throttle = *throttle
 	}
-	return m
 }
 
 // observe reads the state to plan from. If that fails, it sets a plan with the errors and
@@ -86,16 +90,30 @@ func (m *planning) read(c *cli.Context) (*state.Snapshot, error) {
 		return nil, withCode("traffic_invalid", err)
 	}
 	if file := c.String("snapshot"); file != "" {
-		snap, warnings, err := readSnapshot(file, c.Duration("max-snapshot-age"))
-		m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, warnings...)
-		if err == nil {
-			err = withCode("traffic_invalid", traffic.measureSaved(snap))
-		}
-		return snap, withCode("snapshot_unreadable", err)
+		return m.readSaved(file, c.Duration("max-snapshot-age"), traffic)
 	}
+	return m.readLive(c, traffic)
+}
+
+// readSaved reads a snapshot file. A maxAge of 0 allows any age.
+func (m *planning) readSaved(file string, maxAge time.Duration, t *trafficMeter) (*state.Snapshot, error) {
+	snap, warnings, err := readSnapshot(file)
+	if err != nil {
+		return nil, withCode("snapshot_unreadable", err)
+	}
+	if err := checkSnapshotAge(snap, maxAge); err != nil {
+		return nil, err
+	}
+	m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, warnings...)
+	return snap, withCode("traffic_invalid", t.measureSaved(snap))
+}
+
+// readLive connects to the cluster and reads it. The result does not show a min ISR that an apply
+// holds during a copy, so that a new plan does not reset it early.
+func (m *planning) readLive(c *cli.Context, t *trafficMeter) (_ *state.Snapshot, err error) {
 	d := m.loaded.Desired
 	if m.Client, err = dial(c, d); err != nil {
-		return nil, withCode("cluster_unreachable", err)
+		return nil, withCode(codeUnreachable, err)
 	}
 	if err := m.openJournal(c, nil); err != nil {
 		return nil, withCode("journal_unusable", err)
@@ -105,37 +123,81 @@ func (m *planning) read(c *cli.Context) (*state.Snapshot, error) {
 			return nil, err
 		}
 	}
-	snap, err := m.readCluster(c, traffic)
+	snap, err := m.readCluster(c, t)
 	if err == nil {
-		var names []string
-		for i := range d.Topics {
-			names = append(names, d.Topics[i].Name)
-		}
-		for i := range d.Absent {
-			names = append(names, d.Absent[i].Name)
-		}
-		err = m.CheckTopics(c.Context, snap, names)
+		err = m.CheckTopics(c.Context, snap, declaredNames(d))
 	}
 	if err == nil && len(d.Principals) > 0 {
 		snap.Access, err = m.Access(c.Context)
 	}
 	if err != nil {
-		return nil, notRead(c, err)
+		return nil, readError(c, err)
 	}
 	memory, err := readJournal(c.Context, m.journal)
 	if err != nil {
-		m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, config.Diagnostic{Severity: config.SeverityWarning, Code: "journal_unreadable",
-			Summary: "Cannot read the journal", Detail: "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error()})
+		m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, config.Diagnostic{
+			Severity: config.SeverityWarning,
+			Code:     "journal_unreadable",
+			Summary:  "Cannot read the journal",
+			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),
+		})
 	}
 	m.options.Ours = memory.HasMove
 	m.options.OursInLogDir = memory.HasLogDirMove
 	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
 }
 
-// withCode returns an error with a code for documents, if it has none.
-func withCode(code string, err error) error {
-	if err == nil {
-		return nil
+// declaredNames returns the names of all topics that must exist, or must be absent.
+func declaredNames(d *config.Desired) (names []string) {
+	for i := range d.Topics {
+		names = append(names, d.Topics[i].Name)
 	}
-	return &failure{Diagnostic: diagnosticOf(err, code)}
+	for i := range d.Absent {
+		names = append(names, d.Absent[i].Name)
+	}
+	return names
+}
+
+// readCluster reads the live cluster of a plan. It measures by itself if the plan needs rates.
+func (m *planning) readCluster(c *cli.Context, t *trafficMeter) (*state.Snapshot, error) {
+	if file := c.String("sandbox"); file != "" {
+		return m.readRehearsal(c, t, file)
+	}
+	if c.String("traffic") == "" && m.needsTraffic() {
+		t.window = m.trafficWindow
+		t.optional = true
+	}
+	return t.read(c.Context, m.Client)
+}
+
+// needsTraffic reports whether the plan balances by network.
+func (m *planning) needsTraffic() bool {
+	if !m.loaded.Desired.Balance.Uses(config.ByNetwork) {
+		return false
+	}
+	scope, _ := planner.ScopeOf(m.loaded.Desired, &state.Snapshot{}, m.options) // for balance, live topics do not matter
+	return scope.Has(plans.BalanceAddress)
+}
+
+// readRehearsal reads an embedded cluster. It has its own clock, so the rates are those of the
+// snapshot that it started from.
+func (m *planning) readRehearsal(c *cli.Context, t *trafficMeter, file string) (*state.Snapshot, error) {
+	saved, _, err := readSnapshot(file)
+	if err == nil {
+		err = t.measureSaved(saved)
+	}
+	if err != nil {
+		return nil, err
+	}
+	snap, err := m.Snapshot(c.Context)
+	if err != nil {
+		return nil, err
+	}
+	for tp, p := range snap.Partitions {
+		if original := saved.Partition(tp); original != nil {
+			p.WriteRate = original.WriteRate
+			p.ReadRate = original.ReadRate
+		}
+	}
+	return snap, nil
 }

@@ -19,12 +19,12 @@ func reassignmentCommand() *cli.Command {
 		Description: "Examples:\n" +
 			"  ballast reassignment prod.plan > moves.json\tfor kafka-reassign-partitions --reassignment-json-file\n" +
 			"  ballast reassignment -pins moves.json\ttopic blocks that pin the same replicas",
-		Flags: []cli.Flag{stringFlag("pins", "convert the reassignment in `JSON_FILE` to topic blocks with pins", "")},
+		Flags: []cli.Flag{stringFlag("pins", "convert the reassignment in `JSON_FILE` to topic blocks with pins")},
 		Before: func(c *cli.Context) error {
 			if c.String("pins") != "" {
-				return takes(0, 0)(c)
+				return requireArgs(0, 0)(c)
 			}
-			return takes(1, 1)(c)
+			return requireArgs(1, 1)(c)
 		},
 		Action: runReassignment,
 	}
@@ -42,7 +42,8 @@ func runReassignment(c *cli.Context) error {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the plan has errors, so moves can be missing.")
 	}
 	if len(p.LogDirMoves) > 0 {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: log_dirs has only the targets of copies between brokers. The plan's moves between log dirs are left out: use `ballast apply` for them.")
+		fmt.Fprintln(c.App.ErrWriter, "Warning: log_dirs has only the targets of copies between brokers. "+
+			"The plan's moves between log dirs are left out: use `ballast apply` for them.")
 	}
 	return reassignment.Of(p).Encode(c.App.Writer)
 }

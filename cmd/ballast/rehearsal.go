@@ -11,7 +11,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// maxSpeed is the fastest time of a sandbox.
+// maxSpeed is the highest value of -speed.
 const maxSpeed = 10_000
 
 // Tests replace these two, to put runs and rehearsals under internal/checker.
@@ -33,7 +33,7 @@ func (r *rehearsal) close() {
 }
 
 // startRehearsal starts the embedded cluster of -sandbox, if that is set. The rest of
-// the command connects to it like to the cluster of -bootstrap.
+// the command connects to it as if -bootstrap named it.
 func (r *applyRun) startRehearsal() error {
 	file := r.c.String("sandbox")
 	speed := r.c.Float64("speed")
@@ -43,7 +43,7 @@ func (r *applyRun) startRehearsal() error {
 	if !(speed >= 0 && speed <= maxSpeed) {
 		return fail("Invalid -speed", "Use a number from 0 to %d. 1 is real time; without -speed it runs as fast as possible.", maxSpeed)
 	}
-	snap, _, err := readSnapshot(file, 0)
+	snap, _, err := readSnapshot(file)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *applyRun) startRehearsal() error {
 	pace := fmt.Sprintf("%g times as fast as real time", speed)
 	if speed == 0 {
 		clock = sandbox.NewVirtual(time.Now())
-		pace = "in fast motion"
+		pace = "as fast as possible"
 	}
 	box, err := startRehearsalCluster(sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock})
 	if err != nil {
@@ -68,12 +68,12 @@ func (r *applyRun) startRehearsal() error {
 // rehearsalSummary says what a rehearsal means for the real cluster.
 func rehearsalSummary(result apply.Result) string {
 	what := "take"
-	long := "less than a second"
+	length := "less than a second"
 	if result.Exit != apply.ExitDone {
 		what = "stop like this after"
 	}
 	if n := int64(result.Elapsed + 0.5); n > 0 {
-		long = "about " + render.Seconds(n)
+		length = "about " + render.Seconds(n)
 	}
-	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, long)
+	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
 }

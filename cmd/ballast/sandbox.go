@@ -23,13 +23,13 @@ func sandboxCommand() *cli.Command {
 			"  ballast sandbox\t6 empty brokers in 3 racks\n" +
 			"  ballast sandbox -snapshot prod.json -speed 100\ta copy of a cluster, 100 times as fast",
 		Flags: []cli.Flag{
-			stringFlag("listen", "listen on `HOST:PORT`; port 0 is any free port", "127.0.0.1:0"),
-			stringFlag("snapshot", "start as the cluster in the snapshot `FILE`", ""),
+			withDefault("127.0.0.1:0", stringFlag("listen", "listen on `HOST:PORT`; port 0 is any free port")),
+			stringFlag("snapshot", "start as the cluster in the snapshot `FILE`"),
 			intFlag("brokers", "start `N` brokers without topics", 6),
 			intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 3),
 			floatFlag("speed", "run the cluster at `X` times real speed", 1),
 		},
-		Before: takes(0, 0),
+		Before: requireArgs(0, 0),
 		Action: runSandbox,
 	}
 }
@@ -58,7 +58,8 @@ func runSandbox(c *cli.Context) error {
 func checkLoopback(listen string) error {
 	address, err := net.ResolveTCPAddr("tcp", listen)
 	if err != nil || address.IP == nil || !address.IP.IsLoopback() {
-		return fail("-listen "+strconv.Quote(listen)+" is not a loopback address", "The sandbox has no authentication, so it listens on loopback only. Use an address such as 127.0.0.1:19092.")
+		return fail("-listen "+strconv.Quote(listen)+" is not a loopback address",
+			"The sandbox has no authentication, so it listens on loopback only. Use an address such as 127.0.0.1:19092.")
 	}
 	return nil
 }
@@ -75,7 +76,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	if c.IsSet("brokers") || c.IsSet("racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")
 	}
-	snap, _, err := readSnapshot(file, 0)
+	snap, _, err := readSnapshot(file)
 	return snap, err
 }
 
@@ -84,7 +85,8 @@ const maxSandboxBrokers = 1_000 // each listens on its own port
 // emptyCluster returns a cluster without topics.
 func emptyCluster(brokers, racks int) (*state.Snapshot, error) {
 	if brokers < 1 || brokers > maxSandboxBrokers || racks < 0 || racks > brokers {
-		return nil, fail(fmt.Sprintf("Cannot put %d brokers into %d racks", brokers, racks), "Use 1 to %d brokers, and no more racks than brokers.", maxSandboxBrokers)
+		return nil, fail(fmt.Sprintf("Cannot put %d brokers into %d racks", brokers, racks),
+			"Use 1 to %d brokers, and no more racks than brokers.", maxSandboxBrokers)
 	}
 	snap := sandbox.Empty(brokers, racks)
 	snap.Access = &state.Access{Authorizer: true}

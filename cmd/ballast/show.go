@@ -13,7 +13,7 @@ func showCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "show",
 		Usage:     "show a saved plan, or compare two",
-		UsageText: "ballast show [-format FORMAT | -json] [-full | -quiet] PLAN_FILE\nballast show -against PLAN_FILE [-full] PLAN_FILE",
+		UsageText: "ballast show [-format FORMAT | -json] [-full | -quiet] PLAN_FILE\nballast show -against PLAN_FILE PLAN_FILE",
 		Description: "Examples:\n" +
 			"  ballast show prod.plan\n" +
 			"  ballast show -format html prod.plan > plan.html\tas a web page\n" +
@@ -23,9 +23,9 @@ func showCommand() *cli.Command {
 			jsonFlag(),
 			fullFlag(),
 			quietFlag(),
-			stringFlag("against", "show the differences from the reviewed `PLAN_FILE`, and which need another review", ""),
+			stringFlag("against", "show the differences from the reviewed `PLAN_FILE`, and which need another review"),
 		},
-		Before: takes(1, 1),
+		Before: requireArgs(1, 1),
 		Action: runShow,
 	}
 }
@@ -38,7 +38,7 @@ func runShow(c *cli.Context) error {
 	format := formatOf(c)
 	against := c.String("against")
 	if against == "" {
-		return printPlan(c, p, format, false)
+		return printPlan(c, p, textOptions(c))
 	}
 	if format != formatText || c.Bool("quiet") {
 		return fail("-against supports only text", "Leave out -json, -format and -quiet.")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,10 +20,19 @@ func interrupted() error { return fail("Interrupted", "Nothing was written.") }
 
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
-func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error)) (result T, err error) {
-	o.CompleteCommands = l.view(c).CompleteCommands
-	view := render.NewEvents(c.App.ErrWriter, o)
-	env := apply.Env{Cluster: l.Client, Journal: l.journal, Stop: c.Done(), Events: view.Event, Holder: holder(c), LockTimeout: c.Duration("lock-timeout")}
+func runInterruptibly[T any](
+	c *cli.Context, ws *workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+) (result T, err error) {
+	o.CompleteCommands = ws.textOptions(c).CompleteCommands
+	events := render.NewEvents(c.App.ErrWriter, o)
+	env := apply.Env{
+		Cluster:     ws.Client,
+		Journal:     ws.journal,
+		Stop:        c.Done(),
+		Events:      events.Event,
+		Holder:      lockHolder(c),
+		LockTimeout: c.Duration("lock-timeout"),
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))
 	defer cancel()
 	signals := make(chan os.Signal, 2)
@@ -34,7 +44,7 @@ func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do 
 		return result, interrupted()
 	}
 	go func() {
-		for _, react := range []func(){view.Interrupted, cancel} {
+		for _, react := range []func(){events.Interrupted, cancel} {
 			select {
 			case <-signals:
 				react()
@@ -45,15 +55,15 @@ func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do 
 	}()
 	result, err = do(ctx, env)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok {
-		refusal.Next = l.completeCommands(c, refusal.Next)
+		refusal.Next = ws.completeCommands(c, refusal.Next)
 	}
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
-	case errors.Is(err, context.Canceled): // only reads before the first write end so
+	case errors.Is(err, context.Canceled): // after the first write, a run returns a result instead
 		err = interrupted()
 	}
-	view.End(result, err)
+	events.End(result, err)
 	return result, err
 }
 
@@ -62,14 +72,14 @@ func runInterruptibly[T any](c *cli.Context, l *live, o render.EventOptions, do 
 func afterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
-			report(c.App, err)
+			printError(c.App, err)
 			code = apply.ExitStopped
 		}
 	}
 	return exit(code)
 }
 
-// rateFactors returns factors for the throttle of a run, which signals ask for.
+// rateFactors delivers a factor for the throttle each time one of the rateSignals arrives.
 func rateFactors(ctx context.Context) <-chan float64 {
 	factors := make(chan float64, 8)
 	signals := make(chan os.Signal, 8)
@@ -87,3 +97,6 @@ func rateFactors(ctx context.Context) <-chan float64 {
 	}()
 	return factors
 }
+
+// sleep waits for a time. It returns the error of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error { return apply.WallClock{}.Sleep(ctx, d) }

@@ -32,12 +32,15 @@ func sizeCommand() *cli.Command {
 			rateFlag("producer-rate", "expect one partition to accept `RATE` from producers", "10MB/s"),
 			rateFlag("consumer-rate", "expect one consumer to read `RATE` from a partition", "10MB/s"),
 			between(0, sizing.MaxPartitions, intFlag("consumer-groups", "expect `N` consumer groups that read everything", 1)),
-			between(0, sizing.MaxPartitions, intFlag("consumers", "expect `N` members in the largest group (default: as many as needed)", 0)),
-			stringFlag("topic", "size the existing topic `NAME`, which keeps at least its partitions (default: a new topic)", ""),
-			between(1, sizing.MaxReplicationFactor, intFlag("replication-factor", "give each partition `N` replicas (default: as declared or as now, else 3)", 0)),
+			between(0, sizing.MaxPartitions,
+				intFlag("consumers", "expect `N` members in the largest group (default: as many as needed)", 0)),
+			stringFlag("topic", "size the existing topic `NAME`, which keeps at least its partitions (default: a new topic)"),
+			between(1, sizing.MaxReplicationFactor,
+				intFlag("replication-factor", "give each partition `N` replicas (default: as declared or as now, else 3)", 0)),
 			durationFlag("retention", "keep records for `TIME` (default: 7d, like Kafka)"),
 			floatFlag("growth", "leave room for the throughput to grow by `FACTOR`", 1),
-			between(1, sizing.MaxPartitions, intFlag("multiple", "round up to a multiple of `N` (default: the number of brokers, or of racks if there are fewer partitions)", 0)),
+			between(1, sizing.MaxPartitions,
+				intFlag("multiple", "round up to a multiple of `N` (default: the number of brokers, or of racks for a small topic)", 0)),
 			between(1, math.MaxInt32, intFlag("max-replicas", "allow up to `N` replicas per broker", sizing.DefaultMaxReplicas)),
 			rateFlag("broker-network", "check the network of a broker, which carries `RATE` each way, such as 1250MB/s", ""),
 			between(0, sizing.MaxHeadroom, intFlag("headroom", "keep `PERCENT` of the network free", 20)),
@@ -48,19 +51,19 @@ func sizeCommand() *cli.Command {
 }
 
 func runSize(c *cli.Context) error {
-	in, err := sizeOf(c)
+	in, err := sizingInput(c)
 	if err != nil {
 		return err
 	}
-	l, snap, err := readBrokers(c)
+	loaded, snap, err := readBrokers(c)
 	if err != nil {
 		return err
 	}
-	t, err := requestedTopic(c, l.Desired, snap)
+	t, err := requestedTopic(c, loaded.Desired, snap)
 	if err != nil {
 		return err
 	}
-	addEligibleBrokers(&in, l.Desired, snap, &t)
+	addEligibleBrokers(&in, loaded.Desired, snap, &t)
 	r, err := sizing.Make(in)
 	if err != nil {
 		return fail("Cannot size the topic", "%v.", err)
@@ -70,7 +73,8 @@ func runSize(c *cli.Context) error {
 		return err
 	}
 	if !c.IsSet("producer-rate") || !c.IsSet("consumer-rate") {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: 10MB/s per partition is a cautious guess. Measure your clients, then set -producer-rate and -consumer-rate.")
+		fmt.Fprintln(c.App.ErrWriter, "Warning: 10MB/s per partition is a cautious guess. "+
+			"Measure your clients, then set -producer-rate and -consumer-rate.")
 	}
 	if r.Broken > 0 {
 		return fail(english.Plural(r.Broken, "limit is exceeded", "limits are exceeded"), "%s", render.BrokenLimits(r))
@@ -78,8 +82,8 @@ func runSize(c *cli.Context) error {
 	return nil
 }
 
-// sizeOf returns the input from the flags.
-func sizeOf(c *cli.Context) (in sizing.Input, err error) {
+// sizingInput returns the input from the flags.
+func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	retention := 7 * 24 * time.Hour
 	growth := c.Float64("growth")
 	if c.IsSet("retention") {
@@ -96,14 +100,23 @@ func sizeOf(c *cli.Context) (in sizing.Input, err error) {
 		return in, fail("Invalid -retention", "Use at least 1s, not %s.", retention)
 	}
 	return sizing.Input{
-		Tool: tool(), Throughput: rateOf(c, "throughput"), ProducerRate: rateOf(c, "producer-rate"), ConsumerRate: rateOf(c, "consumer-rate"),
-		Growth: growth, Groups: c.Int("consumer-groups"), Consumers: c.Int("consumers"), Retention: int64(retention / time.Second),
-		Multiple: c.Int("multiple"), MaxReplicas: c.Int("max-replicas"), Network: rateOf(c, "broker-network"), NetworkHeadroom: c.Int("headroom"),
+		Tool:            toolName(),
+		Throughput:      rateOf(c, "throughput"),
+		ProducerRate:    rateOf(c, "producer-rate"),
+		ConsumerRate:    rateOf(c, "consumer-rate"),
+		Growth:          growth,
+		Groups:          c.Int("consumer-groups"),
+		Consumers:       c.Int("consumers"),
+		Retention:       int64(retention / time.Second),
+		Multiple:        c.Int("multiple"),
+		MaxReplicas:     c.Int("max-replicas"),
+		Network:         rateOf(c, "broker-network"),
+		NetworkHeadroom: c.Int("headroom"),
 	}, nil
 }
 
 func rateFlag(name, usage, value string) cli.Flag {
-	return checked(stringFlag(name, usage, value), func(text string) error {
+	return withCheck(withDefault(value, stringFlag(name, usage)), func(text string) error {
 		n, err := config.ParseRate(text)
 		if err == nil && n < 1 {
 			err = errors.New("use a rate above 0, such as 50MB/s")
@@ -123,7 +136,7 @@ func addEligibleBrokers(in *sizing.Input, d *config.Desired, snap *state.Snapsho
 	in.Topic = t.Name
 	in.RF = t.ReplicationFactor
 	in.DiskHeadroom = d.Apply.DiskHeadroom
-	at := map[state.BrokerID]*sizing.Broker{}
+	byID := map[state.BrokerID]*sizing.Broker{}
 	eligible := planner.Eligible(d, snap, t)
 	in.Brokers = make([]sizing.Broker, len(eligible))
 	in.Spread = t.Replicas.RackSpread != config.SpreadNone
@@ -132,7 +145,7 @@ func addEligibleBrokers(in *sizing.Input, d *config.Desired, snap *state.Snapsho
 		if b := snap.Broker(e.ID); b != nil {
 			in.Brokers[i].LogDirs = b.LogDirs
 		}
-		at[e.ID] = &in.Brokers[i]
+		byID[e.ID] = &in.Brokers[i]
 		in.Spread = in.Spread && e.Rack != ""
 	}
 	for i := range snap.Topics {
@@ -141,15 +154,15 @@ func addEligibleBrokers(in *sizing.Input, d *config.Desired, snap *state.Snapsho
 			in.Existing = len(other.Partitions)
 		}
 		for j := range other.Partitions {
-			tallyReplicas(at, &other.Partitions[j], other.Name == t.Name)
+			tallyReplicas(byID, &other.Partitions[j], other.Name == t.Name)
 		}
 	}
 }
 
 // tallyReplicas adds a partition's replicas to what brokers hold, of this topic or of others.
-func tallyReplicas(at map[state.BrokerID]*sizing.Broker, p *state.Partition, own bool) {
+func tallyReplicas(byID map[state.BrokerID]*sizing.Broker, p *state.Partition, own bool) {
 	for _, id := range p.Target() {
-		switch b := at[id]; {
+		switch b := byID[id]; {
 		case b == nil:
 		case own:
 			b.Held += p.Size.Bytes
@@ -161,11 +174,12 @@ func tallyReplicas(at map[state.BrokerID]*sizing.Broker, p *state.Partition, own
 
 // topicBlock returns the topic in HCL.
 func topicBlock(r *sizing.Report, c *cli.Context) string {
-	keep := ""
+	retention := ""
 	if c.IsSet("retention") {
-		keep = fmt.Sprintf("config = { \"retention.ms\" = %d }\n", c.Duration("retention").Milliseconds())
+		retention = fmt.Sprintf("config = { \"retention.ms\" = %d }\n", c.Duration("retention").Milliseconds())
 	}
-	text, _ := config.Format("size.hcl", fmt.Appendf(nil, "topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = %d\n%s}\n",
-		r.Topic, r.Partitions, r.RF, max(1, r.RF-1), keep))
+	const layout = "topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = %d\n%s}\n"
+	minISR := max(1, r.RF-1)
+	text, _ := config.Format("size.hcl", fmt.Appendf(nil, layout, r.Topic, r.Partitions, r.RF, minISR, retention))
 	return string(text)
 }

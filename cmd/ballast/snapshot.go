@@ -5,11 +5,11 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -22,7 +22,7 @@ func snapshotCommand() *cli.Command {
 			"  ballast snapshot -out prod.json prod\n" +
 			"  ballast snapshot -traffic 60s -out prod.json prod\twith the traffic of each partition\n" +
 			"  ballast snapshot -bootstrap kafka-1:9092 > prod.json\twithout a configuration",
-		Flags:  clusterFlags(stringFlag("out", "write to `FILE` instead of standard output", ""), trafficFlag()),
+		Flags:  clusterFlags(stringFlag("out", "write to `FILE` instead of standard output"), trafficFlag()),
 		Action: runSnapshot,
 	}
 }
@@ -51,7 +51,8 @@ func runSnapshot(c *cli.Context) error {
 		return err
 	}
 	if out != standardOutput {
-		fmt.Fprintf(c.App.ErrWriter, "Saved to %s: %s, %s.\n", strconv.Quote(out), english.Plural(len(snap.Brokers), "broker", "brokers"), english.Plural(len(snap.Topics), "topic", "topics"))
+		fmt.Fprintf(c.App.ErrWriter, "Saved to %s: %s, %s.\n",
+			strconv.Quote(out), phrase.Count(len(snap.Brokers), "broker"), phrase.Count(len(snap.Topics), "topic"))
 	}
 	return nil
 }
@@ -62,22 +63,22 @@ func takeSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := connect(c, directory(c))
+	ws, err := connect(c, pathArgument(c))
 	if err != nil {
 		return nil, err
 	}
-	defer l.close()
-	snap, err := traffic.read(c.Context, l.Client)
+	defer ws.close()
+	snap, err := traffic.read(c.Context, ws.Client)
 	if err == nil && !traffic.wanted() {
 		var unknown []string
-		unknown, err = l.AddOffsets(c.Context, snap)
+		unknown, err = ws.AddOffsets(c.Context, snap)
 		warnOfUnknownOffsets(c, unknown)
 	}
 	if err == nil {
-		snap.Access, err = l.Access(c.Context)
+		snap.Access, err = ws.Access(c.Context)
 	}
 	if err != nil {
-		return nil, notRead(c, err)
+		return nil, readError(c, err)
 	}
 	return snap, nil
 }

@@ -26,7 +26,7 @@ func statusCommand() *cli.Command {
 			"  ballast status -bootstrap kafka-1:9092\twithout a configuration",
 		Flags: clusterFlags(
 			localJournalFlag(),
-			oneOf(stringFlag("format", "print as `FORMAT`: text, html (one page) or json", ""), formatText, formatHTML, formatJSON),
+			oneOf(stringFlag("format", "print as `FORMAT`: text, html (one page) or json"), formatText, formatHTML, formatJSON),
 			jsonFlag(),
 			fullFlag(),
 			trafficFlag(),
@@ -53,32 +53,32 @@ func runStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := openLive(c, directory(c))
+	ws, err := openWorkspace(c, pathArgument(c))
 	if err != nil {
 		return err
 	}
-	defer l.close()
-	env := apply.Env{Cluster: measuredCluster{l.Client, traffic}, Journal: l.journal}
+	defer ws.close()
+	env := apply.Env{Cluster: measuredCluster{Client: ws.Client, traffic: traffic}, Journal: ws.journal}
 	if c.Bool("watch") {
-		return watchStatus(c, l, env)
+		return watchStatus(c, ws, env)
 	}
 	r, err := apply.Status(c.Context, env, nil)
 	if err == nil && len(r.Moves) > 0 {
-		if err = (apply.WallClock{}).Sleep(c.Context, rateWindow); err == nil {
+		if err = sleep(c.Context, rateWindow); err == nil {
 			r, err = apply.Status(c.Context, env, r)
 		}
 	}
 	if err != nil {
-		return notRead(c, err)
+		return readError(c, err)
 	}
-	return printStatus(c, l, r)
+	return printStatus(c, ws, r)
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster
 // cannot be read for a while.
-func watchStatus(c *cli.Context, l *live, env apply.Env) error {
+func watchStatus(c *cli.Context, ws *workspace, env apply.Env) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
-	_, clear := terminal(c.App.Writer)
+	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
 	var previous *apply.Report
 	for c.Err() == nil {
 		r, err := apply.Status(c.Context, env, previous)
@@ -88,15 +88,15 @@ func watchStatus(c *cli.Context, l *live, env apply.Env) error {
 		case err != nil:
 			fmt.Fprintf(c.App.ErrWriter, "Cannot read the cluster: %s\n", config.Safe(err.Error()))
 		default:
-			if clear && formatOf(c) == formatText {
+			if clearsScreen {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")
 			}
-			if err := printStatus(c, l, r); err != nil {
+			if err := printStatus(c, ws, r); err != nil {
 				return err
 			}
 			previous = r
 		}
-		_ = (apply.WallClock{}).Sleep(c.Context, every)
+		_ = sleep(c.Context, every)
 	}
 	return nil
 }
@@ -109,15 +109,15 @@ type statusDocument struct {
 	*apply.Report
 }
 
-func printStatus(c *cli.Context, l *live, r *apply.Report) error {
-	r.UseDeclaredDisks(l.loaded.Desired)
+func printStatus(c *cli.Context, ws *workspace, r *apply.Report) error {
+	r.UseDeclaredDisks(ws.loaded.Desired)
 	switch formatOf(c) {
 	case formatText:
-		return render.Status(c.App.Writer, r, l.view(c))
+		return render.Status(c.App.Writer, r, ws.textOptions(c))
 	case formatHTML:
-		return render.StatusHTML(c.App.Writer, tool(), r)
+		return render.StatusHTML(c.App.Writer, toolName(), r)
 	}
-	d := statusDocument{Format: "ballast-status", Version: 1, Tool: tool(), Report: r}
+	d := statusDocument{Format: "ballast-status", Version: 1, Tool: toolName(), Report: r}
 	if c.Bool("watch") {
 		return json.NewEncoder(render.Visible(c.App.Writer)).Encode(d)
 	}

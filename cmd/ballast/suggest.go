@@ -16,25 +16,25 @@ import (
 // same cluster, configuration and journal as the command that printed them.
 
 // suggest returns the line that runs a command with flags on the same configuration.
-func (l *live) suggest(c *cli.Context, command string, flags ...string) string {
-	words := slices.Concat([]string{"ballast", command}, flags, l.inheritedFlags(c, command))
-	if l.dir != "." {
-		words = append(words, l.dir)
+func (ws *workspace) suggest(c *cli.Context, command string, flags ...string) string {
+	words := slices.Concat([]string{"ballast", command}, flags, ws.inheritedFlags(c, command))
+	if ws.dir != "." {
+		words = append(words, ws.dir)
 	}
 	return shellLine(words...)
 }
 
 // suggestApplyOf returns the line that applies a saved plan with the same configuration.
-func (l *live) suggestApplyOf(c *cli.Context, file string) string {
-	words := append([]string{"ballast", "apply"}, l.inheritedFlags(c, "apply")...)
-	if l.dir != "." {
-		words = append(words, "-config", l.dir)
+func (ws *workspace) suggestApplyOf(c *cli.Context, file string) string {
+	words := append([]string{"ballast", "apply"}, ws.inheritedFlags(c, "apply")...)
+	if ws.dir != "." {
+		words = append(words, "-config", ws.dir)
 	}
 	return shellLine(append(words, file)...)
 }
 
 // inheritedFlags returns the flags of this run that another command needs, too.
-func (l *live) inheritedFlags(c *cli.Context, command string) (words []string) {
+func (ws *workspace) inheritedFlags(c *cli.Context, command string) (words []string) {
 	inherit := func(flag, value string) {
 		if value != "" && findFlag(c.App.Command(command), flag) != nil {
 			words = append(words, "-"+flag, value)
@@ -52,7 +52,7 @@ func (l *live) inheritedFlags(c *cli.Context, command string) (words []string) {
 		inherit("var-file", file)
 	}
 	for _, assignment := range c.StringSlice("var") {
-		if name, _, _ := strings.Cut(assignment, "="); l.loaded == nil || !l.loaded.CanShowVariable(name) {
+		if name, _, _ := strings.Cut(assignment, "="); ws.loaded == nil || !ws.loaded.CanShowVariable(name) {
 			assignment = name + "=…"
 		}
 		inherit("var", assignment)
@@ -65,17 +65,17 @@ var bareCommand = regexp.MustCompile("(?m)ballast (apply|cancel|elect|plan|statu
 
 // completeCommands adds the inherited flags and the directory to the commands in advice. Packages
 // apply and render write such advice, but know nothing of the command line.
-func (l *live) completeCommands(c *cli.Context, advice string) string {
+func (ws *workspace) completeCommands(c *cli.Context, advice string) string {
 	return bareCommand.ReplaceAllStringFunc(advice, func(command string) string {
 		parts := bareCommand.FindStringSubmatch(command)
-		return l.suggest(c, parts[1], strings.Fields(parts[2])...) + parts[3]
+		return ws.suggest(c, parts[1], strings.Fields(parts[2])...) + parts[3]
 	})
 }
 
-// view returns the options for a document that suggests commands.
-func (l *live) view(c *cli.Context) render.Options {
-	o := view(c)
-	o.CompleteCommands = func(advice string) string { return l.completeCommands(c, advice) }
+// textOptions returns the options for a document that suggests commands.
+func (ws *workspace) textOptions(c *cli.Context) render.Options {
+	o := textOptions(c)
+	o.CompleteCommands = func(advice string) string { return ws.completeCommands(c, advice) }
 	return o
 }
 
@@ -97,4 +97,10 @@ func shellLine(words ...string) string {
 		quoted[i] = shellWord(word)
 	}
 	return strings.Join(quoted, " ")
+}
+
+// suggestPlan returns the command that plans what import or init has written.
+func suggestPlan(c *cli.Context, dir string, loaded *config.Loaded) string {
+	written := workspace{dir: dir, loaded: loaded}
+	return written.suggest(c, "plan")
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/urfave/cli/v2"
@@ -11,46 +13,50 @@ import (
 	"ballast/config"
 )
 
-// terminal returns the width of the terminal, or false if the stream is not one.
-func terminal(stream any) (width int, ok bool) {
+func isTerminal(stream any) bool {
 	f, isFile := stream.(*os.File)
-	if !isFile || !term.IsTerminal(int(f.Fd())) {
-		return 0, false
-	}
-	w, _, err := term.GetSize(int(f.Fd()))
-	if err != nil || w <= 0 {
-		w = render.DefaultWidth
-	}
-	return w, true
+	return isFile && term.IsTerminal(int(f.Fd()))
 }
 
-// color reports whether to colour a stream: a terminal that is not dumb, unless
+// terminalWidth returns the columns of a terminal, or 0 for another kind of stream.
+func terminalWidth(stream any) int {
+	if !isTerminal(stream) {
+		return 0
+	}
+	width, _, err := term.GetSize(int(stream.(*os.File).Fd()))
+	if err != nil || width <= 0 {
+		return render.DefaultWidth
+	}
+	return width
+}
+
+// usesColor reports whether to colour a stream: a terminal that is not dumb, unless
 // NO_COLOR is set (no-color.org).
-func color(stream any) bool {
-	_, ok := terminal(stream)
-	return ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+func usesColor(stream any) bool {
+	return isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
-// view returns the options for documents on standard output.
-func view(c *cli.Context) render.Options {
-	width, _ := terminal(c.App.Writer)
-	return render.Options{Width: width, Color: color(c.App.Writer), Full: c.Bool("full"), Quiet: c.Bool("quiet")}
+// textOptions returns the options for documents on standard output.
+func textOptions(c *cli.Context) render.Options { return streamOptions(c, c.App.Writer) }
+
+func streamOptions(c *cli.Context, stream io.Writer) render.Options {
+	return render.Options{Width: terminalWidth(stream), Color: usesColor(stream), Full: c.Bool("full"), Quiet: c.Bool("quiet")}
 }
 
-// diagnosticView returns the options for diagnostics on standard error.
-func diagnosticView(c *cli.Context) config.PrintOptions {
-	width, ok := terminal(c.App.ErrWriter)
-	if !ok {
-		width = render.DefaultWidth
+// diagnosticOptions returns the options for diagnostics on standard error.
+func diagnosticOptions(c *cli.Context) config.PrintOptions {
+	o := streamOptions(c, c.App.ErrWriter)
+	return config.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, render.DefaultWidth)}
+}
+
+// eventOptions returns the options for a run's events on standard error.
+func eventOptions(c *cli.Context) render.EventOptions {
+	isJSON := c.String("log-format") == formatJSON
+	return render.EventOptions{
+		Options: streamOptions(c, c.App.ErrWriter),
+		Bar:     isTerminal(c.App.ErrWriter) && !isJSON,
+		JSON:    isJSON,
 	}
-	return config.PrintOptions{Color: color(c.App.ErrWriter), Width: width}
-}
-
-// eventView returns the options for a run's events on standard error.
-func eventView(c *cli.Context) render.EventOptions {
-	width, ok := terminal(c.App.ErrWriter)
-	lines := c.String("log-format") == formatJSON
-	return render.EventOptions{Options: render.Options{Width: width, Color: color(c.App.ErrWriter), Full: c.Bool("full"), Quiet: c.Bool("quiet")}, Bar: ok && !lines, JSON: lines}
 }
 
 // confirm asks whether to write to a cluster. Anything but "yes" is an error.
@@ -64,12 +70,13 @@ func confirm(c *cli.Context, question string) error {
 
 // ask asks a question on the terminal and reports whether the answer is "yes".
 func ask(c *cli.Context, question string) (bool, error) {
-	if _, ok := terminal(c.App.Reader); !ok {
+	if !isTerminal(c.App.Reader) {
 		instead := "-auto-approve"
 		if c.Command.Name == "apply" {
 			instead += ", or -approved with a reviewed plan"
 		}
-		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but there is no terminal", "To go ahead without asking, add %s.", instead)
+		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
+			"To go ahead without asking, add %s.", instead)
 	}
 	fmt.Fprintf(c.App.ErrWriter, "%s\n  Enter \"yes\" to continue: ", config.Safe(question))
 	defer fmt.Fprintln(c.App.ErrWriter)

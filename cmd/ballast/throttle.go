@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/internal/phrase"
 )
 
 func throttleCommand() *cli.Command {
@@ -39,30 +39,30 @@ func runThrottle(c *cli.Context) error {
 	if c.NArg() == 2 {
 		dir = c.Args().Get(1)
 	}
-	l, err := openLive(c, dir)
+	ws, err := openWorkspace(c, dir)
 	if err != nil {
 		return err
 	}
-	defer l.close()
+	defer ws.close()
 	if c.Args().First() == "clear" {
-		return clearThrottles(c, l)
+		return clearThrottles(c, ws)
 	}
-	return showThrottles(c, l)
+	return showThrottles(c, ws)
 }
 
-func showThrottles(c *cli.Context, l *live) error {
-	r, err := apply.Status(c.Context, apply.Env{Cluster: l, Journal: l.journal}, nil)
+func showThrottles(c *cli.Context, ws *workspace) error {
+	r, err := apply.Status(c.Context, apply.Env{Cluster: ws, Journal: ws.journal}, nil)
 	if err != nil {
-		return notRead(c, err)
+		return readError(c, err)
 	}
-	o := view(c)
+	o := textOptions(c)
 	o.Full = true
 	return render.Throttles(c.App.Writer, r.Throttles, o)
 }
 
 // clearThrottles removes the throttles that the user chooses.
-func clearThrottles(c *cli.Context, l *live) error {
-	removed, err := runInterruptibly(c, l, eventView(c), func(ctx context.Context, env apply.Env) ([]apply.ThrottleStatus, error) {
+func clearThrottles(c *cli.Context, ws *workspace) error {
+	removed, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) ([]apply.ThrottleStatus, error) {
 		return apply.ClearThrottles(ctx, env, func(t apply.ThrottleStatus) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil
@@ -74,7 +74,7 @@ func clearThrottles(c *cli.Context, l *live) error {
 		return err
 	}
 	if err == nil {
-		_, err = fmt.Fprintf(c.App.Writer, "Removed %s.\n", english.Plural(len(removed), "throttle", "throttles"))
+		_, err = fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
 	}
 	return afterWrites(c, apply.ExitDone, err)
 }

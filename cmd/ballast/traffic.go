@@ -10,28 +10,25 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
-	"ballast/planner"
-	"ballast/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 )
 
 const (
-	defaultTrafficWindow = time.Minute // of a plan that measures by itself
+	defaultTrafficWindow = time.Minute // used if a plan needs rates and -traffic is not set
 	minTrafficWindow     = time.Second
-	noTraffic            = "none" // the value of -traffic that turns that off
+	noTraffic            = "none" // the value of -traffic that turns measuring off
 )
 
 func trafficFlag() cli.Flag {
-	return stringFlag("traffic", "measure traffic over `WINDOW|FILE`: a time such as 60s, since an earlier snapshot, or none", "")
+	return stringFlag("traffic", "measure traffic over `WINDOW|FILE`: a time such as 60s, since an earlier snapshot, or none")
 }
 
-// traffic measures what producers and consumers do, from the offsets in two snapshots. Without
+// trafficMeter measures what producers and consumers do, from the offsets in two snapshots. Without
 // a window or a file it measures nothing.
-type traffic struct {
+type trafficMeter struct {
 	c        *cli.Context
 	window   time.Duration
 	file     string
@@ -42,8 +39,8 @@ type traffic struct {
 }
 
 // trafficOf returns what -traffic asks for.
-func trafficOf(c *cli.Context) (*traffic, error) {
-	t := &traffic{c: c}
+func trafficOf(c *cli.Context) (*trafficMeter, error) {
+	t := &trafficMeter{c: c}
 	text := c.String("traffic")
 	if text == "" || text == noTraffic {
 		return t, nil
@@ -61,15 +58,15 @@ func trafficOf(c *cli.Context) (*traffic, error) {
 		return nil, fail(invalid, "Use a time such as 60s, or a file that `ballast snapshot -out FILE` has written.")
 	}
 	t.file = text
-	t.earlier, _, err = readSnapshot(text, 0)
+	t.earlier, _, err = readSnapshot(text)
 	return t, err
 }
 
-func (t *traffic) wanted() bool { return t.window > 0 || t.file != "" }
+func (t *trafficMeter) wanted() bool { return t.window > 0 || t.file != "" }
 
 // read reads a cluster, with its rates if they are wanted. With a window, the first call waits
 // for it; later ones compare with a reading that is at least that old.
-func (t *traffic) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if !t.wanted() {
 		return client.Snapshot(ctx)
 	}
@@ -82,7 +79,7 @@ func (t *traffic) read(ctx context.Context, client *kafka.Client) (*state.Snapsh
 			return first, ctx.Err()
 		}
 		t.earlier = first
-		if err := render.Wait(ctx, t.c.App.ErrWriter, "Measuring traffic", t.window, eventView(t.c)); err != nil {
+		if err := render.Wait(ctx, t.c.App.ErrWriter, "Measuring traffic", t.window, eventOptions(t.c)); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +99,7 @@ func (t *traffic) read(ctx context.Context, client *kafka.Client) (*state.Snapsh
 }
 
 // measure sets the rates of a snapshot.
-func (t *traffic) measure(snap *state.Snapshot) error {
+func (t *trafficMeter) measure(snap *state.Snapshot) error {
 	summary := "Cannot measure traffic since " + strconv.Quote(t.file)
 	if t.file != "" && (lacksOffsets(t.earlier) || lacksOffsets(snap)) {
 		return fail(summary, "One of the snapshots has no offsets. Take it again: ballast snapshot -out FILE")
@@ -115,10 +112,11 @@ func (t *traffic) measure(snap *state.Snapshot) error {
 }
 
 // measureSaved sets the rates of a snapshot from a file. Without -traffic, it keeps its own.
-func (t *traffic) measureSaved(snap *state.Snapshot) error {
+func (t *trafficMeter) measureSaved(snap *state.Snapshot) error {
 	switch {
 	case t.window > 0:
-		return fail("-traffic with a time needs a live cluster", "Use -traffic with an earlier snapshot, or save the rates: ballast snapshot -traffic 60s -out FILE")
+		return fail("-traffic with a time needs a live cluster",
+			"Use -traffic with an earlier snapshot, or save the rates: ballast snapshot -traffic 60s -out FILE")
 	case t.file != "":
 		return t.measure(snap)
 	}
@@ -153,7 +151,7 @@ func warnOfUnknownOffsets(c *cli.Context, unknown []string) {
 // isIdle reports whether nothing is written in the second after a snapshot. That is too short
 // to call the rates zero, so they stay unknown.
 func isIdle(ctx context.Context, client *kafka.Client, snap *state.Snapshot) bool {
-	_ = (apply.WallClock{}).Sleep(ctx, minTrafficWindow) // the caller checks ctx
+	_ = sleep(ctx, minTrafficWindow) // the caller checks ctx
 	offsets, _ := client.PartitionOffsets(ctx, snap.OffsetQueries())
 	for tp, p := range snap.Partitions {
 		if p.Offsets != nil && offsets[tp].Latest > p.Offsets.Latest {
@@ -166,53 +164,9 @@ func isIdle(ctx context.Context, client *kafka.Client, snap *state.Snapshot) boo
 // measuredCluster is a cluster whose snapshots have the rates that -traffic asks for.
 type measuredCluster struct {
 	*kafka.Client
-	traffic *traffic
+	traffic *trafficMeter
 }
 
 func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	return m.traffic.read(ctx, m.Client)
-}
-
-// readCluster reads the live cluster of a plan. It measures by itself if the plan needs rates.
-func (m *planning) readCluster(c *cli.Context, t *traffic) (*state.Snapshot, error) {
-	if file := c.String("sandbox"); file != "" {
-		return m.readRehearsal(c, t, file)
-	}
-	if c.String("traffic") == "" && m.needsTraffic() {
-		t.window = m.trafficWindow
-		t.optional = true
-	}
-	return t.read(c.Context, m.Client)
-}
-
-// needsTraffic reports whether the plan balances by network.
-func (m *planning) needsTraffic() bool {
-	if !m.loaded.Desired.Balance.Uses(config.ByNetwork) {
-		return false
-	}
-	scope, _ := planner.ScopeOf(m.loaded.Desired, &state.Snapshot{}, m.options) // for balance, live topics do not matter
-	return scope.Has(plans.BalanceAddress)
-}
-
-// readRehearsal reads an embedded cluster. Its time is not ours, so the rates are those of the
-// snapshot that it started from.
-func (m *planning) readRehearsal(c *cli.Context, t *traffic, file string) (*state.Snapshot, error) {
-	saved, _, err := readSnapshot(file, 0)
-	if err == nil {
-		err = t.measureSaved(saved)
-	}
-	if err != nil {
-		return nil, err
-	}
-	snap, err := m.Snapshot(c.Context)
-	if err != nil {
-		return nil, err
-	}
-	for tp, p := range snap.Partitions {
-		if was := saved.Partition(tp); was != nil {
-			p.WriteRate = was.WriteRate
-			p.ReadRate = was.ReadRate
-		}
-	}
-	return snap, nil
 }

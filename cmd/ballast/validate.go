@@ -3,7 +3,8 @@ package main
 import (
 	"fmt"
 
-	"github.com/dustin/go-humanize/english"
+	"ballast/internal/phrase"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -22,10 +23,11 @@ func validateCommand() *cli.Command {
 }
 
 func runValidate(c *cli.Context) error {
-	l, err := loadAll(c, directory(c))
+	loaded, err := loadValid(c, pathArgument(c))
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "The configuration is valid: %s in %s.\n", english.Plural(len(l.Desired.Topics), "topic", "topics"), english.Plural(len(l.Desired.Files), "file", "files"))
+	_, err = fmt.Fprintf(c.App.Writer, "The configuration is valid: %s in %s.\n",
+		phrase.Count(len(loaded.Desired.Topics), "topic"), phrase.Count(len(loaded.Desired.Files), "file"))
 	return err
 }

@@ -16,8 +16,8 @@ var (
 	modified = "" // "true" if the sources differ from the commit
 )
 
-// tool returns the name and version that documents carry.
-func tool() string { return "ballast " + version }
+// toolName returns the name and version that documents carry.
+func toolName() string { return "ballast " + version }
 
 func versionCommand() *cli.Command {
 	return &cli.Command{
@@ -27,7 +27,7 @@ func versionCommand() *cli.Command {
 		Description: "Examples:\n" +
 			"  ballast version -json",
 		Flags:  []cli.Flag{boolFlag("json", "print JSON, with the commit and the platform")},
-		Before: takes(0, 0),
+		Before: requireArgs(0, 0),
 		Action: runVersion,
 	}
 }
@@ -43,7 +43,7 @@ type build struct {
 
 func runVersion(c *cli.Context) error {
 	if !c.Bool("json") {
-		_, err := fmt.Fprintln(c.App.Writer, tool())
+		_, err := fmt.Fprintln(c.App.Writer, toolName())
 		return err
 	}
 	info, ok := debug.ReadBuildInfo()

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/dustin/go-humanize"
-	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/allocation"
 	"ballast/internal/phrase"
@@ -17,7 +16,7 @@ import (
 func Allocation(w io.Writer, d *allocation.Document, o Options) error {
 	return write(w, o, func(t *text) {
 		t.line("%s", allocationTitle(d))
-		t.line("")
+		t.blank()
 		t.allocated(d)
 		t.allocatedBrokers(d)
 		t.figures(d)
@@ -33,16 +32,15 @@ func allocationTitle(d *allocation.Document) string {
 		racks[b.Rack] = true
 	}
 	delete(racks, "")
-	where := phrase.Count(len(d.Brokers), "broker") + inRacks(len(racks))
-	of := phrase.Count(d.RF, "replica")
+	onBrokers := phrase.Count(len(d.Brokers), "broker") + inRacks(len(racks))
+	shape := phrase.Count(d.Partitions, "partition") + " of " + phrase.Count(d.RF, "replica")
 	if d.Existing > 0 {
-		return fmt.Sprintf("Topic %s grows from %d to %s of %s, on %s", strconv.Quote(d.Topic), d.Existing, phrase.Count(d.Partitions, "partition"), of, where)
+		return fmt.Sprintf("Topic %q grows from %d to %s, on %s", d.Topic, d.Existing, shape, onBrokers)
 	}
-	return fmt.Sprintf("New topic %s: %s of %s, on %s", strconv.Quote(d.Topic), phrase.Count(d.Partitions, "partition"), of, where)
+	return fmt.Sprintf("New topic %q: %s, on %s", d.Topic, shape, onBrokers)
 }
 
-// allocatorName is Kafka's side as a column's head: the allocator and what it
-// was given.
+// allocatorName is the head of Kafka's column: the allocator and its inputs.
 func allocatorName(d *allocation.Document) string {
 	if d.Seed != nil {
 		return fmt.Sprintf("Kafka %s, seed %d", d.Allocator, *d.Seed)
@@ -51,14 +49,14 @@ func allocatorName(d *allocation.Document) string {
 }
 
 func (t *text) allocated(d *allocation.Document) {
-	n := t.fold(len(d.Rows), foldPartitions)
-	tbl := table{Columns: []column{{Head: "partition"}, {Head: allocatorName(d), Left: true}, {Head: "ballast", Left: true}}}
+	n := t.shownCount(len(d.Rows), foldPartitions)
+	rows := newTable(right("partition"), left(allocatorName(d)), left("ballast"))
 	for _, r := range d.Rows[:n] {
-		tbl.add(r.Partition, brokerList(r.Kafka), brokerList(r.Ballast))
+		rows.add(r.Partition, brokerList(r.Kafka), brokerList(r.Ballast))
 	}
-	t.table("  ", tbl)
-	t.folded("  ", len(d.Rows)-n, "partition", "partitions")
-	t.line("")
+	t.table("  ", rows)
+	t.folded("  ", len(d.Rows)-n, "partition")
+	t.blank()
 }
 
 func brokerList[T any](list []T) string {
@@ -68,20 +66,20 @@ func brokerList[T any](list []T) string {
 	return fmt.Sprint(list)
 }
 
-// allocatedBrokers shows what each broker holds of the topic either way.
+// allocatedBrokers shows what each broker holds of the topic in both placements.
 func (t *text) allocatedBrokers(d *allocation.Document) {
-	n := t.fold(len(d.Brokers), foldBrokers)
-	tbl := table{Columns: []column{
-		{Head: "broker"}, {Head: "rack", Left: true}, {Head: "state", Left: true},
-		{Head: "Kafka: replicas"}, {Head: "leaders"}, {Head: "ballast: replicas"}, {Head: "leaders"},
-	}}
+	n := t.shownCount(len(d.Brokers), foldBrokers)
+	rows := newTable(
+		right("broker"), left("rack"), left("state"),
+		right("Kafka: replicas"), right("leaders"), right("ballast: replicas"), right("leaders"),
+	)
 	for _, b := range d.Brokers[:n] {
-		tbl.add(int32(b.ID), word(b.Rack), stateWord(b),
+		rows.add(int32(b.ID), quoteIfNeeded(b.Rack), stateWord(b),
 			b.Kafka.Replicas, b.Kafka.Leaders, b.Ballast.Replicas, b.Ballast.Leaders)
 	}
-	t.table("  ", tbl)
-	t.folded("  ", len(d.Brokers)-n, "broker", "brokers")
-	t.line("")
+	t.table("  ", rows)
+	t.folded("  ", len(d.Brokers)-n, "broker")
+	t.blank()
 }
 
 func stateWord(b allocation.Broker) string {
@@ -100,7 +98,7 @@ func stateWord(b allocation.Broker) string {
 
 // figureFacts returns the figures of a placement. Those without a text are 0.
 func figureFacts(f *allocation.Figures) []fact {
-	some := func(n int) string {
+	ifAny := func(n int) string {
 		if n == 0 {
 			return ""
 		}
@@ -111,16 +109,16 @@ func figureFacts(f *allocation.Figures) []fact {
 		uneven = strconv.Itoa(*f.UnevenRacks)
 	}
 	return []fact{
-		{"replicas of the topic per broker", span(&f.Replicas)},
-		{"leaders of the topic per broker", span(&f.Leaders)},
-		{"replicas above a broker's share, at most", fmt.Sprintf("%.1f", f.AboveShare)},
-		{"brokers without a replica", strconv.Itoa(f.Unused)},
-		{"partitions not even over racks", uneven},
-		{"replicas on dead brokers", some(f.Dead)},
-		{"replicas on draining brokers", some(f.Draining)},
-		{"replicas outside the topic's rules", some(f.Outside)},
-		{"replicas of all topics per broker", span(f.AllReplicas)},
-		{"leaders of all topics per broker", span(f.AllLeaders)},
+		{Label: "replicas of the topic per broker", Text: rangeWords(&f.Replicas)},
+		{Label: "leaders of the topic per broker", Text: rangeWords(&f.Leaders)},
+		{Label: "replicas above a broker's share, at most", Text: fmt.Sprintf("%.1f", f.AboveShare)},
+		{Label: "brokers without a replica", Text: strconv.Itoa(f.Unused)},
+		{Label: "partitions not even over racks", Text: uneven},
+		{Label: "replicas on dead brokers", Text: ifAny(f.Dead)},
+		{Label: "replicas on draining brokers", Text: ifAny(f.Draining)},
+		{Label: "replicas outside the topic's rules", Text: ifAny(f.Outside)},
+		{Label: "replicas of all topics per broker", Text: rangeWords(f.AllReplicas)},
+		{Label: "leaders of all topics per broker", Text: rangeWords(f.AllLeaders)},
 	}
 }
 
@@ -129,31 +127,31 @@ func (t *text) figures(d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return
 	}
-	tbl := table{Columns: []column{{Head: "over eligible brokers", Left: true}, {Head: "Kafka"}, {Head: "ballast"}}}
+	rows := newTable(left("over eligible brokers"), right("Kafka"), right("ballast"))
 	none := &allocation.Figures{}
 	kafka := figureFacts(cmp.Or(d.Kafka, none))
 	ballast := figureFacts(cmp.Or(d.Ballast, none))
 	cell := func(f *allocation.Figures, text string) string {
 		if f == nil {
-			return "-" // there is no placement
+			return "-" // this side could not place the topic
 		}
 		return cmp.Or(text, "0")
 	}
 	for i, f := range kafka {
 		if f.Text+ballast[i].Text != "" {
-			tbl.add(f.Label, cell(d.Kafka, f.Text), cell(d.Ballast, ballast[i].Text))
+			rows.add(f.Label, cell(d.Kafka, f.Text), cell(d.Ballast, ballast[i].Text))
 		}
 	}
-	t.table("  ", tbl)
-	t.line("")
+	t.table("  ", rows)
+	t.blank()
 	if x := d.Draws; x != nil {
 		t.wrapped("", fmt.Sprintf("Kafka places at random. In %s of %s the leaders are even. The busiest broker leads %s and holds %s.",
-			humanize.Comma(int64(x.EvenLeaders)), english.Plural(x.Count, "try", "tries"), span(&x.MostLeaders), span(&x.MostReplicas)))
-		t.line("")
+			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "try"), rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
+		t.blank()
 	}
 }
 
-func span(s *allocation.Span) string {
+func rangeWords(s *allocation.Span) string {
 	switch {
 	case s == nil:
 		return ""

@@ -31,21 +31,28 @@ func (t *text) brokers(p *plans.Plan) {
 	if !movesSomething(p) || len(list) == 0 {
 		return
 	}
-	shown := highest(list, t.fold(len(list), foldBrokers), func(b plans.Broker) float64 {
+	shown := highest(list, t.shownCount(len(list), foldBrokers), func(b plans.Broker) float64 {
 		bytes := float64(b.After.Bytes - b.Before.Bytes)
-		leaders := float64(b.After.Leaders - b.Before.Leaders) // decide if no data moves
+		leaders := float64(b.After.Leaders - b.Before.Leaders) // these matter only if no data moves
 		return math.Abs(bytes) + math.Abs(leaders)
 	})
 	t.line("Brokers:")
-	t.table("  ", brokers(shown))
-	t.folded("  ", len(list)-len(shown), "broker with smaller changes", "brokers with smaller changes")
+	t.table("  ", brokerTable(shown))
+	t.foldedBrokers(len(list)-len(shown), "with smaller changes")
 	if n := len(p.Brokers) - len(list); n > 0 {
 		t.line("  %s not affected", english.Plural(n, "broker is", "brokers are"))
 	}
 	if len(shown) < len(list) {
 		t.highestUsage(p.Brokers)
 	}
-	t.line("")
+	t.blank()
+}
+
+// foldedBrokers writes how many brokers were left out, and what they have in common.
+func (t *text) foldedBrokers(n int, which string) {
+	if n > 0 {
+		t.line("  … %s %s; -full shows all", more(n, "broker"), which)
+	}
 }
 
 func isUnaffected(b plans.Broker) bool {
@@ -90,9 +97,9 @@ type measure struct {
 }
 
 var measures = []measure{
-	{"disk %", false, func(u state.Usage) *float64 { return u.DiskPercent }},
-	{"in MB/s", true, func(u state.Usage) *float64 { return megabytes(u.NetworkIn) }},
-	{"out MB/s", true, func(u state.Usage) *float64 { return megabytes(u.NetworkOut) }},
+	{head: "disk %", value: func(u state.Usage) *float64 { return u.DiskPercent }},
+	{head: "in MB/s", isTraffic: true, value: func(u state.Usage) *float64 { return megabytes(u.NetworkIn) }},
+	{head: "out MB/s", isTraffic: true, value: func(u state.Usage) *float64 { return megabytes(u.NetworkOut) }},
 }
 
 func megabytes(bytes *int64) *float64 {
@@ -138,33 +145,33 @@ func valueOr[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// brokers returns the table of a plan's brokers, without the columns that say nothing.
-func brokers(list []plans.Broker) (t table) {
+// brokerTable returns the table of a plan's brokers, without the columns that say nothing.
+func brokerTable(list []plans.Broker) (t table) {
 	type row = plans.Broker
-	some := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
+	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
 	add := func(c column, cell func(row) any) { addColumn(&t, list, c, cell) }
 
-	add(column{Head: "broker"}, func(b row) any { return int32(b.ID) })
-	add(column{Head: "rack", Left: true, Drop: 1}, func(b row) any { return word(b.Rack) })
-	add(column{Head: "replicas", Left: true}, func(b row) any { return arrowInt(b.Before.Replicas, b.After.Replicas) })
-	if some(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
-		add(column{Head: "peak", Drop: 5}, func(b row) any { return b.Peak.Replicas })
+	add(right("broker"), func(b row) any { return int32(b.ID) })
+	add(left("rack").optional(1), func(b row) any { return quoteIfNeeded(b.Rack) })
+	add(left("replicas"), func(b row) any { return arrowInt(b.Before.Replicas, b.After.Replicas) })
+	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
+		add(right("peak").optional(5), func(b row) any { return b.Peak.Replicas })
 	}
-	add(column{Head: "leaders", Left: true}, func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
-	if some(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(column{Head: "data", Left: true, Drop: 2}, func(b row) any { return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
+	add(left("leaders"), func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
+	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
+		add(left("data").optional(2), func(b row) any { return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
 	}
-	if some(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
-		add(column{Head: "peak", Drop: 4}, func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
+	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
+		add(right("peak").optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
 	}
 	for _, m := range measures {
-		if some(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
-			add(column{Head: m.head, Left: true}, func(b row) any { return arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
+		if anyRow(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
+			add(left(m.head), func(b row) any { return arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
 		}
 	}
-	if some(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
-		add(column{Head: "receives", Drop: 3}, func(b row) any { return phrase.Bytes(b.BytesIn) })
-		add(column{Head: "sends", Drop: 6}, func(b row) any { return phrase.Bytes(b.BytesOut) })
+	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
+		add(right("receives").optional(3), func(b row) any { return phrase.Bytes(b.BytesIn) })
+		add(right("sends").optional(6), func(b row) any { return phrase.Bytes(b.BytesOut) })
 	}
 	return t
 }
@@ -178,7 +185,7 @@ func (t *text) statusBrokers(all []apply.BrokerStatus) {
 			average[i] += v / float64(len(all))
 		}
 	}
-	shown := highest(all, t.fold(len(all), foldBrokers), func(b apply.BrokerStatus) (deviation float64) {
+	shown := highest(all, t.shownCount(len(all), foldBrokers), func(b apply.BrokerStatus) (deviation float64) {
 		if !b.Alive {
 			return math.Inf(1)
 		}
@@ -188,34 +195,44 @@ func (t *text) statusBrokers(all []apply.BrokerStatus) {
 		return deviation
 	})
 	t.line("Brokers:")
-	t.table("  ", statusBrokers(shown))
-	t.folded("  ", len(all)-len(shown), "broker closer to the average", "brokers closer to the average")
+	t.table("  ", statusBrokerTable(shown))
+	t.foldedBrokers(len(all)-len(shown), "closer to the average")
 	if !slices.ContainsFunc(all, func(b apply.BrokerStatus) bool { return b.NetworkIn != nil }) {
 		t.line("  %s", t.paint(dim, "traffic is unknown; -traffic 60s measures it"))
 	}
-	t.line("")
+	t.blank()
 }
 
 // loadFigures returns the figures by which a broker can stand out.
 func loadFigures(b apply.BrokerStatus) [4]float64 {
-	return [4]float64{float64(valueOr(b.Bytes, 0)), valueOr(b.DiskPercent, 0), float64(valueOr(b.NetworkIn, 0)), float64(valueOr(b.NetworkOut, 0))}
+	return [4]float64{
+		float64(valueOr(b.Bytes, 0)),
+		valueOr(b.DiskPercent, 0),
+		float64(valueOr(b.NetworkIn, 0)),
+		float64(valueOr(b.NetworkOut, 0)),
+	}
 }
 
-// statusBrokers returns the table of a live cluster's brokers.
-func statusBrokers(list []apply.BrokerStatus) (t table) {
+// statusBrokerTable returns the table of a live cluster's brokers.
+func statusBrokerTable(list []apply.BrokerStatus) (t table) {
 	type row = apply.BrokerStatus
 	add := func(c column, cell func(row) any) { addColumn(&t, list, c, cell) }
 
-	add(column{Head: "broker"}, func(b row) any { return int32(b.ID) })
-	add(column{Head: "rack", Left: true}, func(b row) any { return word(b.Rack) })
-	add(column{Head: "state", Left: true}, func(b row) any { return map[bool]string{true: "alive", false: "DOWN"}[b.Alive] })
-	add(column{Head: "replicas"}, func(b row) any { return b.Replicas })
-	add(column{Head: "leaders"}, func(b row) any { return b.Leaders })
-	add(column{Head: "data", Drop: 1}, func(b row) any { return sizeWords(b.Bytes) })
-	add(column{Head: "free", Drop: 2}, func(b row) any { return sizeWords(freeBytes(b.LogDirs)) })
+	add(right("broker"), func(b row) any { return int32(b.ID) })
+	add(left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
+	add(left("state"), func(b row) any {
+		if b.Alive {
+			return "alive"
+		}
+		return "DOWN"
+	})
+	add(right("replicas"), func(b row) any { return b.Replicas })
+	add(right("leaders"), func(b row) any { return b.Leaders })
+	add(right("data").optional(1), func(b row) any { return sizeWords(b.Bytes) })
+	add(right("free").optional(2), func(b row) any { return sizeWords(freeBytes(b.LogDirs)) })
 	for _, m := range measures {
 		if slices.ContainsFunc(list, func(b row) bool { return m.value(b.Usage) != nil }) {
-			add(column{Head: m.head}, func(b row) any { return m.text(b.Usage) })
+			add(right(m.head), func(b row) any { return m.text(b.Usage) })
 		}
 	}
 	return t

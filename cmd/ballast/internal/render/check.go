@@ -22,13 +22,13 @@ func Check(w io.Writer, r *check.Report, o Options) error {
 		switch stops := len(r.Without) > 0; {
 		case r.OK && stops:
 			t.leaderChanges(r.Leaders)
-			t.painted(green, "", "", "Safe to stop "+brokerNames(r.Without)+".")
+			t.paragraph(green, "Safe to stop "+brokerNames(r.Without)+".")
 		case r.OK:
-			t.painted(green, "", "", "Healthy: every partition has a leader and takes acks=all writes.")
+			t.paragraph(green, "Healthy: every partition has a leader and takes acks=all writes.")
 		case stops:
-			t.painted(alarm, "", "", "Not safe to stop "+brokerNames(r.Without)+": "+reasons+".")
+			t.paragraph(boldRed, "Not safe to stop "+brokerNames(r.Without)+": "+reasons+".")
 		default:
-			t.painted(alarm, "", "", "Not healthy: "+reasons+".")
+			t.paragraph(boldRed, "Not healthy: "+reasons+".")
 		}
 	})
 }
@@ -41,7 +41,7 @@ func (t *text) finding(colour style, prefix string, f check.Finding) {
 	if f.Detail != "" {
 		t.wrapped("  ", f.Detail)
 	}
-	t.line("")
+	t.blank()
 }
 
 // leaderChanges writes the brokers that take over partitions, the busiest first.
@@ -50,13 +50,13 @@ func (t *text) leaderChanges(changes []check.LeaderChange) {
 		return
 	}
 	busiest := slices.SortedStableFunc(slices.Values(changes), func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) })
-	n := t.fold(len(busiest), foldItems)
-	rows := table{Columns: []column{{Head: "broker"}, {Head: "rack", Left: true}, {Head: "leaders", Left: true}}}
+	n := t.shownCount(len(busiest), foldItems)
+	rows := newTable(right("broker"), left("rack"), left("leaders"))
 	for _, b := range busiest[:n] {
-		rows.add(int32(b.Broker), word(b.Rack), arrowInt(b.Before, b.After))
+		rows.add(int32(b.Broker), quoteIfNeeded(b.Rack), arrowInt(b.Before, b.After))
 	}
 	t.line("These brokers would take over:")
 	t.table("  ", rows)
-	t.folded("  ", len(busiest)-n, "broker", "brokers")
-	t.line("")
+	t.folded("  ", len(busiest)-n, "broker")
+	t.blank()
 }

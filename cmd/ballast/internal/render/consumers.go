@@ -19,13 +19,13 @@ import (
 
 const (
 	foldMembers = 24 // members of a group
-	foldRuns    = 4  // runs of partitions of a member
+	foldRanges  = 4  // ranges of partitions of a member
 )
 
 // Consumers writes which member of a group reads what, now and after a plan.
 func Consumers(w io.Writer, d *consumers.Document, o Options) error {
 	return write(w, o, func(t *text) {
-		t.line("Cluster %s", word(d.ClusterID))
+		t.line("Cluster %s", quoteIfNeeded(d.ClusterID))
 		t.resized(d)
 		for _, u := range d.Unread {
 			t.painted(yellow, "", "  ", fmt.Sprintf("Warning: broker %s did not return its consumer groups: %s", u.Name, u.Reason))
@@ -38,7 +38,7 @@ func Consumers(w io.Writer, d *consumers.Document, o Options) error {
 			t.line("No consumer group that you can describe is affected.")
 		}
 		for i := range d.Groups {
-			t.line("")
+			t.blank()
 			t.group(&d.Groups[i])
 		}
 	})
@@ -69,11 +69,11 @@ func (t *text) resized(d *consumers.Document) {
 	for _, x := range d.Topics {
 		switch {
 		case x.Before == 0:
-			t.line("  %s: %d, new topic", word(x.Topic), x.After)
+			t.line("  %s: %d, new topic", quoteIfNeeded(x.Topic), x.After)
 		case x.After == 0:
-			t.line("  %s: %d, deleted", word(x.Topic), x.Before)
+			t.line("  %s: %d, deleted", quoteIfNeeded(x.Topic), x.Before)
 		default:
-			t.line("  %s: %d -> %d", word(x.Topic), x.Before, x.After)
+			t.line("  %s: %d -> %d", quoteIfNeeded(x.Topic), x.Before, x.After)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (t *text) group(g *consumers.Group) {
 	var parts []string
 	for _, p := range []string{string(g.Type), g.State, g.Assignor} {
 		if p != "" {
-			parts = append(parts, word(p))
+			parts = append(parts, quoteIfNeeded(p))
 		}
 	}
 	if g.Error == "" {
@@ -94,18 +94,14 @@ func (t *text) group(g *consumers.Group) {
 		return
 	}
 	if len(g.Forecasts) == 0 && g.Now != nil {
-		var present []consumer.Change
-		for _, m := range g.Members {
-			present = append(present, consumer.Change{ID: m.ID, Before: m.Assigned})
-		}
-		t.members(present, g, false)
+		t.presentMembers(g)
 		t.line("  Now: %s.", spreadWords(*g.Now))
 	}
 	for i := range g.Forecasts {
 		t.forecast(g, &g.Forecasts[i])
 	}
 	if len(g.Unassigned) > 0 {
-		t.wrapped("  ", "Not read by any member: "+t.runs(g.Unassigned)+".")
+		t.wrapped("  ", "Not read by any member: "+t.partitionRanges(g.Unassigned)+".")
 	}
 	if len(g.Missing) > 0 {
 		t.wrapped("  ", "Subscribed topics that do not exist: "+t.list(g.Missing)+".")
@@ -120,16 +116,16 @@ func (t *text) group(g *consumers.Group) {
 
 func (t *text) forecast(g *consumers.Group, f *consumer.Forecast) {
 	if !f.Own {
-		t.line("  With assignor %s:", word(string(f.Assignor)))
+		t.line("  With assignor %s:", quoteIfNeeded(string(f.Assignor)))
 	}
-	t.members(f.Members, g, true)
+	t.forecastMembers(g, f.Members)
 	t.line("  Now:   %s.", spreadWords(*g.Now))
 	t.line("  After: %s.", spreadWords(f.After))
 	colour := plain
 	if len(f.Moved) > 0 {
 		colour = yellow
 	}
-	changes := amounts(amount{len(f.Added), "", "new partition", "new partitions"}, amount{len(f.Gone), "", "partition removed", "partitions removed"})
+	changes := nonEmpty(countIfAny("%s", len(f.Added), "new partition"), countIfAny("%s removed", len(f.Gone), "partition"))
 	moves := english.Plural(len(f.Moved), "partition moves", "partitions move") + " to another member"
 	t.painted(colour, "  ", "  ", strings.Join(append([]string{moves}, changes...), ", ")+".")
 	switch {
@@ -143,30 +139,40 @@ func (t *text) forecast(g *consumers.Group, f *consumer.Forecast) {
 }
 
 func spreadWords(s consumer.Spread) string {
-	words := fmt.Sprintf("%s, %s per member", phrase.Count(s.Partitions, "partition"), span(&allocation.Span{Least: s.Least, Most: s.Most}))
+	words := fmt.Sprintf("%s, %s per member",
+		phrase.Count(s.Partitions, "partition"), rangeWords(&allocation.Span{Least: s.Least, Most: s.Most}))
 	if s.Idle > 0 {
 		words += ", " + english.Plural(s.Idle, "member is idle", "members are idle")
 	}
 	return words
 }
 
-// members writes what each member reads, with a forecast also what it will read.
-func (t *text) members(list []consumer.Change, g *consumers.Group, forecast bool) {
-	x := table{Columns: []column{{Head: "member", Left: true}, {Head: "now"}, {Head: "reads now", Left: true, Drop: 1}}}
-	if forecast {
-		x.Columns = []column{{Head: "member", Left: true}, {Head: "now"}, {Head: "after"}, {Head: "gains"}, {Head: "loses"}, {Head: "reads now", Left: true, Drop: 2}, {Head: "reads after", Left: true, Drop: 1}}
-	}
+// presentMembers writes what each member reads.
+func (t *text) presentMembers(g *consumers.Group) {
+	rows := newTable(left("member"), right("now"), left("reads now").optional(1))
 	names := memberNames(g, t.Full)
-	n := t.fold(len(list), foldMembers)
-	for _, c := range list[:n] {
-		if forecast {
-			x.add(names[c.ID], len(c.Before), len(c.After), len(c.Gained), len(c.Lost), t.runs(c.Before), t.runs(c.After))
-		} else {
-			x.add(names[c.ID], len(c.Before), t.runs(c.Before))
-		}
+	n := t.shownCount(len(g.Members), foldMembers)
+	for _, m := range g.Members[:n] {
+		rows.add(names[m.ID], len(m.Assigned), t.partitionRanges(m.Assigned))
 	}
-	t.table("  ", x)
-	t.folded("  ", len(list)-n, "member", "members")
+	t.table("  ", rows)
+	t.folded("  ", len(g.Members)-n, "member")
+}
+
+// forecastMembers writes what each member reads now, and after the next rebalance.
+func (t *text) forecastMembers(g *consumers.Group, changes []consumer.Change) {
+	rows := newTable(
+		left("member"), right("now"), right("after"), right("gains"), right("loses"),
+		left("reads now").optional(2), left("reads after").optional(1),
+	)
+	names := memberNames(g, t.Full)
+	n := t.shownCount(len(changes), foldMembers)
+	for _, c := range changes[:n] {
+		rows.add(names[c.ID], len(c.Before), len(c.After), len(c.Gained), len(c.Lost),
+			t.partitionRanges(c.Before), t.partitionRanges(c.After))
+	}
+	t.table("  ", rows)
+	t.folded("  ", len(changes)-n, "member")
 }
 
 // memberNames names static members by their instance id and others by their id,
@@ -176,11 +182,11 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 	for _, m := range g.Members {
 		switch {
 		case m.InstanceID != "":
-			names[m.ID] = word(m.InstanceID) + " (static)"
+			names[m.ID] = quoteIfNeeded(m.InstanceID) + " (static)"
 		case full:
-			names[m.ID] = word(m.ID)
+			names[m.ID] = quoteIfNeeded(m.ID)
 		default:
-			names[m.ID] = word(uuidEnd.ReplaceAllString(m.ID, "…"))
+			names[m.ID] = quoteIfNeeded(uuidEnd.ReplaceAllString(m.ID, "…"))
 		}
 	}
 	return names
@@ -189,8 +195,8 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 // uuidEnd matches a UUID at the end of a name, after its first 8 digits.
 var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// runs returns partitions by topic, with ranges: "orders 0-2,5; audit 1".
-func (t *text) runs(list []state.TopicPartition) string {
+// partitionRanges returns partitions by topic, with ranges: "orders 0-2,5; audit 1".
+func (t *text) partitionRanges(list []state.TopicPartition) string {
 	var parts []string
 	for i := 0; i < len(list); {
 		end := i + 1
@@ -203,17 +209,17 @@ func (t *text) runs(list []state.TopicPartition) string {
 		}
 		switch {
 		case i == 0:
-			run = word(list[i].Topic) + " " + run
+			run = quoteIfNeeded(list[i].Topic) + " " + run
 		case list[i-1].Topic == list[i].Topic:
 			run = "," + run
 		default:
-			run = "; " + word(list[i].Topic) + " " + run
+			run = "; " + quoteIfNeeded(list[i].Topic) + " " + run
 		}
 		parts = append(parts, run)
 		i = end
 	}
-	if len(parts) > foldRuns && !t.Full {
-		parts = append(parts[:foldRuns], " …")
+	if len(parts) > foldRanges && !t.Full {
+		parts = append(parts[:foldRanges], " …")
 	}
 	if len(parts) == 0 {
 		return "-"

@@ -26,7 +26,7 @@ func TestPartitionsAreToldInRuns(t *testing.T) {
 		"orders 0,2,4,6 …": parts("orders", 0, 2, 4, 6, 8),
 		`"\x1b[31m" 0`:     parts("\x1b[31m", 0),
 	} {
-		if got := (&text{}).runs(list); got != want {
+		if got := (&text{}).partitionRanges(list); got != want {
 			t.Errorf("%v is %q, want %q", list, got, want)
 		}
 	}

@@ -2,8 +2,9 @@
 // apply, the status of a cluster. It decides nothing, and equal documents give equal
 // output.
 //
-// To change what a plan shows, start in plan.go and plan_cost.go: they have the words
-// for all formats. plan_text.go, plan_markdown.go and plan_html.go lay them out.
+// To change what a plan shows, start in plan.go, plan_cost.go, plan_summary.go and
+// notices.go: they have the words for all formats.
+// plan_text.go, plan_markdown.go and plan_html.go lay them out.
 // events.go and result.go are about runs, and status.go about live clusters.
 // brokers.go has the tables of brokers for both plans and status.
 //

@@ -13,9 +13,9 @@ import (
 // Drift writes a drift report: lasting differences first, then temporary ones.
 func Drift(w io.Writer, r *drift.Report, o Options) error {
 	return write(w, o, func(t *text) {
-		t.line("Cluster %s as of %s", clusterWords(r.Cluster), Moment(r.Cluster.TakenAt))
-		t.line("")
-		for _, warning := range Alike(r.Warnings) {
+		t.line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
+		t.blank()
+		for _, warning := range MergeSimilar(r.Warnings) {
 			t.notice(warning)
 		}
 		t.differences("Lasting differences", r.Durable, yellow)
@@ -24,7 +24,7 @@ func Drift(w io.Writer, r *drift.Report, o Options) error {
 		}
 		t.differences("Temporary differences", r.Transient, dim)
 		t.undeclared(r.Undeclared)
-		t.painted(bold, "", "", driftSummary(r))
+		t.paragraph(bold, driftSummary(r))
 	})
 }
 
@@ -33,7 +33,7 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 		return
 	}
 	t.line("%s:", title)
-	n := t.fold(len(items), foldTopics)
+	n := t.shownCount(len(items), foldTopics)
 	for _, item := range items[:n] {
 		name := raw("")
 		if item.Principal != "" {
@@ -44,8 +44,8 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 		}
 		t.line("  %s%s%s", name, item.Detail, originWords[item.Origin])
 	}
-	t.folded("  ", len(items)-n, "item", "items")
-	t.line("")
+	t.folded("  ", len(items)-n, "item")
+	t.blank()
 }
 
 var leftoverTitles = map[drift.Kind]string{
@@ -59,12 +59,12 @@ func (t *text) undeclared(topics []drift.UndeclaredTopic) {
 		return
 	}
 	t.line("Undeclared topics (import them, or add them to unmanaged.expected):")
-	n := t.fold(len(topics), foldTopics)
+	n := t.shownCount(len(topics), foldTopics)
 	for _, u := range topics[:n] {
 		t.line("  topic %s%s", strconv.Quote(u.Topic), teamWords(u.Team))
 	}
-	t.folded("  ", len(topics)-n, "topic", "topics")
-	t.line("")
+	t.folded("  ", len(topics)-n, "topic")
+	t.blank()
 }
 
 // teamWords returns " (team NAME)", or "" for no team.
@@ -96,7 +96,7 @@ func driftSummary(r *drift.Report) string {
 	}
 	line += ". " + english.Plural(r.Unmanaged, "topic is", "topics are") + " not declared."
 	if r.Against != nil {
-		line += " Compared with " + word(r.Against.File) + " of " + Moment(r.Against.TakenAt) + "."
+		line += " Compared with " + quoteIfNeeded(r.Against.File) + " of " + timestamp(r.Against.TakenAt) + "."
 	}
 	if r.Errored {
 		line += " The declaration has errors, so there may be more."

@@ -15,8 +15,8 @@ import (
 // raw is text that is already escaped, by paint, code or oneLine, or that needs no escaping.
 type raw string
 
-// format formats a line and escapes every value that is not raw.
-func format(escape func(string) string, layout string, args []any) string {
+// formatEscaped formats a line and escapes every value that is not raw.
+func formatEscaped(escape func(string) string, layout string, args []any) string {
 	safe := make([]any, len(args))
 	for i, arg := range args {
 		switch arg := arg.(type) {
@@ -34,8 +34,8 @@ func format(escape func(string) string, layout string, args []any) string {
 // oneLine is Safe for text on a single line: a line feed becomes \n.
 func oneLine(text string) string { return strings.ReplaceAll(config.Safe(text), "\n", `\n`) }
 
-// word quotes a name only if it could be misread without quotes.
-func word(name string) string {
+// quoteIfNeeded quotes a name only if it could be misread without quotes.
+func quoteIfNeeded(name string) string {
 	switch {
 	case name == "":
 		return "-"

@@ -26,14 +26,14 @@ type EventOptions struct {
 // Events shows what a run does: a bar on a terminal, and a line per event that is not routine.
 type Events struct {
 	EventOptions
-	mu       sync.Mutex
-	w        io.Writer
-	bar      *progressbar.ProgressBar
-	progress time.Time // when progress was last written, in the run's own time
-	holds    string    // what the run was last said to wait for
-	restored int       // throttle values, summed up at the end
-	routine  int       // routine events so far
-	written  bool      // any line
+	mu           sync.Mutex
+	w            io.Writer
+	bar          *progressbar.ProgressBar
+	lastProgress time.Time // when progress was last written, in the run's own time
+	lastHolds    string    // the reasons to wait that were last written
+	restored     int       // throttle values, summed up at the end
+	routine      int       // routine events so far
+	written      bool      // whether any line was written
 }
 
 // NewEvents returns a view that writes to w.
@@ -43,18 +43,20 @@ func NewEvents(w io.Writer, o EventOptions) *Events { return &Events{EventOption
 func (v *Events) Event(e apply.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	progress := e.Kind == apply.EventProgress
-	colour := eventColours[e.Kind]
+	isProgress := e.Kind == apply.EventProgress
+	colour, isImportant := eventColours[e.Kind]
 	switch {
-	case progress && v.Bar:
+	case isProgress && v.Bar:
 		v.moveBar(e)
 		return
-	case progress && !v.due(e), v.Quiet && colour == plain:
+	case isProgress && !v.isProgressDue(e):
+		return
+	case v.Quiet && !isImportant:
 		return
 	case isRoutine(e) && !v.showsRoutine(e.At):
 		return
-	case !progress:
-		v.progress = time.Time{} // the next progress is due at once
+	case !isProgress:
+		v.lastProgress = time.Time{} // the next progress is due at once
 	}
 	if v.JSON {
 		e.At = e.At.UTC()
@@ -91,13 +93,20 @@ func (v *Events) line(at time.Time, colour style, message string) {
 }
 
 // routineKinds are the events of moves that go as planned. Progress sums them up.
-var routineKinds = []apply.EventKind{apply.EventSubmitted, apply.EventAdopted, apply.EventAlready, apply.EventStepDone, apply.EventElected, apply.EventThrottleSet}
+var routineKinds = []apply.EventKind{
+	apply.EventSubmitted,
+	apply.EventAdopted,
+	apply.EventAlready,
+	apply.EventStepDone,
+	apply.EventElected,
+	apply.EventThrottleSet,
+}
 
 func isRoutine(e apply.Event) bool {
 	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
 }
 
-// routineLines is how many routine events a text log has: all of a small run.
+// routineLines is how many routine events a text log shows. That is enough for a small run.
 const routineLines = 30
 
 // showsRoutine counts a routine event, and reports whether to write it.
@@ -137,11 +146,11 @@ func (v *Events) waiting(e apply.Event) (message, holds string) {
 	_ = write(&b, v.Options, func(t *text) { t.holds("            ", e.Holds) })
 	message = "Waiting"
 	holds = b.String()
-	if holds == v.holds {
+	if holds == v.lastHolds {
 		message = "Still waiting"
 		holds = ""
 	} else {
-		v.holds = holds
+		v.lastHolds = holds
 	}
 	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), holds
 }
@@ -150,7 +159,7 @@ func (v *Events) waiting(e apply.Event) (message, holds string) {
 // what to do.
 func (t *text) holds(indent string, list []apply.Hold) {
 	reasons := groupBy(list, func(h apply.Hold) [2]string { return [2]string{h.Why, h.Do} })
-	n := t.fold(len(reasons), foldItems)
+	n := t.shownCount(len(reasons), foldItems)
 	for i, holds := range reasons[:n] {
 		var names []string
 		for _, h := range holds {
@@ -167,7 +176,7 @@ func (t *text) holds(indent string, list []apply.Hold) {
 			t.advice(indent+"  ", holds[0].Do)
 		}
 	}
-	t.folded(indent, len(reasons)-n, "reason", "reasons")
+	t.folded(indent, len(reasons)-n, "reason")
 }
 
 func (v *Events) encode(document any) {
@@ -176,7 +185,11 @@ func (v *Events) encode(document any) {
 
 // Interrupted confirms the first interrupt.
 func (v *Events) Interrupted() {
-	v.Event(apply.Event{At: time.Now(), Kind: interrupted, Message: "Stopping. Moves in progress continue. To end immediately, interrupt again."})
+	v.Event(apply.Event{
+		At:      time.Now(),
+		Kind:    interrupted,
+		Message: "Stopping. Moves in progress continue. To end immediately, interrupt again.",
+	})
 }
 
 // End writes the result as the last line of JSON events. Text has the result on standard
@@ -189,7 +202,7 @@ func (v *Events) End(result any, err error) {
 			At     time.Time `json:"at"`
 			Event  string    `json:"event"`
 			Result any       `json:"result"`
-		}{time.Now().UTC(), "result", result})
+		}{At: time.Now().UTC(), Event: "result", Result: result})
 	}
 	v.clear()
 	v.bar = nil
@@ -207,14 +220,14 @@ func (v *Events) clear() {
 	}
 }
 
-// due reports whether to write progress now: every 5 seconds, and less often the
+// isProgressDue reports whether to write progress now: every 5 seconds, and less often the
 // longer a run takes.
-func (v *Events) due(e apply.Event) bool {
-	apart := max(5*time.Second, time.Duration(e.Progress.Elapsed/20*float64(time.Second)))
-	if !v.progress.IsZero() && e.At.Sub(v.progress) < apart {
+func (v *Events) isProgressDue(e apply.Event) bool {
+	interval := max(5*time.Second, time.Duration(e.Progress.Elapsed/20*float64(time.Second)))
+	if !v.lastProgress.IsZero() && e.At.Sub(v.lastProgress) < interval {
 		return false
 	}
-	v.progress = e.At
+	v.lastProgress = e.At
 	return true
 }
 

@@ -19,11 +19,12 @@ func Explanation(w io.Writer, e *planner.Explanation, o Options) error {
 		if len(reasons) > 0 {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
-		t.line("%s: %s -> %s%s", partitionName(e.Topic, e.Partition), t.replicas(e.Before, e.After, "-", red), t.replicas(e.After, e.Before, "+", green), why)
-		t.line("")
+		t.line("%s: %s -> %s%s",
+			partitionName(e.Topic, e.Partition), t.replicas(e.Before, e.After, "-", red), t.replicas(e.After, e.Before, "+", green), why)
+		t.blank()
 		if e.Serves != "" {
 			t.line("This change serves the balance of %s.", e.Serves.Words())
-			t.line("")
+			t.blank()
 		}
 		for _, d := range e.Failed {
 			t.notice(d)
@@ -33,7 +34,7 @@ func Explanation(w io.Writer, e *planner.Explanation, o Options) error {
 			for _, r := range e.Rules {
 				t.wrapped("  - ", r)
 			}
-			t.line("")
+			t.blank()
 		}
 		for _, r := range e.Replicas {
 			t.explained(r)
@@ -48,17 +49,17 @@ func (t *text) explained(r planner.ExplainedReplica) {
 	}
 	t.line("%s", t.paint(bold, fmt.Sprintf("Broker %d%s, %s", r.Broker, inRack(r.Rack), kept)))
 	t.wrapped("  ", r.Why)
-	n := t.fold(len(r.Others), foldItems)
+	n := t.shownCount(len(r.Others), foldItems)
 	for _, a := range r.Others[:n] {
 		t.wrapped(fmt.Sprintf("  broker %d%s instead: ", a.Broker, inRack(a.Rack)), a.Verdict)
 	}
-	t.folded("  ", len(r.Others)-n, "broker", "brokers")
-	t.line("")
+	t.folded("  ", len(r.Others)-n, "broker")
+	t.blank()
 }
 
 func inRack(rack string) string {
 	if rack == "" {
 		return ""
 	}
-	return " in " + word(rack)
+	return " in " + quoteIfNeeded(rack)
 }

@@ -20,7 +20,13 @@ func History(w io.Writer, journalName string, runs []journal.Run, o Options) err
 	})
 }
 
-var resultColours = map[journal.Result]style{journal.Done: green, journal.Running: bold, journal.Cancelled: yellow, journal.Stopped: red, journal.Aborted: red}
+var resultColours = map[journal.Result]style{
+	journal.Done:      green,
+	journal.Running:   bold,
+	journal.Cancelled: yellow,
+	journal.Stopped:   red,
+	journal.Aborted:   red,
+}
 
 // hashTail matches a hash, and captures the beginning by which people know it.
 var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
@@ -30,7 +36,8 @@ func (t *text) run(r journal.Run) {
 	if r.Ended.After(r.Started) {
 		result += " after " + elapsed(r.Ended.Sub(r.Started).Seconds())
 	}
-	t.line("%s  %s by %s on %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, word(r.User), word(r.Host), t.paint(resultColours[r.Result], result))
+	who := quoteIfNeeded(r.User) + " on " + quoteIfNeeded(r.Host)
+	t.line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.paint(resultColours[r.Result], result))
 	if r.Reason != "" {
 		t.wrapped("  reason:  ", r.Reason)
 	}
@@ -43,14 +50,14 @@ func (t *text) run(r journal.Run) {
 	}
 	t.wrapped("  from:    ", source)
 	if n := len(r.Plan.Addresses); n > 0 {
-		shown := r.Plan.Addresses[:t.fold(n, foldNames)]
+		shown := r.Plan.Addresses[:t.shownCount(n, foldNames)]
 		t.wrapped("  changes: ", phrase.Fold(shown, n, func(a plans.Address) string { return string(a) }))
 		if rest := r.Plan.AddressCount - len(shown); rest > 0 {
-			t.line("           … %s", more(rest, "address", "addresses"))
+			t.line("           … %s", more(rest, "address"))
 		}
 	}
-	if planned := counts(r.Plan.Summary); planned != "" {
+	if planned := countWords(r.Plan.Summary); planned != "" {
 		t.wrapped("  planned: ", planned)
 	}
-	t.line("")
+	t.blank()
 }

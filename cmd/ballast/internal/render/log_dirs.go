@@ -14,31 +14,14 @@ import (
 
 // This file has the log dirs of brokers that have several, for plans and for status.
 
-// tables writes tables with their titles. Of a long one it writes the first rows.
-func (t *text) tables(list []titledTable) {
-	for _, x := range list {
-		rows := len(x.Table.Rows)
-		shown := t.fold(rows, foldBrokers)
-		x.Table.Rows = x.Table.Rows[:shown]
-		t.line("%s:", x.Title)
-		t.table("  ", x.Table)
-		t.folded("  ", rows-shown, "row", "rows")
-		t.line("")
-	}
-}
-
-func withRows(list ...titledTable) []titledTable {
-	return slices.DeleteFunc(list, func(x titledTable) bool { return len(x.Table.Rows) == 0 })
-}
-
 func logDirMoveColumns(more ...column) []column {
-	return append([]column{{Head: "broker"}, {Head: "partition", Left: true}, {Head: "log dir", Left: true}}, more...)
+	return append([]column{right("broker"), left("partition"), left("log dir")}, more...)
 }
 
 // planLogDirs returns a plan's moves between log dirs, and the log dirs of the brokers whose
 // data it changes.
 func planLogDirs(p *plans.Plan) []titledTable {
-	moves := table{Columns: logDirMoveColumns(column{Head: "copies"}, column{Head: "reason", Left: true, Drop: 1})}
+	moves := table{Columns: logDirMoveColumns(right("copies"), left("reason").optional(1))}
 	for _, m := range p.LogDirMoves {
 		reason := "drain"
 		if m.InFlight {
@@ -48,7 +31,7 @@ func planLogDirs(p *plans.Plan) []titledTable {
 		}
 		moves.add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), sizeWords(m.Bytes), reason)
 	}
-	dirs := table{Columns: []column{{Head: "broker"}, {Head: "log dir", Left: true}, {Head: "used", Left: true}, {Head: "disk", Left: true}}}
+	dirs := newTable(right("broker"), left("log dir"), left("used"), left("disk"))
 	for _, b := range p.Brokers {
 		if !slices.ContainsFunc(b.LogDirs, func(d plans.LogDir) bool { return d.UsedBefore != d.UsedAfter }) {
 			continue
@@ -62,7 +45,7 @@ func planLogDirs(p *plans.Plan) []titledTable {
 			dirs.add(int32(b.ID), d.Path, used, arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
 		}
 	}
-	return withRows(titledTable{"Moves between log dirs", moves}, titledTable{"Log dirs", dirs})
+	return withRows(titledTable{Title: "Moves between log dirs", Table: moves}, titledTable{Title: "Log dirs", Table: dirs})
 }
 
 func percentUsed(used, total int64) string {
@@ -77,7 +60,9 @@ func logDirWork(p *plans.Plan) []string {
 	if len(p.LogDirMoves) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("moves %s (%s) between log dirs", phrase.Count(len(p.LogDirMoves), "replica"), phrase.Bytes(p.LogDirBytes()))}
+	return []string{
+		fmt.Sprintf("moves %s (%s) between log dirs", phrase.Count(len(p.LogDirMoves), "replica"), phrase.Bytes(p.LogDirBytes())),
+	}
 }
 
 // brokerDir is a log dir with its broker.
@@ -118,7 +103,7 @@ func severalLogDirs(r *apply.Report) (dirs []brokerDir) {
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
 			if len(b.LogDirs) > 1 {
-				dirs = append(dirs, brokerDir{b.ID, d})
+				dirs = append(dirs, brokerDir{broker: b.ID, LogDirStatus: d})
 			}
 		}
 	}
@@ -128,17 +113,18 @@ func severalLogDirs(r *apply.Report) (dirs []brokerDir) {
 // statusLogDirs returns the moves between log dirs in progress, and the log dirs. If they are too
 // many to show, the fullest come first.
 func statusLogDirs(r *apply.Report, o Options) []titledTable {
-	moves := table{Columns: logDirMoveColumns(column{Head: "copied", Left: true}, column{Head: "started by", Left: true, Drop: 1})}
+	moves := table{Columns: logDirMoveColumns(left("copied"), left("started by").optional(1))}
 	for _, m := range r.LogDirMoves {
-		moves.add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), phrase.Bytes(m.Bytes)+" of "+sizeWords(m.Of), By(m.Ours))
+		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
+		moves.add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), progress, Initiator(m.Ours))
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)
-	if o.fold(len(list), foldBrokers) < len(list) {
+	if o.shownCount(len(list), foldBrokers) < len(list) {
 		title = "Fullest log dirs"
 		slices.SortStableFunc(list, func(a, b brokerDir) int { return cmp.Compare(b.fullness(), a.fullness()) })
 	}
-	dirs := table{Columns: []column{{Head: "broker"}, {Head: "log dir", Left: true}, {Head: "replicas", Drop: 1}, {Head: "free"}, {Head: "disk"}, {Head: "state", Left: true}}}
+	dirs := newTable(right("broker"), left("log dir"), right("replicas").optional(1), right("free"), right("disk"), left("state"))
 	for _, d := range list {
 		if d.Replicas == nil {
 			dirs.add(int32(d.broker), d.Path, "", "", "", d.state())
@@ -146,7 +132,7 @@ func statusLogDirs(r *apply.Report, o Options) []titledTable {
 			dirs.add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())
 		}
 	}
-	return withRows(titledTable{"Moves between log dirs", moves}, titledTable{title, dirs})
+	return withRows(titledTable{Title: "Moves between log dirs", Table: moves}, titledTable{Title: title, Table: dirs})
 }
 
 // logDirNotices names the log dirs that have failed or are nearly full.
@@ -157,7 +143,8 @@ func logDirNotices(r *apply.Report, o Options) (out []config.Diagnostic) {
 				out = append(out, config.Diagnostic{
 					Severity: config.SeverityError,
 					Summary:  fmt.Sprintf("Log dir %q of broker %d has failed and is offline", d.Path, b.ID),
-					Detail:   fmt.Sprintf("To rebuild its replicas elsewhere, add to the broker's block: log_dir %q { dead = true }", d.Path),
+					Detail: fmt.Sprintf("To rebuild its replicas elsewhere, add to the broker's block: log_dir %q { dead = true }",
+						d.Path),
 				})
 			}
 		}
@@ -166,7 +153,7 @@ func logDirNotices(r *apply.Report, o Options) (out []config.Diagnostic) {
 	if len(full) == 0 {
 		return out
 	}
-	names := phrase.Fold(full, o.fold(len(full), foldAlike), func(d brokerDir) string {
+	names := phrase.Fold(full, o.shownCount(len(full), foldSimilar), func(d brokerDir) string {
 		return fmt.Sprintf("%q of broker %d (%s free)", d.Path, d.broker, sizeWords(d.UsableBytes))
 	})
 	return append(out, config.Diagnostic{

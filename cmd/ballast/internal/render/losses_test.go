@@ -16,7 +16,7 @@ func TestOnlyEqualLossesAreFolded(t *testing.T) {
 		risk := plans.Risk{Code: "retention_lowered", Severity: config.SeverityWarning, Message: fmt.Sprintf("Deletes records older than %d days.", days)}
 		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprint(i), Action: plans.Update, Risks: []plans.Risk{risk}})
 	}
-	if got := notices(p, false); len(got) != 2 || !strings.Contains(got[1].Summary, "2 days") {
+	if got := notices(p); len(got) != 2 || !strings.Contains(got[1].Summary, "2 days") {
 		t.Errorf("%+v", got)
 	}
 }

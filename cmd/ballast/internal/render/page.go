@@ -25,22 +25,30 @@ var pageStyle template.CSS
 //go:embed html/page.js
 var pageScript template.JS
 
-var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"tone": tone, "word": noticeWord, "split": strings.Split}).Parse(pageHTML))
+var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
+	"tone":  tone,
+	"word":  noticeWord,
+	"split": strings.Split,
+}).Parse(pageHTML))
 
 // page is a web page that needs no network and no other file. The template
 // writes what matters most. The script draws the cluster and the topics, as many
 // as fit on a screen.
 type page struct {
-	Cluster, Taken         string
-	Verdict, Tone, Summary string
-	Heading                string // of the picture
-	Tiles, Facts           []fact
-	Footer                 string
-	Notices                []config.Diagnostic
-	Access                 table // changed ACLs
-	Brokers                table // without rows, the page has no picture
-	Tables                 []titledTable
-	Progress               *apply.ApplyProgress
+	Cluster  string
+	Taken    string // when the cluster was read
+	Verdict  string
+	Tone     string // the CSS class of the verdict
+	Summary  string
+	Heading  string // of the picture
+	Tiles    []fact // at the top
+	Facts    []fact // at the end
+	Footer   string
+	Notices  []config.Diagnostic
+	Access   table // changed ACLs
+	Brokers  table // without rows, the page has no picture
+	Tables   []titledTable
+	Progress *apply.ApplyProgress
 
 	Style        template.CSS
 	Script, Data template.JS
@@ -66,11 +74,11 @@ type pageData struct {
 	Brokers []pageBroker `json:"brokers"`
 	Flows   []*flow      `json:"flows"`
 	Topics  []pageTopic  `json:"topics"`
-	Words   []string     `json:"words"` // of partitions
+	Words   []string     `json:"words"` // descriptions of partitions, each stored once
 
 	words   map[string]int // index of Words
 	brokers map[state.BrokerID]*pageBroker
-	flows   map[flow]*flow // by their ends
+	flows   map[flow]*flow // the keys have no amounts
 }
 
 // newPageData begins with the brokers, by rack.
@@ -92,8 +100,8 @@ func newPageData(before, after string, brokers []pageBroker) *pageData {
 	return d
 }
 
-// word returns the index of words, which many partitions share.
-func (d *pageData) word(words string) int {
+// intern returns the index of a description in Words, and adds it if it is new.
+func (d *pageData) intern(words string) int {
 	if _, ok := d.words[words]; !ok {
 		d.words[words] = len(d.Words)
 		d.Words = append(d.Words, words)
@@ -135,7 +143,7 @@ func usageOf(states ...state.Usage) map[string][]reading {
 	usage := map[string][]reading{}
 	for _, m := range measures {
 		for _, u := range states {
-			usage[m.head] = append(usage[m.head], reading{m.value(u), m.text(u)})
+			usage[m.head] = append(usage[m.head], reading{Value: m.value(u), Text: m.text(u)})
 		}
 	}
 	return usage
@@ -177,9 +185,9 @@ func (p pagePartition) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]any{p.id, state.NotNil(p.before), state.NotNil(p.after), p.words})
 }
 
-// flow adds what a partition moves. A new replica takes the place of one that goes, or is
+// addAssignment adds what a partition moves. A new replica takes the place of one that goes, or is
 // a copy of the leader's. Preferred leaders go from one broker to another.
-func (d *pageData) flow(a plans.Assignment) {
+func (d *pageData) addAssignment(a plans.Assignment) {
 	if len(a.Before) == 0 {
 		for i, b := range a.After {
 			if at := d.brokers[b]; at != nil {

@@ -20,12 +20,12 @@ type accessList struct {
 func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 	for _, c := range p.Access {
 		who := plans.AccessAddress(c.Grantee).Words()
-		place := at(c.Source.File, c.Source.Line)
+		place := sourceSuffix(c.Source.File, c.Source.Line)
 		if len(c.Revocations) > 0 {
-			revocations = append(revocations, accessList{who, place, c.Revocations})
+			revocations = append(revocations, accessList{who: who, place: place, acls: c.Revocations})
 		}
 		if len(c.Grants) > 0 {
-			grants = append(grants, accessList{who, place, c.Grants})
+			grants = append(grants, accessList{who: who, place: place, acls: c.Grants})
 		}
 	}
 	return revocations, grants
@@ -34,7 +34,7 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 // accessWork counts the changed ACLs for a summary: "revokes 2 ACLs".
 func accessWork(p *plans.Plan) []string {
 	grants, revocations := plans.ChangedACLs(p.Access)
-	return amounts(amount{len(revocations), "revokes", "ACL", "ACLs"}, amount{len(grants), "grants", "ACL", "ACLs"})
+	return nonEmpty(countIfAny("revokes %s", len(revocations), "ACL"), countIfAny("grants %s", len(grants), "ACL"))
 }
 
 func revokesAccess(p *plans.Plan) bool {
@@ -44,8 +44,8 @@ func revokesAccess(p *plans.Plan) bool {
 
 func (t *text) revocations(p *plans.Plan) {
 	if revocations, _ := accessLists(p); len(revocations) > 0 {
-		t.line("%s", t.paint(alarm, "This plan revokes access:"))
-		t.line("")
+		t.line("%s", t.paint(boldRed, "This plan revokes access:"))
+		t.blank()
 		t.access(revocations, t.paint(red, "-"), "will lose")
 	}
 }
@@ -62,7 +62,7 @@ func (t *text) access(lists []accessList, sign raw, verb string) {
 		for _, acl := range list.acls {
 			t.line("      %s", acl.String())
 		}
-		t.line("")
+		t.blank()
 	}
 }
 
@@ -73,17 +73,17 @@ func (b *markdown) access(verb string, lists []accessList) {
 	}
 	for i, list := range lists {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal", "principals"))
+			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal"))
 			break
 		}
-		b.line("- **%s** %s: %s", verb, firstWords(list.who), firstWords(phrase.List("%s", list.acls)))
+		b.line("- **%s** %s: %s", verb, truncateMessage(list.who), truncateMessage(phrase.List("%s", list.acls)))
 	}
 	b.line("")
 }
 
 // accessTable has one row for each changed ACL.
 func accessTable(p *plans.Plan) table {
-	rows := table{Columns: []column{{Head: "change", Left: true}, {Head: "principal", Left: true}, {Head: "access", Left: true}}}
+	rows := newTable(left("change"), left("principal"), left("access"))
 	grants, revocations := plans.ChangedACLs(p.Access)
 	for _, acl := range revocations {
 		rows.add("revoke", acl.Principal, acl.String())

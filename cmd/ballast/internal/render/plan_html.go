@@ -15,10 +15,10 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Verdict: verdict(p),
 		Summary: Summary(p),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
-		Taken:   Moment(p.Cluster.TakenAt),
-		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + word(p.Cluster.ID),
+		Taken:   timestamp(p.Cluster.TakenAt),
+		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + quoteIfNeeded(p.Cluster.ID),
 		Facts:   facts(p),
-		Notices: notices(p, false),
+		Notices: notices(p),
 		Access:  accessTable(p),
 	}
 	if len(v.Notices) > 0 {
@@ -26,7 +26,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	}
 	v.Tables = append(v.Tables, planLogDirs(p)...)
 	if movesSomething(p) {
-		v.Brokers = brokers(p.Brokers)
+		v.Brokers = brokerTable(p.Brokers)
 	}
 	v.Tiles = planTiles(p)
 	return v.write(w, planData(p))
@@ -36,7 +36,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 func planTiles(p *plans.Plan) (tiles []fact) {
 	add := func(shown bool, label, text string) {
 		if shown {
-			tiles = append(tiles, fact{label, text})
+			tiles = append(tiles, fact{Label: label, Text: text})
 		}
 	}
 	s := p.Summary
@@ -52,18 +52,26 @@ func planTiles(p *plans.Plan) (tiles []fact) {
 func planData(p *plans.Plan) *pageData {
 	list := make([]pageBroker, len(p.Brokers))
 	for i, b := range p.Brokers {
-		list[i] = pageBroker{ID: b.ID, Rack: b.Rack, Before: loadOf(b.Before), Peak: loadOf(b.Peak), After: loadOf(b.After), Usage: usageOf(b.Before.Usage, b.After.Usage)}
+		list[i] = pageBroker{
+			ID:     b.ID,
+			Rack:   b.Rack,
+			Before: loadOf(b.Before),
+			Peak:   loadOf(b.Peak),
+			After:  loadOf(b.After),
+			Usage:  usageOf(b.Before.Usage, b.After.Usage),
+		}
 	}
 	d := newPageData("before", "after", list)
-	for _, c := range changes(p) {
+	for _, c := range sortedChanges(p) {
 		t := pageTopic{Name: oneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
 		for _, r := range c.Risks {
-			t.Notices = append(t.Notices, topicNotice{losesData(r.Code), r.Message})
+			t.Notices = append(t.Notices, topicNotice{Loss: isLossCode(r.Code), Text: r.Message})
 		}
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {
-				d.flow(a)
-				t.Partitions = append(t.Partitions, pagePartition{a.Partition, a.Before, a.After, d.word(assignmentWords(c, a))})
+				d.addAssignment(a)
+				words := d.intern(assignmentWords(c, a))
+				t.Partitions = append(t.Partitions, pagePartition{id: a.Partition, before: a.Before, after: a.After, words: words})
 			}
 		}
 		d.Topics = append(d.Topics, t)

@@ -15,8 +15,8 @@ import (
 	"ballast/plans"
 )
 
-// MarkdownLimit is how long a comment on GitHub can be, in characters. It is
-// applied to bytes, of which there are never fewer.
+// MarkdownLimit is how long a comment on GitHub can be, in characters. Comments are
+// measured in bytes, which is stricter.
 const MarkdownLimit = 65_536
 
 // How much a comment has before its details, which is about one screen.
@@ -36,19 +36,25 @@ const (
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
 	b.line("<!-- ballast-plan %s -->", p.Cluster.ID)
-	b.line("### %s: %s\n", firstWords(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), firstWords(title(p)))
+	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
 	b.review(p)
-	b.line("%s. Cluster %s as of %s.\n", firstWords(Summary(p)), firstWords(clusterWords(p.Cluster)), Moment(p.Cluster.TakenAt))
+	b.line("%s. Cluster %s as of %s.\n",
+		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), timestamp(p.Cluster.TakenAt))
 	revocations, grants := accessLists(p)
 	b.access("Revokes from", revocations)
-	list := notices(p, false)
+	list := notices(p)
 	b.notices(list)
 	b.access("Grants to", grants)
-	b.overview(groupBy(changes(p), kindOf))
+	b.overview(groupBy(sortedChanges(p), kindOf))
 	if words := outsideWords(p); words != "" {
 		b.line("%s\n", words)
 	}
-	foot := format(escapeMarkdown, "<sub>%s, plan %s, configuration %s of %s</sub>\n", []any{p.Tool, code(p.Digest), code(p.Config.Digest), firstWords(Options{}.list(p.Config.Files))})
+	foot := formatEscaped(escapeMarkdown, "<sub>%s, plan %s, configuration %s of %s</sub>\n", []any{
+		p.Tool,
+		code(p.Digest),
+		code(p.Config.Digest),
+		truncateMessage(Options{}.list(p.Config.Files)),
+	})
 	foot += age(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.folded {
 		rest := *p // without what is shown above
@@ -74,7 +80,7 @@ type markdown struct {
 
 // line writes a line, and escapes its arguments.
 func (b *markdown) line(layout string, args ...any) {
-	b.WriteString(format(escapeMarkdown, layout+"\n", args))
+	b.WriteString(formatEscaped(escapeMarkdown, layout+"\n", args))
 }
 
 // review writes what a pull request changes besides the cluster.
@@ -91,11 +97,11 @@ func (b *markdown) review(p *plans.Plan) {
 func (b *markdown) notices(list []config.Diagnostic) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
-			b.line("- **%s**", more(len(list)-i, "warning", "warnings")+" in the details")
+			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")
 			b.folded = true
 			break
 		}
-		b.line("- **%s:** %s", noticeWord(d), firstWords(d.Summary+at(d.File, d.Line)+". "+d.Detail))
+		b.line("- **%s:** %s", noticeWord(d), truncateMessage(d.Summary+sourceSuffix(d.File, d.Line)+". "+d.Detail))
 	}
 	if len(list) > 0 {
 		b.line("")
@@ -111,21 +117,21 @@ func (b *markdown) overview(groups [][]plans.Change) {
 	b.line("| | topics | change |\n|---|---|---|")
 	for i, g := range groups {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("|  | %s | in the details |", more(len(slices.Concat(groups[i:]...)), "topic", "topics"))
+			b.line("|  | %s | in the details |", more(len(slices.Concat(groups[i:]...)), "topic"))
 			break
 		}
-		names := runsOf(topicNames(g))
+		names := collapseSequences(topicNames(g))
 		for i := range names {
 			names[i] = string(code(shorten(names[i], 100)))
 		}
-		b.line("| %s | %s | %s |", verbs[g[0].Action], raw(Options{}.list(names)), firstWords(changeWords(g...)))
+		b.line("| %s | %s | %s |", verbs[g[0].Action], raw(Options{}.list(names)), truncateMessage(changeWords(g...)))
 	}
 	b.line("")
 }
 
-// firstWords returns the beginning of a message. It counts characters, not their width,
+// truncateMessage returns the beginning of a message. It counts characters, not their width,
 // which can be zero.
-func firstWords(message string) string {
+func truncateMessage(message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
 	if len(text) > markdownWords {
 		return string(text[:markdownWords-2]) + " …"
@@ -135,18 +141,18 @@ func firstWords(message string) string {
 
 var manyBackticks = regexp.MustCompile("`{20,}")
 
-// fenced returns text as a code block of at most so many bytes. The fence is longer
+// fenced returns text as a code block of about maxBytes at most. The fence is longer
 // than any in the text.
-func fenced(language, text string, most int) string {
+func fenced(language, text string, maxBytes int) string {
 	text = manyBackticks.ReplaceAllString(text, "``…") // or the fences alone could exceed the limit
 	fence := "```"
 	for strings.Contains(text, fence) {
 		fence += "`"
 	}
 	text = strings.TrimRight(text, "\n") + "\n"
-	if room := most - 2*len(fence); len(text) > room {
+	if available := maxBytes - 2*len(fence); len(text) > available {
 		const cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
-		text = text[:max(0, room-len(cut))]
+		text = text[:max(0, available-len(cut))]
 		text = text[:strings.LastIndexByte(text, '\n')+1] + cut
 	}
 	return fence + language + "\n" + text + fence + "\n"

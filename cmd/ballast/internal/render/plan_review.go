@@ -45,7 +45,11 @@ const maxDiffLine = 1000
 
 // blockDiff returns the lines of changed blocks. Each begins with "+", "-" or a space.
 func blockDiff(blocks []config.BlockChange) []string {
-	signs := map[diffmatchpatch.Operation]string{diffmatchpatch.DiffInsert: "+", diffmatchpatch.DiffDelete: "-", diffmatchpatch.DiffEqual: " "}
+	signs := map[diffmatchpatch.Operation]string{
+		diffmatchpatch.DiffInsert: "+",
+		diffmatchpatch.DiffDelete: "-",
+		diffmatchpatch.DiffEqual:  " ",
+	}
 	differ := diffmatchpatch.New()
 	var out []string
 	for _, b := range blocks {
@@ -71,14 +75,14 @@ func unreadEnvWords(p *plans.Plan) string {
 		if use.Name != "" {
 			name = fmt.Sprintf("%q", shorten(use.Name, 40))
 		}
-		calls = append(calls, "env("+name+")"+at(use.File, use.Line))
+		calls = append(calls, "env("+name+")"+sourceSuffix(use.File, use.Line))
 	}
 	return "The merge can see other values for " + phrase.List("%s", calls) + "."
 }
 
-// outsideWords says in one line what a plan leaves as it is, or returns "".
+// outsideWords says in one line what is outside the scope of a plan, or returns "".
 func outsideWords(p *plans.Plan) string {
-	found := amounts(amount{p.Outside.Drifted, "", "difference", "differences"}, amount{p.Outside.Errors, "", "error", "errors"})
+	found := nonEmpty(countIfAny("%s", p.Outside.Drifted, "difference"), countIfAny("%s", p.Outside.Errors, "error"))
 	if len(found) == 0 {
 		return ""
 	}
@@ -89,15 +93,15 @@ func outsideWords(p *plans.Plan) string {
 func (t *text) review(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		t.line("%s", t.paint(bold, "This changes how ballast works:"))
-		t.line("")
+		t.blank()
 		for _, line := range blockDiff(blocks) {
 			t.line("  %s", t.paint(map[byte]style{'+': green, '-': red, ' ': plain}[line[0]], line))
 		}
-		t.line("")
+		t.blank()
 	}
 	if words := unreadEnvWords(p); words != "" {
 		t.painted(plain, t.paint(yellow, "Not evaluated: "), "  ", words)
-		t.line("")
+		t.blank()
 	}
 }
 
@@ -134,6 +138,7 @@ func causeWords(p *plans.Plan) []string {
 	type cause struct{ verb, noun, name string }
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
 	requests := p.Requests()
+	drains := p.Drains()
 	var words []string
 	var causes []cause
 	for _, address := range slices.Sorted(maps.Keys(requests)) {
@@ -143,20 +148,21 @@ func causeWords(p *plans.Plan) []string {
 		case address == plans.BalanceAddress:
 			words = append(words, "balance the cluster")
 		case change != nil:
-			causes = append(causes, cause{topicVerbs[change.Action], noun, name})
-		case slices.Contains(p.Drains(), address):
-			causes = append(causes, cause{"drain", noun, name})
+			causes = append(causes, cause{verb: topicVerbs[change.Action], noun: noun, name: name})
+		case slices.Contains(drains, address):
+			causes = append(causes, cause{verb: "drain", noun: noun, name: name})
 		case isAccess:
-			if c := (cause{"change the access of", "principal", grantee.Principal}); !slices.Contains(causes, c) {
+			c := cause{verb: "change the access of", noun: "principal", name: grantee.Principal}
+			if !slices.Contains(causes, c) {
 				causes = append(causes, c)
 			}
 		default:
-			causes = append(causes, cause{"change", noun, name})
+			causes = append(causes, cause{verb: "change", noun: noun, name: name})
 		}
 	}
 	for _, d := range p.Diagnostics {
 		if d.Code == "no_longer_declared" && d.Topic != "" {
-			causes = append(causes, cause{"stop managing", "topic", d.Topic})
+			causes = append(causes, cause{verb: "stop managing", noun: "topic", name: d.Topic})
 		}
 	}
 	var groups []string

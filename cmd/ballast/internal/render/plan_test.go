@@ -236,7 +236,7 @@ func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 		all = append(all, config.Diagnostic{Severity: config.SeverityError, Code: "racks", Topic: name, Summary: name + " needs 3 racks", Detail: "Add racks."})
 	}
 	all = append(all, config.Diagnostic{Severity: config.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
-	got := Alike(all)
+	got := MergeSimilar(all)
 	if len(got) != 2 || got[0].Detail != "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)" || all[0].Detail != "Add racks." {
 		t.Errorf("got %v", got)
 	}

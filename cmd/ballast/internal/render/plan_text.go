@@ -16,7 +16,7 @@ import (
 // How much of a long plan is shown, unless Options.Full is set.
 const (
 	foldTopics     = 25 // topics in detail
-	foldAlike      = 3  // topics in detail that change alike, if there are more than foldTopics
+	foldSimilar    = 3  // topics in detail that change alike, if there are more than foldTopics
 	foldKinds      = 50 // kinds of change of further topics
 	foldNames      = 10 // names in a sentence or a cell
 	foldPartitions = 12 // partitions of a topic
@@ -29,31 +29,27 @@ const (
 func Text(w io.Writer, p *plans.Plan, o Options) error {
 	return write(w, o, func(t *text) {
 		t.review(p)
-		list := changes(p)
-		n := 0
-		for n < len(list) && deletesData(list[n]) {
-			n++
+		list := sortedChanges(p)
+		destructive := 0 // these come first
+		for destructive < len(list) && deletesData(list[destructive]) {
+			destructive++
 		}
 		if !o.Quiet && len(list)+len(p.Access) > 0 {
-			t.line("Plan for cluster %s as of %s", clusterWords(p.Cluster), Moment(p.Cluster.TakenAt))
-			t.line("")
+			t.line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
+			t.blank()
 		}
 		t.revocations(p)
-		if n > 0 {
-			t.line("%s", t.paint(alarm, "This plan deletes data:"))
-			t.line("")
+		if destructive > 0 {
+			t.line("%s", t.paint(boldRed, "This plan deletes data:"))
+			t.blank()
 		}
-		for _, c := range list[:n] {
+		for _, c := range list[:destructive] {
 			t.change(c)
 		}
-		for _, d := range notices(p, o.Full) {
-			if !losesData(d.Code) && !(o.ErrorsElsewhere && d.Severity == config.SeverityError) {
-				t.notice(d)
-			}
-		}
+		t.planNotices(p)
 		if !o.Quiet {
 			t.grants(p)
-			t.changes(list[n:])
+			t.changes(list[destructive:])
 			t.inFlight(p.InFlight)
 			t.brokers(p)
 			t.tables(planLogDirs(p))
@@ -70,33 +66,22 @@ func Text(w io.Writer, p *plans.Plan, o Options) error {
 	})
 }
 
-// notice writes an error or a warning with its place and what to do.
-func (t *text) notice(d config.Diagnostic) {
-	colour := yellow
-	if d.Severity == config.SeverityError {
-		colour = red
+// planNotices writes the errors and warnings. A loss of data is shown with its change instead.
+func (t *text) planNotices(p *plans.Plan) {
+	list := allNotices(p)
+	if !t.Full {
+		list = MergeSimilar(list)
 	}
-	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+at(d.File, d.Line))
-	if d.Code == codeUnfinished {
-		for line := range strings.SplitSeq(d.Detail, "\n") {
-			t.advice("  ", line)
+	for _, d := range list {
+		printedByCaller := t.ErrorsElsewhere && d.Severity == config.SeverityError
+		if !isLossCode(d.Code) && !printedByCaller {
+			t.notice(d)
 		}
-	} else if d.Detail != "" {
-		t.wrapped("  ", d.Detail)
 	}
-	t.line("")
 }
 
-// at returns a place in the configuration, to follow what it is about.
-func at(file string, line int) string {
-	if file == "" {
-		return ""
-	}
-	return fmt.Sprintf(" (%s:%d)", file, line)
-}
-
-// changes writes changes in detail until there are too many, then those alike
-// in one. New topics are the first to be folded: they put nothing at risk.
+// changes writes changes in detail until there are too many, and then one entry for each
+// kind. New topics are the first to be folded: they put nothing at risk.
 func (t *text) changes(list []plans.Change) {
 	var rest []plans.Change
 	alike := map[string]int{}
@@ -104,7 +89,7 @@ func (t *text) changes(list []plans.Change) {
 	for _, c := range list {
 		kind := kindOf(c)
 		alike[kind]++
-		isExample := alike[kind] <= foldAlike && shown < foldTopics
+		isExample := alike[kind] <= foldSimilar && shown < foldTopics
 		fits := len(list) <= foldTopics || isExample
 		if t.Full || (fits && c.Action == plans.Update) {
 			shown++
@@ -116,16 +101,16 @@ func (t *text) changes(list []plans.Change) {
 	groups := groupBy(rest, kindOf)
 	for i, g := range groups {
 		if i == foldKinds {
-			t.folded("  ", len(slices.Concat(groups[i:]...)), "topic", "topics")
-			t.line("")
+			t.folded("  ", len(slices.Concat(groups[i:]...)), "topic")
+			t.blank()
 			return
 		}
 		t.heading("", g...)
 		t.wrapped("      ", changeWords(g...))
 		if len(g) > 1 {
-			t.wrapped("      ", t.list(runsOf(topicNames(g))))
+			t.wrapped("      ", t.list(collapseSequences(topicNames(g))))
 		}
-		t.line("")
+		t.blank()
 	}
 }
 
@@ -143,47 +128,48 @@ func (t *text) heading(place string, alike ...plans.Change) {
 func (t *text) change(c plans.Change) {
 	place := ""
 	if c.Source != nil {
-		place = at(c.Source.File, c.Source.Line)
+		place = sourceSuffix(c.Source.File, c.Source.Line)
 	}
 	t.heading(place, c)
 	for _, r := range c.Risks {
-		if losesData(r.Code) {
+		if isLossCode(r.Code) {
 			first, rest, _ := strings.Cut(r.Message, ". ")
-			t.painted(alarm, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
+			t.painted(boldRed, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
 		}
 	}
 	if c.Action == plans.Delete {
 		t.wrapped("      ", changeWords(c))
-		t.line("")
+		t.blank()
 		return
 	}
-	values := table{Columns: []column{{Left: true}, {Left: true}}}
+	values := newTable(left(""), left(""))
 	for _, s := range settings(c) {
 		values.add(s[0], s[1])
 	}
 	t.table("      ", values)
 	t.assignments(c)
-	t.line("")
+	t.blank()
 }
 
 func (t *text) assignments(c plans.Change) {
-	n := t.fold(len(c.Assignments), foldPartitions)
+	n := t.shownCount(len(c.Assignments), foldPartitions)
 	before := make([]raw, n)
 	longest := 0
 	for i, a := range c.Assignments[:n] {
 		before[i] = t.replicas(a.Before, a.After, "-", red)
 		longest = max(longest, width(string(before[i])))
 	}
-	rows := table{Columns: []column{{}, {Left: true}, {Left: true}}}
+	rows := newTable(right(""), left(""), left(""))
 	for i, a := range c.Assignments[:n] {
 		lists := "new " + t.replicas(a.After, nil, "", plain)
 		if len(a.Before) > 0 {
-			lists = before[i] + raw(strings.Repeat(" ", longest-width(string(before[i])))) + " -> " + t.replicas(a.After, a.Before, "+", green)
+			padding := strings.Repeat(" ", longest-width(string(before[i])))
+			lists = before[i] + raw(padding) + " -> " + t.replicas(a.After, a.Before, "+", green)
 		}
 		rows.add(a.Partition, lists, t.paint(dim, assignmentWords(c, a)))
 	}
 	t.table("      ", rows)
-	t.folded("      ", len(c.Assignments)-n, "partition", "partitions")
+	t.folded("      ", len(c.Assignments)-n, "partition")
 }
 
 // replicas writes a list with a sign before each broker that the other lacks.
@@ -203,12 +189,12 @@ func (t *text) inFlight(moves []plans.InFlight) {
 		return
 	}
 	t.line("Moves already in progress:")
-	n := t.fold(len(moves), foldItems)
+	n := t.shownCount(len(moves), foldItems)
 	for _, m := range moves[:n] {
-		t.line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), moveChange(m.Adding, m.Removing), By(m.Ours))
+		t.line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), moveChange(m.Adding, m.Removing), Initiator(m.Ours))
 	}
-	t.folded("  ", len(moves)-n, "move", "moves")
-	t.line("")
+	t.folded("  ", len(moves)-n, "move")
+	t.blank()
 }
 
 func (t *text) facts(list []fact) {
@@ -216,6 +202,6 @@ func (t *text) facts(list []fact) {
 		t.wrapped(fmt.Sprintf("%-10s", f.Label+":"), f.Text)
 	}
 	if len(list) > 0 {
-		t.line("")
+		t.blank()
 	}
 }

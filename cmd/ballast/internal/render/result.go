@@ -2,7 +2,6 @@ package render
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -14,53 +13,50 @@ import (
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
-	"ballast/state"
 )
 
 // Result writes how a run of apply ended. If it stopped early, that is what is left,
 // what continues, and what to type next.
 func Result(w io.Writer, r apply.Result, o Options) error {
 	return write(w, o, func(t *text) {
+		done := nonEmpty(countWords(r.Counts), countIfAny("%s moved between log dirs", r.Applied[plans.MoveLogDir], "replica"))
 		switch {
 		case r.Exit != apply.ExitDone:
 			t.stopped(r)
-		case counts(r.Counts) == "" && len(r.Applied) == 0:
-			t.line("%s", t.paint(green, "Nothing to do."))
-		case r.Applied[plans.MoveLogDir] > 0:
-			moved := phrase.Count(r.Applied[plans.MoveLogDir], "replica") + " moved between log dirs"
-			t.painted(green, "", "", "Done in "+elapsed(r.Elapsed)+": "+strings.TrimPrefix(counts(r.Counts)+", "+moved, ", ")+".")
-		case counts(r.Counts) == "":
-			t.line("%s", t.paint(green, "Done."))
+		case len(done) > 0:
+			t.paragraph(green, "Done in "+elapsed(r.Elapsed)+": "+strings.Join(done, ", ")+".")
+		case len(r.Applied) > 0:
+			t.paragraph(green, "Done.")
 		default:
-			t.painted(green, "", "", "Done in "+elapsed(r.Elapsed)+": "+counts(r.Counts)+".")
+			t.paragraph(green, "Nothing to do.")
 		}
-		if already := counts(r.Already); already != "" {
+		if already := countWords(r.Already); already != "" {
 			t.wrapped("", "Already as planned: "+already+".")
 		}
 	})
 }
 
-// counts says what was done, or "" if that is nothing.
-func counts(s plans.Summary) string {
+// countWords says what was done, or "" if that is nothing.
+func countWords(s plans.Summary) string {
 	size := ""
 	if s.BytesToCopy > 0 {
 		size = " (" + phrase.Bytes(s.BytesToCopy) + ")"
 	}
-	return strings.Join(amounts(
-		amount{s.TopicsCreate, "", "topic created", "topics created"},
-		amount{s.TopicsUpdate, "", "topic changed", "topics changed"},
-		amount{s.TopicsDelete, "", "topic deleted", "topics deleted"},
-		amount{s.ReplicasAdded, "", "replica copied" + size, "replicas copied" + size},
-		amount{s.ReplicasRemoved, "", "replica removed", "replicas removed"},
-		amount{s.PartitionsAdded, "", "partition added", "partitions added"},
-		amount{s.LeadersMoved, "", "leader moved", "leaders moved"},
-		amount{s.ConfigsChanged, "", "config changed", "configs changed"},
+	return strings.Join(nonEmpty(
+		countIfAny("%s created", s.TopicsCreate, "topic"),
+		countIfAny("%s changed", s.TopicsUpdate, "topic"),
+		countIfAny("%s deleted", s.TopicsDelete, "topic"),
+		countIfAny("%s copied"+size, s.ReplicasAdded, "replica"),
+		countIfAny("%s removed", s.ReplicasRemoved, "replica"),
+		countIfAny("%s added", s.PartitionsAdded, "partition"),
+		countIfAny("%s moved", s.LeadersMoved, "leader"),
+		countIfAny("%s changed", s.ConfigsChanged, "config"),
 	), ", ")
 }
 
 func (t *text) stopped(r apply.Result) {
-	t.painted(red, "", "", "Stopped: "+r.Reason)
-	if done := counts(r.Counts); done != "" {
+	t.paragraph(red, "Stopped: "+r.Reason)
+	if done := countWords(r.Counts); done != "" {
 		t.wrapped("  ", "Done so far, in "+elapsed(r.Elapsed)+": "+done+".")
 	}
 	if r.Moves.All > 0 {
@@ -78,25 +74,26 @@ func (t *text) stopped(r apply.Result) {
 		t.line("  Blocked by:")
 	}
 	t.holds("    ", r.Holds)
-	if n := t.fold(len(r.InFlight), foldItems); n > 0 {
+	if n := t.shownCount(len(r.InFlight), foldItems); n > 0 {
 		t.line("  Moves that continue:")
 		for _, m := range r.InFlight[:n] {
 			t.line("    %s", MoveWords(m))
 		}
-		t.folded("    ", len(r.InFlight)-n, "move", "moves")
+		t.folded("    ", len(r.InFlight)-n, "move")
 	}
 	if len(r.LogDirMoves) > 0 {
-		t.wrapped("  ", "Moves between log dirs that continue: "+phrase.Fold(r.LogDirMoves, t.fold(len(r.LogDirMoves), foldAlike), LogDirMoveWords))
+		moves := phrase.Fold(r.LogDirMoves, t.shownCount(len(r.LogDirMoves), foldSimilar), LogDirMoveWords)
+		t.wrapped("  ", "Moves between log dirs that continue: "+moves)
 	}
 	if n := len(r.Throttles); n > 0 {
 		t.line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle value stays", "throttle values stay"))
 	}
 	t.heldMinISR(r.HeldMinISR)
-	t.left("Not started", r.Left, shown)
-	t.left("Postponed", r.Deferred, shown)
-	t.left("Failed", r.Failed, shown)
+	t.undone("Not started", r.Left, shown)
+	t.undone("Postponed", r.Deferred, shown)
+	t.undone("Failed", r.Failed, shown)
 	if r.CanResume || r.CanCancel {
-		t.line("")
+		t.blank()
 	}
 	if r.CanResume {
 		t.advice("", "To continue:         ballast apply -resume")
@@ -108,33 +105,34 @@ func (t *text) stopped(r apply.Result) {
 
 // heldMinISR writes the topics whose min.insync.replicas is still lowered.
 func (t *text) heldMinISR(holds []apply.HeldMinISR) {
-	n := t.fold(len(holds), foldItems)
+	n := t.shownCount(len(holds), foldItems)
 	for _, h := range holds[:n] {
 		why := ""
 		if h.Why != "" {
 			why = " (" + h.Why + ")"
 		}
-		t.wrapped("  ", fmt.Sprintf("min.insync.replicas of topic %q stays lowered%s. The next run restores it. To do that by hand, once all replicas are in sync:", h.Topic, why))
+		t.wrapped("  ", fmt.Sprintf("min.insync.replicas of topic %q stays lowered%s. "+
+			"The next run restores it. To do that by hand, once all replicas are in sync:", h.Topic, why))
 		t.advice("    ", h.Undo)
 	}
-	t.folded("  ", len(holds)-n, "topic", "topics")
+	t.folded("  ", len(holds)-n, "topic")
 }
 
-// left writes parts of a plan that were not done, and why, unless that is already shown.
-func (t *text) left(title string, items []apply.Left, shown map[string]bool) {
+// undone writes parts of a plan that were not done, and why, unless that is already shown.
+func (t *text) undone(title string, items []apply.Left, shown map[string]bool) {
 	if len(items) == 0 {
 		return
 	}
 	t.line("  %s:", title)
-	n := t.fold(len(items), foldItems)
+	n := t.shownCount(len(items), foldItems)
 	for _, l := range items[:n] {
-		line := t.leftWords(l)
+		line := t.undoneWords(l)
 		if l.Why != "" && !shown[l.Why] {
 			line += ": " + l.Why
 		}
 		t.wrapped("    - ", line)
 	}
-	t.folded("    ", len(items)-n, "item", "items")
+	t.folded("    ", len(items)-n, "item")
 }
 
 // stepVerbs say what a step does.
@@ -151,7 +149,7 @@ var stepVerbs = map[plans.Kind]string{
 	plans.DeleteTopic:   "delete",
 }
 
-func (t *text) leftWords(l apply.Left) string {
+func (t *text) undoneWords(l apply.Left) string {
 	names := make([]string, len(l.Partitions))
 	for i, p := range l.Partitions {
 		names[i] = partitionName(l.Topic, p)
@@ -166,48 +164,6 @@ func (t *text) leftWords(l apply.Left) string {
 	return strings.TrimSpace(stepVerbs[l.Kind] + " " + what)
 }
 
-// partitionName names a partition as Kafka does: orders-0.
-func partitionName(topic string, partition int32) string {
-	return word(fmt.Sprintf("%s-%d", topic, partition))
-}
-
-func partitionNames(list []state.TopicPartition) []string {
-	names := make([]string, len(list))
-	for i, tp := range list {
-		names[i] = word(tp.String())
-	}
-	return names
-}
-
-// MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
-func MoveWords(m state.OngoingReassignment) string {
-	return partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
-}
-
-func moveChange(adding, removing []state.BrokerID) string {
-	var parts []string
-	if len(adding) > 0 {
-		parts = append(parts, "adds "+brokerNames(adding))
-	}
-	if len(removing) > 0 {
-		parts = append(parts, "removes "+brokerNames(removing))
-	}
-	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
-}
-
-// brokerNames returns "broker 1" or "brokers 1, 2".
-func brokerNames(ids []state.BrokerID) string {
-	return english.PluralWord(len(ids), "broker", "") + " " + phrase.List("%d", ids)
-}
-
-// By names who started a move or set a throttle.
-func By(ours bool) string {
-	if ours {
-		return "ballast"
-	}
-	return "another tool"
-}
-
 // CancelResult writes which moves were cancelled, and which were not.
 func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 	return write(w, o, func(t *text) {
@@ -215,18 +171,22 @@ func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 		if len(r.Canceled) > 0 {
 			names = " (" + t.list(partitionNames(r.Canceled)) + ")"
 		}
-		t.wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.", phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
+		t.wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.",
+			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
 		if n := len(r.Throttles); n > 0 {
-			t.wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+", because a move continues or a broker is down. Run `ballast cancel` again afterwards.")
+			t.wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
+				", because a move continues or a broker is down. Run `ballast cancel` again afterwards.")
 		}
 		if n := len(r.Others); n > 0 {
-			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+". To cancel them, too: ballast cancel -all")
+			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+". "+
+				"To cancel them, too: ballast cancel -all")
 		}
 		if n := len(r.Unordered); n > 0 {
-			t.wrapped("", english.Plural(n, "partition can have", "partitions can have")+" another preferred leader than before, because another tool started the move.")
+			t.wrapped("", english.Plural(n, "partition can have", "partitions can have")+
+				" another preferred leader than before, because another tool started the move.")
 		}
 		t.heldMinISR(r.HeldMinISR)
-		t.left("Not cancelled", r.Refused, nil)
+		t.undone("Not cancelled", r.Refused, nil)
 		t.reason(r.Reason)
 	})
 }
@@ -235,7 +195,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 func ElectResult(w io.Writer, r apply.ElectResult, o Options) error {
 	return write(w, o, func(t *text) {
 		t.line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
-		t.left("Not elected", r.Left, nil)
+		t.undone("Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
 			t.wrapped("", "Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again.")
 		}
@@ -245,7 +205,7 @@ func ElectResult(w io.Writer, r apply.ElectResult, o Options) error {
 
 func (t *text) reason(reason string) {
 	if reason != "" {
-		t.painted(red, "", "", "Stopped: "+reason)
+		t.paragraph(red, "Stopped: "+reason)
 	}
 }
 
@@ -264,7 +224,8 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o Options)
 	var b, result bytes.Buffer
 	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
 	if p != nil && p.Cluster.ID != "" {
-		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n", code(p.Digest), escapeMarkdown(p.Cluster.Name), escapeMarkdown(p.Cluster.ID), escapeMarkdown(Changes(p)))
+		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n",
+			code(p.Digest), escapeMarkdown(p.Cluster.Name), escapeMarkdown(p.Cluster.ID), escapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
 		result.WriteString(config.Safe(failed.Error()) + "\n\n")

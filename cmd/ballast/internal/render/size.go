@@ -21,7 +21,7 @@ func Size(w io.Writer, r *sizing.Report, o Options) error {
 		}
 		t.line("Topic %s at %s/s%s, %s, on %s%s", strconv.Quote(r.Topic), phrase.Bytes(r.Demand), growth,
 			phrase.Count(r.RF, "replica"), phrase.Count(r.Brokers, "broker"), inRacks(r.Racks))
-		t.line("")
+		t.blank()
 		t.needs(r)
 		t.limits(r)
 		for _, c := range r.Checks {
@@ -30,7 +30,7 @@ func Size(w io.Writer, r *sizing.Report, o Options) error {
 			}
 		}
 		t.sizeNotes(r)
-		t.line("")
+		t.blank()
 		t.w.WriteString(r.HCL)
 	})
 }
@@ -46,10 +46,12 @@ func (t *text) sizeNotes(r *sizing.Report) {
 		}
 	}
 	if r.Existing > 0 && r.Partitions > r.Existing {
-		t.wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.", phrase.Count(r.Existing, "partition")))
+		t.wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
+			phrase.Count(r.Existing, "partition")))
 	}
 	if len(r.Needs) > 1 && r.Needs[1].Code == "consumers" {
-		t.wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.", phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
+		t.wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
+			phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
 	}
 }
 
@@ -68,18 +70,18 @@ var needWords = map[string]string{
 }
 
 func (t *text) needs(r *sizing.Report) {
-	tbl := table{Columns: []column{{Head: "partitions needed for", Left: true}, {Head: "at least"}}}
+	rows := newTable(left("partitions needed for"), right("at least"))
 	for _, n := range r.Needs {
 		words := needWords[n.Code]
 		if strings.Contains(words, "%s") {
 			words = fmt.Sprintf(words, phrase.Bytes(n.Rate))
 		}
-		tbl.add(words, strconv.Itoa(n.Partitions))
+		rows.add(words, strconv.Itoa(n.Partitions))
 	}
-	t.table("  ", tbl)
-	t.line("")
+	t.table("  ", rows)
+	t.blank()
 	t.line("%s", t.paint(bold, phrase.Count(r.Partitions, "partition")+multipleWords(r)))
-	t.line("")
+	t.blank()
 }
 
 // multipleWords explains the number of partitions.
@@ -100,26 +102,47 @@ func multipleWords(r *sizing.Report) string {
 
 // sizeChecks name what is checked, and what helps if a limit is exceeded.
 var sizeChecks = map[string]struct{ name, remedy string }{
-	"replication_factor": {"replicas of a partition", "Use fewer replicas or more brokers."},
-	"replicas":           {"replicas per broker", "Use more brokers, or faster clients that need fewer partitions. -max-replicas changes the limit."},
-	"network_in":         {"network into a broker", "Use more brokers or fewer replicas."},
-	"network_out":        {"network out of a broker", "Use more brokers or fewer consumer groups, or let consumers fetch from followers."},
-	"disk":               {"space on a log dir", "Use a shorter -retention, more brokers or larger log dirs."},
-	"consumers":          {"read by one member", "Use more or faster members."},
-	"request":            {"partitions in one request", "Create the topic with fewer partitions and add the others in steps."},
+	"replication_factor": {
+		name:   "replicas of a partition",
+		remedy: "Use fewer replicas or more brokers.",
+	},
+	"replicas": {
+		name:   "replicas per broker",
+		remedy: "Use more brokers, or faster clients that need fewer partitions. -max-replicas changes the limit.",
+	},
+	"network_in": {
+		name:   "network into a broker",
+		remedy: "Use more brokers or fewer replicas.",
+	},
+	"network_out": {
+		name:   "network out of a broker",
+		remedy: "Use more brokers or fewer consumer groups, or let consumers fetch from followers.",
+	},
+	"disk": {
+		name:   "space on a log dir",
+		remedy: "Use a shorter -retention, more brokers or larger log dirs.",
+	},
+	"consumers": {
+		name:   "read by one member",
+		remedy: "Use more or faster members.",
+	},
+	"request": {
+		name:   "partitions in one request",
+		remedy: "Create the topic with fewer partitions and add the others in steps.",
+	},
 }
 
 func (t *text) limits(r *sizing.Report) {
-	tbl := table{Columns: []column{
-		{Head: "check", Left: true}, {Head: "all alive"}, {Head: "limit"}, {Head: "one dead"}, {Head: "limit"}, {Head: "verdict", Left: true}, {Head: "worst on", Left: true, Drop: 1},
-	}}
+	rows := newTable(
+		left("check"), right("all alive"), right("limit"), right("one dead"), right("limit"), left("verdict"), left("worst on").optional(1),
+	)
 	for _, c := range r.Checks {
 		alive, limit := measureCells(c.Alive, c.Unit)
 		dead, deadLimit := measureCells(c.Dead, c.Unit)
-		tbl.add(sizeChecks[c.Code].name, alive, limit, dead, deadLimit, strings.ToUpper(verdictWord(c.Verdict)), worstOn(c))
+		rows.add(sizeChecks[c.Code].name, alive, limit, dead, deadLimit, strings.ToUpper(verdictWord(c.Verdict)), worstOn(c))
 	}
-	t.table("  ", tbl)
-	t.line("")
+	t.table("  ", rows)
+	t.blank()
 }
 
 func verdictWord(v sizing.Verdict) string {
@@ -141,7 +164,7 @@ func inUnit(n int64, unit sizing.Unit) string {
 	case sizing.Bytes:
 		return phrase.Bytes(n)
 	case sizing.BytesPerSecond:
-		return phrase.Bytes(n) + "/s"
+		return perSecond(n)
 	default:
 		return humanize.Comma(n)
 	}
@@ -162,16 +185,17 @@ func worstOn(c sizing.Check) string {
 func BrokenLimits(r *sizing.Report) string {
 	var lines []string
 	for _, c := range r.Checks {
-		m := c.Alive
-		when := ""
 		if c.Verdict != sizing.Broken {
 			continue
 		}
+		m := c.Alive
+		when := ""
 		if m == nil || m.Value <= m.Limit {
 			m = c.Dead
 			when = fmt.Sprintf(" with broker %d dead", *c.Dead.Failed)
 		}
-		lines = append(lines, fmt.Sprintf("%s%s: %s, but the limit is %s. %s", sizeChecks[c.Code].name, when, inUnit(m.Value, c.Unit), inUnit(m.Limit, c.Unit), sizeChecks[c.Code].remedy))
+		lines = append(lines, fmt.Sprintf("%s%s: %s, but the limit is %s. %s",
+			sizeChecks[c.Code].name, when, inUnit(m.Value, c.Unit), inUnit(m.Limit, c.Unit), sizeChecks[c.Code].remedy))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -20,8 +20,8 @@ import (
 // Status writes the state of a live cluster for a terminal: problems first.
 func Status(w io.Writer, d *apply.Report, o Options) error {
 	return write(w, o, func(t *text) {
-		t.line("Cluster %s at %s", word(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
-		t.line("")
+		t.line("Cluster %s at %s", quoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
+		t.blank()
 		for _, n := range statusNotices(d, o) {
 			t.notice(n)
 		}
@@ -32,7 +32,7 @@ func Status(w io.Writer, d *apply.Report, o Options) error {
 		t.tables(heavyPartitions(d))
 		if words := applyWords(d); words != "" { // last, so that -watch keeps it on the screen
 			t.wrapped("", words)
-			t.line("")
+			t.blank()
 		}
 		line := "Status:"
 		for _, f := range statusFacts(d) {
@@ -42,8 +42,7 @@ func Status(w io.Writer, d *apply.Report, o Options) error {
 	})
 }
 
-// statusNotices returns what an operator should know first. The text lists
-// partitions, as many as it shows.
+// statusNotices returns what an operator should know first.
 func statusNotices(d *apply.Report, o Options) []config.Diagnostic {
 	var down []state.BrokerID
 	for _, b := range d.Brokers {
@@ -51,7 +50,13 @@ func statusNotices(d *apply.Report, o Options) []config.Diagnostic {
 			down = append(down, b.ID)
 		}
 	}
-	return slices.Concat(downNotices(down), logDirNotices(d, o), partitionNotices(d, o), journalNotices(d, o), unreadNotices(d.Unread, down, o))
+	return slices.Concat(
+		downNotices(down),
+		logDirNotices(d, o),
+		partitionNotices(d, o),
+		journalNotices(d, o),
+		unreadNotices(d.Unread, down, o),
+	)
 }
 
 func newNotice(severity config.Severity, summary string, detail ...string) config.Diagnostic {
@@ -70,21 +75,17 @@ func downNotices(down []state.BrokerID) []config.Diagnostic {
 }
 
 func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
-	for _, h := range []struct {
-		severity  config.Severity
-		one, many string
-		list      []state.TopicPartition
-	}{
-		{config.SeverityError, "partition has no leader", "partitions have no leader", d.Offline},
-		{config.SeverityError, "partition is below min.insync.replicas", "partitions are below min.insync.replicas", d.UnderMinISR},
-		{config.SeverityWarning, "partition is one failure from min.insync.replicas", "partitions are one failure from min.insync.replicas", d.AtMinISR},
-		{config.SeverityWarning, "partition is under-replicated", "partitions are under-replicated", d.UnderReplicated},
-		{config.SeverityWarning, "partition is not led by its preferred leader", "partitions are not led by their preferred leaders", d.NotPreferred},
-	} {
-		if n := len(h.list); n > 0 {
-			out = append(out, newNotice(h.severity, english.Plural(n, h.one, h.many), o.list(partitionNames(h.list))))
+	add := func(severity config.Severity, list []state.TopicPartition, one, many string) {
+		if n := len(list); n > 0 {
+			summary := phrase.Count(n, "partition") + " " + english.PluralWord(n, one, many)
+			out = append(out, newNotice(severity, summary, o.list(partitionNames(list))))
 		}
 	}
+	add(config.SeverityError, d.Offline, "has no leader", "have no leader")
+	add(config.SeverityError, d.UnderMinISR, "is below min.insync.replicas", "are below min.insync.replicas")
+	add(config.SeverityWarning, d.AtMinISR, "is one failure from min.insync.replicas", "are one failure from min.insync.replicas")
+	add(config.SeverityWarning, d.UnderReplicated, "is under-replicated", "are under-replicated")
+	add(config.SeverityWarning, d.NotPreferred, "is not led by its preferred leader", "are not led by their preferred leaders")
 	return out
 }
 
@@ -103,7 +104,8 @@ func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 		out = append(out, stopped)
 	}
 	if n := len(d.HeldMinISR); n > 0 {
-		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy", o.list(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")
+		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",
+			o.list(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")
 	}
 	if d.JournalError != "" {
 		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)
@@ -119,7 +121,7 @@ func unreadNotices(all []apply.Unread, down []state.BrokerID, o Options) (out []
 		return err == nil && slices.Contains(down, state.BrokerID(id))
 	})
 	for _, same := range groupBy(unexpected, func(u apply.Unread) string { return u.What + u.Reason }) {
-		parts := phrase.Fold(same, o.fold(len(same), 1), func(u apply.Unread) string { return Unread(state.Unread(u)) })
+		parts := phrase.Fold(same, o.shownCount(len(same), 1), func(u apply.Unread) string { return Unread(state.Unread(u)) })
 		out = append(out, config.Diagnostic{Severity: config.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
 	return out
@@ -137,26 +139,20 @@ func applyWords(d *apply.Report) string {
 			line += fmt.Sprintf(", %s of %s (%d %%)", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), 100*p.BytesDone/p.Bytes)
 		}
 		if p.Rate != nil && d.Holder != nil {
-			line += ", " + secondsLeft(p.Left) + " left at the present " + rate(p.Rate)
+			line += ", " + secondsLeft(p.Left) + " left at the present " + measuredRate(p.Rate)
 		}
 		lines = append(lines, line+".")
 	}
 	return strings.Join(lines, "\n")
 }
 
-// titledTable is a table with a heading.
-type titledTable struct {
-	Title string
-	Table table
-}
-
-// heavyPartitions returns the largest and the busiest partitions, as far as they are known.
+// heavyPartitions returns the largest and the busiest partitions, if they are known.
 func heavyPartitions(d *apply.Report) (out []titledTable) {
 	if len(d.Largest) > 0 {
-		out = append(out, titledTable{"Largest partitions", partitionLoads(d.Largest)})
+		out = append(out, titledTable{Title: "Largest partitions", Table: partitionLoads(d.Largest)})
 	}
 	if len(d.Busiest) > 0 {
-		out = append(out, titledTable{"Busiest partitions", partitionLoads(d.Busiest)})
+		out = append(out, titledTable{Title: "Busiest partitions", Table: partitionLoads(d.Busiest)})
 	}
 	return out
 }
@@ -167,15 +163,15 @@ func partitionLoads(list []apply.PartitionLoad) (t table) {
 		if rate == nil {
 			return "unknown"
 		}
-		return approximately(p.Approximate) + phrase.Bytes(*rate) + "/s"
+		return approximately(p.Approximate) + perSecond(*rate)
 	}
-	addColumn(&t, list, column{Head: "partition", Left: true}, func(p row) any { return partitionName(p.Topic, p.Partition) })
-	addColumn(&t, list, column{Head: "size"}, func(p row) any { return sizeWords(p.Bytes) })
+	addColumn(&t, list, left("partition"), func(p row) any { return partitionName(p.Topic, p.Partition) })
+	addColumn(&t, list, right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
-		addColumn(&t, list, column{Head: "writes"}, func(p row) any { return rateWords(p, p.WriteRate) })
-		addColumn(&t, list, column{Head: "reads"}, func(p row) any { return rateWords(p, p.ReadRate) })
+		addColumn(&t, list, right("writes"), func(p row) any { return rateWords(p, p.WriteRate) })
+		addColumn(&t, list, right("reads"), func(p row) any { return rateWords(p, p.ReadRate) })
 	}
-	addColumn(&t, list, column{Head: "leader", Drop: 1}, func(p row) any { return leader(p.Leader) })
+	addColumn(&t, list, right("leader").optional(1), func(p row) any { return leaderName(p.Leader) })
 	return t
 }
 
@@ -187,7 +183,11 @@ func statusFacts(d *apply.Report) []fact {
 			alive++
 		}
 	}
-	return []fact{{"alive", phrase.Count(alive, "broker")}, {"in progress", phrase.Count(len(d.Moves)+len(d.LogDirMoves), "move")}, {"set", phrase.Count(len(d.Throttles), "throttle")}}
+	return []fact{
+		{Label: "alive", Text: phrase.Count(alive, "broker")},
+		{Label: "in progress", Text: phrase.Count(len(d.Moves)+len(d.LogDirMoves), "move")},
+		{Label: "set", Text: phrase.Count(len(d.Throttles), "throttle")},
+	}
 }
 
 // moves writes the moves in progress, with a row for each copy.
@@ -196,31 +196,31 @@ func (t *text) moves(moves []apply.MoveStatus) {
 		return
 	}
 	t.line("Moves in progress:")
-	x := table{Columns: []column{
-		{Head: "partition", Left: true},
-		{Head: "change", Left: true, Drop: 3},
-		{Head: "copied to"},
-		{Head: "copied", Left: true},
-		{Head: "rate", Drop: 2},
-		{Head: "left"},
-		{Head: "started by", Left: true, Drop: 1},
-	}}
-	n := t.fold(len(moves), foldItems)
+	rows := newTable(
+		left("partition"),
+		left("change").optional(3),
+		right("copied to"),
+		left("copied"),
+		right("rate").optional(2),
+		right("left"),
+		left("started by").optional(1),
+	)
+	n := t.shownCount(len(moves), foldItems)
 	for _, m := range moves[:n] {
 		name := partitionName(m.Topic, m.Partition)
 		change := moveChange(m.Adding, m.Removing)
 		for _, c := range m.Copies {
-			x.add(name, change, int32(c.Broker), copied(c), rate(c.Rate), secondsLeft(c.Left), By(m.Ours))
+			rows.add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
 			name = ""
 			change = ""
 		}
 		if len(m.Copies) == 0 {
-			x.add(name, change, "", "", "", "", By(m.Ours))
+			rows.add(name, change, "", "", "", "", Initiator(m.Ours))
 		}
 	}
-	t.table("  ", x)
-	t.folded("  ", len(moves)-n, "move", "moves")
-	t.line("")
+	t.table("  ", rows)
+	t.folded("  ", len(moves)-n, "move")
+	t.blank()
 }
 
 func copied(c apply.CopyStatus) string {
@@ -235,11 +235,11 @@ func copied(c apply.CopyStatus) string {
 	return phrase.Bytes(*c.Bytes) + " of " + phrase.Bytes(*c.Of)
 }
 
-func rate(bytes *float64) string {
+func measuredRate(bytes *float64) string {
 	if bytes == nil {
 		return ""
 	}
-	return phrase.Bytes(int64(*bytes)) + "/s"
+	return perSecond(int64(*bytes))
 }
 
 func secondsLeft(seconds *float64) string {
@@ -247,92 +247,6 @@ func secondsLeft(seconds *float64) string {
 		return ""
 	}
 	return Seconds(int64(*seconds))
-}
-
-// Throttles writes all replication throttles of a cluster, and who set them.
-func Throttles(w io.Writer, list []apply.ThrottleStatus, o Options) error {
-	return write(w, o, func(t *text) {
-		t.throttles(list)
-		if len(list) == 0 {
-			t.line("No replication throttles are set.")
-		}
-	})
-}
-
-func (t *text) throttles(list []apply.ThrottleStatus) {
-	if len(list) == 0 {
-		return
-	}
-	t.line("Throttles:")
-	rows := t.throttleTable(list)
-	t.table("  ", rows)
-	if !t.Full && len(rows.Rows) < len(list) {
-		t.line("  %s", t.paint(dim, "-full shows all"))
-	}
-	t.line("")
-}
-
-// throttleTable has a row for each value of each kind of throttle. A kind with many values,
-// such as the replica lists of a drain, is summed up in one.
-func (o Options) throttleTable(list []apply.ThrottleStatus) table {
-	out := table{Columns: []column{{Head: "throttle", Left: true}, {Head: "value", Left: true}, {Head: "set by", Left: true}, {Head: "on", Left: true}}}
-	describe := func(value string, same []apply.ThrottleStatus) {
-		out.add(word(same[0].Name), value, By(same[0].Ours), o.throttled(same))
-	}
-	for _, kind := range groupBy(list, func(t apply.ThrottleStatus) string { return t.Name + By(t.Ours) }) {
-		values := groupBy(kind, func(t apply.ThrottleStatus) string { return t.Value })
-		if o.fold(len(values), foldAlike) < len(values) {
-			describe(valueRange(kind), kind)
-			continue
-		}
-		for _, same := range values {
-			describe(ThrottleValue(same[0].Name, same[0].Value), same)
-		}
-	}
-	return out
-}
-
-// throttled names the brokers or topics that have a throttle, or counts them.
-func (o Options) throttled(same []apply.ThrottleStatus) string {
-	switch {
-	case o.fold(len(same), 1) == len(same):
-		return phrase.Fold(same, len(same), func(t apply.ThrottleStatus) string { return Resource(t.Resource) })
-	case same[0].Resource.Type == state.TopicResource:
-		return phrase.Count(len(same), "topic")
-	}
-	return phrase.Count(len(same), "broker")
-}
-
-// valueRange sums up the values of throttles with the same name.
-func valueRange(kind []apply.ThrottleStatus) string {
-	var rates []int64
-	for _, t := range kind {
-		rate, err := strconv.ParseInt(t.Value, 10, 64)
-		if err != nil {
-			return "various"
-		}
-		rates = append(rates, rate)
-	}
-	return phrase.Bytes(slices.Min(rates)) + "/s to " + phrase.Bytes(slices.Max(rates)) + "/s"
-}
-
-// ThrottleValue returns the value of a throttle, with rates in readable units.
-func ThrottleValue(name, text string) string {
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil && !strings.HasSuffix(name, ".replicas") {
-		return phrase.Bytes(n) + "/s" // 0 stops all copies
-	}
-	return value(&text)
-}
-
-// Resource names what a config belongs to.
-func Resource(r state.ConfigResource) string {
-	switch {
-	case r.Type == state.TopicResource:
-		return "topic " + strconv.Quote(r.Name)
-	case r.Name == "":
-		return "all brokers"
-	}
-	return "broker " + word(r.Name)
 }
 
 // unreadWords name parts of a cluster that could not be read, before the topic or broker.
@@ -351,12 +265,12 @@ var unreadWords = map[string]string{
 
 // Unread names a part of a cluster that could not be read.
 func Unread(u state.Unread) string {
-	words := cmp.Or(unreadWords[u.What], word(u.What))
+	words := cmp.Or(unreadWords[u.What], quoteIfNeeded(u.What))
 	switch {
 	case u.Name == "":
 		return words
 	case strings.HasSuffix(words, "topic"):
 		return words + " " + strconv.Quote(u.Name)
 	}
-	return words + " " + word(u.Name)
+	return words + " " + quoteIfNeeded(u.Name)
 }

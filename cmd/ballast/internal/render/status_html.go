@@ -24,9 +24,9 @@ func StatusHTML(w io.Writer, tool string, d *apply.Report) error {
 		Tiles:    statusFacts(d),
 		Notices:  statusNotices(d, Options{}),
 		Heading:  "The cluster now",
-		Brokers:  statusBrokers(d.Brokers),
+		Brokers:  statusBrokerTable(d.Brokers),
 		Tables:   append(statusLogDirs(d, Options{Full: true}), heavyPartitions(d)...),
-		Footer:   tool + ", cluster " + word(d.ClusterID),
+		Footer:   tool + ", cluster " + quoteIfNeeded(d.ClusterID),
 	}
 	if len(d.Moves) > 0 {
 		v.Heading = "The cluster now, and after its moves"
@@ -36,7 +36,7 @@ func StatusHTML(w io.Writer, tool string, d *apply.Report) error {
 		v.Tone = tone(v.Notices[0])
 	}
 	if len(d.Throttles) > 0 {
-		v.Tables = append(v.Tables, titledTable{"Throttles", Options{}.throttleTable(d.Throttles)})
+		v.Tables = append(v.Tables, titledTable{Title: "Throttles", Table: Options{}.throttleTable(d.Throttles)})
 	}
 	return v.write(w, statusData(d))
 }
@@ -45,10 +45,7 @@ func StatusHTML(w io.Writer, tool string, d *apply.Report) error {
 func statusData(r *apply.Report) *pageData {
 	list := make([]pageBroker, len(r.Brokers))
 	for i, b := range r.Brokers {
-		load := figures{0, int64(b.Replicas), int64(b.Leaders)}
-		if b.Bytes != nil {
-			load[bytesAt] = *b.Bytes
-		}
+		load := figures{bytesAt: valueOr(b.Bytes, 0), replicasAt: int64(b.Replicas), leadersAt: int64(b.Leaders)}
 		list[i] = pageBroker{ID: b.ID, Rack: b.Rack, Before: load, After: load, Peak: load, Usage: usageOf(b.Usage)}
 		if !b.Alive {
 			list[i].State = "down"
@@ -63,7 +60,7 @@ func statusData(r *apply.Report) *pageData {
 		t := pageTopic{Name: oneLine(moves[0].Topic), Action: plans.Update}
 		var copies []apply.CopyStatus
 		for _, m := range moves {
-			t.Partitions = append(t.Partitions, d.move(m))
+			t.Partitions = append(t.Partitions, d.addMove(m))
 			copies = append(copies, m.Copies...)
 		}
 		t.Words = copyWords("moves "+phrase.Count(len(moves), "partition"), copies)
@@ -72,9 +69,9 @@ func statusData(r *apply.Report) *pageData {
 	return d
 }
 
-// move adds a move in progress to the brokers and flows. Its present state is drawn as
+// addMove adds a move in progress to the brokers and flows. Its present state is drawn as
 // the state before, without what was copied so far.
-func (d *pageData) move(m apply.MoveStatus) pagePartition {
+func (d *pageData) addMove(m apply.MoveStatus) pagePartition {
 	change := func(id state.BrokerID, measure int, before, after int64) {
 		if b := d.brokers[id]; b != nil {
 			b.Before[measure] += before
@@ -94,14 +91,14 @@ func (d *pageData) move(m apply.MoveStatus) pagePartition {
 		change(b, replicasAt, 0, -1)
 		change(b, bytesAt, 0, -size/int64(max(1, len(m.Adding))))
 	}
-	before := slices.DeleteFunc(slices.Concat(m.Target, m.Removing), func(b state.BrokerID) bool { return slices.Contains(m.Adding, b) })
+	before := state.Without(slices.Concat(m.Target, m.Removing), m.Adding)
 	if len(before) > 0 {
-		d.flow(plans.Assignment{Partition: m.Partition, Before: before, After: m.Target, LeaderBefore: before[0], Bytes: &size})
+		d.addAssignment(plans.Assignment{Partition: m.Partition, Before: before, After: m.Target, LeaderBefore: before[0], Bytes: &size})
 	}
-	return pagePartition{m.Partition, before, m.Target, d.word(copyWords(By(m.Ours), m.Copies))}
+	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(Initiator(m.Ours), m.Copies))}
 }
 
-// progressOf sums up copies. What is left is the time of the slowest.
+// progressOf returns the bytes that copies have done, their size, and the seconds left for the slowest.
 func progressOf(copies []apply.CopyStatus) (done, size, left int64) {
 	for _, c := range copies {
 		if c.Of != nil && c.Bytes != nil {

@@ -11,11 +11,18 @@ import (
 
 // column is a column of a table.
 type column struct {
-	Head string
-	Left bool // align to the left
-	// Drop is the order in which columns go if a terminal is too narrow: the
-	// highest first. 0 stays.
-	Drop int
+	Head     string
+	Left     bool // align to the left
+	dropRank int  // 0 if the column is always shown
+}
+
+func left(head string) column  { return column{Head: head, Left: true} }
+func right(head string) column { return column{Head: head} }
+
+// optional lets a narrow terminal drop the column. The column with the highest rank goes first.
+func (c column) optional(rank int) column {
+	c.dropRank = rank
+	return c
 }
 
 // table is a table for a terminal or, by the template "table", for a web page. Its
@@ -24,6 +31,8 @@ type table struct {
 	Columns []column
 	Rows    [][]any
 }
+
+func newTable(columns ...column) table { return table{Columns: columns} }
 
 func (t *table) add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
@@ -51,15 +60,15 @@ func (t *text) table(indent string, x table) {
 	for r, row := range x.Rows {
 		cells[r] = make([]string, len(row))
 		for i, cell := range row {
-			cells[r][i] = format(oneLine, "%v", []any{cell})
+			cells[r][i] = formatEscaped(oneLine, "%v", []any{cell})
 			widths[i] = max(widths[i], width(cells[r][i]))
 		}
 	}
-	room := t.width() - len(indent)
+	maxWidth := t.width() - len(indent)
 	if t.Full {
-		room = math.MaxInt
+		maxWidth = math.MaxInt
 	}
-	shown, hidden := fitting(x.Columns, widths, room)
+	shown, hidden := fitColumns(x.Columns, widths, maxWidth)
 	line := func(row []string) string {
 		var b strings.Builder
 		for n, i := range shown {
@@ -86,17 +95,17 @@ func (t *text) table(indent string, x table) {
 	}
 }
 
-// fitting returns the indexes of the columns that fit into the room, and the heads of the others.
-func fitting(columns []column, widths []int, room int) (shown []int, hidden []string) {
+// fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
+func fitColumns(columns []column, widths []int, maxWidth int) (shown []int, hidden []string) {
 	const gap = 2
 	total := -gap
 	for i := range columns {
 		shown = append(shown, i)
 		total += widths[i] + gap
 	}
-	for total > room {
-		next := slices.MaxFunc(shown, func(a, b int) int { return cmp.Compare(columns[a].Drop, columns[b].Drop) })
-		if columns[next].Drop == 0 {
+	for total > maxWidth {
+		next := slices.MaxFunc(shown, func(a, b int) int { return cmp.Compare(columns[a].dropRank, columns[b].dropRank) })
+		if columns[next].dropRank == 0 {
 			break
 		}
 		shown = slices.DeleteFunc(shown, func(i int) bool { return i == next })
@@ -111,7 +120,22 @@ func fitting(columns []column, widths []int, room int) (shown []int, hidden []st
 }
 
 // uncoloured removes the sequences that paint writes.
-var uncoloured = strings.NewReplacer(string(bold), "", string(dim), "", string(red), "", string(green), "", string(yellow), "", string(alarm), "", reset, "")
+var uncoloured = strings.NewReplacer(
+	string(bold),
+	"",
+	string(dim),
+	"",
+	string(red),
+	"",
+	string(green),
+	"",
+	string(yellow),
+	"",
+	string(boldRed),
+	"",
+	reset,
+	"",
+)
 
 // width returns how many columns text takes on a terminal.
 func width(text string) int {
@@ -119,4 +143,27 @@ func width(text string) int {
 		text = uncoloured.Replace(text)
 	}
 	return runewidth.StringWidth(text)
+}
+
+// titledTable is a table with a heading.
+type titledTable struct {
+	Title string
+	Table table
+}
+
+// tables writes tables with their titles. Of a long one it writes the first rows.
+func (t *text) tables(list []titledTable) {
+	for _, x := range list {
+		rows := len(x.Table.Rows)
+		shown := t.shownCount(rows, foldBrokers)
+		x.Table.Rows = x.Table.Rows[:shown]
+		t.line("%s:", x.Title)
+		t.table("  ", x.Table)
+		t.folded("  ", rows-shown, "row")
+		t.blank()
+	}
+}
+
+func withRows(list ...titledTable) []titledTable {
+	return slices.DeleteFunc(list, func(x titledTable) bool { return len(x.Table.Rows) == 0 })
 }

@@ -17,7 +17,7 @@ const longValue = 60
 
 // configWords returns the new value of a config, after the old one if there is one.
 func configWords(k plans.ConfigChange) string {
-	after := sourced(k.Name, k.After, k.AfterSource)
+	after := valueWithSource(k.Name, k.After, k.AfterSource)
 	if k.Pins {
 		after += " (now set on the topic)"
 	}
@@ -27,12 +27,12 @@ func configWords(k plans.ConfigChange) string {
 	case k.Before != nil && k.After != nil && len(*k.Before) > longValue && len(*k.After) > longValue:
 		return inlineDiff(*k.Before, *k.After)
 	}
-	return sourced(k.Name, k.Before, k.BeforeSource) + " -> " + after
+	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
 }
 
-// sourced returns a value with readable units and its source, unless that is the
+// valueWithSource returns a value with readable units and its source, unless that is the
 // topic: "604800000 (7 days, default)".
-func sourced(name string, v *string, source state.ConfigSource) string {
+func valueWithSource(name string, v *string, source state.ConfigSource) string {
 	var notes []string
 	if v != nil {
 		if words := plans.ConfigWords(name, *v); words != *v {
@@ -40,15 +40,15 @@ func sourced(name string, v *string, source state.ConfigSource) string {
 		}
 	}
 	if source != state.SourceTopic && source != "" {
-		notes = append(notes, word(string(source)))
+		notes = append(notes, quoteIfNeeded(string(source)))
 	}
 	if len(notes) == 0 {
-		return value(v)
+		return configValue(v)
 	}
-	return value(v) + " (" + strings.Join(notes, ", ") + ")"
+	return configValue(v) + " (" + strings.Join(notes, ", ") + ")"
 }
 
-func value(v *string) string {
+func configValue(v *string) string {
 	switch {
 	case v == nil:
 		return "unknown"
@@ -57,7 +57,7 @@ func value(v *string) string {
 	case runewidth.StringWidth(*v) > 3*longValue:
 		return fmt.Sprintf("%s… (%d characters)", strconv.Quote(runewidth.Truncate(*v, 3*longValue, "")), len([]rune(*v)))
 	}
-	return word(*v)
+	return quoteIfNeeded(*v)
 }
 
 // inlineDiff shows two long values as one: [-removed-], {+added+}, and equal

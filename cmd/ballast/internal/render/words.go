@@ -1,7 +1,9 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,13 +14,8 @@ import (
 	"ballast/state"
 )
 
-// Rate returns bytes per second, such as "50 MB/s". 0 means unlimited.
-func Rate(n int64) string {
-	if n <= 0 {
-		return "no throttle"
-	}
-	return phrase.Bytes(n) + "/s"
-}
+// perSecond returns a rate, such as "50 MB/s".
+func perSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
 
 // Seconds returns a duration in its two largest units, such as "5h20m".
 func Seconds(n int64) string {
@@ -44,17 +41,17 @@ func elapsed(seconds float64) string {
 	return Seconds(int64(seconds))
 }
 
-// Moment returns a time of a document, to the second.
-func Moment(rfc3339 string) string {
+// timestamp returns a time of a document, to the second.
+func timestamp(rfc3339 string) string {
 	t, err := time.Parse(time.RFC3339Nano, rfc3339)
 	if err != nil {
-		return word(rfc3339)
+		return quoteIfNeeded(rfc3339)
 	}
 	return t.UTC().Format(time.RFC3339)
 }
 
 // more returns a number of things that are not shown: "28 more partitions".
-func more(n int, one, many string) string { return english.Plural(n, "more "+one, "more "+many) }
+func more(n int, noun string) string { return phrase.Count(n, "more "+noun) }
 
 // groupBy puts items with the same key together, in the order of the first of each.
 func groupBy[T any, K comparable](list []T, key func(T) K) (groups [][]T) {
@@ -72,35 +69,32 @@ func groupBy[T any, K comparable](list []T, key func(T) K) (groups [][]T) {
 	return groups
 }
 
-// amount is a number of things, with a verb before it or none: "copies 3 replicas".
-type amount struct {
-	n               int
-	verb, one, many string
-}
-
-// amounts returns the amounts that are not 0, in words.
-func amounts(list ...amount) (out []string) {
-	for _, a := range list {
-		if a.n > 0 {
-			out = append(out, strings.TrimSpace(a.verb+" "+english.Plural(a.n, a.one, a.many)))
-		}
+// countIfAny puts a counted noun into a layout: "copies %s" gives "copies 3 replicas". It
+// returns "" if n is 0.
+func countIfAny(layout string, n int, noun string) string {
+	if n <= 0 {
+		return ""
 	}
-	return out
+	return fmt.Sprintf(layout, phrase.Count(n, noun))
 }
 
-// runsOf shortens names that differ in a number at the end and follow one
+func nonEmpty(texts ...string) []string {
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+}
+
+// collapseSequences shortens names that differ in a number at the end and follow one
 // another: "topic-001 … topic-300 (300)".
-func runsOf(names []string) (out []string) {
+func collapseSequences(names []string) (out []string) {
 	for i := 0; i < len(names); {
 		end := i + 1
 		for end < len(names) && names[end] == nextName(names[end-1]) {
 			end++
 		}
 		if end-i > 2 {
-			out = append(out, fmt.Sprintf("%s … %s (%d)", word(names[i]), word(names[end-1]), end-i))
+			out = append(out, fmt.Sprintf("%s … %s (%d)", quoteIfNeeded(names[i]), quoteIfNeeded(names[end-1]), end-i))
 		} else {
 			for _, name := range names[i:end] {
-				out = append(out, word(name))
+				out = append(out, quoteIfNeeded(name))
 			}
 		}
 		i = end
@@ -128,9 +122,51 @@ func arrow(before, after string) string {
 
 func arrowInt(before, after int) string { return arrow(strconv.Itoa(before), strconv.Itoa(after)) }
 
-func leader(id state.BrokerID) string {
+func leaderName(id state.BrokerID) string {
 	if id == state.NoLeader {
 		return "none"
 	}
 	return strconv.Itoa(int(id))
+}
+
+// partitionName names a partition as Kafka does: orders-0.
+func partitionName(topic string, partition int32) string {
+	return quoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
+}
+
+func partitionNames(list []state.TopicPartition) []string {
+	names := make([]string, len(list))
+	for i, tp := range list {
+		names[i] = quoteIfNeeded(tp.String())
+	}
+	return names
+}
+
+// MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
+func MoveWords(m state.OngoingReassignment) string {
+	return partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
+}
+
+func moveChange(adding, removing []state.BrokerID) string {
+	var parts []string
+	if len(adding) > 0 {
+		parts = append(parts, "adds "+brokerNames(adding))
+	}
+	if len(removing) > 0 {
+		parts = append(parts, "removes "+brokerNames(removing))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
+}
+
+// brokerNames returns "broker 1" or "brokers 1, 2".
+func brokerNames(ids []state.BrokerID) string {
+	return english.PluralWord(len(ids), "broker", "") + " " + phrase.List("%d", ids)
+}
+
+// Initiator names who started a move or set a throttle.
+func Initiator(ours bool) string {
+	if ours {
+		return "ballast"
+	}
+	return "another tool"
 }

@@ -49,19 +49,20 @@ func (o Options) width() int {
 type style string
 
 const (
-	plain  style = ""
-	bold   style = "\x1b[1m"
-	dim    style = "\x1b[2m"
-	red    style = "\x1b[31m"
-	green  style = "\x1b[32m"
-	yellow style = "\x1b[33m"
-	alarm  style = "\x1b[1;31m" // bold red
-	reset        = "\x1b[0m"
+	plain   style = ""
+	bold    style = "\x1b[1m"
+	dim     style = "\x1b[2m"
+	red     style = "\x1b[31m"
+	green   style = "\x1b[32m"
+	yellow  style = "\x1b[33m"
+	boldRed style = "\x1b[1;31m" // bold red
+	reset         = "\x1b[0m"
 )
 
 // paint escapes text and colours it.
 func (o Options) paint(s style, text string) raw {
-	if text = oneLine(text); !o.Color || s == plain || text == "" {
+	text = oneLine(text)
+	if !o.Color || s == plain || text == "" {
 		return raw(text)
 	}
 	return raw(string(s) + text + reset)
@@ -87,7 +88,7 @@ func write(w io.Writer, o Options, draw func(*text)) error {
 // below with an indent, since the terminal would break it inside a word. In a pipe it stays
 // one line, for grep.
 func (t *text) line(layout string, args ...any) {
-	line := format(oneLine, layout, args)
+	line := formatEscaped(oneLine, layout, args)
 	if t.Width <= 0 || width(line) <= t.width() {
 		t.w.WriteString(line + "\n")
 		return
@@ -98,9 +99,11 @@ func (t *text) line(layout string, args ...any) {
 	t.w.WriteString(indent + strings.Join(wrap(words, t.width()-len(hanging)), "\n"+hanging) + "\n")
 }
 
+func (t *text) blank() { t.w.WriteByte('\n') }
+
 // verbatim is line for text that must not be wrapped, such as a command to copy.
 func (t *text) verbatim(layout string, args ...any) {
-	t.w.WriteString(format(oneLine, layout, args) + "\n")
+	t.w.WriteString(formatEscaped(oneLine, layout, args) + "\n")
 }
 
 // advice writes what to do. It is not wrapped, so that a command in it can be copied.
@@ -114,8 +117,11 @@ func (t *text) wrapped(mark, message string) {
 	t.painted(plain, raw(oneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
 }
 
-// painted writes a message in a colour, with something before its first line and an indent
-// before the next ones.
+// paragraph writes a wrapped message in a colour.
+func (t *text) paragraph(s style, message string) { t.painted(s, "", "", message) }
+
+// painted writes a wrapped message in a colour. Its first line begins with first, and the
+// others with next.
 func (t *text) painted(s style, first raw, next, message string) {
 	for _, line := range wrap(config.Safe(message), t.width()-max(width(string(first)), len(next))) {
 		t.verbatim("%s%s", first, t.paint(s, line))
@@ -123,23 +129,24 @@ func (t *text) painted(s style, first raw, next, message string) {
 	}
 }
 
-// fold returns how many of n items are shown, which is most unless all are.
-func (o Options) fold(n, most int) int {
-	if o.Full || n <= most+1 {
+// shownCount returns how many of n items are shown. A single item over the limit is shown,
+// because "1 more" would take as much space.
+func (o Options) shownCount(n, limit int) int {
+	if o.Full || n <= limit+1 {
 		return n
 	}
-	return most
+	return limit
 }
 
-// list joins names, as many as are shown.
+// list joins names, and folds a long list.
 func (o Options) list(names []string) string {
-	return phrase.Fold(names, o.fold(len(names), foldNames), func(name string) string { return name })
+	return phrase.Fold(names, o.shownCount(len(names), foldNames), func(name string) string { return name })
 }
 
-// folded writes how many items were left out.
-func (t *text) folded(indent string, n int, one, many string) {
+// folded writes how many items were left out, if any.
+func (t *text) folded(indent string, n int, noun string) {
 	if n > 0 {
-		t.line("%s… %s; -full shows all", indent, more(n, one, many))
+		t.line("%s… %s; -full shows all", indent, more(n, noun))
 	}
 }
 

@@ -1,0 +1,164 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/plans"
+)
+
+// This file orders, merges and writes notices: errors, warnings and losses of data.
+
+// lossCodes are the codes of risks that delete records.
+var lossCodes = []string{
+	"topic_deleted",
+	"retention_lowered",
+	"cleanup_policy_delete",
+	"cleanup_policy_compact",
+	"tiered_storage_deleted",
+	"unclean_election_of_offline",
+}
+
+func isLossCode(code string) bool { return slices.Contains(lossCodes, code) }
+
+// allNotices returns what to read before a plan is applied, the most severe first:
+// errors, what deletes data, risks of single topics, other warnings.
+func allNotices(p *plans.Plan) []config.Diagnostic {
+	var out []config.Diagnostic
+	for _, c := range sortedChanges(p) {
+		for _, r := range c.Risks {
+			out = append(out, riskNotice(c, r))
+		}
+	}
+	out = append(out, p.Diagnostics...)
+	slices.SortStableFunc(out, func(a, b config.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
+	return out
+}
+
+// notices is allNotices with the notices that differ only in their topic merged.
+func notices(p *plans.Plan) []config.Diagnostic { return MergeSimilar(allNotices(p)) }
+
+func riskNotice(c plans.Change, r plans.Risk) config.Diagnostic {
+	first, rest, _ := strings.Cut(r.Message, ". ")
+	d := config.Diagnostic{
+		Severity: r.Severity,
+		Code:     r.Code,
+		Topic:    c.Topic,
+		Summary:  "Topic " + strconv.Quote(c.Topic) + ": " + strings.TrimSuffix(first, "."),
+		Detail:   rest,
+	}
+	if c.Source != nil {
+		d.File = c.Source.File
+		d.Line = c.Source.Line
+	}
+	return d
+}
+
+// noticeRank orders notices. Warnings about remapped keys come last, since there can be
+// thousands of them.
+func noticeRank(d config.Diagnostic) int {
+	if d.Code == "keys_remapped" {
+		return 3
+	}
+	return slices.Index([]string{"error", "loss", "warning"}, tone(d))
+}
+
+// tone returns how severe a notice is. The result is also its CSS class.
+func tone(d config.Diagnostic) string {
+	switch {
+	case d.Severity == config.SeverityError:
+		return "error"
+	case isLossCode(d.Code):
+		return "loss"
+	}
+	return "warning"
+}
+
+// noticeWord begins a notice in every view.
+func noticeWord(d config.Diagnostic) string {
+	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[tone(d)]
+}
+
+// minTopicsToMerge is the number of topics from which equal notices are shown as one.
+const minTopicsToMerge = 3
+
+var digits = regexp.MustCompile(`[0-9]+`)
+
+// MergeSimilar merges diagnostics that say the same about several topics. The first
+// stays and names the other topics.
+func MergeSimilar(all []config.Diagnostic) (out []config.Diagnostic) {
+	for _, same := range groupBy(all, mergeKey) {
+		first := same[0].Topic
+		var others []string
+		for _, d := range same {
+			if d.Topic != first {
+				others = append(others, d.Topic)
+			}
+		}
+		slices.Sort(others)
+		others = slices.Compact(others) // one topic can have several
+		if 1+len(others) < minTopicsToMerge {
+			out = append(out, same...)
+			continue
+		}
+		for _, d := range same {
+			if d.Topic == first {
+				also := "The same applies to " + more(len(others), "topic") + ": " + otherTopicNames(d, others)
+				d.Detail = strings.TrimSpace(d.Detail + "\n" + also)
+				out = append(out, d)
+			}
+		}
+	}
+	return out
+}
+
+// mergeKey is equal for diagnostics that differ only in their topic and in numbers. For a
+// loss the numbers must be equal, too: they say how much is deleted.
+func mergeKey(d config.Diagnostic) string {
+	if d.Topic == "" {
+		return d.Summary + d.Detail
+	}
+	if isLossCode(d.Code) {
+		return d.Code + strings.Replace(d.Summary, strconv.Quote(d.Topic), "", 1) + d.Detail
+	}
+	message := d.Summary
+	if d.Severity == config.SeverityError {
+		message += d.Detail // has what to do
+	}
+	return string(d.Severity) + d.Code + digits.ReplaceAllString(strings.ReplaceAll(message, d.Topic, ""), "")
+}
+
+// otherTopicNames names the other topics of a notice. Those that lose data are never left out.
+func otherTopicNames(d config.Diagnostic, topics []string) string {
+	return Options{Full: tone(d) == "loss"}.list(collapseSequences(topics))
+}
+
+// notice writes an error or a warning with its place and what to do.
+func (t *text) notice(d config.Diagnostic) {
+	colour := yellow
+	if d.Severity == config.SeverityError {
+		colour = red
+	}
+	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
+	if d.Code == codeUnfinished {
+		for line := range strings.SplitSeq(d.Detail, "\n") {
+			t.advice("  ", line)
+		}
+	} else if d.Detail != "" {
+		t.wrapped("  ", d.Detail)
+	}
+	t.blank()
+}
+
+// sourceSuffix returns a place in the configuration, to follow what it is about.
+func sourceSuffix(file string, line int) string {
+	if file == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (%s:%d)", file, line)
+}

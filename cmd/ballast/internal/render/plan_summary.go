@@ -1,0 +1,117 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// This file sums up a plan in one line.
+
+// clusterWords names a cluster by its name, if it has one, and its id.
+func clusterWords(c plans.Cluster) string {
+	if c.Name == "" {
+		return quoteIfNeeded(c.ID)
+	}
+	return quoteIfNeeded(c.Name) + " (" + quoteIfNeeded(c.ID) + ")"
+}
+
+// verdict returns a plan in a few words.
+func verdict(p *plans.Plan) string {
+	list := notices(p)
+	switch {
+	case p.Errored:
+		return "Errors"
+	case p.Empty() && len(changedBlocks(p)) == 0:
+		return "No changes"
+	case revokesAccess(p) && !slices.ContainsFunc(p.Changes, deletesData):
+		return "Revokes access"
+	case len(list) == 0:
+		return "Changes"
+	case isLossCode(list[0].Code):
+		return "Deletes data"
+	}
+	return "Changes with warnings"
+}
+
+// Summary returns the last line of a plan: its changes, and how many warnings and errors it has.
+func Summary(p *plans.Plan) string {
+	line := "No changes. " + unchangedWords(p.Summary)
+	switch {
+	case !p.Empty():
+		line = "Plan: " + Changes(p)
+	case p.Errored:
+		line = "Plan: nothing could be planned."
+	case len(changedBlocks(p)) > 0:
+		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
+	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0:
+		line = "No changes."
+	}
+	n := map[string]int{}
+	for _, d := range notices(p) {
+		n[noticeWord(d)]++
+	}
+	if n["Warning"] > 0 && !p.Empty() {
+		line += " Read the " + strings.TrimPrefix(phrase.Count(n["Warning"], "warning"), "1 ") + " first."
+	}
+	if n["Error"] > 0 {
+		line += " " + phrase.Count(n["Error"], "error") + ": this plan cannot be applied."
+	}
+	return line
+}
+
+// Changes says how much a plan changes.
+func Changes(p *plans.Plan) string {
+	s := p.Summary
+	line := fmt.Sprintf("%s to create, %s to change, %s to delete.",
+		humanize.Comma(int64(s.TopicsCreate)), humanize.Comma(int64(s.TopicsUpdate)), humanize.Comma(int64(s.TopicsDelete)))
+	lost := 0
+	for _, c := range p.Changes {
+		if deletesData(c) {
+			lost++
+		}
+	}
+	does := append(nonEmpty(countIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does = append(does, logDirWork(p)...)
+	for _, b := range p.Brokers {
+		if b.Cordons != nil && *b.Cordons {
+			does = append(does, fmt.Sprintf("cordons broker %d", b.ID))
+		} else if b.Cordons != nil {
+			does = append(does, fmt.Sprintf("removes the cordon of broker %d", b.ID))
+		}
+	}
+	does = append(does, accessWork(p)...)
+	if len(does) > 0 {
+		line += " It " + english.WordSeries(does, "and") + "."
+	}
+	return line
+}
+
+// workWords says what is done to existing topics. The size is that of all copies, or "".
+func workWords(s plans.Summary, size string) []string {
+	return nonEmpty(
+		countIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
+		countIfAny("removes %s", s.ReplicasRemoved, "replica"),
+		countIfAny("adds %s", s.PartitionsAdded, "partition"),
+		countIfAny("moves %s", s.LeadersMoved, "leader"),
+		countIfAny("changes %s", s.ConfigsChanged, "config"),
+	)
+}
+
+// unchangedWords says what a plan without changes looked at.
+func unchangedWords(s plans.Summary) string {
+	if s.TopicsUnchanged == 0 {
+		return "No topics are declared."
+	}
+	line := english.Plural(s.TopicsUnchanged, "topic matches its declaration", "topics match their declarations") + "."
+	if s.TopicsUnmanaged > 0 {
+		line += " " + english.Plural(s.TopicsUnmanaged, "undeclared topic is", "undeclared topics are") + " left alone."
+	}
+	return line
+}
