@@ -29,11 +29,7 @@ func newReplacement(t *testing.T) *replacement {
 	}
 	old := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "old"}, Operation: state.OpRead, Host: "*"}
 	snap.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{old}}
-	box, err := startChecked(t, sandbox.Options{Snapshot: snap})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: snap})
 	r := &replacement{T: t, box: box, dir: t.TempDir()}
 	r.reads(`"new"`)
 	return r
@@ -49,7 +45,7 @@ func (r *replacement) reads(topics string) {
 // apply checks the exit code, and the only topic that the application can read afterwards.
 func (r *replacement) apply(wantExit int, topic string, flags ...string) string {
 	r.Helper()
-	code, out, errOut := process(append([]string{"apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir}, flags...)...)
+	code, out, errOut := ballast(append([]string{"apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir}, flags...)...)
 	if acls := fmt.Sprint(r.box.Snapshot().ACLs()); code != wantExit || acls != `[Read on topic "`+topic+`"]` {
 		r.Fatalf("exit %d with %s:\n%s%s", code, acls, out, errOut)
 	}

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -36,11 +36,7 @@ func newReviews(t *testing.T) *reviews {
 		snap.Topics = append(snap.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{},
 			Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1_000_000)}}})
 	}
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	return &reviews{T: t, box: box, main: t.TempDir()}
 }
 
@@ -53,7 +49,7 @@ func (r *reviews) ok(err error) {
 
 func (r *reviews) write(dir, hcl string) string {
 	hcl += fmt.Sprintf("\ncluster \"lab\" { bootstrap = [%q] }\n", r.box.Bootstrap()[0])
-	hcl += "apply {\n gate_settle = \"0s\"\n max_batch_partitions = 1\n}\n"
+	hcl += "apply {\n gate_settle = \"0s\"\n max_batch_partitions = 1\n elections = { count = 50, every = \"1s\" }\n}\n"
 	r.ok(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
 	return dir
 }
@@ -61,7 +57,7 @@ func (r *reviews) write(dir, hcl string) string {
 // ballast runs a command, which must end with an exit code and print a text.
 func (r *reviews) ballast(code int, says string, args ...string) {
 	r.Helper()
-	got, out, errOut := process(args...)
+	got, out, errOut := ballast(args...)
 	if got != code || !strings.Contains(out+errOut, says) {
 		r.Fatalf("%v ends with %d, want %d and %q:\n%s%s", args, got, code, says, out, errOut)
 	}
@@ -90,13 +86,12 @@ func (r *reviews) applyUntil(holds func(*state.Snapshot) bool, hcl string, flags
 	r.ok(cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	for !holds(r.box.Snapshot()) {
-		select {
-		case <-ended:
+	wait.Until(r, "apply has changed the cluster", func() bool {
+		if len(ended) > 0 {
 			r.Fatalf("apply has ended:\n%s", &out)
-		case <-time.After(10 * time.Millisecond):
 		}
-	}
+		return holds(r.box.Snapshot())
+	})
 	return func() {
 		r.ok(cmd.Process.Signal(os.Interrupt))
 		<-ended

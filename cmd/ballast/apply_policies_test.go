@@ -18,10 +18,8 @@ func TestPoliciesLimitMovesBetweenDisks(t *testing.T) {
 	only := []state.BrokerID{1}
 	partition := state.Partition{Replicas: only, ISR: only, Leader: 1, Size: state.KnownSize(1e8), LogDirs: state.ReplicaDirs{{Broker: 1, Path: "/a"}}}
 	snap.Topics = []state.Topic{{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{partition}}}
-	box, err := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	r := &reviews{T: t, box: box, main: t.TempDir()}
-	r.ok(err)
-	defer box.Close()
 
 	drain := topicA + "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n"
 	policy := "policy \"small\" {\n condition = plan.bytes_to_copy < 1000\n error_message = \"Copy less.\"\n}\n"

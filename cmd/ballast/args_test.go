@@ -1,26 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/urfave/cli/v2"
 )
-
-// inProcess lets one command run at a time, because urfave/cli writes to its global help flag.
-var inProcess sync.Mutex
-
-// ballast runs a command line in this process.
-func ballast(args ...string) (code int, out, errOut string) {
-	inProcess.Lock()
-	defer inProcess.Unlock()
-	var o, e bytes.Buffer
-	code = run(append([]string{"ballast"}, args...), strings.NewReader(""), &o, &e)
-	return code, o.String(), e.String()
-}
 
 func TestFlagsCanBeAnywhereAfterTheCommand(t *testing.T) {
 	app := newApp()

@@ -75,6 +75,7 @@ type judged struct {
 // TestCases runs the acceptance cases: each is a configuration, a snapshot,
 // and what must come of them.
 func TestCases(t *testing.T) {
+	t.Parallel()
 	dirs, err := filepath.Glob("testdata/cases/*/expect.json")
 	if err != nil || len(dirs) == 0 {
 		t.Fatal("there are no cases")

@@ -25,7 +25,6 @@ func (m withCheckers) Run() int {
 	}
 	defer os.RemoveAll(dir)
 	os.Setenv(checkersVariable, dir)
-	executePlan = checkers().Run
 	return m.M.Run()
 }
 
@@ -45,11 +44,16 @@ func checkedMain() {
 	main()
 }
 
-// startChecked starts an embedded cluster. A broken promise fails the test.
-func startChecked(t testing.TB, o sandbox.Options) (*sandbox.Sandbox, error) {
+// startChecked runs an embedded cluster until the test ends. A broken promise fails the test.
+func startChecked(t testing.TB, o sandbox.Options) *sandbox.Sandbox {
+	t.Helper()
 	c, err := checker.Start(o, func(v checker.Violation) { t.Error(v) })
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	return c.Sandbox, checkers().Serve(c)
+	t.Cleanup(func() { c.Sandbox.Close() })
+	if err := checkers().Serve(c); err != nil {
+		t.Fatal(err)
+	}
+	return c.Sandbox
 }

@@ -27,11 +27,7 @@ const topicT = "topic \"t\" {\n partitions = 1\n replication_factor = 1\n}\n"
 
 func newConsentLab(t *testing.T, s *state.Snapshot) *consentLab {
 	t.Parallel()
-	box, err := startChecked(t, sandbox.Options{Snapshot: s, Speed: 100})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: s, Speed: 100})
 	l := &consentLab{T: t, box: box, dir: t.TempDir()}
 	l.run(exitDone, topicT, "apply", "-auto-approve", l.dir)
 	return l

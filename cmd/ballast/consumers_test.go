@@ -2,16 +2,18 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/cmd/ballast/internal/consumers"
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -33,17 +35,9 @@ func newGrouped(t *testing.T, assignor string) *grouped {
 		orders.Partitions = append(orders.Partitions, state.Partition{ID: i, Replicas: r, ISR: r, Leader: r[0], Size: state.KnownSize(1)})
 	}
 	snap.Topics = append(snap.Topics, orders)
-	box, err := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
-	leave, err := joinMembers(box.Bootstrap(), "billing", assignor, "orders", 2)
-	t.Cleanup(leave)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := &grouped{t, box, t.TempDir()}
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
+	joinMembers(t, box.Bootstrap(), "billing", assignor, "orders", 2)
+	g := &grouped{T: t, box: box, dir: t.TempDir()}
 	g.configure(box.Bootstrap())
 	return g
 }
@@ -69,7 +63,8 @@ func (g *grouped) ballast(verb string, more ...string) (int, string) {
 // consumers returns the group from the document, once it is not rebalancing.
 func (g *grouped) consumers(code int, more ...string) consumers.Group {
 	g.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	var group consumers.Group
+	wait.Until(g, "the rebalance has ended", func() bool {
 		got, out := g.ballast("consumers", append([]string{"-json", "-group", "billing"}, more...)...)
 		if got != code {
 			g.Fatalf("exit %d: %s", got, out)
@@ -79,54 +74,56 @@ func (g *grouped) consumers(code int, more ...string) consumers.Group {
 		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 {
 			g.Fatal(err, out)
 		}
-		if !strings.HasSuffix(d.Groups[0].State, "Rebalance") || time.Now().After(deadline) {
-			return d.Groups[0]
-		}
-	}
+		group = d.Groups[0]
+		return !strings.HasSuffix(group.State, "Rebalance")
+	})
+	return group
 }
 
 func TestPredictedAssignmentsComeTrue(t *testing.T) {
+	t.Parallel()
 	for _, assignor := range []string{"range", "roundrobin"} {
 		newGrouped(t, assignor).comesAsForeseen()
 	}
 }
 
-// comesAsForeseen carries the plan out, and holds what the group then has
-// against what was foreseen.
+// comesAsForeseen applies the plan, and compares the new assignment with the prediction.
 func (g *grouped) comesAsForeseen() {
 	g.Helper()
-	foreseen := g.consumers(exitDone)
-	if len(foreseen.Forecasts) != 1 || !foreseen.Forecasts[0].Own || foreseen.Forecasts[0].After.Partitions != 8 {
-		g.Fatalf("%+v", foreseen)
+	predicted := g.consumers(exitDone)
+	if len(predicted.Forecasts) != 1 || !predicted.Forecasts[0].Own || predicted.Forecasts[0].After.Partitions != 8 {
+		g.Fatalf("%+v", predicted)
 	}
 	if code, out := g.ballast("apply", "-auto-approve"); code != exitDone {
 		g.Fatalf("apply exits with %d: %s", code, out)
 	}
-	want, got := map[string][]state.TopicPartition{}, map[string][]state.TopicPartition{}
-	for _, c := range foreseen.Forecasts[0].Members {
+	want := map[string][]state.TopicPartition{}
+	for _, c := range predicted.Forecasts[0].Members {
 		want[c.ID] = c.After
 	}
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		clear(got)
+	wait.UntilNil(g, "the prediction comes true", func() error {
+		got := map[string][]state.TopicPartition{}
 		for _, m := range g.consumers(exitDone).Members {
 			got[m.ID] = m.Assigned
 		}
-		if cmp.Equal(want, got) {
-			return
+		if diff := cmp.Diff(want, got); diff != "" {
+			return errors.New(diff)
 		}
-	}
-	g.Errorf("foreseen, and not so: %s", cmp.Diff(want, got))
+		return nil
+	})
 }
 
 func TestHiddenGroupsAreErrors(t *testing.T) {
+	t.Parallel()
 	g := newGrouped(t, "range")
-	defer g.box.Order(sandbox.Fault{Key: 15, Code: kerr.GroupAuthorizationFailed.Code})() // DescribeGroups
+	defer g.box.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.GroupAuthorizationFailed.Code})()
 	if got := g.consumers(exitError); !strings.Contains(got.Error, "needs Describe on the group") || len(got.Members) > 0 {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
+	t.Parallel()
 	g := newGrouped(t, "cooperative-sticky")
 	text, err := os.ReadFile(filepath.Join(g.dir, "main.hcl"))
 	if err != nil {
@@ -143,9 +140,10 @@ func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
 }
 
 func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
+	t.Parallel()
 	g := newGrouped(t, "range")
-	defer g.box.Order(sandbox.Fault{Key: 16, Code: 31})() // ListGroups
-	got := g.consumers(exitDone)                          // it was named, so that no list is needed
+	defer g.box.Order(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})()
+	got := g.consumers(exitDone) // it was named, so that no list is needed
 	if len(got.Forecasts) != 1 {
 		t.Errorf("%+v", got)
 	}

@@ -157,7 +157,7 @@ func TestExamples(t *testing.T) {
 			box := startSandbox(t, filepath.Join(dir, "snapshot.json"))
 			verb := func(wantExit int, args ...string) string {
 				t.Helper()
-				code, out, errOut := process(append(args, dir)...)
+				code, out, errOut := ballast(append(args, dir)...)
 				if code != wantExit {
 					t.Fatalf("%s: exit %d, want %d\n%s%s", strings.Join(args, " "), code, wantExit, out, errOut)
 				}
@@ -193,11 +193,7 @@ func startSandbox(t *testing.T, file string) *sandbox.Sandbox {
 	if err != nil {
 		t.Fatal(err)
 	}
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	return box
 }
 

@@ -28,7 +28,6 @@ func (s *stopped) history() string {
 
 func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 	s := newStopped(t)
-	s.rate = "100kB/s"
 	s.whileAtWork = func(int) {
 		if got := s.history(); got != "apply running" {
 			t.Errorf("during the run: %s", got)

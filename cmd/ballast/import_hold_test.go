@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -21,11 +21,7 @@ func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
 		Partitions: []state.Partition{{Replicas: only, ISR: only, Leader: 1, Size: state.KnownSize(10e9)}},
 		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}},
 	}}
-	box, err := startChecked(t, sandbox.Options{Snapshot: snap})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer box.Close()
+	box := startChecked(t, sandbox.Options{Snapshot: snap})
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`topic "orders" { replication_factor = 3 }`), 0o644); err != nil {
 		t.Fatal(err)
@@ -36,13 +32,9 @@ func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
 	}
 	defer running.Wait()
 	defer running.Process.Kill()
-	for deadline := time.Now().Add(2 * time.Minute); !box.Snapshot().Topic("orders").Partitions[0].InFlight(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the copy does not start")
-		}
-	}
+	wait.Until(t, "the copy starts", func() bool { return box.Snapshot().Topic("orders").Partitions[0].InFlight() })
 	held, _ := box.Snapshot().Topic("orders").MinISR()
-	if _, _, out := process("import", "-update", "-bootstrap", box.Bootstrap()[0], dir); held != 1 || !strings.Contains(out, "Updated 0 topics") {
+	if _, _, out := ballast("import", "-update", "-bootstrap", box.Bootstrap()[0], dir); held != 1 || !strings.Contains(out, "Updated 0 topics") {
 		t.Errorf("with min ISR at %d: %s", held, out)
 	}
 }

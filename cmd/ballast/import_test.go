@@ -71,11 +71,7 @@ func overrides(random *rand.Rand, configs map[string]state.ConfigValue, factor i
 func TestAnImportHasNoChanges(t *testing.T) {
 	t.Parallel()
 	for _, racks := range []int{3, 0} {
-		box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: grown(9, racks, 12), Speed: 1000})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { box.Close() })
+		box := startChecked(t, sandbox.Options{Snapshot: grown(9, racks, 12), Speed: 1000})
 		importsToNoChanges(t, box.Bootstrap())
 		importsToNoChanges(t, box.Bootstrap(), "-separator", ".")
 	}
@@ -117,7 +113,7 @@ func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	dir := filepath.Join(t.TempDir(), "prod")
 	verb := func(args ...string) string {
 		t.Helper()
-		code, out, errOut := process(append(args, dir)...)
+		code, out, errOut := ballast(append(args, dir)...)
 		if code != exitDone {
 			t.Fatalf("%s: exit %d\n%s%s", strings.Join(args, " "), code, out, errOut)
 		}

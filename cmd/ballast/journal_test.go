@@ -2,12 +2,13 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
@@ -16,11 +17,7 @@ import (
 
 func TestTheJournalOutlivesItsBrokersInTheSandbox(t *testing.T) {
 	t.Parallel()
-	box, err := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(5, 1), Speed: 100})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(5, 1), Speed: 100})
 	journalOutlivesItsBrokers(t, box.Bootstrap(), box.StopBroker)
 }
 
@@ -52,16 +49,11 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	}
 	awaitInSync := func(want ...state.BrokerID) {
 		t.Helper()
-		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		wait.Until(t, fmt.Sprint("the journal is in sync on ", want), func() bool {
 			s, err := client.Metadata(t.Context(), []string{"runs"})
-			if err == nil && s.Topic("runs") != nil && state.SameSet(s.Topic("runs").Partitions[0].ISR, want) {
-				client.AwaitAgreement(t.Context(), []string{"runs"})
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the journal is not on %v: %+v, %v", want, s, err)
-			}
-		}
+			return err == nil && s.Topic("runs") != nil && state.SameSet(s.Topic("runs").Partitions[0].ISR, want)
+		})
+		client.AwaitAgreement(t.Context(), []string{"runs"})
 	}
 
 	applyWith(exitDone, `broker "1" { drain = true }`)

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 )
@@ -140,7 +141,7 @@ func (s *accessStory) createOtherACLs() []state.ACL {
 		s.Fatal(errs, err)
 	}
 	for _, id := range s.kafka.Brokers() {
-		s.until("the broker has the ACLs", func() bool {
+		wait.Until(s, "the broker has the ACLs", func() bool {
 			shown, _ := s.client.ACLsFrom(s.Context(), id)
 			return slices.Equal(shown, acls)
 		})

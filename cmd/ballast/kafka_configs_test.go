@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/internal/wait"
 	"ballast/planner"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
@@ -99,18 +100,18 @@ func createStartingTopics(t *testing.T, client *kafka.Client) *state.Snapshot {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		t.Fatal(err)
 	}
-	for {
-		snap, err := client.Snapshot(t.Context())
+	var snap *state.Snapshot
+	wait.Until(t, "the topics exist", func() bool {
+		snap, err = client.Snapshot(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		missing := func(topic state.NewTopic) bool {
 			return snap.Topic(topic.Name) == nil || snap.Topic(topic.Name).Config == nil
 		}
-		if !slices.ContainsFunc(topics, missing) {
-			return snap
-		}
-	}
+		return !slices.ContainsFunc(topics, missing)
+	})
+	return snap
 }
 
 // changeRandomly sets or resets up to three keys, mostly those that depend on each other.

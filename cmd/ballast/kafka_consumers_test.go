@@ -35,11 +35,7 @@ func TestConsumersOnRealKafka(t *testing.T) {
 		t.Errorf("to look for a group made the topic of groups: %v", err)
 	}
 	for group, assignor := range map[string]string{"billing": "range", "audit": coordinators} {
-		leave, err := joinMembers(live.Bootstrap(), group, assignor, "orders", 2)
-		t.Cleanup(leave)
-		if err != nil {
-			t.Fatal(err)
-		}
+		joinMembers(t, live.Bootstrap(), group, assignor, "orders", 2)
 	}
 	g.assignedByTheCoordinator()
 	g.comesAsForeseen()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/internal/wait"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
@@ -135,7 +136,7 @@ func (s *diskStory) background(args ...string) (*exec.Cmd, *bytes.Buffer) {
 
 func (s *diskStory) untilSnapshot(what string, is func(*state.Snapshot) bool) (now *state.Snapshot) {
 	s.Helper()
-	s.until(what, func() bool {
+	wait.Until(s, what, func() bool {
 		var err error
 		now, err = s.client.Snapshot(s.Context())
 		return err == nil && now.Broker(3).LogDirs != nil && is(now)

@@ -3,13 +3,11 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"ballast/state/clustertest/realkafka"
-	"ballast/state/kafka"
 )
 
 const realPassword = "s3same-open"
@@ -62,18 +60,8 @@ func newSecureStory(t *testing.T, authorizer bool) *story {
 	realkafka.RequireAll(t)
 	a := newAuthority(t)
 	_, _, certificate, key := a.issue(false)
-	s := &story{T: t, dir: t.TempDir()}
-	s.kafka = realkafka.Start(t, realkafka.Options{Brokers: 3, Authorizer: authorizer, Secure: &realkafka.Secure{User: "me", Password: realPassword, Certificate: string(certificate), Key: string(key)}})
-	s.binary = filepath.Join(t.TempDir(), "ballast")
-	if out, err := exec.Command("go", "build", "-o", s.binary, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.kafka.Bootstrap()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
-	s.client = client
+	secure := &realkafka.Secure{User: "me", Password: realPassword, Certificate: string(certificate), Key: string(key)}
+	s := newStoryOn(t, realkafka.Options{Brokers: 3, Authorizer: authorizer, Secure: secure})
 	s.put("ca.pem", string(a.pem))
 	t.Setenv("KAFKA_PASSWORD", realPassword)
 	return s

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 )
@@ -95,7 +96,7 @@ func (s *story) show(args ...string) {
 // cordoned waits until Kafka says whether a broker gets new replicas.
 func (s *story) cordoned(id state.BrokerID, want bool) {
 	s.Helper()
-	s.until(fmt.Sprintf("broker %d is cordoned: %t", id, want), func() bool {
+	wait.Until(s, fmt.Sprintf("broker %d is cordoned: %t", id, want), func() bool {
 		now, err := s.client.Snapshot(s.Context())
 		return err == nil && now.Broker(id).Cordoned == want
 	})
@@ -139,13 +140,12 @@ func (s *story) inSync() *state.Snapshot {
 
 func (s *story) awaits(what string, holds func(now *state.Snapshot) bool) *state.Snapshot {
 	s.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		if now := s.metadata(); holds(now) {
-			return now
-		}
-	}
-	s.Fatalf("not within a minute: %s", what)
-	return nil
+	var now *state.Snapshot
+	wait.Until(s, what, func() bool {
+		now = s.metadata()
+		return holds(now)
+	})
+	return now
 }
 
 // produce writes to some topics with acks=all until the test calls the function that it
@@ -160,8 +160,8 @@ func produce(t *testing.T, bootstrap []string, topics ...string) (stop func() (n
 	var n int
 	var slowest time.Duration
 	var failed error
-	var wait sync.WaitGroup
-	wait.Go(func() {
+	var running sync.WaitGroup
+	running.Go(func() {
 		defer client.Close()
 		for ctx.Err() == nil && failed == nil {
 			begin := time.Now()
@@ -172,7 +172,7 @@ func produce(t *testing.T, bootstrap []string, topics ...string) (stop func() (n
 	})
 	end := func() (int, time.Duration, error) {
 		cancel()
-		wait.Wait()
+		running.Wait()
 		return n, slowest, failed
 	}
 	t.Cleanup(func() { end() })

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state"
 )
 
@@ -100,7 +101,7 @@ absent_topic "retired" {}
 		t.Helper()
 		var out string
 		defer func() { t.Logf("without %v:\n%s", r, out) }()
-		s.until(fmt.Sprintf("%v is missed without %v", command, r), func() bool {
+		wait.Until(s, fmt.Sprintf("%v is missed without %v", command, r), func() bool {
 			cmd, text := s.command(command...)
 			cmd.Run()
 			out = text.String()
@@ -124,7 +125,7 @@ absent_topic "retired" {}
 	for _, r := range of("plan") {
 		grant(r)
 	}
-	s.until("plan reads everything", func() bool {
+	wait.Until(s, "plan reads everything", func() bool {
 		cmd, out := s.command("plan")
 		cmd.Run()
 		return cmd.ProcessState.ExitCode() == exitDone && !strings.Contains(out.String(), "needs ")
@@ -156,7 +157,7 @@ absent_topic "retired" {}
 		says(r, exitError, []string{"apply", "-auto-approve"}, "ballast-journal")
 		grant(r)
 	}
-	s.until("apply has all its rights", func() bool {
+	wait.Until(s, "apply has all its rights", func() bool {
 		cmd, out := s.command("apply", "-auto-approve")
 		cmd.Run()
 		t.Log(out)

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
@@ -160,13 +160,13 @@ func (s *story) throttles() string {
 	s.Helper()
 	kinds := []string{"brokers", "topics"}
 	outs, errs := make([]string, len(kinds)), make([]error, len(kinds))
-	var wait sync.WaitGroup
+	var running sync.WaitGroup
 	for i, kind := range kinds {
-		wait.Go(func() {
+		running.Go(func() {
 			outs[i], errs[i] = s.kafka.Tool(realkafka.ConfigCommand, "--bootstrap-server", s.kafka.Bootstrap()[0], "--describe", "--entity-type", kind)
 		})
 	}
-	wait.Wait()
+	running.Wait()
 	if err := errors.Join(errs...); err != nil {
 		s.Fatalf("%v\n%s", err, strings.Join(outs, "\n"))
 	}
@@ -302,19 +302,8 @@ func (s *story) survivesAKill(c topics) {
 // movesAreInFlight waits until the cluster reassigns something.
 func (s *story) movesAreInFlight() {
 	s.Helper()
-	s.until("something moves", func() bool {
+	wait.Until(s, "something moves", func() bool {
 		moves, err := s.client.Reassignments(s.Context())
 		return err == nil && len(moves) > 0
 	})
-}
-
-// until waits for a condition, a minute at most.
-func (s *story) until(what string, is func() bool) {
-	s.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if is() {
-			return
-		}
-	}
-	s.Fatalf("after a minute it is not so that %s", what)
 }

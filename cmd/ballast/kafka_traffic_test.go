@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 )
@@ -113,7 +114,7 @@ func (s *story) createTopic(topic state.NewTopic) {
 // what the producers counted.
 func (s *story) measures(workloads []*workload) (file string, snap *state.Snapshot) {
 	const window = 20 * time.Second
-	s.until("all groups keep up, and retention has begun", func() bool { return s.isSteady(workloads) })
+	wait.Until(s, "all groups keep up, and retention has begun", func() bool { return s.isSteady(workloads) })
 	file = filepath.Join(s.TempDir(), "traffic.json")
 	s.ballast(exitDone, "snapshot", "-traffic", window.String(), "-out", file)
 	snap, _, err := state.ReadFile(file)

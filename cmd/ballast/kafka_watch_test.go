@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/drift"
+	"ballast/internal/wait"
 	"ballast/plans"
 	"ballast/state/clustertest/realkafka"
 )
@@ -74,7 +75,7 @@ func (s *story) repairedWithKafkasTool() {
 		s.Fatal(err)
 	}
 	s.tool(realkafka.ReassignCommand, "--reassignment-json-file", moves, "--execute")
-	s.until("Kafka's tool has moved what the plan moves", func() bool {
+	wait.Until(s, "Kafka's tool has moved what the plan moves", func() bool {
 		cmd, text := s.command("drift", "-include", "transient")
 		cmd.Run()
 		return cmd.ProcessState.ExitCode() == exitDone && strings.Contains(text.String(), "No drift. ")
@@ -116,7 +117,7 @@ func (s *story) movedByHand(topic string, partition int) {
 		s.Fatal(err)
 	}
 	s.tool(realkafka.ReassignCommand, "--reassignment-json-file", file, "--execute")
-	s.until("the move by hand has ended", func() bool {
+	wait.Until(s, "the move by hand has ended", func() bool {
 		moves, err := s.client.Reassignments(s.Context())
 		return err == nil && len(moves) == 0 && slices.Equal(s.rows(topic)[partition].replicas, []int{1, 2, 3})
 	})

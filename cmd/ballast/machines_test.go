@@ -21,8 +21,7 @@ func (s *stopped) declare(name, text string) {
 	}
 }
 
-// another is another machine: a fresh checkout of the configuration, without
-// what runs have left beside it.
+// another returns another machine, with a fresh checkout of the configuration.
 func (s *stopped) another() *stopped {
 	s.Helper()
 	out := &stopped{T: s.T, dir: s.TempDir(), box: s.box}
@@ -42,7 +41,7 @@ func (s *stopped) another() *stopped {
 
 const inTheCluster = "journal {\n  backend = \"kafka\"\n  topic   = \"runs\"\n}\n"
 
-// says wants words in a text.
+// says checks that a text contains all words.
 func (s *stopped) says(text string, words ...string) {
 	s.Helper()
 	for _, want := range words {
@@ -52,7 +51,7 @@ func (s *stopped) says(text string, words ...string) {
 	}
 }
 
-// submittedOnce says that no partition's move was submitted twice, by whomever.
+// submittedOnce checks that no move was submitted twice.
 func (s *stopped) submittedOnce() {
 	s.Helper()
 	times := map[state.TopicPartition]int{}
@@ -86,10 +85,10 @@ func TestAnotherMachineFinishesAKilledRun(t *testing.T) {
 	}
 	b := a.another()
 	host, _ := os.Hostname()
-	refused := b.ballast(exitError, "apply", "-auto-approve", "-throttle", "100MB/s")
+	refused := b.ballast(exitError, "apply", "-auto-approve", "-throttle", fastThrottle)
 	b.says(refused, "Another run holds the lock", "apply by ", " on "+host, "since ", `the topic "runs"`, "expires within 15s", "-lock-timeout", "ballast apply -resume")
 	b.says(b.ballast(exitError, "cancel", "-auto-approve"), "Another run holds the lock")
-	done := b.ballast(exitDone, "apply", "-auto-approve", "-throttle", "100MB/s", "-lock-timeout", "1m")
+	done := b.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle, "-lock-timeout", "1m")
 	b.says(done, "Waiting for the lock of the topic \"runs\"")
 	b.isAsDeclared()
 	b.submittedOnce()
@@ -103,20 +102,19 @@ func TestAnotherMachineFinishesAKilledRun(t *testing.T) {
 	}
 }
 
-// A saved plan takes its journal from -config, and every command looks there: what
-// one machine has begun is ballast's on the other, which takes it back.
+// One machine starts a saved plan. The other one is locked out, sees its moves, and cancels them.
 func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	a := newStopped(t)
 	a.declare("journal.hcl", inTheCluster)
 	plan := filepath.Join(t.TempDir(), "reviewed.plan")
 	a.ballast(exitDone, "plan", "-out", plan)
-	cmd, out := a.command("apply", "-throttle", "10MB/s", "-config", a.dir, plan)
+	cmd, out := a.command("apply", "-throttle", slowThrottle, "-config", a.dir, plan)
 	cmd.Args = cmd.Args[:len(cmd.Args)-1] // a PLAN_FILE stands in DIR's place
 	cmd.Dir = t.TempDir()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	a.wait("moves in flight", func() bool { return a.moving() > 0 })
+	a.awaitMoves()
 	b := a.another()
 	b.says(b.ballast(exitError, "apply", "-auto-approve"), "Another run holds the lock")
 	bare, said := a.command("apply", plan) // without a configuration the plan knows its journal
@@ -130,7 +128,7 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd.Wait()
-	if code := cmd.ProcessState.ExitCode(); code != exitPartWay || strings.Contains(out.String(), "journal is a file") {
+	if code := cmd.ProcessState.ExitCode(); code != exitPartWay || strings.Contains(out.String(), "The journal is a local file") {
 		t.Errorf("exit %d:\n%s", code, out)
 	}
 	if left, _ := filepath.Glob(filepath.Join(cmd.Dir, ".ballast")); left != nil {
@@ -144,18 +142,14 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	}
 }
 
-// newSmall is the program at work on a cluster of three brokers with one topic,
+// newSmall has a cluster of three brokers with one topic,
 // led by another replica than the preferred one.
 func newSmall(t *testing.T) *stopped {
 	t.Parallel()
 	snap := sandbox.Empty(3, 3)
 	list := []state.BrokerID{1, 2}
 	snap.Topics = []state.Topic{{Name: "orders", Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 2, Size: state.KnownSize(1000)}}}}
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1})
 	s := &stopped{T: t, dir: t.TempDir(), box: box}
 	s.declare("main.hcl", "topic \"orders\" {\n  partitions = 1\n}\n")
 	return s
@@ -175,13 +169,13 @@ func TestElectionsAreRecordedInTheCluster(t *testing.T) {
 }
 
 // A runner without a terminal is warned of a local journal, unless the
-// configuration says that it is meant.
+// configuration declares it.
 func TestUndeclaredLocalJournalsWarn(t *testing.T) {
 	s := newSmall(t)
 	s.says(s.ballast(exitDone, "apply", "-auto-approve"), "The journal is a local file", "backend = \"kafka\"")
 	for _, backend := range []string{"local", "kafka"} {
 		s.declare("journal.hcl", "journal {\n  backend = \""+backend+"\"\n}\n")
-		if out := s.ballast(exitDone, "apply", "-auto-approve"); strings.Contains(out, "journal is a file") {
+		if out := s.ballast(exitDone, "apply", "-auto-approve"); strings.Contains(out, "The journal is a local file") {
 			t.Errorf("%s: %s", backend, out)
 		}
 	}

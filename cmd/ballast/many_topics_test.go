@@ -15,6 +15,7 @@ import (
 // declared topics that are as declared: nothing to do, and as many requests as
 // for fifty, give or take the brokers.
 func TestManyTopicsNeedNoMoreRequestsThanFew(t *testing.T) {
+	t.Parallel()
 	few, many := requestsOfEmptyPlan(t, 50), requestsOfEmptyPlan(t, 500)
 	if more := many - few; more > brokersOfMany || more < -brokersOfMany {
 		t.Errorf("50 topics take %d requests, 500 topics take %d", few, many)
@@ -30,11 +31,7 @@ const (
 // requests besides those that open a connection.
 func requestsOfEmptyPlan(t *testing.T, n int) int {
 	t.Helper()
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: manyTopics(n), Speed: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer box.Close()
+	box := startChecked(t, sandbox.Options{Snapshot: manyTopics(n), Speed: 1000})
 	dir := t.TempDir()
 	hcl := fmt.Sprintf(`
 cluster "many" {

@@ -1,15 +1,16 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
 )
@@ -32,19 +33,12 @@ func joinGroup(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	n, err := strconv.Atoi(args[3])
 	ts.Check(err)
-	leave, err := joinMembers(strings.Split(ts.Getenv("BALLAST_BOOTSTRAP"), ","), args[0], args[1], args[2], n)
-	ts.Defer(leave)
-	ts.Check(err)
+	joinMembers(ts.Value("test").(testing.TB), strings.Split(ts.Getenv("BALLAST_BOOTSTRAP"), ","), args[0], args[1], args[2], n)
 }
 
-// joinMembers lets members join a group that reads topics, and waits until it has settled.
-func joinMembers(bootstrap []string, group, assignor, topics string, n int) (leave func(), err error) {
-	var members []*kgo.Client
-	leave = func() {
-		for _, m := range members {
-			m.Close()
-		}
-	}
+// joinMembers lets members join a group that reads topics, and waits until it is stable.
+func joinMembers(t testing.TB, bootstrap []string, group, assignor, topics string, n int) {
+	t.Helper()
 	for i := range n {
 		opts := []kgo.Opt{
 			kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(group), kgo.InstanceID(fmt.Sprintf("i%d", i+1)),
@@ -56,29 +50,17 @@ func joinMembers(bootstrap []string, group, assignor, topics string, n int) (lea
 		}
 		m, err := kgo.NewClient(opts...)
 		if err != nil {
-			return leave, err
+			t.Fatal(err)
 		}
-		members = append(members, m)
+		t.Cleanup(m.Close)
 	}
-	return leave, awaitMembers(bootstrap, group, n)
-}
-
-func awaitMembers(bootstrap []string, group string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	c, err := kafka.Dial(ctx, kafka.Options{Bootstrap: bootstrap})
+	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
-	defer c.Close()
-	for {
-		got, errs, err := c.DescribeGroups(ctx, []state.GroupListing{{Name: group}})
-		if err != nil {
-			return fmt.Errorf("the group %s has not settled: %w", group, err)
-		}
-		if errs[0] == nil && got[0].State == state.GroupStable && len(got[0].Members) == n {
-			return nil
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	defer client.Close()
+	wait.Until(t, "group "+group+" is stable", func() bool {
+		got, errs, err := client.DescribeGroups(t.Context(), []state.GroupListing{{Name: group}})
+		return err == nil && errs[0] == nil && got[0].State == state.GroupStable && len(got[0].Members) == n
+	})
 }

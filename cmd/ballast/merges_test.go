@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
@@ -155,16 +156,17 @@ func (d *day) snapshot() *state.Snapshot {
 func (d *day) await(what string, holds func(s *state.Snapshot) bool) {
 	d.Helper()
 	began := time.Now()
-	deadline := time.After(5 * time.Minute)
-	for !holds(d.snapshot()) {
+	wait.Until(d, what, func() bool {
+		if holds(d.snapshot()) {
+			return true
+		}
 		select {
 		case ended := <-d.outcome:
 			d.Fatalf("the job ended with %d before %s:\n%s", ended.code, what, ended.output)
-		case <-deadline:
-			d.Fatalf("the job did not get to where %s:\n%s", what, d.interrupt())
-		case <-time.After(200 * time.Millisecond):
+		default:
 		}
-	}
+		return false
+	})
 	d.Logf("%s after %s", what, time.Since(began).Round(100*time.Millisecond))
 }
 
@@ -224,8 +226,8 @@ const thirtyDays = "2592000000"
 
 // play is the story of docs/pull-requests.md. fill adds bytes to a partition.
 func (d *day) play(fill func(topic string, partition int32, bytes int64) error) {
-	defer d.interrupt()
-	var slow int32 // the partition that makes the drain last
+	defer func() { d.Log(d.interrupt()) }() // a job still runs only after a failure
+	var slow int32                          // the partition that makes the drain last
 	for _, p := range d.snapshot().Topic("orders.events").Partitions {
 		if slices.Contains(p.Replicas, 6) {
 			slow = p.ID
@@ -315,11 +317,7 @@ func startDay(t *testing.T, r runner) (*day, *sandbox.Sandbox) {
 		t.Skip("runs many jobs")
 	}
 	t.Parallel()
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: sandbox.Empty(6, 3), Speed: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { box.Close() })
+	box := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(6, 3), Speed: 1})
 	return newDay(t, box.Bootstrap(), r), box
 }
 
@@ -379,7 +377,7 @@ func TestTheExampleRepositoryIsValid(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{"prod", "staging"} {
 		for _, command := range [][]string{{"validate"}, {"fmt", "-check"}} {
-			if code, out, errOut := process(append(command, exampleRepository+dir)...); code != exitDone || errOut != "" {
+			if code, out, errOut := ballast(append(command, exampleRepository+dir)...); code != exitDone || errOut != "" {
 				t.Errorf("%s %s: %s%s", command, dir, out, errOut)
 			}
 		}

@@ -93,11 +93,7 @@ func TestRollingRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	box, err := startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer box.Close()
+	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1})
 	bootstrap := box.Bootstrap()
 	before := leadersOf(t, bootstrap)
 	exit, out := rollingRestart(t, bootstrap, "2m", func(id state.BrokerID) error {
@@ -114,6 +110,6 @@ func TestRollingRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	refusesToRestart(t, bootstrap, "Broker 6 (does not answer|is down)")
-	_, document, _ := process("check", "-json", "-without-rack", "r1", "-bootstrap", bootstrap[0])
+	_, document, _ := ballast("check", "-json", "-without-rack", "r1", "-bootstrap", bootstrap[0])
 	isOf(t, schemaOf(t, "check"), "check", document)
 }

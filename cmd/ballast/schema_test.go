@@ -49,6 +49,7 @@ func isOf(t *testing.T, s *jsonschema.Schema, what, document string) {
 // TestDocumentsMatchTheirSchemas prints every document of each acceptance
 // case and example, and holds it against the schemas in docs.
 func TestDocumentsMatchTheirSchemas(t *testing.T) {
+	t.Parallel()
 	plans, drifts, snapshots := schemaOf(t, "plan"), schemaOf(t, "drift"), schemaOf(t, "snapshot")
 	files, _ := filepath.Glob("testdata/cases/*/snapshot.json")
 	more, _ := filepath.Glob("../../examples/*/snapshot.json")

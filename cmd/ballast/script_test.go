@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -14,6 +15,9 @@ import (
 	"ballast/state/sandbox"
 )
 
+// childGOGC spares the hundreds of short processes of these tests their garbage collections.
+const childGOGC = "400"
+
 func TestMain(m *testing.M) {
 	const isBallast = "BALLAST_TEST_IS_MAIN" // processes that tests start are ballast itself
 	if os.Getenv(isBallast) != "" {
@@ -21,17 +25,9 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Setenv(isBallast, "1")
-	flag.Set("test.parallel", "8") // more than there are processors, since most tests wait
+	os.Setenv("GOGC", childGOGC)
+	flag.Set("test.parallel", "12") // more than there are processors, since most tests wait
 	testscript.Main(withCheckers{m}, map[string]func(){"ballast": checkedMain})
-}
-
-// process runs ballast as a process of its own, so that tests can run at the same time.
-func process(args ...string) (code int, out, errOut string) {
-	var o, e bytes.Buffer
-	cmd := exec.Command(os.Args[0], args...)
-	cmd.Stdout, cmd.Stderr = &o, &e
-	cmd.Run()
-	return cmd.ProcessState.ExitCode(), o.String(), e.String()
 }
 
 // TestStories runs the stories in testdata: each reads as a page of the
@@ -48,6 +44,7 @@ func TestStories(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Values["test"] = e.T()
 			e.Setenv(checkersVariable, string(checkers()))
+			e.Setenv("GOGC", childGOGC)
 			e.Setenv("NO_COLOR", "1")
 			e.Setenv("EXAMPLES", absolute(t, "../../examples"))
 			return nil
@@ -74,8 +71,26 @@ func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	snap, _, err := state.ReadFile(ts.MkAbs(args[0]))
 	ts.Check(err)
-	box, err := startChecked(ts.Value("test").(testing.TB), sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1000})
-	ts.Check(err)
-	ts.Defer(func() { box.Close() })
+	box := startChecked(ts.Value("test").(testing.TB), sandbox.Options{Snapshot: snap, Speed: 1000})
 	ts.Setenv("BALLAST_BOOTSTRAP", strings.Join(box.Bootstrap(), ","))
+}
+
+// inProcess lets one command run at a time, because urfave/cli writes to its global help flag.
+var inProcess sync.Mutex
+
+// ballast runs a command line. Most run in this process, which is much cheaper than a new one.
+// apply gets its own, because other tests would have to wait while it waits.
+func ballast(args ...string) (code int, out, errOut string) {
+	var stdout, stderr bytes.Buffer
+	if args[0] == "apply" {
+		cmd := exec.Command(os.Args[0], args...)
+		cmd.Stdout = &stdout
+		cmd.Stderr = &stderr
+		cmd.Run()
+		return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
+	}
+	inProcess.Lock()
+	defer inProcess.Unlock()
+	code = run(append([]string{"ballast"}, args...), strings.NewReader(""), &stdout, &stderr)
+	return code, stdout.String(), stderr.String()
 }

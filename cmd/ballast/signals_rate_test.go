@@ -5,24 +5,30 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"ballast/internal/wait"
 )
 
 // SIGUSR2 doubles the throttle of moves in flight, SIGUSR1 halves it; no move
 // is begun again.
 func TestSignalsChangeTheThrottle(t *testing.T) {
 	s := newStopped(t)
-	cmd, out := s.command("apply", "-auto-approve", "-throttle", "8MB/s")
+	partitions := s.box.Snapshot().Partitions
+	for tp := range partitions {
+		s.box.StallMove(tp.Topic, tp.Partition)
+	}
+	cmd, out := s.command("apply", "-auto-approve", "-throttle", "200MB/s")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.wait("moves in flight", func() bool { return s.moving() > 0 })
+	s.awaitMoves()
 	first := s.rates()
 	cmd.Process.Signal(syscall.SIGUSR2)
-	s.wait("rates that are doubled", func() bool { return near(s.rates(), 2*first) })
+	wait.Until(t, "the rates are doubled", func() bool { return near(s.rates(), 2*first) })
 	cmd.Process.Signal(syscall.SIGUSR1)
-	s.wait("rates as at first", func() bool { return near(s.rates(), first) })
-	for range 5 {
-		cmd.Process.Signal(syscall.SIGUSR2)
+	wait.Until(t, "the rates are as at first", func() bool { return near(s.rates(), first) })
+	for tp := range partitions {
+		s.box.ResumeMove(tp.Topic, tp.Partition)
 	}
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -44,5 +50,5 @@ func (s *stopped) rates() (sum int64) {
 	return sum
 }
 
-// near allows for what each broker's share is rounded by.
+// near allows for the rounding of each broker's share.
 func near(got, want int64) bool { return got > 0 && got >= want-10 && got <= want+10 }

@@ -11,23 +11,32 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
 
-// stopped is the program at work on the quickstart, in a sandbox of real speed.
+// Throttles for the 1.4 GB that the quickstart copies.
+const (
+	slowThrottle = "500kB/s" // its moves outlast any test
+	fastThrottle = "1GB/s"
+)
+
+// stopped is a machine with a configuration, from which ballast reaches an embedded cluster.
 type stopped struct {
 	*testing.T
 	dir string
 	box *sandbox.Sandbox
 
 	whileAtWork func(pid int) // called before the signal, unless nil
-	rate        string        // the throttle of runs that are signalled
 }
 
+// newStopped has the quickstart example. Its cluster runs in real time.
 func newStopped(t *testing.T) *stopped {
 	t.Parallel()
-	s := &stopped{T: t, dir: t.TempDir(), rate: "100MB/s"}
+	s := &stopped{T: t, dir: t.TempDir()}
 	if err := os.CopyFS(s.dir, os.DirFS("../../examples/quickstart")); err != nil {
 		t.Fatal(err)
 	}
@@ -35,10 +44,7 @@ func newStopped(t *testing.T) *stopped {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.box, err = startChecked(t, sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Speed: 1}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.box.Close() })
+	s.box = startChecked(t, sandbox.Options{Snapshot: snap})
 	return s
 }
 
@@ -62,33 +68,27 @@ func (s *stopped) ballast(wantExit int, args ...string) string {
 // signalled runs apply until moves are in flight, and sends it a signal.
 func (s *stopped) signalled(signal os.Signal) (exit int, out string) {
 	s.Helper()
-	cmd, buf := s.command("apply", "-auto-approve", "-throttle", s.rate)
+	cmd, buf := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}
-	s.wait("moves in flight", func() bool { return s.moving() > 0 })
+	s.awaitMoves()
 	if s.whileAtWork != nil {
 		s.whileAtWork(cmd.Process.Pid)
 	}
 	if err := cmd.Process.Signal(signal); err != nil {
 		s.Fatal(err)
 	}
-	heard := time.Now()
+	// A run that waited for its moves would take longer than this, and its exit code would be wrong.
+	watchdog := time.AfterFunc(time.Minute, func() { cmd.Process.Kill() })
+	defer watchdog.Stop()
 	cmd.Wait()
-	if took := time.Since(heard); took > time.Minute {
-		s.Errorf("it took %s to end", took)
-	}
 	return cmd.ProcessState.ExitCode(), buf.String()
 }
 
-func (s *stopped) wait(what string, is func() bool) {
+func (s *stopped) awaitMoves() {
 	s.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if is() {
-			return
-		}
-	}
-	s.Fatalf("no %s after a minute", what)
+	wait.Until(s, "moves are in flight", func() bool { return s.moving() > 0 })
 }
 
 func (s *stopped) moving() (n int) {
@@ -121,7 +121,7 @@ func (s *stopped) throttles() (n int) {
 	return n
 }
 
-// isAsDeclared says that nothing is left to do, in flight or throttled.
+// isAsDeclared checks that nothing is left to do, in flight or throttled.
 func (s *stopped) isAsDeclared() {
 	s.Helper()
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
@@ -145,38 +145,37 @@ func TestInterruptedRunsCanBeResumed(t *testing.T) {
 		t.Errorf("copies in progress count as done:\n%s", out)
 	}
 	if s.throttles() == 0 {
-		t.Error("what goes on is not throttled")
+		t.Error("the moves that continue are not throttled")
 	}
 	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before its end") || strings.Contains(status, "is running") {
 		t.Errorf("status says:\n%s", status)
 	}
-	s.typed(out, "To continue: ")
+	s.typed(out, "To continue: ", "-throttle", fastThrottle)
 	s.isAsDeclared()
 }
 
-// A saved plan is carried out from a directory without a configuration: what is
-// printed to type then works there.
+// The commands that a saved plan prints work in a directory without a configuration.
 func TestSuggestedCommandsWorkWithoutAConfiguration(t *testing.T) {
 	s := newStopped(t)
 	plan := filepath.Join(t.TempDir(), "a.plan")
 	s.ballast(exitDone, "plan", "-out", plan)
 	s.dir = t.TempDir()
-	cmd, buf := s.command("apply", "-throttle", "100MB/s", "-config", s.dir)
+	cmd, buf := s.command("apply", "-throttle", slowThrottle, "-config", s.dir)
 	cmd.Args[len(cmd.Args)-1] = plan // in place of the DIR
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.wait("moves in flight", func() bool { return s.moving() > 0 })
+	s.awaitMoves()
 	cmd.Process.Signal(os.Interrupt)
 	cmd.Wait()
-	s.typed(buf.String(), "To cancel the moves: ")
+	s.typed(buf.String(), "To cancel the moves: ", "-auto-approve")
 	if s.moving() > 0 || s.throttles() > 0 {
 		t.Errorf("%d moves and %d throttles are left", s.moving(), s.throttles())
 	}
 }
 
-// typed types a command that was printed behind a label.
-func (s *stopped) typed(out, label string) {
+// typed runs the command that was printed after a label, with more flags.
+func (s *stopped) typed(out, label string, flags ...string) {
 	s.Helper()
 	_, after, _ := strings.Cut(out, label)
 	line, _, _ := strings.Cut(after, "\n")
@@ -184,17 +183,14 @@ func (s *stopped) typed(out, label string) {
 	if len(words) < 2 || words[0] != "ballast" {
 		s.Fatalf("%q is not behind %q in:\n%s", line, label, out)
 	}
-	args := words[1:]
-	if args[0] == "cancel" {
-		args = append(args, "-auto-approve")
-	}
+	args := append(words[1:], flags...)
 	cmd := exec.Command(os.Args[0], args...)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		s.Fatalf("ballast %s: %v\n%s", strings.Join(args, " "), err, said)
 	}
 }
 
-// A run that is alive is named, not called unfinished: wherever its journal is.
+// With either kind of journal, status does not call a running apply unfinished.
 func TestStatusNamesTheRunningApply(t *testing.T) {
 	t.Parallel()
 	for name, journal := range map[string]string{"in a file": "", "in the cluster": "journal {\n  backend = \"kafka\"\n}\n"} {
@@ -203,7 +199,6 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(s.dir, "journal.hcl"), []byte(journal), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			s.rate = "2MB/s"
 			s.whileAtWork = func(pid int) {
 				host, _ := os.Hostname()
 				text := s.ballast(exitDone, "status")
@@ -222,27 +217,34 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 	}
 }
 
+// Each run gets its interrupt a few requests later than the one before, until one writes.
 func TestInterruptsBeforeTheFirstWriteAreNamed(t *testing.T) {
 	s := newStopped(t)
-	for delay := 20 * time.Millisecond; s.moving() == 0 && delay < time.Second; delay += 5 * time.Millisecond {
-		cmd, out := s.command("apply", "-auto-approve")
+	for nth := 1; len(s.box.Writes()) == 0; nth += 7 {
+		cmd, out := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
+		started := make(chan struct{})
+		requests := 0
+		remove := s.box.Order(sandbox.Fault{Key: sandbox.AnyKey, Only: func(kmsg.Request) bool {
+			if requests++; requests == nth {
+				<-started
+				cmd.Process.Signal(os.Interrupt)
+			}
+			return false
+		}})
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(delay)
-		cmd.Process.Signal(os.Interrupt)
+		close(started)
 		cmd.Wait()
-		if strings.Contains(out.String(), "context canceled") {
-			t.Errorf("interrupted after %s:\n%s", delay, out)
+		remove()
+		if text := strings.ToLower(out.String()); strings.Contains(text, "context canceled") || !strings.Contains(text, "interrupted") {
+			t.Fatalf("interrupted at request %d:\n%s", nth, out)
 		}
 	}
 }
 
 func TestInterruptedRunsCanBeCancelled(t *testing.T) {
 	s := newStopped(t)
-	for tp := range s.box.Snapshot().Partitions {
-		s.box.StallMove(tp.Topic, tp.Partition) // or they can end before the cancel
-	}
 	s.signalled(os.Interrupt)
 	out := s.ballast(exitDone, "cancel", "-auto-approve")
 	if !strings.Contains(out, "Cancelled 6 moves") || s.moving() > 0 || s.throttles() > 0 {
@@ -257,7 +259,7 @@ func TestKilledRunsFinishWithTheSameCommand(t *testing.T) {
 	if s.throttles() == 0 {
 		t.Error("it was not killed in a batch")
 	}
-	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "100MB/s")
+	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle)
 	s.isAsDeclared()
 }
 
@@ -267,7 +269,6 @@ func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(s.dir, "journal.hcl"), []byte(block), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	s.rate = "20MB/s" // slow enough for status to see the moves
 	if code, out := s.signalled(os.Interrupt); code != exitPartWay || strings.Contains(out, "The journal is a local file") {
 		t.Errorf("exit %d:\n%s", code, out)
 	}
@@ -307,7 +308,7 @@ func TestResumedPlansAreChecked(t *testing.T) {
 	s.isAsDeclared()
 }
 
-// Whoever can write to a journal cannot have topics deleted by that.
+// Write access to a journal is not enough to delete topics.
 func TestResumedPlansDeleteOnlyWhatTheConfigurationDeletes(t *testing.T) {
 	s := newStopped(t)
 	file := filepath.Join(s.dir, "absent.hcl")

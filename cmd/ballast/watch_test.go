@@ -53,7 +53,6 @@ func TestEventsAsLinesOfJSON(t *testing.T) {
 // on, until an interrupt.
 func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 	s := newStopped(t)
-	s.rate = "2MB/s"          // far slower than this test
 	s.signalled(os.Interrupt) // leaves moves in flight
 	cmd := exec.Command(os.Args[0], "status", "-watch", "-every", "2s", "-json", "-bootstrap", strings.Join(s.box.Bootstrap(), ","), s.dir)
 	pipe, err := cmd.StdoutPipe()
