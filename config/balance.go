@@ -88,7 +88,8 @@ func asTolerance(v cty.Value) (float64, error) {
 }
 
 // useBalanceBlock is the advice for topics that ask for balance over the whole cluster.
-const useBalanceBlock = `To balance the whole cluster, remove the line and add a top-level block: balance { by = ["disk", "replicas", "leaders"] }`
+const useBalanceBlock = `To balance the whole cluster, remove the line and add a top-level block: ` +
+	`balance { by = ["disk", "replicas", "leaders"] }`
 
 // asBalance takes the balance attribute of a topic's replicas or leaders.
 func asBalance(v cty.Value) (Balance, error) {

@@ -120,14 +120,14 @@ func TestJournalIsDecoded(t *testing.T) {
 		"journal { backend = \"kafka\" }\n": {KafkaJournal, "ballast-journal", at},
 		"journal {\n backend = \"kafka\"\n topic = \"runs\"\n}\n": {KafkaJournal, "runs", at},
 	} {
-		if got := sound(t, text+"locals {}\n").Journal; got != want {
+		if got := loadValid(t, text+"locals {}\n").Journal; got != want {
 			t.Errorf("%s: %+v, want %+v", text, got, want)
 		}
 	}
 }
 
 func TestApplyBlock(t *testing.T) {
-	got := sound(t, `apply {
+	got := loadValid(t, `apply {
   throttle             = { network = "1GB/s", start = "10%", max = "40%" }
   throttle_side        = "both"
   max_moves_per_broker = 7
@@ -151,7 +151,7 @@ func TestApplyBlock(t *testing.T) {
 		t.Error(cmp.Diff(want, got))
 	}
 	for text, want := range map[string]Throttle{`"none"`: {}, `"50MB/s"`: {BytesPerSecond: 50_000_000}, `"1.5MiB/s"`: {BytesPerSecond: 3 << 19}} {
-		if got := sound(t, "apply {\n throttle = "+text+"\n}").Apply.Throttle; got != want {
+		if got := loadValid(t, "apply {\n throttle = "+text+"\n}").Apply.Throttle; got != want {
 			t.Errorf("throttle = %s is %+v", text, got)
 		}
 	}

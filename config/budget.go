@@ -3,8 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -25,7 +23,7 @@ const (
 	configCost      = 8 // of each config of each topic
 	diagnosticCost  = 200
 	instanceCost    = 40     // of each element of a for_each
-	sourceAllowance = 4      // added per byte of a file: what is written out is never too much
+	sourceAllowance = 4      // added per byte of a file, so that literal values always fit
 	policyAllowance = 10_000 // added per evaluation of a policy
 )
 
@@ -76,7 +74,8 @@ func (b *budget) evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 // reportBudget reports, once, that the budget was used up at a place.
 func (l *loader) reportBudget(at hcl.Range) {
 	if !l.budget.reported {
-		l.add(errorAt("too_expensive", "The configuration is too large to evaluate", sentence(l.budget.err)+" Use smaller values and fewer nested loops.", at))
+		l.add(errorAt("too_expensive", "The configuration is too large to evaluate",
+			sentence(l.budget.err)+" Use smaller values and fewer nested loops.", at))
 	}
 	l.budget.reported = true
 }
@@ -151,15 +150,15 @@ func (b *budget) meter(root hclsyntax.Node) {
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
 		for _, operand := range operands(node) {
 			if e := *operand; e != nil {
-				*operand = meteredExpr{&hclsyntax.ParenthesesExpr{Expression: e, SrcRange: e.Range()}, b}
+				*operand = meteredExpr{ParenthesesExpr: &hclsyntax.ParenthesesExpr{Expression: e, SrcRange: e.Range()}, budget: b}
 			}
 		}
 		return nil
 	})
 }
 
-// operands returns the places of the expressions whose values a node works through.
-// To pick one element of a variable costs nothing, however large the variable is.
+// operands returns pointers to the operands that a node reads in full. Picking one element of
+// a variable costs nothing, however large the variable is.
 func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	switch e := node.(type) {
 	case *hclsyntax.ForExpr:
@@ -177,12 +176,12 @@ func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	case *hclsyntax.RelativeTraversalExpr:
 		return unlessReference(&e.Source)
 	case *hclsyntax.FunctionCallExpr:
-		return placesOf(e.Args)
+		return pointersTo(e.Args)
 	case *hclsyntax.TupleConsExpr:
-		return placesOf(e.Exprs)
+		return pointersTo(e.Exprs)
 	case *hclsyntax.TemplateExpr:
 		if !e.IsStringLiteral() {
-			return placesOf(e.Parts)
+			return pointersTo(e.Parts)
 		}
 	}
 	return nil
@@ -196,101 +195,10 @@ func unlessReference(e *hclsyntax.Expression) []*hclsyntax.Expression {
 	return []*hclsyntax.Expression{e}
 }
 
-func placesOf(list []hclsyntax.Expression) []*hclsyntax.Expression {
-	places := make([]*hclsyntax.Expression, len(list))
+func pointersTo(list []hclsyntax.Expression) []*hclsyntax.Expression {
+	pointers := make([]*hclsyntax.Expression, len(list))
 	for i := range list {
-		places[i] = &list[i]
+		pointers[i] = &list[i]
 	}
-	return places
-}
-
-// functionCosts are paid before a call, by functions whose result or work can be far
-// larger than their arguments.
-var functionCosts = map[string]func(args []cty.Value) int{
-	"replace": func(args []cty.Value) int {
-		return strings.Count(textOf(args[0]), textOf(args[1])) * len(textOf(args[2])) / bytesPerUnit
-	},
-	"regexreplace": func(args []cty.Value) int {
-		return matchCost(args[1], args[0]) + costOf(args[0])*len(textOf(args[2]))
-	},
-	"regex":    func(args []cty.Value) int { return matchCost(args[0], args[1]) },
-	"regexall": func(args []cty.Value) int { return expressionCost * matchCost(args[0], args[1]) },
-	"split":    func(args []cty.Value) int { return expressionCost * strings.Count(textOf(args[1]), textOf(args[0])) },
-	"join":     func(args []cty.Value) int { return costOf(args[0]) * elementsOf(args[1:]...) },
-	"indent":   func(args []cty.Value) int { return strings.Count(textOf(args[1]), "\n") * maxPadding / bytesPerUnit },
-	"distinct": func(args []cty.Value) int { return elementsOf(args[0]) * elementsOf(args[0]) },
-	"format":   formatCost,
-	"parseint": func(args []cty.Value) int { return costOf(args[0]) * costOf(args[0]) },
-	"tolist":   conversionCost,
-	"toset":    conversionCost,
-	"formatlist": func(args []cty.Value) int {
-		row := slices.Clone(args)
-		for i, arg := range row {
-			row[i] = largestElement(arg)
-		}
-		return elementsOf(args[1:]...) * formatCost(row)
-	},
-	"setproduct": func(args []cty.Value) int {
-		rows := 1
-		rowCost := 0
-		for _, arg := range args {
-			rows = min(rows*elementsOf(arg), maxCombinations)
-			rowCost += costOf(largestElement(arg))
-		}
-		return rows * rowCost
-	},
-}
-
-// conversionCost is the cost of finding one type for all elements of a tuple.
-func conversionCost(args []cty.Value) int {
-	const comparisonsPerUnit = 40
-	if !args[0].Type().IsTupleType() {
-		return 0
-	}
-	return elementsOf(args[0]) * elementsOf(args[0]) / comparisonsPerUnit
-}
-
-// matchCost is the cost of searching a text for a regular expression.
-func matchCost(pattern, text cty.Value) int { return costOf(pattern) * costOf(text) }
-
-// formatCost is the cost of format: each verb can repeat the largest argument, or pad it.
-func formatCost(args []cty.Value) int {
-	layout := textOf(args[0])
-	verbCost := costOf(largestElement(cty.TupleVal(args[1:])))
-	if len(layout) > maxPadding { // the padding of a short layout is paid with its result
-		verbCost += maxPadding / bytesPerUnit
-	}
-	return costOf(args[0]) + strings.Count(layout, "%")*verbCost
-}
-
-func costOf(v cty.Value) int {
-	var size valueSize
-	_ = size.add(v, 0) // the argument has passed the limits
-	return size.cost
-}
-
-// asElements returns the elements of a collection, or else the value alone.
-func asElements(v cty.Value) []cty.Value {
-	v, _ = v.Unmark()
-	if v.IsNull() || !v.IsKnown() || !v.CanIterateElements() {
-		return []cty.Value{v}
-	}
-	return v.AsValueSlice()
-}
-
-func elementsOf(values ...cty.Value) (n int) {
-	for _, v := range values {
-		n += len(asElements(v))
-	}
-	return n
-}
-
-func largestElement(v cty.Value) cty.Value {
-	largest := cty.Zero
-	for _, element := range asElements(v) {
-		if costOf(element) >= costOf(largest) {
-			largest = element
-		}
-	}
-	return largest
+	return pointers
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/state"
+
 	"github.com/hashicorp/hcl/v2"
 )
 
@@ -26,7 +28,8 @@ func (l *loader) readDefaults(d *Desired) {
 	b := l.single("defaults")
 	for _, name := range []string{"topics", "undeclared"} {
 		if e := b.expression(name); e != nil {
-			b.fail("invalid_block", "A defaults block with "+name+" needs a name", `Add one, for instance: defaults "dlq" { … }`, e.Range())
+			b.fail("invalid_block", "A defaults block with "+name+" needs a name",
+				`Add one, for instance: defaults "dlq" { … }`, e.Range())
 		}
 	}
 	l.defaults = readLayer(b)
@@ -36,15 +39,15 @@ func (l *loader) readDefaults(d *Desired) {
 	if !*b.failed {
 		d.Defaults = l.defaults.Settings
 	}
-	for _, x := range l.unique(namedDefaults) {
-		d.Patterns = append(d.Patterns, l.readPattern(x))
+	for _, syntax := range l.unique(namedDefaults) {
+		d.Patterns = append(d.Patterns, l.readPattern(syntax))
 	}
 	slices.SortFunc(d.Patterns, func(a, b Pattern) int { return strings.Compare(a.Name, b.Name) })
 }
 
-func (l *loader) readPattern(x *hcl.Block) Pattern {
-	b := l.open(x, l.ctx)
-	p := Pattern{Name: x.Labels[0], Topics: readPatterns(b)}
+func (l *loader) readPattern(syntax *hcl.Block) Pattern {
+	b := l.open(syntax, l.ctx)
+	p := Pattern{Name: syntax.Labels[0], Topics: readPatterns(b)}
 	read(b, "undeclared", &p.Undeclared, asBool)
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // the block is broken, and could be meant for any topic
@@ -53,7 +56,9 @@ func (l *loader) readPattern(x *hcl.Block) Pattern {
 	p.layer = *readLayer(b)
 	if p.Undeclared && !slices.ContainsFunc(slices.Collect(maps.Keys(p.stated)), appliesToUndeclared) {
 		l.add(warningAt("unused_attribute", "undeclared = true has no effect here",
-			"Undeclared topics take only replication_factor, min_insync_replicas, replicas and leaders. Set one of them, or remove the line.", b.expression("undeclared").Range()))
+			"Undeclared topics take only replication_factor, min_insync_replicas, replicas and leaders. "+
+				"Set one of them, or remove the line.",
+			b.expression("undeclared").Range()))
 	}
 	return p
 }
@@ -99,7 +104,7 @@ func (matches patterns) conflicts() []conflict {
 			if first := statedBy[path]; first == nil {
 				statedBy[path] = p
 			} else if !first.agrees(&p.layer, path) {
-				found = append(found, conflict{path, first, p})
+				found = append(found, conflict{path: path, first: first, second: p})
 			}
 		}
 	}
@@ -109,9 +114,12 @@ func (matches patterns) conflicts() []conflict {
 func (c conflict) diagnostic(topic string) Diagnostic {
 	first := c.first.stated[c.path]
 	second := c.second.stated[c.path]
-	summary := fmt.Sprintf("Defaults %s and %s disagree on %s", quote(c.first.Name), quote(c.second.Name), strings.TrimPrefix(c.path, "config."))
-	detail := fmt.Sprintf("Both match topic %s. The other value is at %s:%d. Narrow their topics, or set the value in the topic's own block.", quote(topic), first.File, first.Line)
-	return errorAt("defaults_conflict", summary, detail, hcl.Range{Filename: second.File, Start: hcl.Pos{Line: second.Line}}).about(topic)
+	summary := fmt.Sprintf("Defaults %s and %s disagree on %s",
+		quote(c.first.Name), quote(c.second.Name), strings.TrimPrefix(c.path, "config."))
+	detail := fmt.Sprintf("Both match topic %s. The other value is at %s. "+
+		"Narrow their topics, or set the value in the topic's own block.",
+		quote(topic), first.place())
+	return errorAt("defaults_conflict", summary, detail, second.asRange()).about(topic)
 }
 
 // DefaultsOf returns the settings that an empty block for a topic would get. It also returns
@@ -138,7 +146,7 @@ func inheritedBy(topic string, defaults Topic) Topic {
 // appliesToUndeclared reports whether undeclared topics take an attribute from patterns.
 func appliesToUndeclared(path string) bool {
 	isPlacement := strings.HasPrefix(path, "replicas.") || strings.HasPrefix(path, "leaders.")
-	return (isPlacement && path != "replicas.pin") || path == "replication_factor" || path == "config."+minISRKey
+	return (isPlacement && path != "replicas.pin") || path == "replication_factor" || path == "config."+state.MinISRConfig
 }
 
 // governs reports whether a pattern applies to an undeclared topic. Kafka's own topics
@@ -172,11 +180,11 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []Diagnostic) {
 	t.Partitions = 0
 	t.Replicas.Pin = nil
 	t.IgnoreConfig = []string{"*"}
-	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != minISRKey })
+	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
 	if len(matches) == 0 {
 		return &t, nil
 	}
-	if matches.breaks(&t) || d.isBroken(t.Replicas.Class) {
+	if matches.breaks(&t) || d.isBrokenClass(t.Replicas.Class) {
 		return nil, nil // loading has reported the error
 	}
 	t.Source = matches[0].Settings.Source

@@ -16,21 +16,21 @@ type Desired struct {
 	Cluster    Cluster
 	Apply      Apply
 	Journal    Journal
-	Brokers    []Broker      // by id
-	Classes    []BrokerClass // by name
-	Topics     []Topic       // by name
-	Absent     []AbsentTopic // by name
+	Brokers    []Broker      // sorted by id
+	Classes    []BrokerClass // sorted by name
+	Topics     []Topic       // sorted by name
+	Absent     []AbsentTopic // sorted by name
 	Principals []Principal   // in the order of Files
 	Unmanaged  Unmanaged
 	Balance    *ClusterBalance // nil without a balance block
-	Policies   []Policy        // by name
+	Policies   []Policy        // sorted by name
 	Builtin    BuiltinPolicies
 	Defaults   Topic     // the defaults block as a topic without a name
-	Patterns   []Pattern // the defaults blocks with a name, by name
-	Teams      []Team    // by name
-	Broken     []string  // names of topics with errors, which no plan may change
+	Patterns   []Pattern // the defaults blocks with a name, sorted by name
+	Teams      []Team    // sorted by name
+	Broken     []string  // names of topics with errors, which plans must not change
 	Files      []string  // relative to the directory, with slashes; those of teams come last
-	Digest     string    // "sha256:…" over what is declared; places do not count
+	Digest     string    // "sha256:…" over the declared values, but not their files and lines
 }
 
 // Topic returns the declared topic with a name, or nil.
@@ -56,14 +56,13 @@ func (d *Desired) Expects(t *state.Topic) bool {
 	return t.Internal || IsKafkasOwn(t.Name) || MatchesAny(d.Unmanaged.Expected, t.Name)
 }
 
-// Source is a place in a configuration. The zero Source is nowhere.
+// Source is a line of a configuration. It is zero for something that is not declared.
 type Source struct {
 	File string `json:"file"`
 	Line int    `json:"line"` // from 1
 }
 
-// Cluster is how to reach the cluster. A configuration for snapshots can be
-// without one.
+// Cluster says how to reach the cluster. Planning from a snapshot does not need it.
 type Cluster struct {
 	Name           string   // the label of the block
 	Bootstrap      []string // host:port
@@ -71,7 +70,7 @@ type Cluster struct {
 	PropertiesFile string   // Kafka's client properties, instead of TLS and SASL; "" if none
 	TLS            *TLS     // nil: connections are not encrypted
 	SASL           *SASL    // nil: connections are not authenticated
-	Broken         bool     // the block has errors, so nobody may connect by it
+	Broken         bool     // the block has errors, so it must not be used to connect
 	Source         Source   `json:"-"`
 }
 
@@ -145,14 +144,14 @@ type Broker struct {
 	Undrain   bool    // drain = false is declared: also remove its cordon
 	NoLeaders bool    // leaders = false: it keeps its replicas, but leads nothing
 	Dead      bool    // it never comes back: replace all of its replicas
-	Rack      string  // for when it is down and metadata lacks its rack; "" if not declared
+	Rack      string  // used if it is down and the metadata lacks its rack; "" if not declared
 	Weight    int     // its share of the load, relative to others; 1 if not declared
 	Disk      int64   // its capacity in bytes, used if it does not report one; 0 if not declared
 	LogDirs   LogDirs `json:",omitempty"`
 	Source    Source  `json:"-"`
 }
 
-// DeclaredBroker returns the block of a broker, or what holds for a broker without one.
+// DeclaredBroker returns the block of a broker, or the defaults if it has none.
 func (d *Desired) DeclaredBroker(id state.BrokerID) Broker {
 	for _, b := range d.Brokers {
 		if b.ID == id {
@@ -177,7 +176,7 @@ type Topic struct {
 	Partitions        int // 0: not declared, the live value stays
 	ReplicationFactor int // 0: not declared, the live value stays
 	Keyed             bool
-	AllowDataLoss     bool              // changes may delete records, for instance a shorter retention
+	AllowDataLoss     bool              // changes can delete records, for instance a shorter retention
 	Config            map[string]string // overrides as Kafka's own text, also min.insync.replicas
 	IgnoreConfig      []string          // globs of keys that other tools own
 	Replicas          Replicas
@@ -191,8 +190,8 @@ type Topic struct {
 // At returns where an attribute is declared, or else where the block begins.
 func (t *Topic) At(attribute string) Source { return lineOf(t.Lines, attribute, t.Source) }
 
-// Replicas are the placement rules of a topic. Plans have those of each topic that moves, under
-// these names, so that a review shows if they change.
+// Replicas are the placement rules of a topic. Plans list them under their JSON names, so that
+// an approval notices a change.
 type Replicas struct {
 	Racks      []string                   `json:"racks,omitempty"`   // nil: all
 	Brokers    []state.BrokerID           `json:"brokers,omitempty"` // nil: all
@@ -253,7 +252,7 @@ type Unmanaged struct {
 // value is keep.
 type UnmanagedReplicas string
 
-// What happens to topics that nobody declared.
+// The values of unmanaged.replicas.
 const (
 	UnmanagedKeep  UnmanagedReplicas = "keep"
 	UnmanagedDrain UnmanagedReplicas = "drain" // leave draining brokers, nothing else
@@ -265,7 +264,7 @@ type JournalBackend string
 
 // The backends of journals.
 const (
-	LocalJournal JournalBackend = "local" // a file beside the configuration
+	LocalJournal JournalBackend = "local" // a file in the configuration's directory
 	KafkaJournal JournalBackend = "kafka" // a topic of the cluster itself
 )
 
@@ -277,7 +276,7 @@ const DefaultJournalTopic = "ballast-journal"
 type Journal struct {
 	Backend JournalBackend `json:"backend"`
 	Topic   string         `json:"topic,omitempty"` // of backend kafka
-	Source  Source         `json:"-"`               // nowhere if there is no block
+	Source  Source         `json:"-"`               // zero without a journal block
 }
 
 // Apply is how a plan is carried out. The plan document has it under these names, since
@@ -297,17 +296,17 @@ type Apply struct {
 	OnFailedGate OnFailedGate `json:"on_failed_gate"`
 }
 
-// Seconds is a duration as documents have it.
+// Seconds is a duration in the unit of the JSON documents.
 type Seconds float64
 
 // Duration returns the same duration in Go's type.
 func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * float64(time.Second)) }
 
-// Throttle is a replication rate per broker: none, a fixed rate, or one that
-// climbs from Start to Max of Network.
+// Throttle is a replication rate per broker: none, a fixed rate, or one that climbs from
+// StartPercent to MaxPercent of Network.
 type Throttle struct {
 	BytesPerSecond int64 `json:"throttle_bytes_per_second"`                   // a fixed rate; 0 for none or if Network is set
-	Network        int64 `json:"throttle_network_bytes_per_second,omitempty"` // what a broker's network carries; 0: no climb
+	Network        int64 `json:"throttle_network_bytes_per_second,omitempty"` // a broker's bandwidth; 0 for a fixed rate
 	StartPercent   int   `json:"throttle_start_percent,omitempty"`
 	MaxPercent     int   `json:"throttle_max_percent,omitempty"`
 }
@@ -336,10 +335,10 @@ type Elections struct {
 	Every Seconds `json:"elections_every_seconds"`
 }
 
-// OnFailedGate says what to do if a gate stays closed.
+// OnFailedGate says what apply does with a copy that makes no progress for stall_timeout.
 type OnFailedGate string
 
-// What to do if a gate stays closed.
+// The values of on_failed_gate.
 const (
 	StopOnFailedGate   OnFailedGate = "stop"
 	CancelOnFailedGate OnFailedGate = "cancel" // cancel moves that make no progress

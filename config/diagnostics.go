@@ -39,18 +39,26 @@ func HasErrors(diags []Diagnostic) bool {
 	return slices.ContainsFunc(diags, func(d Diagnostic) bool { return d.Severity == SeverityError })
 }
 
-// errorAt is an error at a place.
+// errorAt returns an error that points at a part of a file.
 func errorAt(code, summary, detail string, at hcl.Range) Diagnostic {
 	return newDiagnostic(SeverityError, code, summary, detail, at)
 }
 
-// warningAt is a warning at a place.
+// warningAt returns a warning that points at a part of a file.
 func warningAt(code, summary, detail string, at hcl.Range) Diagnostic {
 	return newDiagnostic(SeverityWarning, code, summary, detail, at)
 }
 
 func newDiagnostic(severity Severity, code, summary, detail string, at hcl.Range) Diagnostic {
-	return Diagnostic{Severity: severity, Code: code, Summary: Safe(summary), Detail: strings.TrimSpace(Safe(detail)), File: at.Filename, Line: at.Start.Line, at: at}
+	return Diagnostic{
+		Severity: severity,
+		Code:     code,
+		Summary:  Safe(summary),
+		Detail:   strings.TrimSpace(Safe(detail)),
+		File:     at.Filename,
+		Line:     at.Start.Line,
+		at:       at,
+	}
 }
 
 // about sets the topic, by its Kafka name.
@@ -69,7 +77,7 @@ func (d Diagnostic) evaluating(e hcl.Expression, ctx *hcl.EvalContext) Diagnosti
 
 // findings collects diagnostics, each once.
 type findings struct {
-	list           []Diagnostic
+	diagnostics    []Diagnostic
 	seen           map[string]bool
 	hasGlobalError bool // an error is not about one topic, so it stops every plan
 }
@@ -86,15 +94,15 @@ func (f *findings) add(d Diagnostic) {
 	if d.Severity == SeverityError && d.Topic == "" {
 		f.hasGlobalError = true
 	}
-	f.list = append(f.list, d)
+	f.diagnostics = append(f.diagnostics, d)
 }
 
 // sorted returns the diagnostics in file order, those without a file first.
 func (f *findings) sorted() []Diagnostic {
-	slices.SortStableFunc(f.list, func(a, b Diagnostic) int {
+	slices.SortStableFunc(f.diagnostics, func(a, b Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.at.Start.Column, b.at.Start.Column))
 	})
-	return f.list
+	return f.diagnostics
 }
 
 // hclCodes are the codes of hcl's own errors, by their summaries.
@@ -112,17 +120,13 @@ var hclCodes = map[string]string{
 	"Variables not allowed":         "unknown_variable",
 }
 
-// fromHCL converts diagnostics of hcl. Those that hclCodes does not have get
-// the other code.
-func fromHCL(diags hcl.Diagnostics, other string) []Diagnostic {
+// fromHCL converts diagnostics of hcl. Those that are not in hclCodes get the default code.
+func fromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	var out []Diagnostic
 	for _, d := range diags {
-		code := hclCodes[d.Summary]
+		code := cmp.Or(hclCodes[d.Summary], defaultCode)
 		severity := SeverityError
 		at := hcl.Range{}
-		if code == "" {
-			code = other
-		}
 		if d.Severity == hcl.DiagWarning {
 			severity = SeverityWarning
 		}

@@ -56,7 +56,7 @@ func golden(t *testing.T, path string) {
 		}
 		files = append(files, f)
 	}
-	got := coded(t, Load(dir, o), dir)
+	got := printedWithCodes(t, Load(dir, o), dir)
 	for _, secret := range never {
 		if strings.Contains(got, secret) {
 			t.Errorf("%s is shown", secret)
@@ -92,9 +92,9 @@ func arguments(dir, text string) Options {
 	return o
 }
 
-// coded prints the diagnostics, each with its code and topic before it, and
-// what became of the topics after them.
-func coded(t *testing.T, l *Loaded, dir string) string {
+// printedWithCodes prints each diagnostic after its code and topic, and then the state of the
+// topics.
+func printedWithCodes(t *testing.T, l *Loaded, dir string) string {
 	t.Helper()
 	var b bytes.Buffer
 	for _, d := range l.Diagnostics {
@@ -173,8 +173,7 @@ type mention struct {
 	Mentions []string
 }
 
-// TestAcceptanceCases holds what is printed against the cases: one block of
-// text, which begins with Error or Warning, has all that was wanted.
+// TestAcceptanceCases checks that one printed error or warning has all that a case expects.
 func TestAcceptanceCases(t *testing.T) {
 	dirs, _ := filepath.Glob("testdata/cases/*")
 	if len(dirs) == 0 {

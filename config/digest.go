@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 )
 
-// digest returns "sha256:…" over what is declared. Places, comments and
-// secrets do not count.
+// digest returns "sha256:…" over the declared values. Files, lines, comments and secrets do
+// not count.
 func digest(d Desired) string {
 	d.Files = nil
 	d.Digest = ""

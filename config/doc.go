@@ -1,17 +1,20 @@
 // Package config reads a configuration in HCL and returns a Desired: how the
 // cluster should be, as plain data. No other package needs to know HCL.
 //
-// Read desired.go first, for what comes out, then load.go, for the way there.
+// Read desired.go first, for the result, and then load.go, for the steps that lead to it.
 //
 // To add an attribute:
 //
 //  1. add a field to a type in desired.go, and its name to schema.go,
-//  2. read it in layers.go (for topics and defaults), policy.go or blocks.go,
+//  2. read it in layers.go (for topics and defaults), or in the function for its block,
+//     such as readApply in blocks.go,
 //  3. describe it in docs/language.md. A test compares the two.
 //
-// teams.go reads the folders of teams, and defaults.go the rules by pattern.
-// rules.go reports settings that contradict each other. kafka.go knows the topic
-// configs of Kafka. secrets.go keeps passwords out of messages, and budget.go limits
-// the work that a configuration can cause. The package
-// importer does the reverse: it writes the topics of a cluster as HCL.
+// teams.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
+// settings that contradict each other. kafka.go knows the topic configs of Kafka.
+//
+// A configuration can come from a stranger's pull request. paths.go keeps it inside its
+// directory, secrets.go keeps passwords out of messages, and budget.go limits its work.
+//
+// Package importer does the reverse: it writes the topics of a cluster as HCL.
 package config

@@ -56,7 +56,7 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 func (l *loader) checkReferences(e hclsyntax.Expression, topic string) bool {
 	ok := true
 	for _, t := range e.Variables() {
-		name := attributeOf(t)
+		name := referencedName(t)
 		if name == "" {
 			continue
 		}
@@ -75,6 +75,7 @@ func (l *loader) checkReferences(e hclsyntax.Expression, topic string) bool {
 	return ok
 }
 
+// unknownName returns the error for a name that is not declared, or nil.
 func unknownName[V any](names map[string]V, what, block, name string, at hcl.Range) *Diagnostic {
 	if _, ok := names[name]; ok {
 		return nil
@@ -84,8 +85,8 @@ func unknownName[V any](names map[string]V, what, block, name string, at hcl.Ran
 	return &d
 }
 
-// attributeOf returns the NAME of var.NAME or var["NAME"], or "".
-func attributeOf(t hcl.Traversal) string {
+// referencedName returns the NAME of var.NAME or var["NAME"], or "".
+func referencedName(t hcl.Traversal) string {
 	if len(t) < 2 {
 		return ""
 	}
@@ -137,73 +138,9 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	return text
 }
 
-// local is a named expression.
-type local struct {
-	name  string
-	attr  *hclsyntax.Attribute
-	begun bool // it is evaluated, or something that needs it is
-	value cty.Value
-}
-
-// readLocals evaluates the locals blocks, each local after what it needs.
-func (l *loader) readLocals() {
-	l.locals = maps.Clone(l.locals) // a team's locals stay in its namespace
-	for _, b := range l.blocks["locals"] {
-		body := b.Body.(*hclsyntax.Body)
-		for _, inner := range body.Blocks {
-			l.add(errorAt("unknown_block", "Unexpected block in locals", "A locals block has only attributes: NAME = EXPRESSION", inner.TypeRange))
-		}
-		for _, a := range inOrder(body.Attributes) {
-			if first := l.locals[a.Name]; first != nil {
-				l.add(duplicate("local "+a.Name, "duplicate_local", first.attr.SrcRange, a.SrcRange))
-				continue
-			}
-			l.locals[a.Name] = &local{name: a.Name, attr: a, value: cty.DynamicVal}
-		}
-	}
-	values := map[string]cty.Value{}
-	for _, name := range slices.Sorted(maps.Keys(l.locals)) {
-		l.evaluateLocal(l.locals[name], nil)
-		values[name] = l.locals[name].value
-	}
-	l.ctx.Variables["local"] = cty.ObjectVal(values)
-}
-
-// evaluateLocal evaluates a local after those that it uses. path has the locals
-// that wait for it.
-func (l *loader) evaluateLocal(x *local, path []string) {
-	if i := slices.Index(path, x.name); i >= 0 {
-		l.add(errorAt("cycle", "Locals depend on each other in a cycle", "Each of these uses the next: local."+strings.Join(append(path[i:], x.name), ", local."), x.attr.SrcRange))
-		return
-	}
-	if x.begun {
-		return
-	}
-	x.begun = true
-	needs := map[string]cty.Value{}
-	for _, t := range x.attr.Expr.Variables() {
-		if t.RootName() != "local" {
-			continue
-		}
-		names := []string{attributeOf(t)}
-		if names[0] == "" { // the object as a whole
-			names = slices.Sorted(maps.Keys(l.locals))
-		}
-		for _, name := range names {
-			if other := l.locals[name]; other != nil {
-				l.evaluateLocal(other, append(path, x.name))
-				needs[name] = other.value
-			}
-		}
-	}
-	ctx := l.ctx.NewChild()
-	ctx.Variables = map[string]cty.Value{"local": cty.ObjectVal(needs)}
-	if v, ok := l.value(x.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
-		x.value = v
-	}
-}
-
 // inOrder returns attributes in the order of the file.
 func inOrder(attributes hclsyntax.Attributes) []*hclsyntax.Attribute {
-	return slices.SortedFunc(maps.Values(attributes), func(a, b *hclsyntax.Attribute) int { return a.SrcRange.Start.Byte - b.SrcRange.Start.Byte })
+	return slices.SortedFunc(maps.Values(attributes), func(a, b *hclsyntax.Attribute) int {
+		return cmp.Compare(a.SrcRange.Start.Byte, b.SrcRange.Start.Byte)
+	})
 }

@@ -22,7 +22,8 @@ func Format(name string, src []byte) ([]byte, []Diagnostic) {
 		}
 		out = again
 	}
-	return nil, []Diagnostic{errorAt("not_formattable", "Cannot format the file", "Its comments and line breaks are too unusual. Simplify them.", startOfFile(name))}
+	const detail = "Its comments and line breaks are too unusual. Simplify them."
+	return nil, []Diagnostic{errorAt("not_formattable", "Cannot format the file", detail, startOfFile(name))}
 }
 
 // normalizeLines ends each line with \n, and the file with exactly one.

@@ -1,13 +1,10 @@
 package config
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,23 +17,64 @@ import (
 // standardFunctions come from cty. Those that could exhaust the memory or the
 // stack are limited.
 var standardFunctions = map[string]function.Function{
-	"abs": stdlib.AbsoluteFunc, "ceil": stdlib.CeilFunc, "floor": stdlib.FloorFunc, "log": stdlib.LogFunc,
-	"max": stdlib.MaxFunc, "min": stdlib.MinFunc, "parseint": stdlib.ParseIntFunc, "pow": stdlib.PowFunc, "signum": stdlib.SignumFunc,
-	"chomp": stdlib.ChompFunc, "join": stdlib.JoinFunc, "lower": stdlib.LowerFunc, "regex": stdlib.RegexFunc,
-	"regexall": stdlib.RegexAllFunc, "regexreplace": stdlib.RegexReplaceFunc, "replace": stdlib.ReplaceFunc, "split": stdlib.SplitFunc,
-	"strlen": stdlib.StrlenFunc, "strrev": stdlib.ReverseFunc, "substr": stdlib.SubstrFunc, "title": stdlib.TitleFunc, "trim": stdlib.TrimFunc,
-	"trimprefix": stdlib.TrimPrefixFunc, "trimspace": stdlib.TrimSpaceFunc, "trimsuffix": stdlib.TrimSuffixFunc, "upper": stdlib.UpperFunc,
-	"chunklist": stdlib.ChunklistFunc, "coalesce": stdlib.CoalesceFunc, "coalescelist": stdlib.CoalesceListFunc,
-	"compact": stdlib.CompactFunc, "concat": stdlib.ConcatFunc, "contains": stdlib.ContainsFunc, "distinct": stdlib.DistinctFunc,
-	"element": stdlib.ElementFunc, "flatten": stdlib.FlattenFunc, "keys": stdlib.KeysFunc, "length": stdlib.LengthFunc,
-	"lookup": stdlib.LookupFunc, "merge": stdlib.MergeFunc, "range": stdlib.RangeFunc, "reverse": stdlib.ReverseListFunc,
-	"setintersection": stdlib.SetIntersectionFunc, "setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc,
-	"slice": stdlib.SliceFunc, "sort": stdlib.SortFunc, "values": stdlib.ValuesFunc, "zipmap": stdlib.ZipmapFunc,
-	"csvdecode": stdlib.CSVDecodeFunc, "jsonencode": stdlib.JSONEncodeFunc,
-	"tobool": stdlib.MakeToFunc(cty.Bool), "tostring": stdlib.MakeToFunc(cty.String),
-	"tolist": stdlib.MakeToFunc(cty.List(cty.DynamicPseudoType)), "toset": stdlib.MakeToFunc(cty.Set(cty.DynamicPseudoType)),
-	"tomap": stdlib.MakeToFunc(cty.Map(cty.DynamicPseudoType)),
-	"try":   tryfunc.TryFunc, "can": tryfunc.CanFunc,
+	"abs":             stdlib.AbsoluteFunc,
+	"can":             tryfunc.CanFunc,
+	"ceil":            stdlib.CeilFunc,
+	"chomp":           stdlib.ChompFunc,
+	"chunklist":       stdlib.ChunklistFunc,
+	"coalesce":        stdlib.CoalesceFunc,
+	"coalescelist":    stdlib.CoalesceListFunc,
+	"compact":         stdlib.CompactFunc,
+	"concat":          stdlib.ConcatFunc,
+	"contains":        stdlib.ContainsFunc,
+	"csvdecode":       stdlib.CSVDecodeFunc,
+	"distinct":        stdlib.DistinctFunc,
+	"element":         stdlib.ElementFunc,
+	"flatten":         stdlib.FlattenFunc,
+	"floor":           stdlib.FloorFunc,
+	"join":            stdlib.JoinFunc,
+	"jsonencode":      stdlib.JSONEncodeFunc,
+	"keys":            stdlib.KeysFunc,
+	"length":          stdlib.LengthFunc,
+	"log":             stdlib.LogFunc,
+	"lookup":          stdlib.LookupFunc,
+	"lower":           stdlib.LowerFunc,
+	"max":             stdlib.MaxFunc,
+	"merge":           stdlib.MergeFunc,
+	"min":             stdlib.MinFunc,
+	"parseint":        stdlib.ParseIntFunc,
+	"pow":             stdlib.PowFunc,
+	"range":           stdlib.RangeFunc,
+	"regex":           stdlib.RegexFunc,
+	"regexall":        stdlib.RegexAllFunc,
+	"regexreplace":    stdlib.RegexReplaceFunc,
+	"replace":         stdlib.ReplaceFunc,
+	"reverse":         stdlib.ReverseListFunc,
+	"setintersection": stdlib.SetIntersectionFunc,
+	"setsubtract":     stdlib.SetSubtractFunc,
+	"setunion":        stdlib.SetUnionFunc,
+	"signum":          stdlib.SignumFunc,
+	"slice":           stdlib.SliceFunc,
+	"sort":            stdlib.SortFunc,
+	"split":           stdlib.SplitFunc,
+	"strlen":          stdlib.StrlenFunc,
+	"strrev":          stdlib.ReverseFunc,
+	"substr":          stdlib.SubstrFunc,
+	"title":           stdlib.TitleFunc,
+	"tobool":          stdlib.MakeToFunc(cty.Bool),
+	"tolist":          stdlib.MakeToFunc(cty.List(cty.DynamicPseudoType)),
+	"tomap":           stdlib.MakeToFunc(cty.Map(cty.DynamicPseudoType)),
+	"toset":           stdlib.MakeToFunc(cty.Set(cty.DynamicPseudoType)),
+	"tostring":        stdlib.MakeToFunc(cty.String),
+	"trim":            stdlib.TrimFunc,
+	"trimprefix":      stdlib.TrimPrefixFunc,
+	"trimspace":       stdlib.TrimSpaceFunc,
+	"trimsuffix":      stdlib.TrimSuffixFunc,
+	"try":             tryfunc.TryFunc,
+	"upper":           stdlib.UpperFunc,
+	"values":          stdlib.ValuesFunc,
+	"zipmap":          stdlib.ZipmapFunc,
+
 	"format":     withCheck(stdlib.FormatFunc, checkFormat),
 	"formatlist": withCheck(stdlib.FormatListFunc, checkFormat),
 	"indent":     withCheck(stdlib.IndentFunc, checkIndent),
@@ -52,8 +90,8 @@ func (l *loader) functions() map[string]function.Function {
 		"file":           l.fileFunction(),
 		"sensitive":      sensitive,
 		"partitions_for": partitionsFor,
-		"startswith":     textTest(strings.HasPrefix),
-		"endswith":       textTest(strings.HasSuffix),
+		"startswith":     stringPredicate(strings.HasPrefix),
+		"endswith":       stringPredicate(strings.HasSuffix),
 		"sum":            sum,
 	}
 	maps.Copy(out, standardFunctions)
@@ -91,7 +129,8 @@ func (l *loader) allowsEnv(name string) bool {
 
 func (l *loader) missingEnv(name string) (cty.Value, error) {
 	if !l.allowsEnv(name) {
-		return cty.NilVal, fmt.Errorf("without a cluster, env reads only the variables that -allow-env names. Add -allow-env %s, or a default: env(%s, \"…\")", name, quote(name))
+		return cty.NilVal, fmt.Errorf("without a cluster, env reads only the variables that -allow-env names. "+
+			"Add -allow-env %s, or a default: env(%s, \"…\")", name, quote(name))
 	}
 	return cty.NilVal, fmt.Errorf("the environment variable %s is not set. Set it, or add a default: env(%s, \"…\")", name, quote(name))
 }
@@ -102,7 +141,7 @@ func (l *loader) fileFunction() function.Function {
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.String),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			path, err := l.inside(args[0].AsString())
+			path, err := l.resolvePath(args[0].AsString())
 			if err != nil {
 				return cty.NilVal, err
 			}
@@ -120,43 +159,16 @@ func (l *loader) fileFunction() function.Function {
 	})
 }
 
-// inside returns the path of a file in the configuration's directory, and
-// an error for any other file: a configuration can come from a stranger.
-func (l *loader) inside(path string) (string, error) {
-	outside := fmt.Errorf("%s is hidden or outside of the configuration's directory. Pass its content in a variable", quote(path))
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(l.dir, path)
-	}
-	if !within(l.dir, path) {
-		return "", outside
-	}
-	return path, CheckFile(l.dir, path)
-}
-
-// within reports whether a path is below a directory. Hidden files are not:
-// .git/config can hold credentials. Names that begin with two dots are how
-// Kubernetes mounts files.
-func within(dir, path string) bool {
-	relative, err := filepath.Rel(dir, path)
-	if err != nil || !filepath.IsLocal(relative) {
-		return false
-	}
-	for _, name := range strings.Split(filepath.ToSlash(relative), "/") {
-		if strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "..") {
-			return false
-		}
-	}
-	return true
-}
-
 // sensitive marks a value, so that nothing shows it.
 var sensitive = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "value", Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowMarked: true, AllowDynamicType: true}},
-	Type:   func(args []cty.Value) (cty.Type, error) { return args[0].Type(), nil },
-	Impl:   func(args []cty.Value, _ cty.Type) (cty.Value, error) { return args[0].Mark(sensitiveMark), nil },
+	Params: []function.Parameter{
+		{Name: "value", Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowMarked: true, AllowDynamicType: true},
+	},
+	Type: func(args []cty.Value) (cty.Type, error) { return args[0].Type(), nil },
+	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return args[0].Mark(sensitiveMark), nil },
 })
 
-func textTest(test func(s, part string) bool) function.Function {
+func stringPredicate(test func(s, part string) bool) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "text", Type: cty.String}, {Name: "part", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.Bool),
@@ -166,35 +178,47 @@ func textTest(test func(s, part string) bool) function.Function {
 	})
 }
 
-// partitionsFor returns how many partitions a throughput needs if one partition
-// takes what a producer and a consumer manage. Rates are texts such as "50MB/s"
-// or numbers of one unit.
+// partitionsFor returns how many partitions a target throughput needs. The slower one of
+// producer and consumer limits each partition.
 var partitionsFor = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "target", Type: cty.DynamicPseudoType}, {Name: "producer", Type: cty.DynamicPseudoType}, {Name: "consumer", Type: cty.DynamicPseudoType}},
-	Type:   function.StaticReturnType(cty.Number),
+	Params: []function.Parameter{
+		{Name: "target", Type: cty.DynamicPseudoType},
+		{Name: "producer", Type: cty.DynamicPseudoType},
+		{Name: "consumer", Type: cty.DynamicPseudoType},
+	},
+	Type: function.StaticReturnType(cty.Number),
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 		var rates [3]float64
-		for i, a := range args {
-			rate, err := as[float64](a, cty.Number, "a number")
-			if err != nil {
-				var text string
-				if text, err = asText(a); err == nil {
-					var n int64
-					n, err = ParseRate(text)
-					rate = float64(n)
-				}
-			}
-			if err == nil && rate <= 0 {
-				err = errors.New("the rate must be more than 0")
-			}
+		for i, arg := range args {
+			rate, err := asRate(arg)
 			if err != nil {
 				return cty.NilVal, function.NewArgError(i, err)
 			}
+			if rate <= 0 {
+				return cty.NilVal, function.NewArgErrorf(i, "the rate must be more than 0")
+			}
 			rates[i] = rate
 		}
-		return cty.NumberFloatVal(min(math.Ceil(rates[0]/min(rates[1], rates[2])-1e-9), 1<<53)), nil
+		const roundingError = 1e-9 // must not add a partition
+		const maxExactInteger = 1 << 53
+		perPartition := min(rates[1], rates[2])
+		partitions := math.Ceil(rates[0]/perPartition - roundingError)
+		return cty.NumberFloatVal(min(partitions, maxExactInteger)), nil
 	},
 })
+
+// asRate takes a number, or a rate such as "50MB/s", which it returns in bytes per second.
+func asRate(v cty.Value) (float64, error) {
+	if number, err := as[float64](v, cty.Number, "a number"); err == nil {
+		return number, nil
+	}
+	text, err := asText(v)
+	if err != nil {
+		return 0, err
+	}
+	rate, err := ParseRate(text)
+	return float64(rate), err
+}
 
 var sum = function.New(&function.Spec{
 	Params: []function.Parameter{{Name: "list", Type: cty.List(cty.Number)}},
@@ -233,66 +257,4 @@ func textOf(v cty.Value) string {
 		return ""
 	}
 	return v.AsString()
-}
-
-// Limits of single functions.
-const (
-	maxPadding      = 1000    // spaces, of format and indent
-	maxCombinations = 100_000 // of setproduct
-)
-
-var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
-
-func checkFormat(args []cty.Value) error {
-	if len(args) > 0 && widthPattern.MatchString(textOf(args[0])) {
-		return errors.New("a width or precision can have three digits, and cannot be *")
-	}
-	return nil
-}
-
-func checkIndent(args []cty.Value) error {
-	n, _ := args[0].Unmark()
-	if n.IsKnown() && !n.IsNull() && n.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
-		return errors.New("the limit is 1000 spaces")
-	}
-	return nil
-}
-
-func checkJSON(args []cty.Value) error {
-	depth := 0
-	for d := json.NewDecoder(strings.NewReader(textOf(args[0]))); ; {
-		d.UseNumber()
-		token, err := d.Token()
-		if err != nil {
-			return nil // the function reports it
-		}
-		switch t := token.(type) {
-		case json.Delim:
-			depth++
-			if t == ']' || t == '}' {
-				depth -= 2
-			}
-		case json.Number:
-			if err := checkText(string(t)); err != nil {
-				return err
-			}
-		}
-		if depth > maxValueDepth {
-			return fmt.Errorf("the JSON is nested more than %d levels deep", maxValueDepth)
-		}
-	}
-}
-
-func checkProduct(args []cty.Value) error {
-	n := 1
-	for _, a := range args {
-		a, _ = a.Unmark()
-		if a.IsNull() || !a.IsKnown() || !a.CanIterateElements() {
-			return nil
-		}
-		if n *= max(1, a.LengthInt()); n > maxCombinations {
-			return errors.New("the limit is 100000 combinations")
-		}
-	}
-	return nil
 }

@@ -30,8 +30,8 @@ func seeds(f *testing.F) {
 	}
 }
 
-// FuzzLoad: whatever a file holds, loading it ends, all that is wrong has a
-// place, and printing it is safe for a terminal.
+// FuzzLoad checks that loading any file ends, that each error has a line, and that the output
+// is safe for a terminal.
 func FuzzLoad(f *testing.F) {
 	seeds(f)
 	dir := f.TempDir()
@@ -65,7 +65,7 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// FuzzFormat: a layout is final, and says the same.
+// FuzzFormat checks that formatting is idempotent and keeps the meaning of a file.
 func FuzzFormat(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, src []byte) {

@@ -10,15 +10,21 @@ func MatchesAny(globs []string, s string) bool {
 	return slices.ContainsFunc(globs, func(g string) bool { return MatchGlob(g, s) })
 }
 
-// MatchGlob reports whether a pattern matches the whole text. In it * stands for
-// any characters, also none, and ? for one.
-func MatchGlob(pattern, s string) bool { return match(pattern, s, false) }
+// MatchGlob reports whether a pattern matches the whole text. A * matches any number of
+// characters, and a ? matches one.
+func MatchGlob(pattern, s string) bool { return match(pattern, s, literalText) }
+
+// The ways in which match reads its text.
+const (
+	literalText  = false
+	wildcardText = true
+)
 
 // match is MatchGlob. If the text has wildcards, ? stands for any character there, too.
 func match(pattern, text string, textHasWildcards bool) bool {
 	var p, i int
 	star := -1   // the last * so far
-	starEnd := 0 // where the text that it stands for ends
+	starEnd := 0 // the end of the text that it matches
 	for i < len(text) {
 		isWildcard := textHasWildcards && text[i] == '?'
 		switch {
@@ -43,13 +49,13 @@ func match(pattern, text string, textHasWildcards bool) bool {
 // globsOverlap reports whether some text matches both globs.
 func globsOverlap(a, b string) bool {
 	if !strings.Contains(a, "*") {
-		return match(b, a, true)
+		return match(b, a, wildcardText)
 	}
 	if !strings.Contains(b, "*") {
-		return match(a, b, true)
+		return match(a, b, wildcardText)
 	}
 	// The stars of each can stand for the middle of the other, so only the ends count.
 	head := min(strings.Index(a, "*"), strings.Index(b, "*"))
 	tail := min(len(a)-strings.LastIndex(a, "*"), len(b)-strings.LastIndex(b, "*")) - 1
-	return match(a[:head], b[:head], true) && match(a[len(a)-tail:], b[len(b)-tail:], true)
+	return match(a[:head], b[:head], wildcardText) && match(a[len(a)-tail:], b[len(b)-tail:], wildcardText)
 }

@@ -26,22 +26,27 @@ var habits = []struct {
 	pattern string
 	hint    string
 }{
-	{HabitName, `resource|kafka_topic`, `Declare a topic as: topic "NAME" { … }. To write the blocks of existing topics, run: ballast import`},
+	{HabitName, `resource|kafka_topic`,
+		`Declare a topic as: topic "NAME" { … }. To write the blocks of existing topics, run: ballast import`},
 	{HabitName, `provider|terraform|bootstrap_servers`, `Declare the connection as: cluster "NAME" { bootstrap = ["HOST:PORT"] }`},
 	{HabitName, `count`, `To declare several topics, use for_each: for_each = range(3) and name = "NAME-${each.key}"`},
-	{HabitName, `replicas|replication|rf|replicationFactor`, `Set the number of replicas with replication_factor = 3. A replicas { … } block says where they go.`},
+	{HabitName, `replicas|replication|rf|replicationFactor`,
+		`Set the number of replicas with replication_factor = 3. A replicas { … } block says where they go.`},
 	{HabitName, `num_partitions|partitions?_count`, `Set the number of partitions with partitions = 6.`},
 	{HabitName, `min_isr`, `Write min_insync_replicas = 2.`},
 	{HabitName, `retention|configs?|settings`, `Kafka's topic configs go into a map: config = { "retention.ms" = "7d" }`},
-	{HabitName, `policies`, `Write one block per rule: policy "NAME" { … }. To turn off a built-in policy, use builtin_policies { … }.`},
+	{HabitName, `policies`,
+		`Write one block per rule: policy "NAME" { … }. To turn off a built-in policy, use builtin_policies { … }.`},
 	{HabitName, `lifecycle|prevent_destroy`, `Remove it. ballast deletes a topic only if an absent_topic block names it.`},
 	{HabitName, `balance_by`, useBalanceBlock},
 
 	{HabitValue, `(?i)forever|infinite|infinity|unlimited|never|none`, `For a retention without a limit, write -1.`},
-	{HabitValue, `[0-9]+ ?(w|weeks?|mo|months?|y|years?|days?)`, `The largest unit is d: write "7d" for a week, "30d" for a month and "365d" for a year.`},
+	{HabitValue, `[0-9]+ ?(w|weeks?|mo|months?|y|years?|days?)`,
+		`The largest unit is d: write "7d" for a week, "30d" for a month and "365d" for a year.`},
 
 	{HabitFlag, `dry-?run|validate-only`, "To see the changes without making them, run `ballast plan`."},
-	{HabitFlag, `bootstrap-servers?|broker-list|broker-addr|zookeeper`, "Name the brokers with -bootstrap HOST:PORT, or in the cluster block."},
+	{HabitFlag, `bootstrap-servers?|broker-list|broker-addr|zookeeper`,
+		"Name the brokers with -bootstrap HOST:PORT, or in the cluster block."},
 	{HabitFlag, `y|yes|skip-confirm`, "To skip the confirmation, use -auto-approve."},
 	{HabitFlag, `execute`, "To make the changes, run `ballast apply`."},
 
@@ -71,8 +76,8 @@ func Hint(kind HabitKind, word string) string {
 	return ""
 }
 
-// withHint replaces hcl's words about an unknown attribute or block, if ballast knows better.
-// path is that of the surrounding block, "" at the top of a file.
+// withHint replaces hcl's message about an unknown attribute or block, if there is a better
+// hint. path is that of the surrounding block, or "" at the top of a file.
 func (l *loader) withHint(d Diagnostic, path string) Diagnostic {
 	if d.Code != "unknown_attribute" && d.Code != "unknown_block" {
 		return d

@@ -30,7 +30,7 @@ func byName(list []state.TopicConfig) map[string]state.TopicConfig {
 	return out
 }
 
-// KnownKey returns what Kafka knows about a topic config, if it does.
+// KnownKey returns the definition of a topic config, or false if Kafka does not have it.
 func KnownKey(key string) (state.TopicConfig, bool) {
 	info, ok := kafkaKeys[key]
 	return info, ok
@@ -39,8 +39,8 @@ func KnownKey(key string) (state.TopicConfig, bool) {
 // KnownKeys returns the names of Kafka's topic configs, sorted.
 func KnownKeys() []string { return slices.Sorted(maps.Keys(kafkaKeys)) }
 
-// checkValid returns an error if Kafka does not accept a value, which has the right
-// type.
+// checkValid returns an error if a value of the right type is outside of the config's range or
+// choices.
 func checkValid(key state.TopicConfig, value string) error {
 	valid := key.Valid
 	number := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
@@ -50,7 +50,8 @@ func checkValid(key state.TopicConfig, value string) error {
 			items = listItems(value)
 		}
 		for i, item := range items {
-			if !slices.Contains(valid.Words, item) || slices.Contains(items[:i], item) { // each can be there once
+			isRepeated := slices.Contains(items[:i], item)
+			if !slices.Contains(valid.Words, item) || isRepeated {
 				return fmt.Errorf("use %s", english.WordSeries(valid.Words, "or"))
 			}
 		}
@@ -94,7 +95,7 @@ func CheckValue(key, value string) error {
 		return err
 	}
 	if info.Type == state.TypeList {
-		text = value // its items can be invalid twice
+		text = value // as written, since checkValid splits it
 	}
 	return checkValid(info, text)
 }
@@ -102,10 +103,13 @@ func CheckValue(key, value string) error {
 // canonical parses a value as Kafka's ConfigDef.parseType does, and writes equal
 // values in the same way.
 func canonical(t state.ConfigType, value string) (string, error) {
-	text := strings.TrimFunc(value, func(r rune) bool { return r <= ' ' }) // as Java's String.trim
+	text := javaTrim(value)
 	switch t {
 	case state.TypeInt, state.TypeLong:
-		bits := map[state.ConfigType]int{state.TypeInt: 32, state.TypeLong: 64}[t]
+		bits := 64
+		if t == state.TypeInt {
+			bits = 32
+		}
 		n, err := strconv.ParseInt(text, 10, bits)
 		if err != nil {
 			return "", fmt.Errorf("use a whole number of %d bits", bits)
@@ -133,11 +137,14 @@ func canonical(t state.ConfigType, value string) (string, error) {
 	return value, nil
 }
 
+// javaTrim removes spaces and control characters from both ends, as Java's String.trim does.
+func javaTrim(s string) string { return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' }) }
+
 var javaDouble = regexp.MustCompile(`^[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[fFdD]?)$`)
 
 // listItems splits a list as Kafka does: at commas with the space around them.
 func listItems(value string) []string {
-	value = strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+	value = javaTrim(value)
 	if value == "" {
 		return nil
 	}
@@ -148,7 +155,8 @@ func listItems(value string) []string {
 	return items
 }
 
-var configKey = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+// legalName matches config keys and topic names.
+var legalName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 // removedKeys were topic configs until Kafka 4.0.
 var removedKeys = []string{"message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"}
@@ -156,15 +164,14 @@ var removedKeys = []string{"message.downconversion.enable", "message.format.vers
 // IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
 
-// checkConfig reports what is wrong with a declared config. An unknown key is a
-// warning: brokers can be newer, or of a vendor. hasUnit means that the value was
-// given with a unit. It returns the zero Diagnostic if all is well.
-func checkConfig(key, value string, hasUnit bool, at hcl.Range) Diagnostic {
+// checkConfig returns the problem of a declared config, or the zero Diagnostic. An unknown key
+// is only a warning, because brokers can be newer or come from a vendor.
+func checkConfig(key, value string, at hcl.Range) Diagnostic {
 	name := "config " + quote(key)
 	_, known := kafkaKeys[key]
 	err := CheckValue(key, value)
 	switch {
-	case !configKey.MatchString(key):
+	case !legalName.MatchString(key):
 		return errorAt("invalid_config_key", "Invalid config key "+quote(key), "Use letters, digits, '.', '_' and '-'.", at)
 	case IsThrottleKey(key):
 		return errorAt("reserved_config", "Reserved "+name, "Tools that move replicas set and remove it. Remove the line.", at)
@@ -173,20 +180,28 @@ func checkConfig(key, value string, hasUnit bool, at hcl.Range) Diagnostic {
 	case err != nil:
 		return errorAt("invalid_config_value", "Invalid value for "+name, sentence(err), at)
 	case IsVendorKey(key):
-		return warningAt("vendor_config_key", "Vendor "+name, "Apache Kafka does not have it, so only the vendor's brokers can check it.", at)
+		return warningAt("vendor_config_key", "Vendor "+name,
+			"Apache Kafka does not have it, so only the vendor's brokers can check it.", at)
 	case !known && !IsRemovedKey(key):
 		detail := fmt.Sprintf("Kafka %s does not have it.%s", KafkaVersion, suggestion(SuggestKey(key)))
 		return warningAt("unknown_config_key", "Unknown "+name, detail, at)
 	}
-	if n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); err == nil && n > 0 && n < smallValues[key].usual && !hasUnit {
-		return warningAt("suspicious_unit", "Very small value for "+name, fmt.Sprintf(smallValues[key].hint, n), at)
+	return Diagnostic{}
+}
+
+// checkBareNumber warns if a value without a unit was probably meant in another unit. Otherwise
+// it returns the zero Diagnostic.
+func checkBareNumber(key, value string, at hcl.Range) Diagnostic {
+	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
+	if err == nil && n > 0 && n < smallValues[key].usual {
+		return warningAt("suspicious_unit", "Very small value for config "+quote(key), fmt.Sprintf(smallValues[key].hint, n), at)
 	}
 	return Diagnostic{}
 }
 
 // IsClean reports whether a configuration can declare a config with a unit, without
 // an error or a warning.
-func IsClean(key, value string) bool { return checkConfig(key, value, true, hcl.Range{}).Code == "" }
+func IsClean(key, value string) bool { return checkConfig(key, value, hcl.Range{}).Code == "" }
 
 // IsVendorKey reports whether only a vendor's brokers have a config key.
 func IsVendorKey(key string) bool {
@@ -219,8 +234,8 @@ const (
 	bytesHint        = "%d bytes per partition are less than 1 MB. A gigabyte is \"1GB\"."
 )
 
-// units are endings of config keys that people expect, with Kafka's own.
-var units = map[string]string{
+// unitSuffixes maps the endings that people expect of config keys to those that Kafka uses.
+var unitSuffixes = map[string]string{
 	"hours": "ms", "hour": "ms", "minutes": "ms", "seconds": "ms", "secs": "ms", "days": "ms", "millis": "ms", "milliseconds": "ms",
 	"kb": "bytes", "mb": "bytes", "gb": "bytes", "size": "bytes",
 }
@@ -233,8 +248,8 @@ func SuggestKey(key string) string {
 	}
 	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))
 	inUnits := key
-	if i := strings.LastIndexByte(key, '.'); i > 0 && units[key[i+1:]] != "" {
-		inUnits = key[:i+1] + units[key[i+1:]]
+	if i := strings.LastIndexByte(key, '.'); i > 0 && unitSuffixes[key[i+1:]] != "" {
+		inUnits = key[:i+1] + unitSuffixes[key[i+1:]]
 	}
 	for _, k := range []string{key, inUnits, strings.TrimPrefix(key, "log."), strings.TrimPrefix(inUnits, "log.")} {
 		for _, known := range state.TopicConfigs {

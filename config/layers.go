@@ -18,12 +18,13 @@ var settings = []setting{
 	newSetting("partitions", integer(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
 	newSetting("replication_factor", integer(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
 	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
-	newSetting("ignore_config", asGlobs, func(t *Topic) *[]string { return &t.IgnoreConfig }),
+	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
 	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
 	newSetting("replicas.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Replicas.Brokers }),
 	newSetting("replicas.class", asText, func(t *Topic) *string { return &t.Replicas.Class }),
-	newSetting("replicas.rack_spread", oneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone), func(t *Topic) *RackSpread { return &t.Replicas.RackSpread }),
+	newSetting("replicas.rack_spread", oneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone),
+		func(t *Topic) *RackSpread { return &t.Replicas.RackSpread }),
 	newSetting("replicas.per_rack", asPerRack, func(t *Topic) *map[string]int { return &t.Replicas.PerRack }),
 	newSetting("replicas.pin", asPins, func(t *Topic) *map[int32][]state.BrokerID { return &t.Replicas.Pin }),
 	newSetting("replicas.balance", asBalance, func(t *Topic) *Balance { return &t.Replicas.Balance }),
@@ -78,15 +79,17 @@ func readLayer(b *block) *layer {
 			continue
 		}
 		out.stated[s.path] = sourceOf(e.Range())
+		// A flag per attribute: an invalid default breaks only the topics that inherit it.
 		attempt := *in
 		attempt.failed = new(bool)
-		if s.read(&attempt, name, &out.Settings); *attempt.failed {
+		s.read(&attempt, name, &out.Settings)
+		if *attempt.failed {
 			*b.failed = true
 			out.invalid = append(out.invalid, s.path)
 		}
 	}
 	config := b.expression("config")
-	out.clearsConfig = config != nil && isNull(config)
+	out.clearsConfig = config != nil && isConstantNull(config)
 	configs, keysKnown := readConfig(b)
 	if !keysKnown {
 		out.broken = true
@@ -94,12 +97,12 @@ func readLayer(b *block) *layer {
 	for key, c := range configs {
 		path := "config." + key
 		out.stated[path] = sourceOf(c.at)
-		if c.wrong {
+		if c.invalid {
 			out.invalid = append(out.invalid, path)
 		} else if c.text != "" {
 			out.Settings.Config[key] = c.text
 		}
-		if c.wrong || c.text != "" {
+		if c.invalid || c.text != "" {
 			out.Settings.Lines[path] = sourceOf(c.at)
 		}
 	}

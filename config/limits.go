@@ -20,18 +20,20 @@ const (
 	maxDigits    = 400  // of a number, and its largest exponent
 )
 
-// checkLimits returns what keeps a text from being parsed, or nil.
+// checkLimits returns an error if a text is not safe to parse, or nil.
 func checkLimits(name string, src []byte) *Diagnostic {
 	refuse := func(code, summary, detail string, at hcl.Range) *Diagnostic {
 		d := errorAt(code, summary, detail, at)
 		return &d
 	}
 	if len(src) > maxFileBytes {
-		return refuse("file_too_large", "File too large", fmt.Sprintf("It has %d bytes; the limit is %d. Split it: all *.hcl files of a directory are one configuration.", len(src), maxFileBytes), startOfFile(name))
+		return refuse("file_too_large", "File too large",
+			fmt.Sprintf("It has %d bytes; the limit is %d. Split it: all *.hcl files of a directory are one configuration.",
+				len(src), maxFileBytes), startOfFile(name))
 	}
 	for i, line := range bytes.Split(src, []byte("\n")) {
 		if !utf8.Valid(line) {
-			return refuse("invalid_utf8", "Not UTF-8", "Save the file as UTF-8 text.", hcl.Range{Filename: name, Start: hcl.Pos{Line: i + 1}})
+			return refuse("invalid_utf8", "Not UTF-8", "Save the file as UTF-8 text.", Source{File: name, Line: i + 1}.asRange())
 		}
 	}
 	var n nesting
@@ -40,11 +42,15 @@ func checkLimits(name string, src []byte) *Diagnostic {
 		switch t.Type {
 		case hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit:
 			if checkText(string(t.Bytes)) != nil {
-				return refuse("number_too_large", "Number too large", fmt.Sprintf("A number can have %d digits and an exponent of %d.", maxDigits, maxDigits), t.Range)
+				return refuse("number_too_large", "Number too large",
+					fmt.Sprintf("A number can have %d digits and an exponent of %d.", maxDigits, maxDigits), t.Range)
 			}
 		}
-		if n.add(t.Type); n.depth > maxDepth {
-			return refuse("too_deep", "Expression too deep", fmt.Sprintf("Brackets and operators can be nested %d levels deep. Use locals for parts of the expression.", maxDepth), t.Range)
+		n.add(t.Type)
+		if n.depth > maxDepth {
+			return refuse("too_deep", "Expression too deep",
+				fmt.Sprintf("Brackets and operators can be nested %d levels deep. Use locals for parts of the expression.", maxDepth),
+				t.Range)
 		}
 	}
 	return nil
@@ -52,8 +58,7 @@ func checkLimits(name string, src []byte) *Diagnostic {
 
 var numberPattern = regexp.MustCompile(`^\s*[+-]?[0-9.]+([eEpP][+-]?0*([0-9]+))?\s*$`)
 
-// checkText returns an error for a text that is a very large number, or not
-// text at all.
+// checkText returns an error if a string is not UTF-8, or could be converted to a huge number.
 func checkText(s string) error {
 	if !utf8.ValidString(s) {
 		return errors.New("it is not UTF-8 text")
@@ -71,46 +76,48 @@ func checkText(s string) error {
 // nesting counts how deep the parser has to go: one level for each open bracket
 // and for each operator since the last separator inside it.
 type nesting struct {
-	open  []bracket
-	top   bracket
+	open  []bracket // around top
+	top   bracket   // the innermost one
 	depth int
 }
 
 type bracket struct {
-	operators int
-	inside    bool // of parentheses or a list, where a new line separates nothing
+	operators       int
+	ignoresNewlines bool // as parentheses and lists do
 }
 
 func (n *nesting) add(t hclsyntax.TokenType) {
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
-		n.top.operators++ // what stands before an index or a call is inside it
+		n.top.operators++ // an index or a call also nests the expression before it
 		n.depth++
-		n.push(true)
+		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenTemplateInterp:
-		n.push(true)
+		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenOBrace, hclsyntax.TokenOQuote, hclsyntax.TokenOHeredoc:
-		n.push(false)
-	case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenCQuote, hclsyntax.TokenCHeredoc, hclsyntax.TokenTemplateSeqEnd:
+		n.push(bracket{})
+	case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen,
+		hclsyntax.TokenCQuote, hclsyntax.TokenCHeredoc, hclsyntax.TokenTemplateSeqEnd:
 		if last := len(n.open) - 1; last >= 0 {
 			n.depth -= n.top.operators + 1
 			n.top = n.open[last]
 			n.open = n.open[:last]
 		}
 	case hclsyntax.TokenComma, hclsyntax.TokenNewline:
-		if t == hclsyntax.TokenComma || !n.top.inside {
+		if t == hclsyntax.TokenComma || !n.top.ignoresNewlines {
 			n.depth -= n.top.operators
 			n.top.operators = 0
 		}
-	case hclsyntax.TokenIdent, hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit, hclsyntax.TokenComment, hclsyntax.TokenEqual, hclsyntax.TokenEOF:
+	case hclsyntax.TokenIdent, hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit,
+		hclsyntax.TokenComment, hclsyntax.TokenEqual, hclsyntax.TokenEOF:
 	default:
 		n.top.operators++
 		n.depth++
 	}
 }
 
-func (n *nesting) push(inside bool) {
+func (n *nesting) push(b bracket) {
 	n.open = append(n.open, n.top)
-	n.top = bracket{inside: inside}
+	n.top = b
 	n.depth++
 }

@@ -1,19 +1,15 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 )
 
-// Options are the inputs of a configuration beside its files.
+// Options are the inputs of a configuration other than its files.
 type Options struct {
 	Vars     []string                         // NAME=VALUE each; the last one of a name counts
 	VarFiles []string                         // paths; a later file wins over an earlier one
@@ -55,7 +51,7 @@ func (l *Loaded) With(texts map[string][]byte) *Loaded {
 type file struct {
 	name  string
 	src   []byte
-	lines []int           // where each line begins
+	lines []int           // the byte offset of each line
 	body  *hclsyntax.Body // nil if there are syntax errors
 	diags []Diagnostic
 }
@@ -67,17 +63,18 @@ func Load(dir string, o Options) *Loaded {
 	names, err := hclFiles(dir)
 	if err != nil {
 		l.add(errorAt("unreadable", "Cannot read the configuration", sentence(err), hcl.Range{}))
-		return &Loaded{Diagnostics: l.list}
+		return &Loaded{Diagnostics: l.diagnostics}
 	}
 	if len(names) == 0 {
-		l.add(errorAt("no_configuration", "No configuration in "+quote(dir), "The directory has no *.hcl files. Create a first one with: ballast init", hcl.Range{}))
-		return &Loaded{Diagnostics: l.list}
+		l.add(errorAt("no_configuration", "No configuration in "+quote(dir),
+			"The directory has no *.hcl files. Create a first one with: ballast init", hcl.Range{}))
+		return &Loaded{Diagnostics: l.diagnostics}
 	}
 	var files []*file
 	for _, name := range names {
 		files = append(files, l.readFile(name))
 	}
-	l.nested = listSubfolders(dir)
+	l.subfolders = listSubfolders(dir)
 	return l.load(files)
 }
 
@@ -113,8 +110,8 @@ type loader struct {
 	dir         string
 	options     Options
 	files       map[string]*file
-	nested      subfolders
-	partial     bool // a file could not be parsed: what is missing can be in it
+	subfolders  subfolders
+	partial     bool // a file could not be parsed, so declarations can be missing
 	variables   map[string]*variable
 	defaults    *layer // the defaults block without a name
 	budget      *budget
@@ -134,8 +131,7 @@ func newLoader(dir string, o Options) *loader {
 	return l
 }
 
-// load evaluates the files. This is the way of a configuration from its text to
-// a Desired.
+// load evaluates the files. The order matters: later blocks use the results of earlier ones.
 func (l *loader) load(files []*file) *Loaded {
 	d := &Desired{}
 	for _, f := range files {
@@ -169,7 +165,7 @@ func (l *loader) load(files []*file) *Loaded {
 	return &Loaded{Desired: d, Diagnostics: l.sorted(), files: l.files, dir: l.dir, options: l.options, loader: l}
 }
 
-// addFile adds the blocks of a file, and what is wrong with it.
+// addFile adds the blocks and the diagnostics of a file.
 func (l *loader) addFile(f *file) {
 	l.files[f.name] = f
 	for _, d := range f.diags {
@@ -198,22 +194,6 @@ func (l *loader) addFile(f *file) {
 	}
 }
 
-// hclFiles returns the names of a configuration's files, sorted. Hidden files
-// are left out: editors make them.
-func hclFiles(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, pathError(dir, err)
-	}
-	var names []string
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".hcl") && !strings.HasPrefix(e.Name(), ".") && !e.IsDir() {
-			names = append(names, e.Name())
-		}
-	}
-	return names, nil
-}
-
 // newFile parses a text.
 func newFile(name string, src []byte) *file {
 	f := &file{name: name, src: src, lines: []int{0}}
@@ -233,7 +213,8 @@ func newFile(name string, src []byte) *file {
 	}
 	for i, d := range f.diags {
 		if !f.isPrintable(d.Line) {
-			f.diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. The line is not shown because it can contain a secret.", d.at.Start.Column)
+			f.diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. "+
+				"The line is not shown because it can contain a secret.", d.at.Start.Column)
 		}
 	}
 	return f
@@ -242,71 +223,7 @@ func newFile(name string, src []byte) *file {
 // text returns the source text at a range.
 func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].src)) }
 
-// CheckFile returns an error unless a path leads to a regular file within a directory. A
-// link from a pull request could lead to any file of the machine, which messages would quote.
-func CheckFile(dir, path string) error {
-	realDir, err := realPath(dir)
-	if err != nil {
-		return pathError(dir, err)
-	}
-	target, err := realPath(path)
-	if err != nil {
-		return pathError(path, err)
-	}
-	isItself := target == filepath.Join(realDir, filepath.Base(path))
-	if !isItself && !within(realDir, target) {
-		return fmt.Errorf("%s is a link to a file that is hidden or outside of the configuration's directory. Replace it by a copy", quote(path))
-	}
-	if info, err := os.Stat(target); err != nil || !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file", quote(path))
-	}
-	return nil
-}
-
-// realPath returns an absolute path without symbolic links.
-func realPath(path string) (string, error) {
-	absolute, err := filepath.Abs(path)
-	if err != nil {
-		return "", err
-	}
-	return filepath.EvalSymlinks(absolute)
-}
-
-// readRegular reads a file unless it is a pipe, a device or very large. It
-// removes the byte order mark that some editors write.
-func readRegular(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, pathError(path, err)
-	}
-	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a regular file", quote(path))
-	}
-	if info.Size() > maxFileBytes+16 {
-		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", quote(path), info.Size(), maxFileBytes)
-	}
-	src, err := os.ReadFile(path)
-	if err != nil {
-		return nil, pathError(path, err)
-	}
-	return []byte(strings.TrimPrefix(string(src), "\ufeff")), nil
-}
-
-// pathError says in plain words why a path cannot be read.
-func pathError(path string, err error) error {
-	var p *fs.PathError
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s does not exist", quote(path))
-	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("no permission to read %s", quote(path))
-	case errors.As(err, &p):
-		return fmt.Errorf("cannot read %s: %w", quote(path), p.Err)
-	}
-	return err
-}
-
-// startOfFile is the place at which a file begins.
+// startOfFile returns the range for a diagnostic about a whole file.
 func startOfFile(name string) hcl.Range {
 	return hcl.Range{Filename: name, Start: hcl.InitialPos, End: hcl.InitialPos}
 }

@@ -42,7 +42,7 @@ func readLogDirs(broker *block) LogDirs {
 		}
 		dir.Path = b.labels[0]
 		if earlier := first[dir.Path]; earlier != nil {
-			b.l.add(duplicate("log_dir "+quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
+			b.loader.add(duplicate("log_dir "+quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
 			continue
 		}
 		first[dir.Path] = b

@@ -91,6 +91,7 @@ func (in PolicyInput) values() map[string]cty.Value {
 	if err != nil {
 		panic(err)
 	}
+	// Go's nil maps and slices become null, on which lookup and contains would fail.
 	v, _ = cty.Transform(v, func(_ cty.Path, v cty.Value) (cty.Value, error) {
 		switch t := v.Type(); {
 		case v.IsNull() && t.IsMapType():
@@ -106,9 +107,9 @@ func (in PolicyInput) values() map[string]cty.Value {
 // readPolicies reads the policy blocks.
 func (l *loader) readPolicies() []Policy {
 	var out []Policy
-	for _, x := range l.unique("policy") {
-		b := l.open(x, l.ctx)
-		p := Policy{Name: x.Labels[0], Topics: []string{"*"}, Severity: SeverityError, Source: sourceOf(x.DefRange)}
+	for _, syntax := range l.unique("policy") {
+		b := l.open(syntax, l.ctx)
+		p := Policy{Name: syntax.Labels[0], Topics: []string{"*"}, Severity: SeverityError, Source: sourceOf(syntax.DefRange)}
 		read(b, "topics", &p.Topics, asTopicGlobs)
 		read(b, "severity", &p.Severity, oneOf(SeverityError, SeverityWarning))
 		condition := b.expression("condition")
@@ -133,14 +134,14 @@ func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 	for name, v := range ctx.Variables {
 		ctx.Variables[name] = cty.UnknownVal(v.Type())
 	}
-	before := len(l.list)
+	before := len(l.diagnostics)
 	for _, e := range expressions {
 		l.value(e, scope{ctx: ctx, allowsUnknown: true})
 	}
-	return len(l.list) == before
+	return len(l.diagnostics) == before
 }
 
-// evaluatePolicy returns what a policy says about a topic.
+// evaluatePolicy implements Policy.Evaluate.
 func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expression, in PolicyInput) []Diagnostic {
 	topic := in.Topic.Name
 	if p.OfPlan {
@@ -150,12 +151,13 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	ctx.Variables = in.values()
 	l.budget.left += policyAllowance
 	l.budget.reported = false // a policy that cannot be evaluated never passes
-	once := *l
-	once.findings = findings{}
-	if text := once.condition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
-		once.add(newDiagnostic(p.Severity, "policy", "Policy "+quote(p.Name), text, condition.Range()).about(topic).evaluating(condition, ctx))
+	evaluation := *l          // a copy, so that it collects only the diagnostics of this evaluation
+	evaluation.findings = findings{}
+	if text := evaluation.condition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
+		violation := newDiagnostic(p.Severity, "policy", "Policy "+quote(p.Name), text, condition.Range())
+		evaluation.add(violation.about(topic).evaluating(condition, ctx))
 	}
-	return once.list
+	return evaluation.diagnostics
 }
 
 // uses reports whether an expression has a variable of one of the names.

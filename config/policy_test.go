@@ -23,13 +23,9 @@ policy "compact" {
 }
 `
 
-func loadPolicies(t *testing.T, text string) *Loaded {
-	t.Helper()
-	return Load(write(t, "main.hcl", text), Options{})
-}
-
-// said is what all policies that are about a topic say of it.
-func said(d *Desired, in PolicyInput) string {
+// policyMessages evaluates the policies that apply to a topic, and returns a line per
+// diagnostic.
+func policyMessages(d *Desired, in PolicyInput) string {
 	var out []string
 	for _, p := range d.Policies {
 		if !p.Applies(in.Topic.Name) {
@@ -43,7 +39,7 @@ func said(d *Desired, in PolicyInput) string {
 }
 
 func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
-	l := loadPolicies(t, policies)
+	l := load(t, policies)
 	if len(l.Diagnostics) > 0 {
 		t.Fatal(printed(t, l))
 	}
@@ -58,14 +54,14 @@ func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
 		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}}}, ""},
 		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3}}, `error state-x Invalid index: The given key does not identify an element in this collection value.`},
 	} {
-		if got := said(l.Desired, c.in); got != c.want {
+		if got := policyMessages(l.Desired, c.in); got != c.want {
 			t.Errorf("%+v: %q, not %q", c.in.Topic, got, c.want)
 		}
 	}
 }
 
 func TestPoliciesAreCheckedWithoutAPlan(t *testing.T) {
-	l := loadPolicies(t, `policy "typo" {
+	l := load(t, `policy "typo" {
   condition     = topic.replicaton_factor >= 3
   error_message = "${chnge.action}"
 }
@@ -106,8 +102,8 @@ func TestBuiltinPoliciesAreOnUntilSwitchedOff(t *testing.T) {
 	}
 }
 
-func TestWhatAPolicySaysIsNotSensitive(t *testing.T) {
-	l := loadPolicies(t, `variable "secret" {
+func TestPolicyMessagesShowNoSecret(t *testing.T) {
+	l := load(t, `variable "secret" {
   default   = "swordfish"
   sensitive = true
 }

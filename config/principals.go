@@ -33,11 +33,11 @@ type Activity struct {
 
 // Activities are all attributes of a principal block.
 var Activities = []Activity{
-	{"writes", state.OpWrite, state.OnTopic},
-	{"reads", state.OpRead, state.OnTopic},
-	{"groups", state.OpRead, state.OnGroup},
-	{"transactional_ids", state.OpWrite, state.OnTransactionalID},
-	{"owns", state.OpAll, state.OnTopic},
+	{Attribute: "writes", Operation: state.OpWrite, Kind: state.OnTopic},
+	{Attribute: "reads", Operation: state.OpRead, Kind: state.OnTopic},
+	{Attribute: "groups", Operation: state.OpRead, Kind: state.OnGroup},
+	{Attribute: "transactional_ids", Operation: state.OpWrite, Kind: state.OnTransactionalID},
+	{Attribute: "owns", Operation: state.OpAll, Kind: state.OnTopic},
 }
 
 var (
@@ -62,11 +62,12 @@ func (a Activity) acl(principal, name string) (state.ACL, bool) {
 // isName reports whether a name has a syntax, and stays the same when HCL reads it.
 func isName(name string, syntax *regexp.Regexp) bool {
 	const longest = 1000
-	return name != "" && len(name) <= longest && name == cty.NormalizeString(strings.TrimSpace(name)) && syntax.MatchString(name)
+	isNormalized := name == cty.NormalizeString(strings.TrimSpace(name))
+	return name != "" && len(name) <= longest && isNormalized && syntax.MatchString(name)
 }
 
-// AttributeOf returns the attribute of a principal block that grants exactly this ACL if it
-// has acl.Glob(). It returns "" for ACLs that no block can express, which ballast leaves alone.
+// AttributeOf returns the attribute of a principal block in which acl.Glob() grants exactly
+// this ACL. It returns "" for ACLs that no block can express, which ballast leaves alone.
 func AttributeOf(acl state.ACL) string {
 	i := slices.IndexFunc(Activities, func(a Activity) bool { return a.Operation == acl.Operation && a.Kind == acl.Kind })
 	if i < 0 || !isName(acl.Principal, principalName) {
@@ -81,9 +82,9 @@ func AttributeOf(acl state.ACL) string {
 // readPrincipals reads the principal blocks of the present namespace: that of a team, or
 // the top one if the team is nil.
 func (l *loader) readPrincipals(d *Desired, team *Team) {
-	for _, x := range l.blocks["principal"] {
-		b := l.open(x, l.ctx)
-		p := Principal{Name: x.Labels[0], Source: sourceOf(x.DefRange)}
+	for _, syntax := range l.blocks["principal"] {
+		b := l.open(syntax, l.ctx)
+		p := Principal{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
 		for _, activity := range Activities {
 			p.ACLs = append(p.ACLs, readActivity(b, p.Name, activity, team)...)
 		}
@@ -91,7 +92,7 @@ func (l *loader) readPrincipals(d *Desired, team *Team) {
 			p.Folder = team.Name
 		}
 		p.Broken = *b.failed
-		if checkPrincipal(b, &p, d.Cluster.SASL, x.LabelRanges[0]) {
+		if checkPrincipal(b, &p, d.Cluster.SASL, syntax.LabelRanges[0]) {
 			d.Principals = append(d.Principals, p)
 		}
 	}
@@ -102,11 +103,14 @@ func checkPrincipal(b *block, p *Principal, login *SASL, label hcl.Range) bool {
 	isOwn := login != nil && p.Name == "User:"+login.Username
 	switch {
 	case !isName(p.Name, principalName):
-		b.fail("invalid_name", "Invalid principal "+quote(p.Name), `Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
+		b.fail("invalid_name", "Invalid principal "+quote(p.Name),
+			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
-		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name), "It stands for everybody. Move the block to the top of the configuration.", label)
+		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
+			"It stands for everybody. Move the block to the top of the configuration.", label)
 	case p.Folder != "" && isOwn:
-		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name), "It is ballast's own. Move the block to the top of the configuration.", label)
+		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
+			"It is ballast's own. Move the block to the top of the configuration.", label)
 	default:
 		return true
 	}
@@ -115,17 +119,20 @@ func checkPrincipal(b *block, p *Principal, login *SASL, label hcl.Range) bool {
 
 func readActivity(b *block, principal string, activity Activity, team *Team) []state.ACL {
 	var names []string
-	read(b, activity.Attribute, &names, asGlobs)
+	read(b, activity.Attribute, &names, asStrings)
 	var acls []state.ACL
 	for _, name := range names {
 		at := b.expression(activity.Attribute).Range()
 		acl, valid := activity.acl(principal, name)
 		switch {
 		case !valid:
-			b.fail("invalid_value", "Invalid name "+quote(name)+" in "+activity.Attribute, `Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
+			b.fail("invalid_value", "Invalid name "+quote(name)+" in "+activity.Attribute,
+				`Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
 			return nil
 		case team != nil && !team.owns(acl.Resource):
-			detail := fmt.Sprintf("Files in %s can grant access only within %s. Ask the owner to grant it, or add the name to the team's topics.", team.Folder(), strings.Join(team.Topics, ", "))
+			detail := fmt.Sprintf("Files in %s can grant access only within %s. "+
+				"Ask the owner to grant it, or add the name to the team's topics.",
+				team.Folder(), strings.Join(team.Topics, ", "))
 			b.fail("not_allowed_in_team", fmt.Sprintf("Team %s does not own %s", quote(team.Name), acl.Words()), detail, at)
 			return nil
 		}
@@ -159,7 +166,7 @@ func (g Grantee) Compare(other Grantee) int {
 func (d *Desired) GranteeOf(acl state.ACL) Grantee {
 	for i := range d.Teams {
 		if d.Teams[i].owns(acl.Resource) {
-			return Grantee{acl.Principal, d.Teams[i].Name}
+			return Grantee{Principal: acl.Principal, Team: d.Teams[i].Name}
 		}
 	}
 	return Grantee{Principal: acl.Principal}
@@ -181,7 +188,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	all := map[Grantee]*Access{}
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		g := Grantee{p.Name, p.Folder}
+		g := Grantee{Principal: p.Name, Team: p.Folder}
 		if all[g] == nil {
 			all[g] = &Access{Grantee: g, Block: p}
 		}

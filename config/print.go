@@ -38,31 +38,18 @@ func PrintDiagnostics(w io.Writer, diags []Diagnostic, name string, src []byte, 
 
 // printDiagnostic writes one diagnostic. hcl has a writer, too, but it scans
 // the whole file each time and marks nothing without colour.
-func printDiagnostic(out io.Writer, d Diagnostic, s *file, o PrintOptions) {
-	word := "Error:"
-	red := "\x1b[31m"
-	bold := "\x1b[1m"
-	reset := "\x1b[0m"
-	if d.Severity == SeverityWarning {
-		word = "Warning:"
-		red = "\x1b[33m"
-	}
-	if !o.Color {
-		red = ""
-		bold = ""
-		reset = ""
-	}
-	fmt.Fprintf(out, "%s%s%s %s%s%s\n", red, word, reset, bold, Safe(d.Summary), reset)
+func printDiagnostic(out io.Writer, d Diagnostic, f *file, o PrintOptions) {
+	printHeadline(out, d, o)
 	switch {
 	case d.File != "" && d.Line > 0:
-		context := s.context(d.Line)
+		context := f.context(d.Line)
 		if d.Topic != "" && !strings.Contains(context, quoteShort(d.Topic, 60)) { // for_each, or a setting of defaults
 			context += ", for topic " + quoteShort(d.Topic, 60)
 		}
 		fmt.Fprintf(out, "\n  on %s line %d%s", Safe(d.File), d.Line, context)
-		if s.isPrintable(d.Line) {
+		if f.isPrintable(d.Line) {
 			fmt.Fprintln(out, ":")
-			printSource(out, d, s, o)
+			printSource(out, d, f, o)
 		} else {
 			fmt.Fprintln(out)
 		}
@@ -77,14 +64,40 @@ func printDiagnostic(out io.Writer, d Diagnostic, s *file, o PrintOptions) {
 	fmt.Fprintln(out)
 }
 
+// The escape sequences of terminals.
+const (
+	ansiRed       = "\x1b[31m"
+	ansiYellow    = "\x1b[33m"
+	ansiBold      = "\x1b[1m"
+	ansiUnderline = "\x1b[4m"
+	ansiReset     = "\x1b[0m"
+)
+
+// styled returns a text in a style, if colours are on.
+func (o PrintOptions) styled(style, text string) string {
+	if !o.Color {
+		return text
+	}
+	return style + text + ansiReset
+}
+
+func printHeadline(out io.Writer, d Diagnostic, o PrintOptions) {
+	severity := o.styled(ansiRed, "Error:")
+	if d.Severity == SeverityWarning {
+		severity = o.styled(ansiYellow, "Warning:")
+	}
+	fmt.Fprintln(out, severity, o.styled(ansiBold, Safe(d.Summary)))
+}
+
 // printSource writes a line of the source with its marked part, and the values
 // of the variables in it.
-func printSource(out io.Writer, d Diagnostic, s *file, o PrintOptions) {
-	text := s.line(d.Line)
+func printSource(out io.Writer, d Diagnostic, f *file, o PrintOptions) {
+	text := f.line(d.Line)
 	from := 0
 	to := 0
-	if d.at.End.Byte > 0 {
-		start := s.lines[d.Line-1]
+	hasMark := d.at.End.Byte > 0
+	if hasMark {
+		start := f.lines[d.Line-1]
 		from = min(max(d.at.Start.Byte-start, 0), len(text))
 		to = min(max(d.at.End.Byte-start, 0), len(text))
 	}
@@ -92,29 +105,27 @@ func printSource(out io.Writer, d Diagnostic, s *file, o PrintOptions) {
 	before := show(text[:from])
 	marked := show(text[from:to])
 	after := show(text[to:])
-	room := o.Width - len("  12345: ")
-	if o.Width == 0 || room < 20 {
-		room = 200
+	columns := o.Width - len("  12345: ")
+	if o.Width == 0 || columns < 20 {
+		columns = 200
 	}
-	if width := runewidth.StringWidth(before); width > room/2 {
-		before = runewidth.TruncateLeft(before, width-room/2, "…")
+	if width := runewidth.StringWidth(before); width > columns/2 {
+		before = runewidth.TruncateLeft(before, width-columns/2, "…")
 	}
-	marked = runewidth.Truncate(marked, room-runewidth.StringWidth(before), "…")
-	after = runewidth.Truncate(after, max(0, room-runewidth.StringWidth(before+marked)), "…")
-	if o.Color {
-		fmt.Fprintf(out, "  %5d: %s\x1b[4m%s\x1b[0m%s\n", d.Line, before, marked, after)
-	} else {
-		fmt.Fprintf(out, "  %5d: %s%s%s\n", d.Line, before, marked, after)
-		if d.at.End.Byte > 0 {
-			fmt.Fprintf(out, "         %s%s\n", strings.Repeat(" ", runewidth.StringWidth(before)), strings.Repeat("^", max(1, runewidth.StringWidth(marked))))
-		}
+	marked = runewidth.Truncate(marked, columns-runewidth.StringWidth(before), "…")
+	after = runewidth.Truncate(after, max(0, columns-runewidth.StringWidth(before+marked)), "…")
+	fmt.Fprintf(out, "  %5d: %s%s%s\n", d.Line, before, o.styled(ansiUnderline, marked), after)
+	if hasMark && !o.Color {
+		padding := strings.Repeat(" ", runewidth.StringWidth(before))
+		carets := strings.Repeat("^", max(1, runewidth.StringWidth(marked)))
+		fmt.Fprintf(out, "         %s%s\n", padding, carets)
 	}
-	printValues(out, d, s)
+	printValues(out, d, f)
 }
 
 // printValues writes the values of the variables in a failed expression: one
 // block can stand for many topics.
-func printValues(out io.Writer, d Diagnostic, s *file) {
+func printValues(out io.Writer, d Diagnostic, f *file) {
 	if d.expression == nil {
 		return
 	}
@@ -125,7 +136,7 @@ func printValues(out io.Writer, d Diagnostic, s *file) {
 			continue
 		}
 		value := strings.Join(strings.Fields(string(hclwrite.TokensForValue(v).Bytes())), " ")
-		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(s.src), runewidth.Truncate(value, 60, "…"))
+		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.src), runewidth.Truncate(value, 60, "…"))
 		if !written[line] {
 			fmt.Fprintf(out, "         %s\n", Safe(line))
 		}
@@ -142,17 +153,17 @@ func indent(text string, width int) string {
 }
 
 // line returns a line of the source without its end.
-func (s *file) line(number int) []byte {
-	end := len(s.src)
-	if number < len(s.lines) {
-		end = s.lines[number]
+func (f *file) line(number int) []byte {
+	end := len(f.src)
+	if number < len(f.lines) {
+		end = f.lines[number]
 	}
-	return bytes.TrimRight(s.src[s.lines[number-1]:end], "\r\n")
+	return bytes.TrimRight(f.src[f.lines[number-1]:end], "\r\n")
 }
 
 // blockAt returns the top-level block around a line, or nil.
-func (s *file) blockAt(line int) *hclsyntax.Block {
-	blocks := s.body.Blocks
+func (f *file) blockAt(line int) *hclsyntax.Block {
+	blocks := f.body.Blocks
 	i := sort.Search(len(blocks), func(i int) bool { return blocks[i].TypeRange.Start.Line > line }) - 1
 	if i < 0 || line > blocks[i].CloseBraceRange.End.Line {
 		return nil
@@ -161,11 +172,11 @@ func (s *file) blockAt(line int) *hclsyntax.Block {
 }
 
 // context names the block around a line, for instance `, in topic "orders"`.
-func (s *file) context(line int) string {
-	if s == nil || s.body == nil {
+func (f *file) context(line int) string {
+	if f == nil || f.body == nil {
 		return ""
 	}
-	b := s.blockAt(line)
+	b := f.blockAt(line)
 	if b == nil || language[b.Type] == nil {
 		return ""
 	}

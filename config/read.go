@@ -12,24 +12,24 @@ import (
 // their names. schema.go declares which names it can have.
 type block struct {
 	scope
-	l      *loader
+	loader *loader
 	body   *hclsyntax.Body
 	at     hcl.Range         // of its header; empty if there is no such block
 	labels []string          // of a block inside of another
 	path   string            // for instance "topic.replicas"
-	prefix string            // of the keys of lines
+	prefix string            // of its keys in lines, such as "replicas."
 	lines  map[string]Source // of the attributes that were read and are not null
-	failed *bool             // something in it is wrong
+	failed *bool             // it has an error; shared with the blocks inside it
 }
 
 // open starts to read a top-level block.
-func (l *loader) open(x *hcl.Block, ctx *hcl.EvalContext) *block {
+func (l *loader) open(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 	b := &block{
 		scope:  scope{ctx: ctx},
-		l:      l,
-		body:   x.Body.(*hclsyntax.Body),
-		at:     x.DefRange,
-		path:   x.Type,
+		loader: l,
+		body:   syntax.Body.(*hclsyntax.Body),
+		at:     syntax.DefRange,
+		path:   syntax.Type,
 		lines:  map[string]Source{},
 		failed: new(bool),
 	}
@@ -44,8 +44,9 @@ func (l *loader) single(name string) *block {
 		return l.open(&hcl.Block{Type: name, Body: &hclsyntax.Body{}}, l.ctx)
 	}
 	b := l.open(all[0], l.ctx)
-	for _, x := range all[1:] {
-		b.fail("duplicate_block", "Duplicate "+name+" block", fmt.Sprintf("Only one is possible. The first is at %s.", place(b.at)), x.DefRange)
+	for _, extra := range all[1:] {
+		b.fail("duplicate_block", "Duplicate "+name+" block",
+			fmt.Sprintf("Only one is possible. The first is at %s.", place(b.at)), extra.DefRange)
 	}
 	return b
 }
@@ -55,13 +56,13 @@ func (l *loader) single(name string) *block {
 func (l *loader) unique(name string) []*hcl.Block {
 	var out []*hcl.Block
 	first := map[string]*hcl.Block{}
-	for _, x := range l.blocks[name] {
-		if before := first[x.Labels[0]]; before != nil {
-			l.add(duplicate(x.Type+" "+quote(x.Labels[0]), "duplicate_"+x.Type, before.DefRange, x.DefRange))
+	for _, syntax := range l.blocks[name] {
+		if before := first[syntax.Labels[0]]; before != nil {
+			l.add(duplicate(syntax.Type+" "+quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
 			continue
 		}
-		first[x.Labels[0]] = x
-		out = append(out, x)
+		first[syntax.Labels[0]] = syntax
+		out = append(out, syntax)
 	}
 	return out
 }
@@ -74,8 +75,9 @@ func duplicate(what, code string, first, second hcl.Range) Diagnostic {
 // inner returns a block inside of the block. If there is none, it is empty.
 func (b *block) inner(name string) *block {
 	all := b.all(name)
-	for _, x := range all[1:] {
-		b.fail("duplicate_block", "Duplicate "+name+" block", fmt.Sprintf("Only one is possible here. The first is at %s.", place(all[0].at)), x.at)
+	for _, extra := range all[1:] {
+		b.fail("duplicate_block", "Duplicate "+name+" block",
+			fmt.Sprintf("Only one is possible here. The first is at %s.", place(all[0].at)), extra.at)
 	}
 	return all[0]
 }
@@ -91,10 +93,10 @@ func (b *block) all(name string) []*block {
 		return &in
 	}
 	var out []*block
-	for _, x := range b.body.Blocks {
-		if x.Type == name {
-			in := open(x.Body, x.DefRange())
-			in.labels = x.Labels
+	for _, syntax := range b.body.Blocks {
+		if syntax.Type == name {
+			in := open(syntax.Body, syntax.DefRange())
+			in.labels = syntax.Labels
 			in.checkNames()
 			out = append(out, in)
 		}
@@ -111,7 +113,7 @@ func (b *block) exists() bool { return b.at.Filename != "" }
 // fail reports an error in the block.
 func (b *block) fail(code, summary, detail string, at hcl.Range) {
 	*b.failed = true
-	b.l.add(errorAt(code, summary, detail, at).about(b.topic))
+	b.loader.add(errorAt(code, summary, detail, at).about(b.topic))
 }
 
 // find returns an attribute, or nil.
@@ -133,15 +135,17 @@ func (b *block) expression(name string) hclsyntax.Expression {
 	return nil
 }
 
-// read sets a Go value from an attribute, unless that is missing, null or wrong.
+// read sets a Go value from an attribute, unless that is missing, null or invalid. It reports
+// an invalid one, and marks the block as failed.
 func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error)) {
 	a := b.find(name)
 	if a == nil {
 		return
 	}
-	v, ok := b.l.value(a.Expr, b.scope)
-	if ok && !b.private && b.l.isSecret(v) {
-		b.fail("sensitive_value", "Sensitive value for "+name, "Plans show this attribute, but its value is sensitive. Use a value that can be shown.", a.Expr.Range())
+	v, ok := b.loader.value(a.Expr, b.scope)
+	if ok && !b.private && b.loader.isSecret(v) {
+		b.fail("sensitive_value", "Sensitive value for "+name,
+			"Plans show this attribute, but its value is sensitive. Use a value that can be shown.", a.Expr.Range())
 		ok = false
 	}
 	if ok && v.IsNull() {
@@ -156,7 +160,8 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	out, err := convert(v)
 	if err != nil {
 		*b.failed = true
-		b.l.add(errorAt("invalid_value", "Invalid value for "+name, sentence(err), a.Expr.Range()).about(b.topic).evaluating(a.Expr, b.ctx))
+		invalid := errorAt("invalid_value", "Invalid value for "+name, sentence(err), a.Expr.Range())
+		b.loader.add(invalid.about(b.topic).evaluating(a.Expr, b.ctx))
 		return
 	}
 	*to = out
@@ -168,6 +173,6 @@ func (b *block) checkNames() {
 	_, diags := b.body.Content(language[b.path])
 	for _, d := range fromHCL(diags, "invalid_block") {
 		*b.failed = true
-		b.l.add(b.l.withHint(d, b.path).about(b.topic))
+		b.loader.add(b.loader.withHint(d, b.path).about(b.topic))
 	}
 }

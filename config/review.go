@@ -13,7 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// This file has what a reviewer must see of a configuration, although it changes no topic.
+// This file finds the edits of a pull request that change no topic, but that a reviewer must see.
 
 // reviewedBlocks decide where and how changes are applied, or which ones are allowed.
 var reviewedBlocks = []string{"cluster", "journal", "apply", "policy", "builtin_policies", "team", "unmanaged", "balance"}
@@ -37,7 +37,11 @@ func ChangedBlocks(base, head *Loaded) []BlockChange {
 		maps.Copy(both, after)
 		for _, name := range slices.Sorted(maps.Keys(both)) {
 			if !slices.Equal(before[name], after[name]) {
-				changes = append(changes, BlockChange{name, joinLines(before[name], nil), joinLines(after[name], before[name])})
+				changes = append(changes, BlockChange{
+					Block:  name,
+					Before: joinLines(before[name], nil),
+					After:  joinLines(after[name], before[name]),
+				})
 			}
 		}
 	}
@@ -119,8 +123,8 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	path, isText := l.plainText(e)
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		if real, err := l.inside(filepath.Clean(path)); err == nil {
-			content, _ := readRegular(real) // connecting reports a file that cannot be read
+		if resolved, err := l.resolvePath(filepath.Clean(path)); err == nil {
+			content, _ := readRegular(resolved) // connecting reports a file that cannot be read
 			lines[0].hidden = string(content)
 		}
 		return lines
@@ -128,7 +132,7 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	return []reviewLine{hide(lines)}
 }
 
-// hide makes one line that shows nothing of some others.
+// hide merges lines into one that is compared, but not shown.
 func hide(lines []reviewLine) reviewLine {
 	var all strings.Builder
 	for _, line := range lines {
@@ -185,6 +189,7 @@ func (l *loader) plainText(e hclsyntax.Expression) (string, bool) {
 	return v.AsString(), true
 }
 
+// isPlain reports whether a value is known, and neither sensitive nor from the environment.
 func isPlain(v cty.Value) bool { return !v.ContainsMarked() && v.IsWhollyKnown() }
 
 func valueText(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
@@ -224,7 +229,7 @@ func (loaded *Loaded) UnreadEnv() []EnvUse {
 			}
 			variable, _ := l.plainText(call.Args[0])
 			if _, isSet := l.options.Env(variable); !isSet || !l.allowsEnv(variable) {
-				uses = append(uses, EnvUse{variable, sourceOf(call.NameRange)})
+				uses = append(uses, EnvUse{Name: variable, Source: sourceOf(call.NameRange)})
 			}
 		}
 	}

@@ -10,8 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// Secrets stay out of all output because of where they stand, not because of
-// how they look:
+// These rules keep secrets out of all output. None of them searches the output for a secret:
 //
 //   - Source lines are printed only if they belong to a block that cannot hold
 //     a secret. Lines of variable files are never printed.
@@ -73,15 +72,15 @@ func isPublicBlock(name string) bool {
 }
 
 // isPrintable reports whether the source line can be printed.
-func (s *file) isPrintable(line int) bool {
-	if s == nil || line < 1 || line > len(s.lines) {
+func (f *file) isPrintable(line int) bool {
+	if f == nil || line < 1 || line > len(f.lines) {
 		return false
 	}
-	if s.body == nil {
-		return s.looksPrintable(line)
+	if f.body == nil {
+		return f.looksPrintable(line)
 	}
-	b := s.blockAt(line)
-	return b != nil && isPublicBlock(b.Type) && !bytes.Contains(b.Range().SliceBytes(s.src), []byte("sensitive"))
+	b := f.blockAt(line)
+	return b != nil && isPublicBlock(b.Type) && !bytes.Contains(b.Range().SliceBytes(f.src), []byte("sensitive"))
 }
 
 var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
@@ -89,9 +88,9 @@ var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
 // looksPrintable is isPrintable for a file with syntax errors, whose blocks are
 // not known. It goes up to the line that begins the block, and refuses if it
 // meets a word that blocks without secrets do not have.
-func (s *file) looksPrintable(line int) bool {
+func (f *file) looksPrintable(line int) bool {
 	for ; line > 0; line-- {
-		text := s.line(line)
+		text := f.line(line)
 		if bytes.Contains(text, []byte("sensitive")) {
 			return false
 		}
@@ -103,13 +102,19 @@ func (s *file) looksPrintable(line int) bool {
 		if isPublicBlock(word) {
 			return true
 		}
-		known := false
-		for path := range language {
-			top, _, _ := strings.Cut(path, ".")
-			known = known || (isPublicBlock(top) && hasName(path, word))
-		}
-		if !known {
+		if !isNameInPublicBlock(word) {
 			return false
+		}
+	}
+	return false
+}
+
+// isNameInPublicBlock reports whether a block without secrets can contain a name.
+func isNameInPublicBlock(name string) bool {
+	for path := range language {
+		top, _, _ := strings.Cut(path, ".")
+		if isPublicBlock(top) && hasName(path, name) {
+			return true
 		}
 	}
 	return false
@@ -160,7 +165,7 @@ func usesMarkedValue(e hclsyntax.Expression, ctx *hcl.EvalContext, except *hclsy
 		return nil
 	})
 	for _, t := range e.Variables() {
-		for n := len(t); n > 0; n-- { // t may go on below the value
+		for n := len(t); n > 0; n-- { // the longest part of the reference that is valid
 			if v, diags := t[:n].TraverseAbs(ctx); !diags.HasErrors() {
 				found = found || v.ContainsMarked()
 				break

@@ -21,19 +21,19 @@ const ownerKafka = "Kafka"
 var specialTopics = []SpecialTopic{
 	{
 		Owner: ownerKafka, Globs: []string{"__consumer_offsets"}, Compacted: true,
-		MorePartitions: "The number of partitions decides where each consumer group finds its coordinator and its offsets.",
+		MorePartitions: "The number of partitions maps each consumer group to its coordinator and its offsets.",
 		LostRecords:    "Consumer groups lose their committed offsets, and then skip or repeat records.",
 	}, {
 		Owner: ownerKafka, Globs: []string{"__transaction_state"}, Compacted: true,
-		MorePartitions: "The number of partitions decides where each transactional producer finds its coordinator and its state.",
+		MorePartitions: "The number of partitions maps each transactional producer to its coordinator and its state.",
 		LostRecords:    "Open transactions never end, which blocks consumers with isolation.level=read_committed.",
 	}, {
 		Owner: ownerKafka, Globs: []string{"__share_group_state"},
-		MorePartitions: "The number of partitions decides where each share group finds its state.",
+		MorePartitions: "The number of partitions maps each share group to its state.",
 		LostRecords:    "Share groups forget which records they have acknowledged.",
 	}, {
 		Owner: ownerKafka, Globs: []string{"__remote_log_metadata"},
-		MorePartitions: "The number of partitions decides where brokers find the list of a partition's segments in tiered storage.",
+		MorePartitions: "Brokers use the number of partitions to find the list of each partition's segments in tiered storage.",
 		LostRecords:    "Brokers no longer find the records in tiered storage.",
 	}, {
 		Owner: "Kafka Connect", Globs: connectGlobs("configs", "config"), Compacted: true, SinglePartition: true,
@@ -70,7 +70,7 @@ var specialTopics = []SpecialTopic{
 	{Owner: "Strimzi", Globs: []string{"__strimzi*"}},
 }
 
-const streamsPartitions = "A Kafka Streams application stops if an internal topic has another number of partitions than it expects."
+const streamsPartitions = "A Kafka Streams application stops if an internal topic has a different number of partitions than it expects."
 
 // connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2.
 func connectGlobs(suffix, variant string) []string {

@@ -4,32 +4,31 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 )
 
 // Starter returns a first configuration with comments. It is valid and declares
 // no topic, so a plan of it changes nothing. It takes the name, addresses, id and
 // properties file of the cluster, and has examples for those that are empty.
-func Starter(o Cluster) []byte {
-	text := func(s string) string { return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes()) }
+func Starter(c Cluster) []byte {
+	text := func(s string) string { return valueText(cty.StringVal(s)) }
 	var addresses []string
-	for _, address := range o.Bootstrap {
+	for _, address := range c.Bootstrap {
 		addresses = append(addresses, text(address))
 	}
 	var connection []string
-	if len(addresses) > 0 || o.PropertiesFile == "" {
+	if len(addresses) > 0 || c.PropertiesFile == "" {
 		connection = append(connection, "bootstrap = ["+cmp.Or(strings.Join(addresses, ", "), `"localhost:9092"`)+"]")
 	}
-	if o.PropertiesFile != "" {
-		connection = append(connection, "properties_file = "+text(o.PropertiesFile))
+	if c.PropertiesFile != "" {
+		connection = append(connection, "properties_file = "+text(c.PropertiesFile))
 	}
 	id := "# cluster_id = \"…\" # refuse any other cluster"
-	if o.ClusterID != "" {
-		id = "cluster_id = " + text(o.ClusterID) + " # refuse any other cluster"
+	if c.ClusterID != "" {
+		id = "cluster_id = " + text(c.ClusterID) + " # refuse any other cluster"
 	}
 	out, _ := Format("cluster.hcl", []byte(strings.NewReplacer(
-		"NAME", text(cmp.Or(o.Name, "main")),
+		"NAME", text(cmp.Or(c.Name, "main")),
 		"CONNECTION", strings.Join(connection, "\n"),
 		"CLUSTER_ID", id,
 	).Replace(starter)))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/internal/phrase"
 )
 
 // Team owns the topics whose names match its globs, and declares them in its own folder.
@@ -114,14 +116,15 @@ func readPatterns(b *block) []string {
 	return globs
 }
 
-// readTeams reads the team blocks, and returns them by name.
+// readTeams reads the team blocks, and sorts them by name.
 func (l *loader) readTeams() []Team {
 	var teams []Team
-	for _, x := range l.unique("team") {
-		b := l.open(x, l.ctx)
-		team := Team{Name: x.Labels[0], Topics: readPatterns(b), Source: sourceOf(x.DefRange)}
+	for _, syntax := range l.unique("team") {
+		b := l.open(syntax, l.ctx)
+		team := Team{Name: syntax.Labels[0], Topics: readPatterns(b), Source: sourceOf(syntax.DefRange)}
 		if !teamName.MatchString(team.Name) {
-			b.fail("invalid_name", "Invalid team name "+quote(team.Name), "It is also the name of the team's folder. Use letters, digits, '_' and '-'.", x.LabelRanges[0])
+			b.fail("invalid_name", "Invalid team name "+quote(team.Name),
+				"It is also the name of the team's folder. Use letters, digits, '_' and '-'.", syntax.LabelRanges[0])
 			continue
 		}
 		for i := range teams {
@@ -141,8 +144,8 @@ func checkOverlap(b *block, team, other *Team) {
 			continue
 		}
 		summary := fmt.Sprintf("The topics of teams %s and %s overlap", quote(team.Name), quote(other.Name))
-		detail := fmt.Sprintf("A name can match both %s and %s (%s:%d), but a topic has only one team. Narrow one of the globs.",
-			quote(glob), quote(other.Topics[i]), other.Source.File, other.Source.Line)
+		detail := fmt.Sprintf("A name can match both %s and %s (%s), but a topic has only one team. Narrow one of the globs.",
+			quote(glob), quote(other.Topics[i]), other.Source.place())
 		b.fail("teams_overlap", summary, detail, b.expression("topics").Range())
 		return
 	}
@@ -161,25 +164,27 @@ func (l *loader) readTeamFolder(d *Desired, team *Team) []*declaration {
 	l.ctx = outer.ctx.NewChild()
 	l.ctx.Variables = map[string]cty.Value{}
 
-	for _, name := range l.nested.files {
+	for _, name := range l.subfolders.files {
 		if strings.HasPrefix(name, team.Folder()) {
 			l.addFile(l.readFile(name))
 			d.Files = append(d.Files, name)
 		}
 	}
-	for _, folder := range l.nested.skipped {
+	for _, folder := range l.subfolders.skipped {
 		if strings.HasPrefix(folder, team.Folder()) || folder == TeamsFolder {
 			l.partial = true
-			l.add(errorAt("unreadable", "Cannot read the folder "+quote(folder), "The folders of teams must be readable directories, not symbolic links.", hcl.Range{}))
+			l.add(errorAt("unreadable", "Cannot read the folder "+quote(folder),
+				"The folders of teams must be readable directories, not symbolic links.", hcl.Range{}))
 		}
 	}
 	for kind, blocks := range l.blocks {
 		if slices.Contains(teamBlocks, kind) {
 			continue
 		}
-		for _, x := range blocks {
-			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. Move it to the top of the configuration.", quote(team.Name), strings.Join(teamBlocks, ", "))
-			l.add(errorAt("not_allowed_in_team", "The "+x.Type+" block is not allowed in a team's folder", detail, x.DefRange))
+		for _, syntax := range blocks {
+			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. Move it to the top of the configuration.",
+				quote(team.Name), strings.Join(teamBlocks, ", "))
+			l.add(errorAt("not_allowed_in_team", "The "+syntax.Type+" block is not allowed in a team's folder", detail, syntax.DefRange))
 		}
 	}
 	l.readLocals()
@@ -187,8 +192,8 @@ func (l *loader) readTeamFolder(d *Desired, team *Team) []*declaration {
 	return slices.DeleteFunc(l.readDeclarations(d), func(t *declaration) bool { return !l.checkOwner(d, team, t) })
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The
-// error is not about that topic: it must show whatever a plan targets.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error
+// has no Topic, so that a plan shows it whatever its scope is.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if team.Topics == nil { // the team block has the error
 		t.broken = true
@@ -197,18 +202,19 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.name == "" || MatchesAny(team.Topics, t.name) {
 		return true
 	}
-	detail := fmt.Sprintf("Files in %s can declare only %s (%s:%d).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.File, team.Source.Line)
+	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.place())
 	if owner := d.TeamOf(t.name); owner != "" {
 		detail += fmt.Sprintf(" Move the block to the folder of team %s.", quote(owner))
 	} else {
 		detail += " Rename the topic, or add it to the team's topics."
 	}
-	l.add(errorAt("not_allowed_in_team", fmt.Sprintf("Topic %s does not belong to team %s", quote(t.name), quote(team.Name)), detail, t.nameAt))
+	summary := fmt.Sprintf("Topic %s does not belong to team %s", quote(t.name), quote(team.Name))
+	l.add(errorAt("not_allowed_in_team", summary, detail, t.nameAt))
 	return false
 }
 
-// subfolders is what lies below the directory of a configuration. Paths are relative to
-// it, with slashes.
+// subfolders lists the content of a configuration's subfolders. Paths are relative to its
+// directory, with slashes.
 type subfolders struct {
 	files   []string // *.hcl
 	skipped []string // links to folders, and folders that cannot be read; each ends in a slash
@@ -246,15 +252,18 @@ func TeamFiles(dir string) []string {
 
 // warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team.
 func (l *loader) warnOfUnreadFiles() {
-	const most = 20
-	unread := slices.DeleteFunc(slices.Clone(l.nested.files), func(name string) bool {
+	const maxWarnings = 20
+	unread := slices.DeleteFunc(slices.Clone(l.subfolders.files), func(name string) bool {
 		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
 		return l.files[name] != nil || isVarFile
 	})
-	for i, name := range unread[:min(len(unread), most)] {
-		detail := "Its declarations have no effect. The only subfolders that ballast reads are teams/NAME/, for each team block. Move the file, or declare the team."
-		if i == most-1 && len(unread) > most {
-			detail += fmt.Sprintf(" The same applies to %d more.", len(unread)-most)
+	warned := min(len(unread), maxWarnings)
+	others := unread[warned:]
+	for i, name := range unread[:warned] {
+		detail := "Its declarations have no effect. The only subfolders that ballast reads are teams/NAME/, for each team block. " +
+			"Move the file, or declare the team."
+		if i == warned-1 && len(others) > 0 {
+			detail += " The same applies to " + phrase.List("%q", others) + "."
 		}
 		l.add(warningAt("file_not_read", "File "+quote(name)+" is not read", detail, hcl.Range{Filename: name}))
 	}

@@ -84,7 +84,7 @@ func TestInvalidTeamsAndPatterns(t *testing.T) {
 	}
 }
 
-func TestNoFileIsSkippedInSilence(t *testing.T) {
+func TestNoFileIsSkippedSilently(t *testing.T) {
 	dir := write(t, "main.hcl", twoTeams, "teams/ab/x.hcl", "", "old/x.hcl", "", ".git/x.hcl", "")
 	if got := codesAt(Load(dir, Options{})); got != "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0" {
 		t.Error(got)
@@ -166,7 +166,7 @@ topic "pay.dlq" {}`)
 }
 
 func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
-	d := sound(t, rulesByPattern)
+	d := loadValid(t, rulesByPattern)
 	rules, errs := d.UndeclaredRules("a.dlq")
 	got := fmt.Sprint(rules.Partitions, rules.ReplicationFactor, rules.Replicas.Racks, rules.Config, errs)
 	if got != "0 3 [] map[min.insync.replicas:2] []" {

@@ -13,15 +13,15 @@ import (
 // quote quotes a text that a person wrote, and escapes control characters.
 func quote(s string) string { return quoteShort(s, 300) }
 
-func quoteShort(s string, most int) string {
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "…"
+func quoteShort(s string, maxBytes int) string {
+	if len(s) > maxBytes {
+		s = strings.ToValidUTF8(s[:maxBytes], "") + "…"
 	}
 	return strconv.Quote(s)
 }
 
-// Safe escapes what could move the cursor, change colours or turn the text around on a
-// terminal. It keeps line feeds.
+// Safe escapes the characters that could move the cursor, change colours or reverse the text
+// on a terminal. It keeps line feeds.
 func Safe(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -47,8 +47,13 @@ func sentence(err error) string {
 	return s
 }
 
-// place is a range as messages name it: main.hcl:7.
-func place(at hcl.Range) string { return fmt.Sprintf("%s:%d", at.Filename, at.Start.Line) }
+// place returns the start of a range for messages: main.hcl:7.
+func place(at hcl.Range) string { return sourceOf(at).place() }
+
+func (s Source) place() string { return fmt.Sprintf("%s:%d", s.File, s.Line) }
+
+// asRange returns the range for a diagnostic about the whole line.
+func (s Source) asRange() hcl.Range { return hcl.Range{Filename: s.File, Start: hcl.Pos{Line: s.Line}} }
 
 func sourceOf(at hcl.Range) Source { return Source{File: at.Filename, Line: at.Start.Line} }
 

@@ -62,7 +62,7 @@ absent_topic "old" {
 `
 
 func TestConfigurationBecomesPlainData(t *testing.T) {
-	d := sound(t, plain)
+	d := loadValid(t, plain)
 	if want := (Cluster{Name: "prod", Bootstrap: []string{"kafka-1:9092", "[::1]:9093"}, ClusterID: "4L6g3nShT-eMCtK--X86sw", Source: Source{"main.hcl", 1}}); !cmp.Equal(d.Cluster, want) {
 		t.Error(cmp.Diff(want, d.Cluster))
 	}
@@ -116,7 +116,7 @@ func checkOrders(t *testing.T, got Topic) {
 }
 
 func TestPlacementRules(t *testing.T) {
-	d := sound(t, `
+	d := loadValid(t, `
 broker_class "ssd" { brokers = [7, 8, 9] }
 broker_class "near" { racks = ["r1"] }
 defaults {
@@ -155,7 +155,7 @@ journal { backend = "local" }
 }
 
 func TestForEachDeclaresManyTopics(t *testing.T) {
-	d := sound(t, `
+	d := loadValid(t, `
 locals { regions = { eu = 12, us = 24 } }
 topic "audit" {
   for_each   = local.regions
@@ -178,7 +178,7 @@ topic "renamed" { name = "other" }
 }
 
 func TestIgnoreConfigWinsOverDefaults(t *testing.T) {
-	d := sound(t, `
+	d := loadValid(t, `
 defaults {
   config = { "retention.ms" = 86400000, "segment.ms" = 3600000 }
 }
@@ -197,7 +197,7 @@ topic "b" {
 }
 
 func TestConfigsAcceptUnits(t *testing.T) {
-	d := sound(t, `topic "a" {
+	d := loadValid(t, `topic "a" {
   config = {
     "retention.bytes" = "500GB"
     "segment.bytes"   = "64MiB"
@@ -222,7 +222,7 @@ func TestConfigsAcceptUnits(t *testing.T) {
 }
 
 func TestOnlyTheTopicItselfAllowsDataLoss(t *testing.T) {
-	d := sound(t, "topic \"a\" { allow_data_loss = true }\ntopic \"b\" {}\n")
+	d := loadValid(t, "topic \"a\" { allow_data_loss = true }\ntopic \"b\" {}\n")
 	if !d.Topics[0].AllowDataLoss || d.Topics[1].AllowDataLoss {
 		t.Errorf("%+v", d.Topics)
 	}

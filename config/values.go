@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -13,12 +15,13 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/gocty"
 
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 // The functions here convert the values of attributes for read. They are given
-// known values without marks. Errors say what to write and do not quote the
-// value, which can be a misplaced password.
+// known values without marks. Errors say what to write. Those for the cluster
+// block do not quote the value, which can be a misplaced password.
 
 // as converts a value to a type of the language and then to a Go type. If that
 // is not possible, the error says what to use.
@@ -40,7 +43,7 @@ func asBool(v cty.Value) (bool, error)   { return as[bool](v, cty.Bool, "true or
 func asNonEmptyText(v cty.Value) (string, error) {
 	s, err := asText(v)
 	if err == nil && s == "" {
-		err = errors.New("it is empty; leave it out, or check where the value comes from")
+		err = errors.New("it is empty; leave it out, or check the source of the value")
 	}
 	return s, err
 }
@@ -52,7 +55,7 @@ func asJournalTopic(v cty.Value) (string, error) {
 		return "", err
 	}
 	if kind, _ := SpecialTopicOf(name); kind != nil {
-		return "", fmt.Errorf("a topic of this name belongs to %s and is not a journal; use a name of its own, such as %q", kind.Owner, DefaultJournalTopic)
+		return "", fmt.Errorf("this topic belongs to %s and is not a journal; use another name, such as %q", kind.Owner, DefaultJournalTopic)
 	}
 	return name, CheckTopicName(name)
 }
@@ -146,11 +149,12 @@ func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 	}
 }
 
-var asGlobs = asList[string](cty.String, `a list of strings such as ["a", "b"]`)
+// asStrings takes a list of strings, which can be empty.
+var asStrings = asList[string](cty.String, `a list of strings such as ["a", "b"]`)
 
 // asNames takes a list of names that is not empty.
 func asNames(v cty.Value) ([]string, error) {
-	list, err := asGlobs(v)
+	list, err := asStrings(v)
 	if err == nil && (len(list) == 0 || slices.Contains(list, "")) {
 		err = errors.New("the list or a name in it is empty; leave the attribute out, or set it to null to undo a default")
 	}
@@ -222,39 +226,40 @@ func asPins(v cty.Value) (map[int32][]state.BrokerID, error) {
 		return nil, errors.New(`use a map such as { "0" = [1, 4, 7] }`)
 	}
 	out := map[int32][]state.BrokerID{}
-	var wrong []error
+	var errs []error
 	for it := v.ElementIterator(); it.Next(); {
 		key, list := it.Element()
-		partition, err := strconv.ParseUint(key.AsString(), 10, 31)
-		if err != nil || strconv.FormatUint(partition, 10) != key.AsString() {
-			wrong = append(wrong, fmt.Errorf("%s is not a partition", quote(key.AsString())))
+		partition, isValid := parseID(key.AsString())
+		if !isValid {
+			errs = append(errs, fmt.Errorf("%s is not a partition", quote(key.AsString())))
 			continue
 		}
 		brokers, err := asBrokers(list)
 		if err != nil {
-			wrong = append(wrong, fmt.Errorf("partition %d: %w", partition, err))
+			errs = append(errs, fmt.Errorf("partition %d: %w", partition, err))
 		}
-		out[int32(partition)] = brokers
+		out[partition] = brokers
 	}
-	return out, joinFirstErrors(wrong)
+	return out, joinFirstErrors(errs)
 }
 
-// joinFirstErrors joins errors to one with a line for each, the first five if there are
-// many.
-func joinFirstErrors(wrong []error) error {
-	const most = 5
-	var lines []string
-	for i, err := range wrong {
-		if i == most {
-			lines = append(lines, fmt.Sprintf("There are %d more.", len(wrong)-most))
-			break
-		}
-		lines = append(lines, sentence(err))
-	}
-	if lines == nil {
+// parseID reads the id of a broker or partition. It refuses "07", so that two different
+// labels or keys cannot mean the same id.
+func parseID(text string) (id int32, ok bool) {
+	n, err := strconv.ParseUint(text, 10, 31)
+	return int32(n), err == nil && strconv.FormatUint(n, 10) == text
+}
+
+// joinFirstErrors returns one error with a line for each of the first five, or nil.
+func joinFirstErrors(errs []error) error {
+	if len(errs) == 0 {
 		return nil
 	}
-	return errors.New(strings.Join(lines, "\n"))
+	var lines []string
+	for _, err := range errs {
+		lines = append(lines, sentence(err))
+	}
+	return errors.New(phrase.Lines(lines, 5))
 }
 
 // asThrottle takes a rate, "none", or an object with network, start and max.
@@ -266,24 +271,21 @@ func asThrottle(v cty.Value) (Throttle, error) {
 		}
 		return ParseThrottle(s)
 	}
-	f, err := fields(v, "network", "start", "max")
+	fields, err := asFields(v, "network", "start", "max")
 	if err != nil {
 		return Throttle{}, err
 	}
-	t := Throttle{StartPercent: 20, MaxPercent: 50}
-	network, err := ParseThrottle(f["network"])
+	var t Throttle
+	network, err := ParseThrottle(fields["network"])
 	if err != nil || network.BytesPerSecond == 0 {
 		return t, errors.New(`set network to what a broker's network carries, such as "1GB/s"`)
 	}
 	t.Network = network.BytesPerSecond
-	for name, to := range map[string]*int{"start": &t.StartPercent, "max": &t.MaxPercent} {
-		if f[name] == "" {
-			continue
-		}
-		text, ok := strings.CutSuffix(f[name], "%")
-		if *to, err = strconv.Atoi(text); !ok || err != nil || *to < 1 || *to > 100 {
-			return t, fmt.Errorf(`set %s to a percentage from "1%%" to "100%%"`, name)
-		}
+	if t.StartPercent, err = parsePercent("start", cmp.Or(fields["start"], "20%")); err != nil {
+		return t, err
+	}
+	if t.MaxPercent, err = parsePercent("max", cmp.Or(fields["max"], "50%")); err != nil {
+		return t, err
 	}
 	if t.StartPercent > t.MaxPercent {
 		return t, fmt.Errorf("start is %d%%, above max, which is %d%%", t.StartPercent, t.MaxPercent)
@@ -291,31 +293,41 @@ func asThrottle(v cty.Value) (Throttle, error) {
 	return t, nil
 }
 
+// parsePercent reads a field of a throttle, such as "20%".
+func parsePercent(field, text string) (int, error) {
+	number, hasSign := strings.CutSuffix(text, "%")
+	percent, err := strconv.Atoi(number)
+	if !hasSign || err != nil || percent < 1 || percent > 100 {
+		return 0, fmt.Errorf(`set %s to a percentage from "1%%" to "100%%"`, field)
+	}
+	return percent, nil
+}
+
 // asElections takes an object with count and every.
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
-	f, err := fields(v, "count", "every")
-	if err == nil && f["count"] != "" {
-		out.Count, err = integer(1, 100_000)(cty.StringVal(f["count"]))
+	fields, err := asFields(v, "count", "every")
+	if err == nil && fields["count"] != "" {
+		out.Count, err = integer(1, 100_000)(cty.StringVal(fields["count"]))
 	}
-	if err == nil && f["every"] != "" {
-		out.Every, err = asSeconds(cty.StringVal(f["every"]))
+	if err == nil && fields["every"] != "" {
+		out.Every, err = asSeconds(cty.StringVal(fields["every"]))
 	}
 	return out, err
 }
 
-// fields returns the attributes of an object that can have only these.
-func fields(v cty.Value, names ...string) (map[string]string, error) {
+// asFields takes an object that has only these attributes, and returns those that are not null.
+func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	out, err := as[map[string]*string](v, cty.Map(cty.String), "an object with "+english.WordSeries(names, "and"))
 	if err != nil {
 		return nil, err
 	}
 	texts := map[string]string{}
-	for name, text := range out {
+	for _, name := range slices.Sorted(maps.Keys(out)) {
 		if !slices.Contains(names, name) {
 			return nil, fmt.Errorf("the object can have only %s.%s", english.WordSeries(names, "and"), didYouMean(name, names))
 		}
-		if text != nil {
+		if text := out[name]; text != nil {
 			texts[name] = *text
 		}
 	}

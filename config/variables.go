@@ -17,15 +17,15 @@ import (
 
 // variable is a variable block.
 type variable struct {
-	name        string
-	at          hcl.Range
-	wanted      cty.Type // any if the block has no type
-	defaults    *typeexpr.Defaults
-	defaultExpr hclsyntax.Expression // of default, or nil
-	sensitive   bool
-	validations []*block
-	failed      bool
-	value       cty.Value // unknown if there is an error
+	name         string
+	at           hcl.Range
+	declaredType cty.Type // any if the block has no type
+	defaults     *typeexpr.Defaults
+	defaultExpr  hclsyntax.Expression // of default, or nil
+	sensitive    bool
+	validations  []*block
+	failed       bool
+	value        cty.Value // unknown if there is an error
 }
 
 // input is a value for a variable: an expression of a file, or a text.
@@ -57,7 +57,8 @@ func (l *loader) readVariables() {
 		if in := inputs[name]; in != nil {
 			v.value = l.evaluateInput(v, in)
 		} else if v.defaultExpr == nil && !v.failed && !unneeded {
-			l.add(errorAt("missing_variable", "No value for variable "+quote(name), fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable BALLAST_VAR_%s.", name, name), v.at))
+			l.add(errorAt("missing_variable", "No value for variable "+quote(name),
+				fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable BALLAST_VAR_%s.", name, name), v.at))
 		}
 		if v.sensitive {
 			v.value = v.value.Mark(sensitiveMark)
@@ -66,6 +67,11 @@ func (l *loader) readVariables() {
 		values[name] = v.value
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(values)
+	l.validateVariables()
+}
+
+// validateVariables evaluates the validation blocks.
+func (l *loader) validateVariables() {
 	in := scope{ctx: l.ctx, allowsUnknown: l.options.Offline} // offline, sensitive variables need no value
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		for _, b := range l.variables[name].validations {
@@ -77,11 +83,12 @@ func (l *loader) readVariables() {
 	}
 }
 
-func (l *loader) readVariable(x *hcl.Block) *variable {
-	b := l.open(x, l.ctx)
-	v := &variable{name: x.Labels[0], at: x.DefRange, wanted: cty.DynamicPseudoType, value: cty.DynamicVal}
+func (l *loader) readVariable(syntax *hcl.Block) *variable {
+	b := l.open(syntax, l.ctx)
+	v := &variable{name: syntax.Labels[0], at: syntax.DefRange, declaredType: cty.DynamicPseudoType, value: cty.DynamicVal}
 	if !hclsyntax.ValidIdentifier(v.name) {
-		b.fail("invalid_name", "Invalid variable name "+quote(v.name), "Use letters, digits, '_' and '-', and begin with a letter.", x.LabelRanges[0])
+		b.fail("invalid_name", "Invalid variable name "+quote(v.name),
+			"Use letters, digits, '_' and '-', and begin with a letter.", syntax.LabelRanges[0])
 	}
 	var description string
 	read(b, "description", &description, asText)
@@ -94,7 +101,7 @@ func (l *loader) readVariable(x *hcl.Block) *variable {
 			l.add(d)
 		}
 		if !diags.HasErrors() {
-			v.wanted = wanted
+			v.declaredType = wanted
 			v.defaults = defaults
 		}
 	}
@@ -113,26 +120,9 @@ func (l *loader) inputs() map[string]*input {
 		}
 	}
 	for _, path := range l.options.VarFiles {
-		src, err := readRegular(path)
-		if err != nil {
-			l.add(errorAt("unreadable", "Cannot read a -var-file", sentence(err), hcl.Range{}))
-			continue
-		}
-		f := newFile(path, src)
-		l.files[path] = f
-		for _, d := range f.diags {
-			l.add(d)
-		}
-		if f.body == nil {
-			continue
-		}
-		l.budget.meter(f.body)
-		for _, b := range f.body.Blocks {
-			l.add(errorAt("unknown_block", "Unexpected block in a file of variables", "Such a file has only attributes: NAME = VALUE", b.TypeRange))
-		}
-		for _, a := range inOrder(f.body.Attributes) {
+		for _, a := range l.readVarFile(path) {
 			if l.variables[a.Name] == nil {
-				l.undeclared(SeverityWarning, a.Name, a.NameRange)
+				l.reportUndeclared(SeverityWarning, a.Name, a.NameRange)
 				continue
 			}
 			out[a.Name] = &input{expr: a.Expr, from: path}
@@ -144,7 +134,7 @@ func (l *loader) inputs() map[string]*input {
 		case !ok || name == "":
 			l.add(errorAt("invalid_variable", "Invalid -var", "Write it as -var NAME=VALUE.", hcl.Range{}))
 		case l.variables[name] == nil:
-			l.undeclared(SeverityError, name, hcl.Range{})
+			l.reportUndeclared(SeverityError, name, hcl.Range{})
 		default:
 			out[name] = &input{text: text, from: "-var"}
 		}
@@ -152,10 +142,34 @@ func (l *loader) inputs() map[string]*input {
 	return out
 }
 
-// undeclared reports a value for a variable that has no block.
-func (l *loader) undeclared(severity Severity, name string, at hcl.Range) {
+// readVarFile returns the attributes of a -var-file, and reports its errors.
+func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
+	src, err := readRegular(path)
+	if err != nil {
+		l.add(errorAt("unreadable", "Cannot read a -var-file", sentence(err), hcl.Range{}))
+		return nil
+	}
+	f := newFile(path, src)
+	l.files[path] = f
+	for _, d := range f.diags {
+		l.add(d)
+	}
+	if f.body == nil {
+		return nil
+	}
+	l.budget.meter(f.body)
+	for _, b := range f.body.Blocks {
+		l.add(errorAt("unknown_block", "Unexpected block in a file of variables",
+			"Such a file has only attributes: NAME = VALUE", b.TypeRange))
+	}
+	return inOrder(f.body.Attributes)
+}
+
+// reportUndeclared reports a value for a variable that has no block.
+func (l *loader) reportUndeclared(severity Severity, name string, at hcl.Range) {
 	if !l.partial {
-		l.add(newDiagnostic(severity, "undeclared_variable", "Undeclared variable "+quote(name), cmp.Or(didYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it."), at))
+		detail := cmp.Or(didYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
+		l.add(newDiagnostic(severity, "undeclared_variable", "Undeclared variable "+quote(name), detail, at))
 	}
 }
 
@@ -163,22 +177,19 @@ func (l *loader) undeclared(severity Severity, name string, at hcl.Range) {
 // and returns an unknown one.
 func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	at := v.at
-	wanted := v.wanted
-	value := cty.StringVal(in.text)
-	err := checkText(in.text)
-	e := in.expr
-	if e != nil {
-		at = e.Range()
-	} else if text := v.textType(); text.IsPrimitiveType() {
-		wanted = text
-	} else if err == nil {
-		e, err = l.parseExpression(in.from, in.text)
-	}
-	if e != nil && err == nil {
-		var diags hcl.Diagnostics
-		if value, diags = e.Value(nil); diags.HasErrors() {
-			err = errors.New(diags[0].Detail)
-		}
+	wanted := v.declaredType
+	var value cty.Value
+	var err error
+	switch {
+	case in.expr != nil:
+		at = in.expr.Range()
+		value, err = constantValue(in.expr)
+	case v.textType().IsPrimitiveType(): // -var env=prod needs no quotes
+		wanted = v.textType()
+		value = cty.StringVal(in.text)
+		err = checkText(in.text)
+	default:
+		value, err = l.parseValue(in.from, in.text)
 	}
 	if l.budget.spendOn(value) != nil {
 		l.reportBudget(at)
@@ -204,8 +215,8 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 // textType is the type of values that are given as text. If the block has no
 // type, it is that of the default, or string.
 func (v *variable) textType() cty.Type {
-	if v.wanted != cty.DynamicPseudoType {
-		return v.wanted
+	if v.declaredType != cty.DynamicPseudoType {
+		return v.declaredType
 	}
 	if v.value.IsKnown() && !v.value.IsNull() {
 		return v.value.Type()
@@ -213,15 +224,24 @@ func (v *variable) textType() cty.Type {
 	return cty.String
 }
 
-// parseExpression parses a text from the command line or the environment.
-func (l *loader) parseExpression(name, text string) (hclsyntax.Expression, error) {
+// parseValue evaluates HCL from the command line or the environment.
+func (l *loader) parseValue(name, text string) (cty.Value, error) {
 	if d := checkLimits(name, []byte(text)); d != nil {
-		return nil, errors.New(d.Detail)
+		return cty.DynamicVal, errors.New(d.Detail)
 	}
 	e, diags := hclsyntax.ParseExpression([]byte(text), name, hcl.InitialPos)
 	if diags.HasErrors() {
-		return nil, errors.New(diags[0].Detail)
+		return cty.DynamicVal, errors.New(diags[0].Detail)
 	}
 	l.budget.meter(e)
-	return e, nil
+	return constantValue(e)
+}
+
+// constantValue evaluates an expression that must not use variables or functions.
+func constantValue(e hclsyntax.Expression) (cty.Value, error) {
+	value, diags := e.Value(nil)
+	if diags.HasErrors() {
+		return cty.DynamicVal, errors.New(diags[0].Detail)
+	}
+	return value, nil
 }

@@ -170,7 +170,8 @@ func (allowed *allowance) copyExcess(r *Request) []string {
 	case r.Unsized > allowed.unsized:
 		return []string{fmt.Sprintf("also have %s of unknown size copied", phrase.Count(r.Unsized-allowed.unsized, "replica"))}
 	case allowed.used+r.Bytes > budget:
-		return []string{fmt.Sprintf("have %s copied, but only %s were approved", phrase.Bytes(allowed.used+r.Bytes), phrase.Bytes(allowed.bytes))}
+		return []string{fmt.Sprintf("have %s copied, but only %s were approved",
+			phrase.Bytes(allowed.used+r.Bytes), phrase.Bytes(allowed.bytes))}
 	}
 	return nil
 }

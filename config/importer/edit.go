@@ -19,8 +19,8 @@ func parse(name, text string) *hclsyntax.Body {
 	return file.Body.(*hclsyntax.Body)
 }
 
-// source returns a value as HCL.
-func source(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
+// hclText returns a value as HCL.
+func hclText(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
 
 // applyTo returns the text of one block after the edit, or else the attribute that is in
 // the way.
@@ -39,7 +39,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	case isMinISR && (configs == nil || attributes["min_insync_replicas"] != nil):
 		return e.setAttribute(text, block, "min_insync_replicas")
 	case configs == nil:
-		return insert(text, bracesOf(block), "config = "+source(cty.ObjectVal(map[string]cty.Value{key: e.value}))), nil
+		return insert(text, bracesOf(block), "config = "+hclText(cty.ObjectVal(map[string]cty.Value{key: e.value}))), nil
 	}
 	object, isObject := configs.Expr.(*hclsyntax.ObjectConsExpr)
 	if !isObject {
@@ -58,13 +58,13 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	if isMinISR {
 		return e.setAttribute(text, block, "min_insync_replicas")
 	}
-	return insert(text, object.Range(), source(cty.StringVal(key))+" = "+source(e.value)), nil
+	return insert(text, object.Range(), hclText(cty.StringVal(key))+" = "+hclText(e.value)), nil
 }
 
 func (e edit) setAttribute(text string, block *hclsyntax.Block, name string) (edited string, obstacle *hclsyntax.Attribute) {
 	a := block.Body.Attributes[name]
 	if a == nil {
-		return insert(text, bracesOf(block), name+" = "+source(e.value)), nil
+		return insert(text, bracesOf(block), name+" = "+hclText(e.value)), nil
 	}
 	if !isLiteral(a.Expr, text) {
 		return "", a
@@ -97,11 +97,11 @@ func isLiteral(e hclsyntax.Expression, text string) bool {
 	return false
 }
 
-// replace gives NAME = VALUE the edit's value. If that is a null that undoes no default, it
-// removes the assignment, and its line unless something else is on it.
+// replace gives NAME = VALUE the edit's value. For a null that is not needed to undo a
+// default, it removes the assignment instead. It also removes the line if that is empty then.
 func (e edit) replace(text string, name, value hcl.Range) string {
 	if !e.value.IsNull() || e.inherited {
-		return text[:value.Start.Byte] + source(e.value) + text[value.End.Byte:]
+		return text[:value.Start.Byte] + hclText(e.value) + text[value.End.Byte:]
 	}
 	before := strings.TrimRight(text[:name.Start.Byte], " \t")
 	after := strings.TrimLeft(text[value.End.Byte:], " \t\r,")
@@ -117,7 +117,9 @@ func insert(text string, braces hcl.Range, line string) string {
 	end := braces.End.Byte - 1
 	content := text[start:end]
 	firstLine, _, _ := strings.Cut(content, "\n")
-	if first := strings.TrimSpace(firstLine); first != "" && !strings.HasPrefix(first, "#") && !strings.HasPrefix(first, "//") {
+	firstLine = strings.TrimSpace(firstLine)
+	isComment := strings.HasPrefix(firstLine, "#") || strings.HasPrefix(firstLine, "//")
+	if firstLine != "" && !isComment { // a block on one line can have only one attribute
 		content = "\n" + content
 	}
 	return text[:start] + strings.TrimRight(content, " \t\r\n") + "\n" + line + "\n" + text[end:]

@@ -1,4 +1,4 @@
-// Package importer writes a live cluster as a configuration that leaves it as it is. It is
+// Package importer writes a live cluster as a configuration whose plan is empty. It is
 // the reverse of package config.
 //
 // Write, in importer.go, makes new files. Update, in update.go, edits existing ones.
@@ -23,8 +23,8 @@ type Options struct {
 	// Cluster is written as the cluster block, with up to three addresses. It can
 	// be nil.
 	Cluster *config.Cluster
-	// Separator splits topics into files by what their names have before it, unless
-	// it is "".
+	// Separator splits topics into files by the part of their names before it. With "",
+	// they share one file.
 	Separator string
 }
 
@@ -36,13 +36,19 @@ func (o *Options) selects(topic string) bool {
 
 // Result is what an import writes, and what it leaves to a person.
 type Result struct {
-	Files      []File // by name; none if there is nothing to write
+	Files      []File // sorted by name; none if there is nothing to write
 	Principals int    // blocks that were written or updated
 	Warnings   []config.Diagnostic
 }
 
 func (r *Result) warn(at config.Source, summary, detail string) {
-	r.Warnings = append(r.Warnings, config.Diagnostic{Severity: config.SeverityWarning, Summary: summary, Detail: detail, File: at.File, Line: at.Line})
+	r.Warnings = append(r.Warnings, config.Diagnostic{
+		Severity: config.SeverityWarning,
+		Summary:  summary,
+		Detail:   detail,
+		File:     at.File,
+		Line:     at.Line,
+	})
 }
 
 // File is a file of a configuration, formatted.
@@ -73,7 +79,8 @@ func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
 		const comment = "Applications such as Kafka Streams and Kafka Connect manage these topics."
 		w.block(sharedFile, "unmanaged", nil, comment).SetAttributeValue("expected", texts(expected))
 	default:
-		r.warn(d.Unmanaged.Source, "Topics that applications manage were not imported", "Add them to expected, or drift names them: "+source(texts(expected)))
+		r.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
+			"Add them to expected, or drift names them: "+hclText(texts(expected)))
 	}
 	for _, t := range topics {
 		name := folderOf(d.TeamOf(t.name)) + fileOf(t.name, o.Separator)
@@ -84,12 +91,12 @@ func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
 	if o.Cluster != nil && len(w.files) > 0 {
 		w.cluster(*o.Cluster, s)
 	}
-	r.Files = w.done()
+	r.Files = w.formattedFiles()
 	return r
 }
 
-// undeclaredTopics returns the topics to import by name, and globs for those that it leaves
-// to their applications. A topic that the options name exactly is always imported.
+// undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
+// leaves to their applications. A topic that the options name exactly is always imported.
 func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics []*topic, expected []string) {
 	racks := racksOf(s)
 	others := append(mirroredTopics(s), config.DefaultJournalTopic)
@@ -102,12 +109,12 @@ func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics [
 		switch {
 		case d.Mentions(t.Name) || !o.selects(t.Name):
 		case o.Internal || slices.Contains(o.Topics, t.Name):
-			topics = append(topics, read(t, racks))
+			topics = append(topics, declarationOf(t, racks))
 		case d.Expects(t):
 		case glob != "":
 			expected = append(expected, glob)
 		default:
-			topics = append(topics, read(t, racks))
+			topics = append(topics, declarationOf(t, racks))
 		}
 	}
 	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })

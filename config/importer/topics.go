@@ -29,8 +29,8 @@ func (t *topic) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// read returns the declaration of a live topic.
-func read(live *state.Topic, racks racks) *topic {
+// declarationOf returns the declaration of a live topic.
+func declarationOf(live *state.Topic, racks racks) *topic {
 	t := &topic{name: live.Name, partitions: len(live.Partitions), factor: live.ReplicationFactor(), config: map[string]string{}}
 	fewest := t.factor
 	for i := range live.Partitions {
@@ -73,7 +73,7 @@ func (t *topic) readConfig(overrides map[string]string, replicas int) {
 	}
 }
 
-// racks is how the racks of a cluster look.
+// racks describes the racks of a cluster.
 type racks struct {
 	of      map[state.BrokerID]string // "": none
 	count   int                       // racks with a live broker
@@ -123,34 +123,36 @@ func (r racks) uneven(t *state.Topic) []int32 {
 
 var null = cty.NullVal(cty.DynamicPseudoType)
 
-// attributes returns what the topic's block must state so that the topic stays as it is
-// under the defaults of a configuration. The keys are paths as in config.Topic.Lines.
+// attributes returns what the topic's block must state so that the defaults of a configuration
+// do not change the topic. The keys are paths as in config.Topic.Lines.
 func (t *topic) attributes(d *config.Desired) map[string]cty.Value {
 	defaults, ambiguous := d.DefaultsOf(t.name)
 	values := map[string]cty.Value{}
+	// Undo every default first. The live values then replace these nulls.
 	for _, path := range slices.AppendSeq(slices.Clone(ambiguous), maps.Keys(defaults.Lines)) {
 		key, isConfig := strings.CutPrefix(path, "config.")
 		if !isConfig || !config.MatchesAny(t.ignored, key) {
 			values[path] = null
 		}
 	}
-	set := func(path string, value cty.Value, isDefault bool) {
+	setUnlessDefault := func(path string, value cty.Value, isDefault bool) {
 		values[path] = value
 		if isDefault && !slices.Contains(ambiguous, path) {
 			delete(values, path)
 		}
 	}
-	set("partitions", number(t.partitions), false)
-	set("replication_factor", number(t.factor), t.factor == defaults.ReplicationFactor)
-	set("keyed", cty.True, true) // it only adds a warning
+	values["partitions"] = number(t.partitions)
+	setUnlessDefault("replication_factor", number(t.factor), t.factor == defaults.ReplicationFactor)
+	const inheritsKeyed = true // the cluster does not show it, and it only adds a warning
+	setUnlessDefault("keyed", cty.True, inheritsKeyed)
 	for key, value := range t.config {
-		set("config."+key, literal(key, value), value == defaults.Config[key])
+		setUnlessDefault("config."+key, literal(key, value), value == defaults.Config[key])
 	}
 	if len(t.ignored) > 0 {
-		set("ignore_config", texts(t.ignored), false)
+		values["ignore_config"] = texts(t.ignored)
 	}
 	if t.spread != config.SpreadDefault {
-		set("replicas.rack_spread", cty.StringVal(string(t.spread)), t.spread == defaults.Replicas.RackSpread)
+		setUnlessDefault("replicas.rack_spread", cty.StringVal(string(t.spread)), t.spread == defaults.Replicas.RackSpread)
 	}
 	return values
 }

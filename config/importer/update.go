@@ -23,7 +23,7 @@ func Update(l *config.Loaded, s *state.Snapshot, o Options) Result {
 	for i := range l.Desired.Topics {
 		want := &l.Desired.Topics[i]
 		if live := s.Topic(want.Name); live != nil && o.selects(want.Name) {
-			byBlock[want.Source] = append(byBlock[want.Source], r.topicEdits(l.Desired, want, read(live, racks))...)
+			byBlock[want.Source] = append(byBlock[want.Source], r.topicEdits(l.Desired, want, declarationOf(live, racks))...)
 		}
 	}
 	r.principalEdits(l.Desired, s, o, byBlock)
@@ -49,7 +49,13 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 	defaults, ambiguous := d.DefaultsOf(want.Name)
 	add := func(path string, value cty.Value) {
 		_, inherited := defaults.Lines[path]
-		edits = append(edits, edit{subject, path, value, inherited || slices.Contains(ambiguous, path), want.At(path)})
+		edits = append(edits, edit{
+			subject:   subject,
+			path:      path,
+			value:     value,
+			inherited: inherited || slices.Contains(ambiguous, path),
+			at:        want.At(path),
+		})
 	}
 	if want.Partitions != 0 && want.Partitions != live.partitions {
 		add("partitions", number(live.partitions))
@@ -57,7 +63,8 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 	switch {
 	case want.ReplicationFactor == 0 || want.ReplicationFactor == live.factor:
 	case live.factor == 0:
-		r.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject, "Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
+		r.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
+			"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
 	default:
 		add("replication_factor", number(live.factor))
 	}
@@ -76,7 +83,8 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 		}
 	}
 	if slices.ContainsFunc(live.ignored, func(key string) bool { return !config.MatchesAny(want.IgnoreConfig, key) }) {
-		r.warn(want.Source, "Cannot update all configs of "+subject, "These are unreadable, unknown or invalid: "+strings.Join(live.ignored, ", ")+". To keep them, add them to ignore_config.")
+		r.warn(want.Source, "Cannot update all configs of "+subject,
+			"These are unreadable, unknown or invalid: "+strings.Join(live.ignored, ", ")+". To keep them, add them to ignore_config.")
 	}
 	return edits
 }
@@ -85,7 +93,7 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 func (r *Result) updateFile(name, text string, byBlock map[config.Source][]edit) {
 	file := File{Name: name}
 	var updated strings.Builder
-	copied := 0
+	copied := 0 // bytes of text that updated already covers
 	for _, b := range parse(name, text).Blocks {
 		before := text[b.Range().Start.Byte:b.Range().End.Byte]
 		after := r.updateBlock(b, before, byBlock[config.Source{File: name, Line: b.TypeRange.Start.Line}])
@@ -124,7 +132,7 @@ func (r *Result) updateBlock(b *hclsyntax.Block, text string, edits []edit) stri
 		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isInBlock {
 			at = config.Source{File: block.Filename, Line: a.SrcRange.Start.Line}
 		}
-		live := "The cluster has " + source(e.value) + "."
+		live := "The cluster has " + hclText(e.value) + "."
 		if e.value.IsNull() {
 			live = "It is not set in the cluster."
 		}

@@ -20,7 +20,7 @@ import (
 // writer collects the files.
 type writer struct {
 	files  map[string]*hclwrite.File
-	topics map[string]int
+	topics map[string]int // how many each file has
 }
 
 // block adds a block to a file, with comments above it.
@@ -37,7 +37,7 @@ func (w *writer) block(file, name string, labels []string, comments ...string) *
 	return body.AppendNewBlock(name, labels).Body()
 }
 
-func (w *writer) done() []File {
+func (w *writer) formattedFiles() []File {
 	var out []File
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
 		text, _ := config.Format(name, w.files[name].Bytes())
@@ -46,26 +46,41 @@ func (w *writer) done() []File {
 	return out
 }
 
-// cluster writes the cluster block. It adds addresses of other racks, so that
-// one broker that is down does not matter.
-func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
+// bootstrapAddresses fills a list up to three addresses, so that one broker can be down. It
+// prefers racks that the list does not have yet.
+func bootstrapAddresses(given []string, brokers []state.Broker) []string {
+	const wanted = 3
+	addresses := slices.Clone(given)
 	addressOf := func(b state.Broker) string { return net.JoinHostPort(b.Host, strconv.Itoa(b.Port)) }
-	used := map[string]bool{} // racks
-	for _, b := range s.Brokers {
-		used[b.Rack] = used[b.Rack] || slices.Contains(c.Bootstrap, addressOf(b))
-	}
-	for _, sameRack := range []bool{false, true} {
-		for _, b := range s.Brokers {
-			address := addressOf(b)
-			isNew := config.CheckAddress(address) == nil && !slices.Contains(c.Bootstrap, address)
-			if b.Alive && isNew && len(c.Bootstrap) < 3 && (sameRack || !used[b.Rack]) {
-				c.Bootstrap = append(slices.Clone(c.Bootstrap), address)
-				used[b.Rack] = true
-			}
+	usedRacks := map[string]bool{}
+	add := func(b state.Broker) {
+		address := addressOf(b)
+		isUsable := b.Alive && config.CheckAddress(address) == nil
+		if isUsable && len(addresses) < wanted && !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+			usedRacks[b.Rack] = true
 		}
 	}
+	for _, b := range brokers {
+		if slices.Contains(given, addressOf(b)) {
+			usedRacks[b.Rack] = true
+		}
+	}
+	for _, b := range brokers {
+		if !usedRacks[b.Rack] {
+			add(b)
+		}
+	}
+	for _, b := range brokers {
+		add(b)
+	}
+	return addresses
+}
+
+// cluster writes the cluster block.
+func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
 	body := w.block("cluster.hcl", "cluster", []string{cmp.Or(c.Name, "main")})
-	body.SetAttributeValue("bootstrap", texts(c.Bootstrap))
+	body.SetAttributeValue("bootstrap", texts(bootstrapAddresses(c.Bootstrap, s.Brokers)))
 	if c.PropertiesFile != "" {
 		body.SetAttributeValue("properties_file", cty.StringVal(c.PropertiesFile))
 	}
@@ -105,13 +120,13 @@ type unit struct {
 	size int64
 }
 
-// withUnit writes a number in the largest unit that divides it. Below low,
-// validate would doubt a number without a unit.
-func withUnit(n, low int64, units []unit) cty.Value {
+// withUnit writes a number in the largest unit that divides it. It writes "ms" or "B" only
+// below minBare, because validate warns about such small numbers without a unit.
+func withUnit(n, minBare int64, units []unit) cty.Value {
 	for _, u := range units {
 		fits := n >= u.size && n%u.size == 0
 		if u.size == 1 {
-			fits = n < low
+			fits = n < minBare
 		}
 		if fits {
 			return cty.StringVal(fmt.Sprint(n/u.size, u.name))

@@ -1,0 +1,147 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/state"
+)
+
+// configValue is the value of a Kafka config in one block.
+type configValue struct {
+	text    string // "" if it is null
+	invalid bool
+	at      hcl.Range
+}
+
+// readConfig reads config and min_insync_replicas of a block. It returns false if config
+// is invalid as a whole, so that its keys are unknown.
+func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
+	b := *original
+	b.lines = map[string]Source{} // Topic.Lines has each key, not these two attributes
+	read(&b, "config", &configs, b.asConfigs)
+	keysKnown = configs != nil || !b.has("config")
+	if configs == nil {
+		configs = map[string]configValue{}
+	}
+
+	attribute := b.find("min_insync_replicas")
+	if attribute == nil {
+		return configs, keysKnown
+	}
+	var minISR int
+	read(&b, "min_insync_replicas", &minISR, integer(1, maxReplicas))
+	if first, twice := configs[state.MinISRConfig]; twice {
+		b.fail("duplicate_config", "Duplicate min.insync.replicas",
+			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
+	}
+	c := configValue{at: attribute.SrcRange, invalid: minISR == 0 && b.has("min_insync_replicas")}
+	if minISR > 0 {
+		c.text = strconv.Itoa(minISR)
+	}
+	configs[state.MinISRConfig] = c
+	return configs, keysKnown
+}
+
+// asConfigs takes the value of the block's config attribute. It reports each invalid entry
+// at its own line.
+func (b *block) asConfigs(v cty.Value) (map[string]configValue, error) {
+	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
+		return nil, errors.New(`use a map such as { "retention.ms" = "7d" }`)
+	}
+	attribute := b.find("config")
+	places := b.keyPlaces(attribute.Expr)
+	configs := map[string]configValue{}
+	for it := v.ElementIterator(); it.Next(); {
+		key, value := it.Element()
+		c := configValue{at: attribute.SrcRange}
+		if at, ok := places[key.AsString()]; ok {
+			c.at = at
+		}
+		if !value.IsNull() {
+			c.text, c.invalid = b.configText(key.AsString(), value, c.at)
+		}
+		configs[key.AsString()] = c
+	}
+	return configs, nil
+}
+
+// keyPlaces returns the range of each entry of an object, and reports duplicate keys. It finds
+// none if the object is computed, as by merge.
+func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
+	out := map[string]hcl.Range{}
+	object, ok := e.(*hclsyntax.ObjectConsExpr)
+	if !ok {
+		return out
+	}
+	for _, item := range object.Items {
+		v, _ := item.KeyExpr.Value(b.ctx)
+		v, _ = v.Unmark()
+		key, err := asText(v)
+		if err != nil {
+			continue
+		}
+		at := hcl.RangeBetween(item.KeyExpr.Range(), item.ValueExpr.Range())
+		if before, twice := out[key]; twice {
+			b.fail("duplicate_config", "Duplicate config "+quote(key),
+				fmt.Sprintf("It is also at %s. Remove one of them.", place(before)), at)
+		}
+		out[key] = at
+	}
+	return out
+}
+
+// configText returns the value of a config as Kafka takes it, and reports its problems.
+func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
+	given, err := asConfigText(v)
+	if err == nil {
+		text, err = inKafkaUnits(key, given)
+	}
+	keyType := kafkaKeys[key].Type
+	if keyType == state.TypeLong {
+		if hint := Hint(HabitValue, given); hint != "" {
+			err = errors.New(hint)
+		}
+	}
+	if err != nil {
+		b.fail("invalid_config_value", "Invalid value for config "+quote(key), sentence(err), at)
+		return "", true
+	}
+	problem := checkConfig(key, text, at)
+	if problem.Code == "" {
+		problem = checkBareNumber(key, given, at)
+	}
+	if problem.Code != "" {
+		b.loader.add(problem.about(b.topic))
+	}
+	if problem.Severity == SeverityError {
+		*b.failed = true
+		return text, true
+	}
+	if keyType != state.TypeList {
+		text, _ = canonical(keyType, text) // " 5" as "5", so that others can compare numbers
+	}
+	return text, false
+}
+
+// asConfigText takes a single value, or a list, which it joins with commas.
+func asConfigText(v cty.Value) (string, error) {
+	if t := v.Type(); t.IsTupleType() || t.IsListType() || t.IsSetType() {
+		items, err := as[[]string](v, cty.List(cty.String), "a list of strings")
+		return strings.Join(items, ","), err
+	}
+	return asText(v)
+}
+
+// isConstantNull reports whether an expression is null without any variable or function. A
+// variable that happens to be null must not reset all configs of the defaults.
+func isConstantNull(e hclsyntax.Expression) bool {
+	v, diags := e.Value(nil)
+	return !diags.HasErrors() && v.IsNull()
+}
