@@ -47,14 +47,8 @@ func (l *loader) referencesIn(blockType string, chosen func(attribute string) bo
 	return references
 }
 
-// canReadVariable reports whether a reference is var.NAME, or uses var in another way.
+// canReadVariable reports whether a reference is var.NAME, or uses var as a whole.
 func canReadVariable(reference hcl.Traversal, name string) bool {
-	if reference.RootName() != "var" {
-		return false
-	}
-	if len(reference) == 1 {
-		return true
-	}
-	attribute, ok := reference[1].(hcl.TraverseAttr)
-	return !ok || attribute.Name == name
+	referenced := referencedName(reference)
+	return reference.RootName() == "var" && (referenced == "" || referenced == name)
 }

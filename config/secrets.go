@@ -16,8 +16,8 @@ import (
 //     a secret. Lines of variable files are never printed.
 //   - A sensitive value carries a mark through all expressions. Attributes that
 //     plans show refuse marked values.
-//   - A value from the environment carries the name of its variable. Messages never
-//     show it. Plans can, unless the variable holds credentials.
+//   - A value from the environment carries the name of its variable. Attributes that
+//     plans show refuse it if the variable holds credentials.
 //   - If an expression in a cluster or variable block fails, or one that uses a
 //     marked value, the message does not repeat what hcl says about it.
 
