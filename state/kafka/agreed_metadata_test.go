@@ -3,7 +3,11 @@ package kafka_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/kafka"
@@ -64,4 +68,16 @@ func TestBrokersThatGoOnDifferingAreSaid(t *testing.T) {
 	if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
 		t.Fatal(err, snap)
 	}
+}
+
+func asksForAllTopics(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).Topics == nil }
+
+func TestASnapshotWaitsForASlowBrokerIfTheOtherFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(2, 2))
+		s.Order(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Code: kerr.UnknownServerError.Code})
+		s.Order(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: 8 * time.Second})
+		_, err := dial(t, options).Snapshot(t.Context())
+		must(t, err)
+	})
 }

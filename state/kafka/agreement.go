@@ -75,6 +75,9 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 			if first != nil {
 				return first, from, a.s, nil
 			}
+			if a.s == nil {
+				continue
+			}
 			first = a.s
 			from = a.id
 			late = time.After(max(slowBrokerTimeout, 2*time.Since(began)))

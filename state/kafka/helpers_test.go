@@ -86,3 +86,17 @@ func serve(t testing.TB, handle func(net.Conn)) string {
 	}()
 	return l.Addr().String()
 }
+
+// startInMemory runs a sandbox without sockets, and returns the options that reach it. Under
+// testing/synctest, its delays and the client's timeouts take no time.
+func startInMemory(t *testing.T, from *state.Snapshot) (*sandbox.Sandbox, kafka.Options) {
+	t.Helper()
+	network := &sandbox.Network{}
+	s, err := sandbox.Start(sandbox.Options{Snapshot: from, Network: network})
+	must(t, err)
+	t.Cleanup(func() {
+		s.Close()
+		time.Sleep(time.Minute) // of the fake clock: the clients' timers must end before the test
+	})
+	return s, kafka.Options{Bootstrap: s.Bootstrap(), Proxy: network.Dial}
+}
