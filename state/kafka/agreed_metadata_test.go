@@ -81,3 +81,18 @@ func TestASnapshotWaitsForASlowBrokerIfTheOtherFails(t *testing.T) {
 		must(t, err)
 	})
 }
+
+func TestBrokersWithDifferentDefaultsAgree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := sandbox.Empty(6, 3)
+		topics([]string{"a"}, 1)(cluster)
+		cluster.Brokers[0].Config = map[string]state.ConfigValue{"log.retention.ms": {Value: "1000", Source: state.SourceStatic}}
+		_, options := startInMemory(t, cluster)
+		c := dial(t, options)
+		began := time.Now()
+		c.AwaitAgreement(t.Context(), []string{"a"})
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("waited %v for defaults that never become equal", took)
+		}
+	})
+}

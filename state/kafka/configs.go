@@ -155,12 +155,13 @@ func sourceOf(source kmsg.ConfigSource) state.ConfigSource {
 	return state.SourceDefault
 }
 
-// configsAgree reports whether all brokers that answer show the same configs of some resources.
+// configsAgree reports whether all brokers that answer show the same overrides of some topics.
 func (c *Client) configsAgree(ctx context.Context, brokers []state.BrokerID, resources []state.ConfigResource) bool {
 	shown := make([][]configs, len(brokers))
 	inParallel(len(brokers), func(i int) { shown[i], _ = c.describeConfigs(ctx, c.readFrom(brokers[i]), resources, nil) })
 	shown = slices.DeleteFunc(shown, func(answer []configs) bool { return answer == nil })
-	same := func(a, b configs) bool { return maps.Equal(a.values, b.values) }
+	overrides := func(c configs) map[string]string { return (&state.Topic{Config: c.values}).Overrides() }
+	same := func(a, b configs) bool { return maps.Equal(overrides(a), overrides(b)) }
 	return !slices.ContainsFunc(shown, func(answer []configs) bool { return !slices.EqualFunc(answer, shown[0], same) })
 }
 
