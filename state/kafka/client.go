@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +45,7 @@ type Client struct {
 // greeting is what the first broker that answers reports about its cluster.
 type greeting struct {
 	clusterID    string
+	addresses    []string       // HOST:PORT that are known to belong to this cluster
 	requests     map[int16]bool // that the brokers know, by API key
 	minISRCapped bool           // see state.Snapshot
 }
@@ -119,7 +122,7 @@ func (c *Client) findCluster(ctx context.Context) error {
 		a := <-answers
 		if a.err == nil {
 			c.greeting = a.greeting
-			return nil
+			return c.keepVerifiedSeeds(c.opts.Bootstrap[a.at])
 		}
 		errors.As(a.err, &other)
 		failed.Denied = failed.Denied && errors.As(a.err, new(*deniedError))
@@ -129,6 +132,19 @@ func (c *Client) findCluster(ctx context.Context) error {
 		return other
 	}
 	return failed
+}
+
+// keepVerifiedSeeds drops the bootstrap addresses that could lead to another cluster. franz-go
+// sends requests to all of them in turn, and most responses have no cluster id to check.
+func (c *Client) keepVerifiedSeeds(answered string) error {
+	if !slices.Contains(c.addresses, answered) {
+		c.addresses = slices.Insert(c.addresses, 0, answered)
+	}
+	unverified := func(address string) bool { return !slices.Contains(c.addresses, address) }
+	if !slices.ContainsFunc(c.opts.Bootstrap, unverified) {
+		return nil
+	}
+	return c.kgo.UpdateSeedBrokers(slices.DeleteFunc(slices.Clone(c.opts.Bootstrap), unverified)...)
 }
 
 // identifyCluster asks the listener at a bootstrap address who it is. It returns an error if a
@@ -159,6 +175,9 @@ func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker, want str
 		return greeting{}, c.explainHandshake(ctx, err)
 	}
 	g.clusterID = text(m.ClusterID)
+	for _, b := range m.Brokers {
+		g.addresses = append(g.addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
+	}
 	return g, checkCluster(m, want)
 }
 

@@ -6,9 +6,12 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/state/sandbox"
 )
 
 func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
@@ -62,4 +65,33 @@ func TestAClosedClientSaysSo(t *testing.T) {
 	if _, err := c.Snapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
 		t.Fatal(err)
 	}
+}
+
+func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
+	ours := start(t, topics([]string{"a"}, 1))
+	other := start(t, func(s *state.Snapshot) { s.ClusterID = "another" })
+	c := dial(t, kafka.Options{Bootstrap: append(other.Bootstrap(), ours.Bootstrap()[0]), ClusterID: ours.ClusterID()})
+	for range 20 { // requests go to the brokers and the bootstrap addresses in turn
+		_, errs, err := c.Configs(t.Context(), []state.ConfigResource{{Type: state.TopicResource, Name: "a"}}, nil)
+		must(t, errors.Join(err, errs[0]))
+	}
+	l := openLog(t, c)
+	take(t, l)
+	must(t, l.Begin(t.Context(), []byte("a")))
+	if writes := other.Writes(); len(writes) > 0 {
+		t.Errorf("the other cluster got %+v", writes)
+	}
+}
+
+func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(4, 1))
+		options.Bootstrap = options.Bootstrap[3:]
+		l := openLog(t, dial(t, options))
+		_, err := l.Records(t.Context())
+		must(t, err)
+		must(t, s.StopBroker(4))
+		must(t, l.Lock(t.Context(), nil))
+		must(t, l.Begin(t.Context(), []byte("a")))
+	})
 }

@@ -64,7 +64,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 		o.Session = DefaultSession
 	}
 	t := &kafka.Transport{ClientID: clientName, Dial: c.dial, DialTimeout: c.opts.Timeout, MetadataTTL: time.Second, MetadataTopics: []string{o.Topic}}
-	return &Log{opts: o, client: c, topic: &kafka.Client{Addr: kafka.TCP(c.opts.Bootstrap...), Transport: loggedTransport{t}, Timeout: c.opts.Timeout}}, nil
+	return &Log{opts: o, client: c, topic: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: loggedTransport{t}, Timeout: c.opts.Timeout}}, nil
 }
 
 // Name names the log for people.

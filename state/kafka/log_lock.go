@@ -75,7 +75,7 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, error) {
 	lock := &groupLock{topic: l.opts.Topic, holder: holder, changed: make(chan struct{}), done: make(chan struct{})}
 	var err error
 	lock.group, err = kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
-		ID: l.opts.Topic, Topics: []string{l.opts.Topic}, Brokers: l.client.opts.Bootstrap,
+		ID: l.opts.Topic, Topics: []string{l.opts.Topic}, Brokers: l.client.addresses,
 		Dialer:         &kafka.Dialer{ClientID: clientName, DialFunc: l.client.dial},
 		GroupBalancers: []kafka.GroupBalancer{lock},
 		SessionTimeout: l.opts.Session, RebalanceTimeout: l.opts.Session, HeartbeatInterval: l.opts.Session / 5,
