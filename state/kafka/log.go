@@ -25,6 +25,9 @@ type Log struct {
 	topic  *kafka.Client // reads and writes the topic
 	lock   *groupLock    // nil while we do not have it
 
+	member    string // our id in the group when the lock was last confirmed
+	newestRun int64  // the highest number of a run before Lock, or of our own
+
 	run runID // that we write; zero before our first write, and after a failed one
 	seq int64 // of its last record
 	end int64 // the offset of the next message
@@ -79,14 +82,17 @@ func (l *Log) Session() time.Duration { return l.opts.Session }
 // Lock creates the topic if it is missing, and takes the lock or returns a
 // *LogHeldError. It does not wait for a holder. Others can read the holder.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
-	if err := l.prepareTopic(ctx); err != nil {
+	newestRun, err := l.prepareTopic(ctx)
+	if err != nil {
 		return err
 	}
-	lock, err := l.takeLock(ctx, holder)
+	lock, member, err := l.takeLock(ctx, holder)
 	if err != nil {
 		return err
 	}
 	l.lock = lock
+	l.member = member
+	l.newestRun = newestRun
 	l.run = runID{}
 	return nil
 }
@@ -99,7 +105,21 @@ func (l *Log) Held(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*l.opts.Session)
 	defer cancel()
-	return l.lock.held(ctx)
+	member, err := l.lock.held(ctx)
+	if err != nil || member == l.member {
+		return err
+	}
+	// After an outage, kafka-go joins the group as a new member. Another run can have taken
+	// and released the lock in between, which only the topic shows.
+	found, _, err := l.readRuns(ctx, nil)
+	if err != nil {
+		return err
+	}
+	if found.newest > l.newestRun {
+		l.lock.lose(errUsedByAnother)
+	}
+	l.member = member
+	return l.lock.knownLoss()
 }
 
 // Close gives the lock back.

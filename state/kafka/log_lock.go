@@ -66,11 +66,11 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 
 // takeLock joins the group. It returns a *LogHeldError if another member has the
 // partition; a member that has it is not disturbed.
-func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, error) {
+func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, error) {
 	if who, held, err := l.Holder(ctx); err != nil {
-		return nil, err
+		return nil, "", err
 	} else if held {
-		return nil, &LogHeldError{Topic: l.opts.Topic, Holder: who}
+		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
 	}
 	lock := &groupLock{topic: l.opts.Topic, holder: holder, changed: make(chan struct{}), done: make(chan struct{})}
 	var err error
@@ -82,28 +82,30 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, error) {
 		JoinGroupBackoff: 200 * time.Millisecond,
 	})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	go lock.run()
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
-	if err = lock.held(ctx); err == nil {
-		return lock, nil
+	member, err := lock.held(ctx)
+	if err == nil {
+		return lock, member, nil
 	}
 	lock.release()
 	if errors.Is(err, errHeldByAnother) {
 		who, _, _ := l.Holder(ctx)
-		return nil, &LogHeldError{Topic: l.opts.Topic, Holder: who}
+		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return nil, l.unavailable(err)
+		return nil, "", l.unavailable(err)
 	}
-	return nil, fmt.Errorf("taking the lock of topic %q: %w", l.opts.Topic, err)
+	return nil, "", fmt.Errorf("taking the lock of topic %q: %w", l.opts.Topic, err)
 }
 
 // Why a lock is not ours.
 var (
 	errHeldByAnother = errors.New("another run has it")
+	errUsedByAnother = errors.New("another run has written to the journal since")
 	errExpired       = errors.New("its session has expired")
 )
 
@@ -167,10 +169,10 @@ func (g *groupLock) lose(why error) {
 	g.set(nil)
 }
 
-// held returns nil if the coordinator accepts a commit under our generation,
+// held returns our member id if the coordinator accepts a commit under our generation,
 // which only the members of the present one can do. While the group changes, it
 // waits.
-func (g *groupLock) held(ctx context.Context) error {
+func (g *groupLock) held(ctx context.Context) (member string, err error) {
 	last := errors.New("no answer from the group's coordinator")
 	for {
 		g.mu.Lock()
@@ -178,24 +180,24 @@ func (g *groupLock) held(ctx context.Context) error {
 		changed := g.changed
 		g.mu.Unlock()
 		if err := g.knownLoss(); err != nil {
-			return err
+			return "", err
 		}
 		if gen != nil {
 			last = gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}})
 			if last == nil {
-				return nil
+				return gen.MemberID, nil
 			}
 			if errors.Is(last, kafka.UnknownMemberId) {
 				g.lose(errExpired)
 				continue
 			}
 			if isDenied(last) {
-				return fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, itemError(last))
+				return "", fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, itemError(last))
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, last)
+			return "", fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, last)
 		case <-changed:
 		case <-time.After(100 * time.Millisecond):
 		}

@@ -150,6 +150,7 @@ func (l *Log) readAsHolder(ctx context.Context) (*runs, error) {
 // has a later generation of the group, so its number is higher.
 func (l *Log) startRun(ctx context.Context, earlier *runs, records [][]byte) error {
 	l.run = runID{number: earlier.newest + l.lock.firstGeneration(), mark: rand.Text()}
+	l.newestRun = l.run.number
 	l.seq = int64(len(records))
 	var messages []message
 	for i, record := range slices.Backward(records) { // a run counts once its first record is there

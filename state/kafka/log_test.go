@@ -3,8 +3,12 @@ package kafka_test
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ballast/state"
@@ -104,4 +108,37 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 		must(t, holder.Held(t.Context()))
 	}
 	must(t, holder.Append(t.Context(), []byte("b")))
+}
+
+func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
+	for _, otherWrites := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, options := startInMemory(t, sandbox.Empty(1, 1))
+			var offline atomic.Bool
+			unreliable := options
+			unreliable.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+				if offline.Load() {
+					return nil, syscall.ENETUNREACH
+				}
+				return options.Proxy(ctx, network, address)
+			}
+			first := openLog(t, dial(t, unreliable))
+			take(t, first)
+			must(t, first.Begin(t.Context(), []byte("first")))
+
+			offline.Store(true)
+			s.DropConnections(1)
+			second := openLog(t, dial(t, options))
+			take(t, second)
+			if otherWrites {
+				must(t, second.Begin(t.Context(), []byte("second")))
+			}
+			second.Close()
+			offline.Store(false)
+
+			if err := first.Begin(t.Context(), []byte("first again")); (err != nil) != otherWrites {
+				t.Errorf("another run has written: %t, but Begin returns %v", otherWrites, err)
+			}
+		})
+	}
 }

@@ -16,20 +16,22 @@ import (
 // logReplicas is the replication factor of a new log, if there are enough brokers.
 const logReplicas = 3
 
-// prepareTopic creates the topic, or checks that the existing one can be used.
-func (l *Log) prepareTopic(ctx context.Context) error {
+// prepareTopic creates the topic, or checks that the existing one can be used. It returns the
+// highest number of a run in it, or 0.
+func (l *Log) prepareTopic(ctx context.Context) (int64, error) {
 	s, err := l.client.Metadata(ctx, []string{l.opts.Topic})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	t := s.Topic(l.opts.Topic)
 	if t == nil {
-		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
+		return 0, l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
-	if _, _, err := l.readRuns(ctx, t); err != nil {
-		return err
+	found, _, err := l.readRuns(ctx, t)
+	if err != nil {
+		return 0, err
 	}
-	return l.checkConfigs(ctx, t)
+	return found.newest, l.checkConfigs(ctx, t)
 }
 
 // chooseBrokers returns the replicas of a new topic: in different racks, and not on
