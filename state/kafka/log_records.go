@@ -30,6 +30,9 @@ func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if slices.Contains(s.Unread, hiddenTopic(l.opts.Topic)) {
+		return nil, fmt.Errorf("reading the journal's topic %q: needs Read on the topic", l.opts.Topic)
+	}
 	t := s.Topic(l.opts.Topic)
 	if t == nil && l.lock == nil { // under the lock it exists, whatever one broker shows
 		return nil, nil

@@ -11,6 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -140,5 +143,18 @@ func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
 				t.Errorf("another run has written: %t, but Begin returns %v", otherWrites, err)
 			}
 		})
+	}
+}
+
+func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
+	s := start(t, nil)
+	s.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) {
+		topics := r.(*kmsg.MetadataResponse).Topics
+		for i := range topics {
+			topics[i].ErrorCode = kerr.TopicAuthorizationFailed.Code
+		}
+	}})
+	if _, err := openLog(t, connect(t, s)).Records(t.Context()); err == nil || !strings.Contains(err.Error(), "needs Read") {
+		t.Error(err)
 	}
 }
