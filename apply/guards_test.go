@@ -53,6 +53,8 @@ func TestMinISRStaysWhileAPartitionDependsOnEligibleLeaders(t *testing.T) {
 	l.must(l.StopBroker(3))
 	l.must(l.StopBroker(5))
 	l.held(l.stopped(p), "min_isr_change", "would rule out brokers [3 5]")
+	l.Order(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
+	l.held(l.stopped(p), "min_isr_change", "eligible leader replicas are unknown")
 	l.wantNoWrites()
 }
 

@@ -77,8 +77,9 @@ func (r *run) eligibleLeadersGate(tp state.TopicPartition) *Hold {
 		r.withELR = newView(snap, r.view.at)
 	}
 	p := r.withELR.Partition(tp)
+	unread := slices.ContainsFunc(r.withELR.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == tp.Topic })
 	switch {
-	case p == nil, p.Leader != state.NoLeader:
+	case p == nil, p.Leader != state.NoLeader, unread:
 		return hold(minISRChangeGate, tp, noBroker, "Start its brokers.", "it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:
 		return hold(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -158,5 +161,16 @@ func BenchmarkSnapshot(b *testing.B) {
 		if err != nil || len(snap.Topics) != 2000 || len(snap.Unread) > 0 {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
+	s := start(t, topics([]string{"a"}, 1))
+	must(t, s.StopBroker(1))
+	s.Order(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
+	snap, err := connect(t, s).Snapshot(t.Context())
+	must(t, err)
+	if !slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == "a" }) {
+		t.Errorf("unread: %v", snap.Unread)
 	}
 }

@@ -149,6 +149,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 			req.Topics = append(req.Topics, ask)
 		}
 	}
+	var unread []state.Unread
 	for len(req.Topics) > 0 {
 		r, err := req.RequestWith(ctx, c.read())
 		if errors.Is(err, kerr.UnsupportedVersion) {
@@ -158,6 +159,9 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 			return nil, err
 		}
 		for _, t := range r.Topics {
+			if err := kafkaError(t.ErrorCode, nil); err != nil {
+				unread = append(unread, state.Unread{What: "elr", Name: text(t.Topic), Reason: err.Error()})
+			}
 			for _, in := range t.Partitions {
 				if p := partition(s, state.TopicPartition{Topic: text(t.Topic), Partition: in.Partition}); p != nil {
 					p.ELR = state.BrokerIDs(in.EligibleLeaderReplicas)
@@ -174,7 +178,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 		req.Cursor = &cursor
 		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic })
 	}
-	return nil, nil
+	return unread, nil
 }
 
 // outOfSync reports whether any partition has a replica out of sync.

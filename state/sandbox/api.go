@@ -161,6 +161,8 @@ func mirror(req, resp reflect.Value, code int16) {
 		switch {
 		case to.Type() == from.Type():
 			to.Set(from)
+		case to.Type() == reflect.PointerTo(from.Type()):
+			to.Set(from.Addr())
 		case isStructs(to) && from.Kind() == reflect.Slice:
 			to.Set(reflect.MakeSlice(to.Type(), from.Len(), from.Len()))
 			for j := range from.Len() {
