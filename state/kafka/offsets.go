@@ -138,6 +138,14 @@ func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 // committedOffsets reads the offsets of all consumer groups, by partition and group. If one
 // group cannot be read, it returns none: that group could be reading any partition.
 func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, error) {
+	// Without this right, Kafka lists only some of the groups, and does not say so.
+	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
+	if err != nil {
+		return nil, fmt.Errorf("the consumer groups: %w", err)
+	}
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("all consumer groups: needs %s", missing[0])
+	}
 	groups, unread, err := c.ListGroups(ctx)
 	if err != nil {
 		return nil, err

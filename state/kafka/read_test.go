@@ -174,3 +174,16 @@ func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
 		t.Errorf("unread: %v", snap.Unread)
 	}
 }
+
+// Without Describe on the cluster, ListGroups leaves out groups and returns no error.
+func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
+	s := start(t, topics([]string{"a"}, 1))
+	noRights := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
+	s.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
+	snap := s.Snapshot()
+	unknown, err := connect(t, s).AddOffsets(t.Context(), snap)
+	must(t, err)
+	if committed := snap.Topics[0].Partitions[0].Offsets.Committed; committed != nil || len(unknown) != 1 {
+		t.Errorf("committed offsets: %#v, warnings: %q", committed, unknown)
+	}
+}
