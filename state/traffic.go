@@ -123,12 +123,13 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot) error {
 	for i := range s.Topics {
 		topic := &s.Topics[i]
 		was := earlier.Topic(topic.Name)
+		sameTopic := was != nil && (was.ID == topic.ID || was.ID == "" || topic.ID == "")
 		compacted := topic.Compacted()
 		for id := range topic.Partitions {
 			p := &topic.Partitions[id]
 			p.WriteRate = Rate{}
 			p.ReadRate = Rate{}
-			if was != nil && id < len(was.Partitions) {
+			if sameTopic && id < len(was.Partitions) {
 				p.measure(&was.Partitions[id], earlier.TakenAt, s.TakenAt)
 			}
 			p.markApproximate(compacted)

@@ -48,3 +48,16 @@ func TestTheRateOfACompactedTopicIsApproximate(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestTheRateOfARecreatedTopicIsUnknown(t *testing.T) {
+	earlier := logAt(0, 0, 1000, 100_000, nil)
+	earlier.Topics[0].ID = "old"
+	now := logAt(60, 0, 1001, 100_100, nil)
+	now.Topics[0].ID = "new"
+	if err := now.MeasureTraffic(earlier); err != nil {
+		t.Fatal(err)
+	}
+	if got := now.Topics[0].Partitions[0].WriteRate; got.Known {
+		t.Errorf("got %v", got)
+	}
+}
