@@ -259,7 +259,7 @@ func unmarshal(r io.Reader, strict bool, doc any) error {
 	if err := decoder.Decode(doc); err != nil {
 		return err
 	}
-	if decoder.More() {
+	if _, err := decoder.Token(); err != io.EOF {
 		return errors.New("there is more text after the document")
 	}
 	return nil

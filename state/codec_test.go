@@ -105,6 +105,7 @@ func TestInvalidDocuments(t *testing.T) {
 		{"a log dir twice", `[{"path":"/d",`, `[{"path":"/d"},{"path":"/d",`, `log dir "/d" is listed twice`},
 		{"a bad time", `2026-01-01T00:00:00Z`, `yesterday`, `cannot parse "yesterday"`},
 		{"more after the end", `"config":{}}]}`, `"config":{}}]} {}`, `there is more text after the document`},
+		{"a bracket after the end", `"config":{}}]}`, `"config":{}}]}]`, `there is more text after the document`},
 		{"nested too deeply", `"internal":false`, `"deep":` + strings.Repeat("[", 50000), `exceeded max depth`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
