@@ -136,7 +136,10 @@ func sizeOr(s state.Size, unknown int64) int64 {
 // for topics to inherit it. A fresh cluster of 4.3 carries a cluster-wide
 // min.insync.replicas of 1.
 func (c *cluster) loadInherited(s *state.Snapshot) {
-	hasMinISR := false
+	minISR, hasMinISR := state.NewInheritance(s).Inherited(state.MinISRConfig)
+	if minISR.Source == state.SourceStatic {
+		c.static[state.MinISRConfig] = minISR.Value
+	}
 	for i := range s.Topics {
 		for key, v := range s.Topics[i].Config {
 			k := topicConfigs[key]

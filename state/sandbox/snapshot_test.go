@@ -220,3 +220,15 @@ func inFlight(s *state.Snapshot) (n int) {
 	}
 	return n
 }
+
+func TestNewTopicsInheritTheMinISROfTheBrokers(t *testing.T) {
+	s := sandbox.Empty(3, 3)
+	for i := range s.Brokers {
+		s.Brokers[i].Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceStatic}}
+	}
+	l := newLab(t, from(s))
+	l.create("t", ids(1, 2, 3))
+	shown, _ := l.config(1, topicRes, "t", state.MinISRConfig)
+	same(t, "the value that clients see", shown, "2")
+	same(t, "the value in effect", l.Snapshot().Topic("t").Config[state.MinISRConfig].Value, "2")
+}
