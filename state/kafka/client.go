@@ -78,7 +78,6 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		kgo.SeedBrokers(o.Bootstrap...),
 		kgo.ClientID(clientName),
 		kgo.Dialer(c.dial),
-		kgo.WithHooks(requestLogger{}),
 		kgo.BrokerMaxReadBytes(maxAnswer),
 		kgo.MaxVersions(versions),
 		kgo.DisableClientMetrics(),

@@ -1,47 +1,109 @@
 package kafka
 
 import (
-	"context"
-	"fmt"
+	"encoding/binary"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
-	"github.com/segmentio/kafka-go"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The debug log has the name, broker and duration of each request. It never has the content,
-// which can hold secrets.
+// loggedConn writes the name and duration of each request to the debug log. It watches the
+// connection, because kafka-go has no hooks for authentication and groups. It looks only at
+// the headers: the content can hold secrets.
+type loggedConn struct {
+	net.Conn
+	address string
 
-// requestLogger is a hook that logs the connections and requests of franz-go.
-type requestLogger struct{}
-
-func (requestLogger) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
-	logDebug("connect", took, err, "address", addressOf(broker))
+	mu        sync.Mutex
+	requests  frameScanner
+	responses frameScanner
+	pending   []pendingRequest // oldest first, which is the order in which Kafka responds
 }
 
-func (requestLogger) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
-	logDebug("request", e.DurationE2E(), e.Err(), "api", kmsg.NameForKey(key), "broker", kgo.NodeName(broker.NodeID), "bytes_read", e.BytesRead)
+type pendingRequest struct {
+	api  string
+	sent time.Time
 }
 
-func addressOf(broker kgo.BrokerMetadata) string {
-	return net.JoinHostPort(broker.Host, fmt.Sprint(broker.Port))
+func (c *loggedConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	c.requests.scan(p, func(h frameHeader) {
+		c.pending = append(c.pending, pendingRequest{api: kmsg.NameForKey(h.apiKey()), sent: time.Now()})
+	})
+	c.mu.Unlock()
+	return c.Conn.Write(p)
 }
 
-// loggedTransport logs the requests of kafka-go, which serves the journal.
-type loggedTransport struct{ *kafka.Transport }
-
-func (t loggedTransport) RoundTrip(ctx context.Context, to net.Addr, request kafka.Request) (kafka.Response, error) {
-	began := time.Now()
-	response, err := t.Transport.RoundTrip(ctx, to, request)
-	logDebug("journal request", time.Since(began), err, "api", request.ApiKey().String())
-	return response, err
+func (c *loggedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.responses.scan(p[:n], func(h frameHeader) { c.logOldest(h.frameSize(), nil) })
+	if err != nil {
+		c.logUnanswered(err)
+	}
+	return n, err
 }
 
-func logDebug(message string, took time.Duration, err error, attributes ...any) {
-	attributes = append(attributes, "duration", took)
+func (c *loggedConn) Close() error {
+	c.mu.Lock()
+	c.logUnanswered(net.ErrClosed)
+	c.mu.Unlock()
+	return c.Conn.Close()
+}
+
+func (c *loggedConn) logUnanswered(err error) {
+	for len(c.pending) > 0 {
+		c.logOldest(0, err)
+	}
+}
+
+func (c *loggedConn) logOldest(bytesRead int64, err error) {
+	if len(c.pending) == 0 {
+		return // the other side is not Kafka
+	}
+	request := c.pending[0]
+	c.pending = c.pending[1:]
+	logDebug("request", request.sent, err, "api", request.api, "address", c.address, "bytes_read", bytesRead)
+}
+
+// frameHeader is how a request or response begins: with four bytes for the size of the rest.
+// In a request, the API key follows.
+type frameHeader [6]byte
+
+func (h frameHeader) frameSize() int64 { return 4 + int64(binary.BigEndian.Uint32(h[:4])) }
+func (h frameHeader) apiKey() int16    { return int16(binary.BigEndian.Uint16(h[4:])) }
+
+// frameScanner finds the requests or responses in a stream that arrives in pieces of any size.
+type frameScanner struct {
+	header frameHeader
+	seen   int64 // bytes of the current frame
+}
+
+// scan takes the next piece, and calls complete for each frame that ends in it.
+func (s *frameScanner) scan(piece []byte, complete func(frameHeader)) {
+	const headerSize = int64(len(frameHeader{}))
+	for len(piece) > 0 {
+		var taken int64
+		if s.seen < headerSize {
+			taken = int64(copy(s.header[s.seen:], piece))
+		} else {
+			taken = min(int64(len(piece)), s.header.frameSize()-s.seen)
+		}
+		piece = piece[taken:]
+		s.seen += taken
+		if s.seen >= max(headerSize, s.header.frameSize()) {
+			complete(s.header)
+			s.seen = 0
+		}
+	}
+}
+
+func logDebug(message string, began time.Time, err error, attributes ...any) {
+	attributes = append(attributes, "duration", time.Since(began))
 	if err != nil {
 		attributes = append(attributes, "error", err)
 	}

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"crypto/tls"
+	"log/slog"
 	"net"
 	"time"
 
@@ -15,7 +16,9 @@ const maxDialTime = 15 * time.Second
 
 // dial opens an encrypted and authenticated connection. Every connection of
 // both libraries is opened here.
-func (c *Client) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+func (c *Client) dial(ctx context.Context, _, addr string) (_ net.Conn, err error) {
+	began := time.Now()
+	defer func() { logDebug("connect", began, err, "address", addr) }()
 	ctx, cancel := context.WithTimeout(ctx, min(c.opts.Timeout, maxDialTime))
 	defer cancel()
 	connect := c.opts.Proxy
@@ -30,6 +33,9 @@ func (c *Client) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if err != nil {
 		socket.Close()
 		return nil, &dialError{whyNotEncrypted(ctx, err), err}
+	}
+	if slog.Default().Enabled(ctx, slog.LevelDebug) {
+		conn = &loggedConn{Conn: conn, address: addr}
 	}
 	if err := c.authenticate(ctx, conn, addr); err != nil {
 		conn.Close()

@@ -67,7 +67,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 		o.Session = DefaultSession
 	}
 	t := &kafka.Transport{ClientID: clientName, Dial: c.dial, DialTimeout: c.opts.Timeout, MetadataTTL: time.Second, MetadataTopics: []string{o.Topic}}
-	return &Log{opts: o, client: c, topic: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: loggedTransport{t}, Timeout: c.opts.Timeout}}, nil
+	return &Log{opts: o, client: c, topic: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: t, Timeout: c.opts.Timeout}}, nil
 }
 
 // Name names the log for people.
@@ -128,6 +128,6 @@ func (l *Log) Close() error {
 		l.lock.release()
 		l.lock = nil
 	}
-	l.topic.Transport.(loggedTransport).CloseIdleConnections()
+	l.topic.Transport.(*kafka.Transport).CloseIdleConnections()
 	return nil
 }

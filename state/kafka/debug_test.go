@@ -1,0 +1,79 @@
+package kafka_test
+
+import (
+	"context"
+	"log"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+// debugLog turns the debug log on for a test, and returns a function that reads it.
+func debugLog(t *testing.T) func() string {
+	file, err := os.Create(filepath.Join(t.TempDir(), "debug.log"))
+	must(t, err)
+	log.SetOutput(file)
+	level := slog.SetLogLoggerLevel(slog.LevelDebug)
+	t.Cleanup(func() {
+		slog.SetLogLoggerLevel(level)
+		log.SetOutput(os.Stderr)
+		file.Close()
+	})
+	return func() string {
+		text, err := os.ReadFile(file.Name())
+		must(t, err)
+		return string(text)
+	}
+}
+
+func TestTheDebugLogHasEveryRequest(t *testing.T) {
+	read := debugLog(t)
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(3, 3))
+		s.Order(sandbox.Fault{Key: logDirsKey, NoAnswer: true, Times: 1})
+		c := dial(t, options)
+		_, err := c.Snapshot(t.Context())
+		must(t, err)
+		l := openLog(t, c)
+		take(t, l)
+		must(t, l.Begin(t.Context(), make([]byte, 100_000)))
+		synctest.Wait()
+
+		text := read()
+		for key := range s.Loads() {
+			if key == apiVersionsKey {
+				continue // the sandbox does not record those whose version is too new
+			}
+			name := kmsg.NameForKey(key)
+			if got, want := strings.Count(text, " api="+name+" "), len(s.Requests(key)); got != want {
+				t.Errorf("the log has %d of %d %s requests", got, want, name)
+			}
+		}
+	})
+}
+
+func TestTheDebugLogHasNoCredentials(t *testing.T) {
+	read := debugLog(t)
+	addresses, config := secure(t, kafka.Plain)
+	token := func(context.Context) (string, error) { return "s3cret", nil }
+	for _, credentials := range []*kafka.SASL{
+		{Mechanism: kafka.Plain, Username: "me", Password: "s3cret"},
+		{Mechanism: kafka.Plain, Username: "me", Password: "wrong s3cret"},
+		{Mechanism: kafka.OAuthBearer, Token: token},
+	} {
+		if c, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addresses, TLS: config, SASL: credentials}); err == nil {
+			c.Close()
+		}
+	}
+	if text := read(); strings.Contains(text, "s3cret") || !strings.Contains(text, "api=SASLAuthenticate") {
+		t.Error(text)
+	}
+}
