@@ -18,7 +18,7 @@ import (
 // Access reads all ACLs, which needs Describe on the cluster. If that fails, the result
 // says why. The error is only that of the context.
 func (c *Client) Access(ctx context.Context) (*state.Access, error) {
-	acls, err := describeACLs(ctx, c.read())
+	acls, err := describeACLs(ctx, c.readFromAny())
 	if errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion) {
 		return &state.Access{}, nil
 	}
@@ -57,98 +57,108 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 		}
 		for _, a := range r.ACLs {
 			deny := a.PermissionType != kmsg.ACLPermissionTypeAllow
-			acls = append(acls, state.ACL{Principal: a.Principal, Resource: resource, Operation: state.OperationOf(a.Operation.String()), Host: a.Host, Deny: deny})
+			acls = append(acls, state.ACL{
+				Principal: a.Principal,
+				Resource:  resource,
+				Operation: state.OperationOf(a.Operation.String()),
+				Host:      a.Host,
+				Deny:      deny,
+			})
 		}
 	}
 	return state.SortedACLs(acls), kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// CreateACLs adds ACLs. One that already exists is no error.
+// CreateACLs adds ACLs. It succeeds for one that already exists.
 func (c *Client) CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
-	return c.writeACLs(ctx, "CreateAcls", acls, func(ctx context.Context, to requester, batch []wireACL) (errs []error, err error) {
-		resp, err := (&kmsg.CreateACLsRequest{Creations: batch}).RequestWith(ctx, to)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range resp.Results {
-			errs = append(errs, kafkaError(r.ErrorCode, r.ErrorMessage))
-		}
-		return errs, nil
-	})
+	writer := batchWriter[state.ACL, state.ACL]{name: "CreateAcls", key: identity[state.ACL], check: checkACL, send: sendCreateACLs}
+	return writer.write(ctx, c, anyBroker, acls)
 }
 
-// DeleteACLs removes exactly these ACLs. One that does not exist is no error.
-func (c *Client) DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
-	return c.writeACLs(ctx, "DeleteAcls", acls, func(ctx context.Context, to requester, batch []wireACL) (errs []error, err error) {
-		req := kmsg.NewPtrDeleteACLsRequest()
-		for _, a := range batch {
-			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-				ResourceType: a.ResourceType, ResourceName: &a.ResourceName, ResourcePatternType: a.ResourcePatternType,
-				Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, PermissionType: a.PermissionType,
-			})
-		}
-		resp, err := req.RequestWith(ctx, to)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range resp.Results {
-			err := kafkaError(r.ErrorCode, r.ErrorMessage)
-			for _, match := range r.MatchingACLs {
-				err = cmp.Or(err, kafkaError(match.ErrorCode, match.ErrorMessage))
-			}
-			errs = append(errs, err)
-		}
-		return errs, nil
-	})
-}
-
-type wireACL = kmsg.CreateACLsRequestCreation
-
-// writeACLs sends ACLs in batches. Kafka answers in the order of the request.
-func (c *Client) writeACLs(ctx context.Context, name string, acls []state.ACL, send func(context.Context, requester, []wireACL) ([]error, error)) ([]error, error) {
-	encoded := make([]wireACL, len(acls))
-	invalid := make([]error, len(acls))
-	for i, acl := range acls {
-		encoded[i], invalid[i] = encodeACL(acl)
+func sendCreateACLs(ctx context.Context, to requester, acls []state.ACL) (map[state.ACL]error, error) {
+	req := kmsg.NewPtrCreateACLsRequest()
+	for _, acl := range acls {
+		req.Creations = append(req.Creations, encodeACL(acl))
 	}
-	return items[state.ACL]{name: name, to: anyBroker, keys: acls, errs: invalid,
-		send: func(ctx context.Context, to requester, at []int) (map[state.ACL]error, error) {
-			var batch []wireACL
-			for _, i := range at {
-				batch = append(batch, encoded[i])
-			}
-			errs, err := send(ctx, to, batch)
-			answers := map[state.ACL]error{}
-			for n := range min(len(at), len(errs)) {
-				answers[acls[at[n]]] = errs[n]
-			}
-			return answers, err
-		},
-	}.write(ctx, c)
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	errs := map[state.ACL]error{}
+	for i := range min(len(acls), len(resp.Results)) { // results are in the order of the request
+		errs[acls[i]] = kafkaError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
+	}
+	return errs, nil
 }
 
-// encodeACL refuses an ACL that would match others if it were a filter.
-func encodeACL(acl state.ACL) (wireACL, error) {
-	w := wireACL{
-		Principal: acl.Principal, Host: acl.Host, ResourceName: acl.Name,
-		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, PermissionType: kmsg.ACLPermissionTypeAllow,
+// DeleteACLs removes exactly these ACLs. It succeeds for one that does not exist.
+func (c *Client) DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
+	writer := batchWriter[state.ACL, state.ACL]{name: "DeleteAcls", key: identity[state.ACL], check: checkACL, send: sendDeleteACLs}
+	return writer.write(ctx, c, anyBroker, acls)
+}
+
+func sendDeleteACLs(ctx context.Context, to requester, acls []state.ACL) (map[state.ACL]error, error) {
+	req := kmsg.NewPtrDeleteACLsRequest()
+	for _, acl := range acls {
+		a := encodeACL(acl)
+		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
+			ResourceType:        a.ResourceType,
+			ResourceName:        &a.ResourceName,
+			ResourcePatternType: a.ResourcePatternType,
+			Principal:           &a.Principal,
+			Host:                &a.Host,
+			Operation:           a.Operation,
+			PermissionType:      a.PermissionType,
+		})
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	errs := map[state.ACL]error{}
+	for i := range min(len(acls), len(resp.Results)) {
+		result := &resp.Results[i]
+		err := kafkaError(result.ErrorCode, result.ErrorMessage)
+		for _, match := range result.MatchingACLs {
+			err = cmp.Or(err, kafkaError(match.ErrorCode, match.ErrorMessage))
+		}
+		errs[acls[i]] = err
+	}
+	return errs, nil
+}
+
+// checkACL refuses the values UNKNOWN and ANY. DeleteAcls takes filters, in which ANY would
+// match other ACLs.
+func checkACL(acl state.ACL) error {
+	encoded := encodeACL(acl)
+	if encoded.ResourceType <= kmsg.ACLResourceTypeAny || encoded.Operation <= kmsg.ACLOperationAny {
+		return invalidRequest("%s is not a valid ACL", acl)
+	}
+	return nil
+}
+
+func encodeACL(acl state.ACL) kmsg.CreateACLsRequestCreation {
+	out := kmsg.CreateACLsRequestCreation{
+		Principal:           acl.Principal,
+		Host:                acl.Host,
+		ResourceName:        acl.Name,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		PermissionType:      kmsg.ACLPermissionTypeAllow,
 	}
 	if acl.Prefixed {
-		w.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
+		out.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
 	}
 	if acl.Deny {
-		w.PermissionType = kmsg.ACLPermissionTypeDeny
+		out.PermissionType = kmsg.ACLPermissionTypeDeny
 	}
-	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // an unknown one is below Any
-	w.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
-	if w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny {
-		return w, invalidRequest("%s is not a valid ACL", acl)
-	}
-	return w, nil
+	out.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // or else UNKNOWN
+	out.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
+	return out
 }
 
-// Principals returns who we are with Kafka's class DefaultKafkaPrincipalBuilder, the most
-// likely first. It returns nil if the credentials do not show that.
+// Principals returns the principals that our credentials usually map to (Kafka's class
+// DefaultKafkaPrincipalBuilder), the most likely first. It returns nil if they do not show a
+// name.
 func (c *Client) Principals(ctx context.Context) []string {
 	var names []string
 	switch s := c.opts.SASL; {

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -10,37 +11,38 @@ import (
 	"ballast/state"
 )
 
-// How long brokers may take to agree, and how long one of them to answer.
 const (
-	agreeTimeout      = 10 * time.Second
-	slowBrokerTimeout = 5 * time.Second
+	agreementTimeout  = 10 * time.Second // for brokers to show the same metadata
+	slowBrokerTimeout = 5 * time.Second  // for one broker, if we can do without its response
 )
 
-// agreedTopics reads all topics from two brokers until both show the same. A busy broker
-// shows a topic a second after its creation, and one that is cut off from the controller
-// never does. Each time it asks other brokers, so that one of three that is behind does
-// not matter. If leaders change all the time, no two answers are equal. Then it is enough
-// that they differ elsewhere than before.
+// agreedTopics reads all topics from two brokers until both show the same. A busy broker shows
+// a change a second late, and one that is cut off from the controller never does. Each attempt
+// picks brokers at random, to get past a stale one. If they still differ after
+// agreementTimeout, Unread says so.
 func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
-	places := map[string]bool{}
+	differedAt := map[string]bool{}
 	began := time.Now()
-	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for backoff := 50 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		s, from, other, err := c.topicsFromTwo(ctx)
 		if err != nil || other == nil {
 			return s, err
 		}
-		place := difference(s, other, moves)
-		keepsChanging := len(places) >= 2 && !places[place]
+		place := firstDifference(s, other, moves)
+		// If leaders change all the time, no two responses are equal. But a stale broker would
+		// differ in the same place each time.
+		keepsChanging := len(differedAt) >= 2 && !differedAt[place]
 		if place == "" || keepsChanging {
 			return s, nil
 		}
-		places[place] = true
-		if took := time.Since(began); took > agreeTimeout {
-			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind", took.Seconds(), place)
+		differedAt[place] = true
+		if took := time.Since(began); took > agreementTimeout {
+			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind",
+				took.Seconds(), place)
 			s.Unread = append(s.Unread, state.Unread{What: "metadata", Name: fmt.Sprint(from), Reason: reason})
 			return s, nil
 		}
-		if err := sleep(ctx, wait); err != nil {
+		if err := sleep(ctx, backoff); err != nil {
 			return nil, err
 		}
 	}
@@ -49,39 +51,39 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 // topicsFromTwo asks two brokers at once. It returns the first answer, and the
 // other unless that broker fails or is much slower.
 func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
-	live, _, err := c.brokers(ctx)
+	live, _, err := c.liveBrokers(ctx)
 	if err != nil {
 		return nil, 0, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
-		id state.BrokerID
-		s  *state.Snapshot
+		id       state.BrokerID
+		snapshot *state.Snapshot // nil if the broker failed
 	}
 	answers := make(chan answer, 2)
 	asked := rand.Perm(len(live))[:min(2, len(live))]
 	for _, i := range asked {
 		go func() {
 			s, _ := c.topicsFrom(ctx, live[i], nil)
-			answers <- answer{live[i], s} // nil if it failed
+			answers <- answer{id: live[i], snapshot: s}
 		}()
 	}
 	began := time.Now()
-	var late <-chan time.Time
+	var tooSlow <-chan time.Time
 	for range asked {
 		select {
 		case a := <-answers:
 			if first != nil {
-				return first, from, a.s, nil
+				return first, from, a.snapshot, nil
 			}
-			if a.s == nil {
+			if a.snapshot == nil {
 				continue
 			}
-			first = a.s
+			first = a.snapshot
 			from = a.id
-			late = time.After(max(slowBrokerTimeout, 2*time.Since(began)))
-		case <-late:
+			tooSlow = time.After(max(slowBrokerTimeout, 2*time.Since(began)))
+		case <-tooSlow:
 			return first, from, nil, nil
 		}
 	}
@@ -125,26 +127,16 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 // named topics, for ten seconds at most. Brokers learn of changes one after another, with
 // ZooKeeper within seconds.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
-	ctx, cancel := context.WithTimeout(ctx, agreeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
 	defer cancel()
-	for {
-		live, _, err := c.brokers(ctx)
-		shown := make([]*state.Snapshot, len(live))
-		inParallel(len(live), func(i int) { shown[i], _ = c.topicsFrom(ctx, live[i], topics) })
-		if err == nil && !slices.ContainsFunc(shown, func(s *state.Snapshot) bool { return s == nil || difference(shown[0], s, nil) != "" }) {
-			break
-		}
+	for !c.partitionsAgree(ctx, topics) {
 		if sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}
 	}
-	resources := make([]state.ConfigResource, len(topics))
-	for i, name := range topics {
-		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: name}
-	}
-	for part := range slices.Chunk(resources, configBatch) {
-		live, _, _ := c.brokers(ctx)
-		for !c.configsAgree(ctx, live, part) {
+	for batch := range slices.Chunk(topics, configBatchSize) {
+		live, _, _ := c.liveBrokers(ctx) // if that fails, there is nobody to wait for
+		for !c.overridesAgree(ctx, live, batch) {
 			if sleep(ctx, 50*time.Millisecond) != nil {
 				return
 			}
@@ -152,38 +144,80 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	}
 }
 
-// difference names the first place where two answers differ in what a plan rests
-// on, or returns "". It leaves out moves in flight, which the controller lists.
-func difference(s, other *state.Snapshot, moves []state.OngoingReassignment) string {
-	if !slices.EqualFunc(s.Brokers, other.Brokers, func(a, b state.Broker) bool { return a.ID == b.ID && a.Rack == b.Rack }) {
+// partitionsAgree reports whether all live brokers respond, and show the same partitions.
+func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
+	live, _, err := c.liveBrokers(ctx)
+	if err != nil {
+		return false
+	}
+	shown := make([]*state.Snapshot, len(live))
+	inParallel(len(live), func(i int) { shown[i], _ = c.topicsFrom(ctx, live[i], topics) })
+	for _, s := range shown {
+		if s == nil || firstDifference(shown[0], s, nil) != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// overridesAgree reports whether all brokers that respond show the same config overrides of
+// some topics. Inherited values can differ permanently.
+func (c *Client) overridesAgree(ctx context.Context, brokers []state.BrokerID, topics []string) bool {
+	resources := make([]state.ConfigResource, len(topics))
+	for i, name := range topics {
+		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: name}
+	}
+	shown := make([][]configResult, len(brokers))
+	inParallel(len(brokers), func(i int) { shown[i], _ = describeConfigs(ctx, c.readFrom(brokers[i]), resources, nil) })
+	shown = slices.DeleteFunc(shown, func(results []configResult) bool { return results == nil })
+	for _, results := range shown {
+		if !slices.EqualFunc(results, shown[0], sameOverrides) {
+			return false
+		}
+	}
+	return true
+}
+
+func sameOverrides(a, b configResult) bool {
+	first := state.Topic{Config: a.values}
+	second := state.Topic{Config: b.values}
+	return maps.Equal(first.Overrides(), second.Overrides())
+}
+
+// firstDifference names the first place where two responses differ in brokers, topics, replicas
+// or leaders, or returns "". It skips moving partitions, whose replicas the controller lists.
+func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) string {
+	sameBroker := func(x, y state.Broker) bool { return x.ID == y.ID && x.Rack == y.Rack }
+	if !slices.EqualFunc(a.Brokers, b.Brokers, sameBroker) {
 		return "the live brokers"
 	}
 	moving := map[state.TopicPartition]bool{}
 	for _, m := range moves {
 		moving[m.TopicPartition] = true
 	}
-	for i := range min(len(s.Topics), len(other.Topics)) {
-		t := &s.Topics[i]
-		u := &other.Topics[i]
-		if t.Name != u.Name || t.ID != u.ID || len(t.Partitions) != len(u.Partitions) {
-			return fmt.Sprintf("topic %q", min(t.Name, u.Name))
-		}
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			q := &u.Partitions[j]
-			if (p.Leader != q.Leader || !slices.Equal(p.Replicas, q.Replicas)) && !moving[state.TopicPartition{Topic: t.Name, Partition: p.ID}] {
-				return fmt.Sprintf("topic %q, partition %d", t.Name, j)
-			}
+	common := min(len(a.Topics), len(b.Topics))
+	for i := range common {
+		if place := topicDifference(&a.Topics[i], &b.Topics[i], moving); place != "" {
+			return place
 		}
 	}
-	n := len(s.Topics)
-	m := len(other.Topics)
-	if n != m {
-		longer := s.Topics
-		if m > n {
-			longer = other.Topics
+	if extra := slices.Concat(a.Topics[common:], b.Topics[common:]); len(extra) > 0 {
+		return fmt.Sprintf("topic %q", extra[0].Name)
+	}
+	return ""
+}
+
+func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool) string {
+	if a.Name != b.Name || a.ID != b.ID || len(a.Partitions) != len(b.Partitions) {
+		return fmt.Sprintf("topic %q", min(a.Name, b.Name)) // the lists are sorted, so the other one lacks it
+	}
+	for i := range a.Partitions {
+		p := &a.Partitions[i]
+		other := &b.Partitions[i]
+		same := p.Leader == other.Leader && slices.Equal(p.Replicas, other.Replicas)
+		if !same && !moving[state.TopicPartition{Topic: a.Name, Partition: p.ID}] {
+			return fmt.Sprintf("topic %q, partition %d", a.Name, i)
 		}
-		return fmt.Sprintf("topic %q", longer[min(n, m)].Name)
 	}
 	return ""
 }

@@ -25,33 +25,33 @@ type Options struct {
 	Proxy     DialFunc      // nil: connect directly
 }
 
-// DefaultTimeout is the Timeout of Options that name none.
+// DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 30 * time.Second
 
-// clientName is what brokers see of us in their logs and metrics.
+// clientName is the client id in the brokers' logs and metrics.
 const clientName = "ballast"
 
-// maxAnswer is the size of the largest answer that is read: metadata of a million
-// partitions has half of it.
-const maxAnswer = 200 << 20
+// maxResponseBytes is twice the size of the metadata of a million partitions.
+const maxResponseBytes = 200 << 20
 
 // Client reads and changes one cluster. Several goroutines can use it at once.
 type Client struct {
-	greeting
+	clusterInfo
 	opts Options
 	kgo  *kgo.Client
 }
 
-// greeting is what the first broker that answers reports about its cluster.
-type greeting struct {
+// clusterInfo is what the first broker that answers reports about its cluster.
+type clusterInfo struct {
 	clusterID    string
 	addresses    []string       // HOST:PORT that are known to belong to this cluster
-	requests     map[int16]bool // that the brokers know, by API key
+	apis         map[int16]bool // the API keys that the brokers support
 	minISRCapped bool           // see state.Snapshot
 }
 
-// produceVersionOf37 is the version of Produce that came with Kafka 3.7 (KIP-951). Brokers
-// do not report their release, or that they cap min.insync.replicas, which came with it.
+// produceVersionOf37 is the version of Produce that came with Kafka 3.7 (KIP-951). That
+// release also began to cap min.insync.replicas, and brokers report neither their release nor
+// the cap.
 const produceVersionOf37 = 10
 
 // Dial connects to a cluster: it tries all bootstrap addresses at once and takes
@@ -67,7 +67,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if _, err := o.SASL.mechanism(); err != nil {
 		return nil, err
 	}
-	// Later versions refuse what exceeds a quota. These wait for it (KIP-599).
+	// With these versions, Kafka delays a request that exceeds a quota. Later ones fail (KIP-599).
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.CreateTopics.Int16(), 5)
 	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 4)
@@ -78,7 +78,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		kgo.SeedBrokers(o.Bootstrap...),
 		kgo.ClientID(clientName),
 		kgo.Dialer(c.dial),
-		kgo.BrokerMaxReadBytes(maxAnswer),
+		kgo.BrokerMaxReadBytes(maxResponseBytes),
 		kgo.MaxVersions(versions),
 		kgo.DisableClientMetrics(),
 		kgo.AlwaysRetryEOF(),
@@ -96,22 +96,21 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	return c, nil
 }
 
-// findCluster learns the cluster's id, and which requests its brokers know, from
-// the first bootstrap address that answers.
+// findCluster sets clusterInfo from the first bootstrap address that responds.
 func (c *Client) findCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	type answer struct {
-		greeting
-		at  int
-		err error
+		clusterInfo
+		index int
+		err   error
 	}
 	seeds := c.kgo.SeedBrokers() // in the order of the addresses
 	answers := make(chan answer, len(seeds))
 	for i, seed := range seeds {
 		go func() {
-			a := answer{at: i}
-			a.greeting, a.err = c.identifyCluster(ctx, seed, c.opts.ClusterID)
+			a := answer{index: i}
+			a.clusterInfo, a.err = c.identifyCluster(ctx, seed)
 			answers <- a
 		}()
 	}
@@ -120,12 +119,14 @@ func (c *Client) findCluster(ctx context.Context) error {
 	for range seeds {
 		a := <-answers
 		if a.err == nil {
-			c.greeting = a.greeting
-			return c.keepVerifiedSeeds(c.opts.Bootstrap[a.at])
+			c.clusterInfo = a.clusterInfo
+			return c.keepVerifiedSeeds(c.opts.Bootstrap[a.index])
 		}
-		errors.As(a.err, &other)
+		if mismatch, ok := errors.AsType[*OtherClusterError](a.err); ok {
+			other = mismatch
+		}
 		failed.Denied = failed.Denied && errors.As(a.err, new(*deniedError))
-		failed.Reasons[a.at] = fmt.Sprintf("%s: %v", c.opts.Bootstrap[a.at], a.err)
+		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", c.opts.Bootstrap[a.index], a.err)
 	}
 	if other != nil {
 		return other
@@ -146,38 +147,38 @@ func (c *Client) keepVerifiedSeeds(answered string) error {
 	return c.kgo.UpdateSeedBrokers(slices.DeleteFunc(slices.Clone(c.opts.Bootstrap), unverified)...)
 }
 
-// identifyCluster asks the listener at a bootstrap address who it is. It returns an error if a
-// certain cluster is wanted and this is another one.
-func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker, want string) (greeting, error) {
-	ask := kmsg.NewPtrApiVersionsRequest()
-	ask.ClientSoftwareName = clientName
-	ask.ClientSoftwareVersion = "1"
-	known, err := ask.RequestWith(ctx, seed)
+// identifyCluster reads the clusterInfo at one bootstrap address, and checks
+// Options.ClusterID.
+func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker) (clusterInfo, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName = clientName
+	req.ClientSoftwareVersion = "1"
+	versions, err := req.RequestWith(ctx, seed)
 	if err == nil {
-		err = kafkaError(known.ErrorCode, nil)
+		err = kafkaError(versions.ErrorCode, nil)
 	}
 	if err != nil {
-		return greeting{}, c.explainHandshake(ctx, err)
+		return clusterInfo{}, c.explainHandshake(ctx, err)
 	}
-	g := greeting{requests: map[int16]bool{}}
-	for _, k := range known.ApiKeys {
-		g.requests[k.ApiKey] = true
+	info := clusterInfo{apis: map[int16]bool{}}
+	for _, k := range versions.ApiKeys {
+		info.apis[k.ApiKey] = true
 		if k.ApiKey == kmsg.Produce.Int16() {
-			g.minISRCapped = k.MaxVersion >= produceVersionOf37
+			info.minISRCapped = k.MaxVersion >= produceVersionOf37
 		}
 	}
-	if !g.requests[kmsg.Metadata.Int16()] {
-		return greeting{}, errControllerPort
+	if !info.apis[kmsg.Metadata.Int16()] {
+		return clusterInfo{}, errControllerPort
 	}
 	m, err := metadataRequest([]string{}).RequestWith(ctx, seed)
 	if err != nil {
-		return greeting{}, c.explainHandshake(ctx, err)
+		return clusterInfo{}, c.explainHandshake(ctx, err)
 	}
-	g.clusterID = text(m.ClusterID)
+	info.clusterID = orEmpty(m.ClusterID)
 	for _, b := range m.Brokers {
-		g.addresses = append(g.addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
+		info.addresses = append(info.addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
 	}
-	return g, checkCluster(m, want)
+	return info, checkCluster(m, c.opts.ClusterID)
 }
 
 // ClusterID returns the id of the cluster that Dial found.

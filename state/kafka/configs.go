@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"unique"
@@ -14,64 +13,64 @@ import (
 	"ballast/state"
 )
 
-// configBatch is how many resources one DescribeConfigs asks for. A topic has
+// configBatchSize is how many resources one DescribeConfigs asks for. A topic has
 // some 40 keys, and Kafka took 4 s for the first 200 on a slow machine.
-const configBatch = 250
+const configBatchSize = 250
 
-// Configs reads effective values with their sources: the named keys, or all for
-// nil. A broker's come from that broker, which alone knows them. Others come from
-// any broker.
-func (c *Client) Configs(ctx context.Context, resources []state.ConfigResource, keys []string) ([]map[string]state.ConfigValue, []error, error) {
-	var requests [][]int // the resources of each
-	var shared []int
-	for i, res := range resources {
-		if _, ok := brokerOf(res); ok {
-			requests = append(requests, []int{i})
-		} else {
-			shared = append(shared, i)
-		}
-	}
-	requests = slices.AppendSeq(requests, slices.Chunk(shared, configBatch))
+// Configs reads the effective configs of each resource: the named keys, or all for nil. It
+// leaves out those that Kafka marks as sensitive. A broker that fails to return its own
+// configs causes an error only for that resource.
+func (c *Client) Configs(
+	ctx context.Context, resources []state.ConfigResource, keys []string,
+) ([]map[string]state.ConfigValue, []error, error) {
+	batches := configBatches(resources)
 	values := make([]map[string]state.ConfigValue, len(resources))
 	errs := make([]error, len(resources))
-	failed := make([]error, len(requests))
-	inParallel(len(requests), func(n int) {
-		part := make([]state.ConfigResource, len(requests[n]))
-		for k, i := range requests[n] {
-			part[k] = resources[i]
+	failures := make([]error, len(batches))
+	inParallel(len(batches), func(n int) {
+		indexes := batches[n]
+		broker := brokerOf(resources[indexes[0]])
+		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)
+		if broker == anyBroker {
+			failures[n] = err
+		} else {
+			errs[indexes[0]] = err
 		}
-		var found []configs
-		var err error
-		id, isBroker := brokerOf(part[0])
-		switch {
-		case isBroker:
-			if found, err = c.describeConfigs(ctx, c.readFrom(id), part, keys); err != nil {
-				found = []configs{{err: err}}
-				err = nil
-			}
-		default:
-			found, err = c.describeConfigs(ctx, c.read(), part, keys)
-		}
-		failed[n] = err
-		for k := range found {
-			i := requests[n][k]
-			values[i] = found[k].values
-			errs[i] = found[k].err
+		for k, result := range results {
+			values[indexes[k]] = result.values
+			errs[indexes[k]] = result.err
 		}
 	})
-	return values, errs, cmp.Or(failed...)
+	return values, errs, cmp.Or(failures...)
+}
+
+// configBatches returns the indexes of the resources for each request. A broker has a request
+// of its own.
+func configBatches(resources []state.ConfigResource) [][]int {
+	var batches [][]int
+	var forAnyBroker []int
+	for i, resource := range resources {
+		if brokerOf(resource) == anyBroker {
+			forAnyBroker = append(forAnyBroker, i)
+		} else {
+			batches = append(batches, []int{i})
+		}
+	}
+	return slices.AppendSeq(batches, slices.Chunk(forAnyBroker, configBatchSize))
 }
 
 // ConfigsFrom reads the named configs of resources as one broker shows them. Brokers learn of a
 // change one after another, on Kafka 4.3 within 245 ms. If the broker does not answer within
 // five seconds, each resource that is left has that error.
-func (c *Client) ConfigsFrom(ctx context.Context, id state.BrokerID, resources []state.ConfigResource, keys []string) (values []map[string]state.ConfigValue, errs []error) {
-	for batch := range slices.Chunk(resources, configBatch) {
+func (c *Client) ConfigsFrom(
+	ctx context.Context, id state.BrokerID, resources []state.ConfigResource, keys []string,
+) (values []map[string]state.ConfigValue, errs []error) {
+	for batch := range slices.Chunk(resources, configBatchSize) {
 		ctx, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
-		found, err := c.describeConfigs(ctx, c.readFrom(id), batch, keys)
+		found, err := describeConfigs(ctx, c.readFrom(id), batch, keys)
 		cancel()
 		if err != nil {
-			found = slices.Repeat([]configs{{err: err}}, len(resources)-len(values))
+			found = slices.Repeat([]configResult{{err: err}}, len(resources)-len(values))
 		}
 		for _, f := range found {
 			values = append(values, f.values)
@@ -84,20 +83,24 @@ func (c *Client) ConfigsFrom(ctx context.Context, id state.BrokerID, resources [
 	return values, errs
 }
 
-// brokerOf returns the broker that a resource belongs to.
-func brokerOf(res state.ConfigResource) (state.BrokerID, bool) {
-	id, err := strconv.ParseInt(res.Name, 10, 32)
-	return state.BrokerID(id), err == nil && res.Type == state.BrokerResource
+// brokerOf returns the only broker that can read and change the configs of a resource, or
+// anyBroker.
+func brokerOf(resource state.ConfigResource) state.BrokerID {
+	id, err := strconv.ParseInt(resource.Name, 10, 32)
+	if err != nil || resource.Type != state.BrokerResource {
+		return anyBroker
+	}
+	return state.BrokerID(id)
 }
 
-// configs are the configs of one resource, or why they cannot be read.
-type configs struct {
+// configResult has the configs of one resource, or why they cannot be read.
+type configResult struct {
 	values map[string]state.ConfigValue
 	err    error
 }
 
-// describeConfigs asks for the configs of some resources.
-func (c *Client) describeConfigs(ctx context.Context, ask requester, resources []state.ConfigResource, keys []string) ([]configs, error) {
+// describeConfigs sends one request, and returns a result for each resource.
+func describeConfigs(ctx context.Context, from requester, resources []state.ConfigResource, keys []string) ([]configResult, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, res := range resources {
 		r := kmsg.NewDescribeConfigsRequestResource()
@@ -106,20 +109,20 @@ func (c *Client) describeConfigs(ctx context.Context, ask requester, resources [
 		r.ConfigNames = keys
 		req.Resources = append(req.Resources, r)
 	}
-	resp, err := req.RequestWith(ctx, ask)
+	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	byResource := map[state.ConfigResource]configs{}
+	byResource := map[state.ConfigResource]configResult{}
 	for i := range resp.Resources {
 		a := &resp.Resources[i]
-		found := configs{err: kafkaError(a.ErrorCode, a.ErrorMessage)}
+		found := configResult{err: kafkaError(a.ErrorCode, a.ErrorMessage)}
 		if found.err == nil {
 			found.values = valuesOf(a.Configs)
 		}
 		byResource[state.ConfigResource{Type: state.ResourceType(a.ResourceType), Name: a.ResourceName}] = found
 	}
-	out := make([]configs, len(resources))
+	out := make([]configResult, len(resources))
 	for i, res := range resources {
 		var ok bool
 		if out[i], ok = byResource[res]; !ok {
@@ -155,106 +158,83 @@ func sourceOf(source kmsg.ConfigSource) state.ConfigSource {
 	return state.SourceDefault
 }
 
-// configsAgree reports whether all brokers that answer show the same overrides of some topics.
-func (c *Client) configsAgree(ctx context.Context, brokers []state.BrokerID, resources []state.ConfigResource) bool {
-	shown := make([][]configs, len(brokers))
-	inParallel(len(brokers), func(i int) { shown[i], _ = c.describeConfigs(ctx, c.readFrom(brokers[i]), resources, nil) })
-	shown = slices.DeleteFunc(shown, func(answer []configs) bool { return answer == nil })
-	overrides := func(c configs) map[string]string { return (&state.Topic{Config: c.values}).Overrides() }
-	same := func(a, b configs) bool { return maps.Equal(overrides(a), overrides(b)) }
-	return !slices.ContainsFunc(shown, func(answer []configs) bool { return !slices.EqualFunc(answer, shown[0], same) })
-}
-
-// checkValue refuses a value that is too long.
-func checkValue(name, value string) error {
+// checkValueLength refuses a value that is too long.
+func checkValueLength(name, value string) error {
 	if n := len(value); n > state.MaxConfigBytes {
 		return invalidRequest("%s has %d bytes; Kafka stores at most %d", name, n, state.MaxConfigBytes)
 	}
 	return nil
 }
 
-// AlterConfigs sets and deletes configs (KIP-339). A broker's go to that broker,
-// since no other accepts them.
+// AlterConfigs sets and deletes configs (KIP-339). Values that are empty or too long are not
+// sent, and get kerr.InvalidRequest.
 func (c *Client) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
-	byBroker := map[state.BrokerID][]int{}
-	for i, a := range alters {
-		id, ok := brokerOf(a.Resource)
-		if !ok {
-			id = anyBroker
-		}
-		byBroker[id] = append(byBroker[id], i)
-	}
-	brokers := slices.Sorted(maps.Keys(byBroker))
-	errs := make([]error, len(alters))
-	failed := make([]error, len(brokers))
-	inParallel(len(brokers), func(n int) {
-		at := byBroker[brokers[n]]
-		part := make([]state.AlterConfigs, len(at))
-		for k, i := range at {
-			part[k] = alters[i]
-		}
-		partErrs, err := c.alterConfigs(ctx, brokers[n], part, carryOut)
-		for k, i := range at {
-			errs[i] = partErrs[k]
-		}
-		if brokers[n] == anyBroker {
-			failed[n] = err // another broker's failure is in the errors of its items
-		}
-	})
-	return errs, cmp.Or(failed...)
+	return configWriter(execute).writeByBroker(ctx, c, alters, func(a state.AlterConfigs) state.BrokerID { return brokerOf(a.Resource) })
 }
 
-// alterConfigs sends changes to one broker.
-func (c *Client) alterConfigs(ctx context.Context, to state.BrokerID, alters []state.AlterConfigs, mode requestMode) ([]error, error) {
-	resources := make([]state.ConfigResource, len(alters))
-	errs := make([]error, len(alters))
-	for i, a := range alters {
-		resources[i] = a.Resource
-		for _, ch := range a.Changes {
-			switch {
-			case ch.Value == nil || errs[i] != nil:
-			case *ch.Value == "":
-				errs[i] = invalidRequest("%s: an empty value would not be stored as one; delete the config instead", ch.Name)
-			default:
-				errs[i] = checkValue(ch.Name, *ch.Value)
-			}
+func configWriter(mode requestMode) batchWriter[state.AlterConfigs, state.ConfigResource] {
+	return batchWriter[state.AlterConfigs, state.ConfigResource]{
+		name:   "IncrementalAlterConfigs",
+		key:    func(a state.AlterConfigs) state.ConfigResource { return a.Resource },
+		check:  checkConfigChanges,
+		weight: weighConfigChanges,
+		send: func(ctx context.Context, to requester, batch []state.AlterConfigs) (map[state.ConfigResource]error, error) {
+			return sendConfigs(ctx, to, batch, mode)
+		},
+	}
+}
+
+func checkConfigChanges(alter state.AlterConfigs) error {
+	for _, change := range alter.Changes {
+		if change.Value == nil {
+			continue
+		}
+		if *change.Value == "" {
+			return invalidRequest("%s: an empty value would not be stored as one; delete the config instead", change.Name)
+		}
+		if err := checkValueLength(change.Name, *change.Value); err != nil {
+			return err
 		}
 	}
-	return items[state.ConfigResource]{name: "IncrementalAlterConfigs", to: to, keys: resources, errs: errs,
-		weight: func(i int) int {
-			n := len(alters[i].Changes)
-			for _, ch := range alters[i].Changes {
-				n += len(text(ch.Value)) / 100
-			}
-			return n
-		},
-		send: func(ctx context.Context, to requester, at []int) (map[state.ConfigResource]error, error) {
-			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-			req.ValidateOnly = mode == validateOnly
-			for _, i := range at {
-				res := kmsg.NewIncrementalAlterConfigsRequestResource()
-				res.ResourceType = kmsg.ConfigResourceType(resources[i].Type)
-				res.ResourceName = resources[i].Name
-				for _, ch := range alters[i].Changes {
-					cfg := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-					cfg.Name = ch.Name
-					cfg.Value = ch.Value
-					cfg.Op = kmsg.IncrementalAlterConfigOpSet
-					if ch.Value == nil {
-						cfg.Op = kmsg.IncrementalAlterConfigOpDelete
-					}
-					res.Configs = append(res.Configs, cfg)
-				}
-				req.Resources = append(req.Resources, res)
-			}
-			r, err := req.RequestWith(ctx, to)
-			if err != nil {
-				return nil, err
-			}
-			errs := map[state.ConfigResource]error{}
-			for _, a := range r.Resources {
-				errs[state.ConfigResource{Type: state.ResourceType(a.ResourceType), Name: a.ResourceName}] = kafkaError(a.ErrorCode, a.ErrorMessage)
-			}
-			return errs, nil
-		}}.write(ctx, c)
+	return nil
+}
+
+func weighConfigChanges(alter state.AlterConfigs) int {
+	weight := 0
+	for _, change := range alter.Changes {
+		weight += 1 + len(orEmpty(change.Value))/100
+	}
+	return weight
+}
+
+func sendConfigs(ctx context.Context, to requester, alters []state.AlterConfigs, mode requestMode) (map[state.ConfigResource]error, error) {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = mode == validateOnly
+	for _, alter := range alters {
+		req.Resources = append(req.Resources, encodeConfigChanges(alter))
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	errs := map[state.ConfigResource]error{}
+	for _, r := range resp.Resources {
+		resource := state.ConfigResource{Type: state.ResourceType(r.ResourceType), Name: r.ResourceName}
+		errs[resource] = kafkaError(r.ErrorCode, r.ErrorMessage)
+	}
+	return errs, nil
+}
+
+func encodeConfigChanges(alter state.AlterConfigs) kmsg.IncrementalAlterConfigsRequestResource {
+	out := kmsg.NewIncrementalAlterConfigsRequestResource()
+	out.ResourceType = kmsg.ConfigResourceType(alter.Resource.Type)
+	out.ResourceName = alter.Resource.Name
+	for _, change := range alter.Changes {
+		op := kmsg.IncrementalAlterConfigOpSet
+		if change.Value == nil {
+			op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		out.Configs = append(out.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
+	}
+	return out
 }

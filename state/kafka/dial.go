@@ -10,8 +10,8 @@ import (
 	"github.com/segmentio/kafka-go"
 )
 
-// maxDialTime is how long opening a connection takes at most, so that there is
-// time left to try another broker.
+// maxDialTime limits how long it takes to open a connection, so that there is time left to try
+// another broker.
 const maxDialTime = 15 * time.Second
 
 // dial opens an encrypted and authenticated connection. Every connection of
@@ -27,19 +27,19 @@ func (c *Client) dial(ctx context.Context, _, addr string) (_ net.Conn, err erro
 	}
 	socket, err := connect(ctx, "tcp", addr)
 	if err != nil {
-		return nil, &dialError{whyNotConnected(ctx, err), err}
+		return nil, &dialError{explanation: explainConnect(ctx, err), cause: err}
 	}
 	conn, err := c.encrypt(ctx, socket, addr)
 	if err != nil {
 		socket.Close()
-		return nil, &dialError{whyNotEncrypted(ctx, err), err}
+		return nil, &dialError{explanation: explainTLS(ctx, err), cause: err}
 	}
 	if slog.Default().Enabled(ctx, slog.LevelDebug) {
 		conn = &loggedConn{Conn: conn, address: addr}
 	}
 	if err := c.authenticate(ctx, conn, addr); err != nil {
 		conn.Close()
-		return nil, &dialError{c.whyNotAuthenticated(ctx, err), err}
+		return nil, &dialError{explanation: c.explainSASL(ctx, err), cause: err}
 	}
 	return conn, nil
 }
@@ -57,15 +57,20 @@ func (c *Client) encrypt(ctx context.Context, socket net.Conn, addr string) (net
 	return conn, conn.HandshakeContext(ctx)
 }
 
-// authenticate lets kafka-go's Dialer say who we are.
+// authenticate runs the SASL exchange on an open connection. kafka-go offers it only as a part
+// of dialing.
 func (c *Client) authenticate(ctx context.Context, conn net.Conn, addr string) error {
 	mechanism, err := c.opts.SASL.mechanism()
 	if err != nil || mechanism == nil {
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // kafka-go waits without a limit
-	d := kafka.Dialer{ClientID: clientName, SASLMechanism: mechanism, DialFunc: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
-	_, err = d.DialContext(ctx, "tcp", addr)
+	dialer := kafka.Dialer{
+		ClientID:      clientName,
+		SASLMechanism: mechanism,
+		DialFunc:      func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+	}
+	_, err = dialer.DialContext(ctx, "tcp", addr)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}

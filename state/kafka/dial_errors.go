@@ -11,19 +11,20 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"ballast/state"
 )
 
 // dialError says that a connection could not be opened: no request was sent.
 type dialError struct {
-	why error // for people
-	err error // for franz-go, which tries another broker
+	explanation error // for the user
+	cause       error // franz-go decides by it whether to try another broker
 }
 
-func (e *dialError) Error() string   { return e.why.Error() }
-func (e *dialError) Unwrap() []error { return []error{e.why, e.err} }
+func (e *dialError) Error() string   { return e.explanation.Error() }
+func (e *dialError) Unwrap() []error { return []error{e.explanation, e.cause} }
 
 // deniedError says that a broker refuses our credentials.
 type deniedError struct{ why string }
@@ -32,20 +33,20 @@ func (e *deniedError) Error() string { return e.why }
 
 var errControllerPort = errors.New("this is the port of a KRaft controller; use a broker's")
 
-// whyNotConnected explains why no connection could be opened.
-func whyNotConnected(ctx context.Context, err error) error {
+// explainConnect returns why a TCP connection could not be opened.
+func explainConnect(ctx context.Context, err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok && strings.HasPrefix(op.Op, "socks") {
 		return fmt.Errorf("no connection through the proxy in ALL_PROXY: %w", op.Err)
 	}
-	return whyEnded(ctx, err)
+	return explainFailure(ctx, err)
 }
 
-// whyNotEncrypted explains why a TLS handshake failed.
-func whyNotEncrypted(ctx context.Context, err error) error {
+// explainTLS returns why a TLS handshake failed, and what to do.
+func explainTLS(ctx context.Context, err error) error {
 	var otherName x509.HostnameError
 	switch {
 	case ctx.Err() != nil:
-		return whyEnded(ctx, err)
+		return explainFailure(ctx, err)
 	case errors.As(err, &otherName):
 		return fmt.Errorf("its certificate is for another name (%w): use that address, or set server_name in the tls block", otherName)
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
@@ -56,9 +57,10 @@ func whyNotEncrypted(ctx context.Context, err error) error {
 	return fmt.Errorf("the TLS handshake failed: %w", socketError(err))
 }
 
-// whyNotAuthenticated explains why a broker does not accept who we are.
-func (c *Client) whyNotAuthenticated(ctx context.Context, err error) error {
-	var code kafka.Error
+// explainSASL returns why authentication failed, and what to do.
+func (c *Client) explainSASL(ctx context.Context, err error) error {
+	refusal := fromKafkaGo(err)
+	authFailed := errors.Is(refusal, kerr.SaslAuthenticationFailed)
 	var denied *deniedError
 	s := c.opts.SASL
 	switch {
@@ -68,17 +70,17 @@ func (c *Client) whyNotAuthenticated(ctx context.Context, err error) error {
 		return errNoCertificate
 	case c.opts.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
 		return errors.New("this listener probably needs TLS: add a tls block")
-	case !errors.As(err, &code):
-		return whyEnded(ctx, err)
-	case code == kafka.IllegalSASLState:
+	case !errors.As(refusal, new(*state.Error)):
+		return explainFailure(ctx, err)
+	case errors.Is(refusal, kerr.IllegalSaslState):
 		return errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
-	case code == kafka.SASLAuthenticationFailed && s.Mechanism == OAuthBearer:
+	case authFailed && s.Mechanism == OAuthBearer:
 		return &deniedError{"it refuses our token (SASL OAUTHBEARER)"}
-	case code == kafka.SASLAuthenticationFailed && s.Mechanism == AWSMSKIAM:
+	case authFailed && s.Mechanism == AWSMSKIAM:
 		return &deniedError{"it refuses the IAM signature for region " + s.Region + " (does the policy allow kafka-cluster:Connect?)"}
-	case code == kafka.SASLAuthenticationFailed:
+	case authFailed:
 		return &deniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)", s.Username, s.Mechanism)}
-	case code == kafka.UnsupportedSASLMechanism:
+	case errors.Is(refusal, kerr.UnsupportedSaslMechanism):
 		return &deniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
 	}
 	return err
@@ -86,19 +88,20 @@ func (c *Client) whyNotAuthenticated(ctx context.Context, err error) error {
 
 var errNoCertificate = errors.New("this listener asks for a client certificate: set cert_file and key_file in the tls block")
 
-// needsCertificate reports whether the other side has ended TLS, and we have shown
-// no certificate.
+// needsCertificate reports whether the broker aborted TLS while we have no client certificate.
+// With TLS 1.3, that shows only after the handshake.
 func (c *Client) needsCertificate(err error) bool {
-	var op *net.OpError
-	return c.opts.TLS != nil && len(c.opts.TLS.Certificates) == 0 && errors.As(err, &op) && op.Op == "remote error"
+	op, ok := errors.AsType[*net.OpError](err)
+	isTLSAlert := ok && op.Op == "remote error"
+	return isTLSAlert && c.opts.TLS != nil && len(c.opts.TLS.Certificates) == 0
 }
 
-// explainHandshake explains why a bootstrap address does not say who it is.
+// explainHandshake returns why the first requests to a bootstrap address failed.
 func (c *Client) explainHandshake(ctx context.Context, err error) error {
 	var dial *dialError
 	switch {
 	case errors.As(err, &dial):
-		return dial.why
+		return dial.explanation
 	case c.needsCertificate(err):
 		return errNoCertificate
 	case strings.Contains(err.Error(), "tls alert"): // kgo has no type for this error
@@ -106,7 +109,7 @@ func (c *Client) explainHandshake(ctx context.Context, err error) error {
 	case c.opts.SASL == nil && errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return errors.New("it closes the connection: this listener probably needs SASL, so add a sasl block")
 	}
-	return whyEnded(ctx, err)
+	return explainFailure(ctx, err)
 }
 
 // errNoAnswer says that a time limit of ours ended a read.
@@ -115,8 +118,8 @@ var errNoAnswer = errors.New("no answer in time")
 // errClosed says that a connection ended before the answer.
 var errClosed = errors.New("the broker closed the connection")
 
-// whyEnded returns the part of a failed exchange's error that helps a person.
-func whyEnded(ctx context.Context, err error) error {
+// explainFailure turns the error of a request into a short one for the user. Nil stays nil.
+func explainFailure(ctx context.Context, err error) error {
 	var dial *dialError
 	var timeout net.Error
 	var code *kerr.Error
@@ -139,7 +142,7 @@ func whyEnded(ctx context.Context, err error) error {
 	return socketError(err)
 }
 
-// socketError leaves out what the layers of a socket say one after another.
+// socketError removes the operation and the addresses from a network error.
 func socketError(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Err != nil {

@@ -1,16 +1,17 @@
-// Package kafka reads and changes a real cluster. Client implements
-// apply.Cluster, and Log keeps a journal in a topic.
+// Package kafka reads and changes a real cluster. Client implements apply.Cluster, and Log
+// keeps a journal in a topic.
 //
-// Two libraries do the work. kafka-go opens and authenticates every connection, and
-// carries the journal's records and lock. franz-go sends all other requests over these
-// connections and finds the broker for each. Of its admin package kadm, only the
-// reading of offsets is used: for other requests it fails as a whole if one topic or
-// group may not be read, and it cannot list all moves.
+// It uses two libraries. kafka-go authenticates every connection, and carries the journal's
+// records and lock. franz-go sends all other requests. Its admin package kadm is used only for
+// offsets: other calls fail as a whole if one topic or group is not authorized.
 //
-// Reads are repeated, writes are not: after a write without an answer the caller
-// reads what has become of it. This package decides nothing else, and waits for no
-// move.
+// Reads are retried. A write is retried only if it is known to have changed nothing.
 //
-// Read client.go first, then requests.go and write.go (how requests are sent) and
-// snapshot.go (what is read).
+// Methods that return ([]error, error) have one error per item, in the order of the items.
+// Kafka's errors are of type *state.Error, and match those of package kerr with errors.Is. The
+// last result is set if a whole request failed. After an *UncertainError, the caller must read
+// the cluster to see what happened.
+//
+// Read client.go first, then read.go and write.go (how requests are sent), and snapshot.go
+// (what is read). The journal begins in log.go.
 package kafka

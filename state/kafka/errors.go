@@ -25,12 +25,12 @@ func (e *UncertainError) Error() string {
 // Unwrap returns the failure of the exchange.
 func (e *UncertainError) Unwrap() error { return e.Err }
 
-// kafkaError returns the error for a code, nil for 0.
+// kafkaError returns the *state.Error for an error code, or nil for 0.
 func kafkaError(code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}
-	e := &state.Error{Code: code, Name: fmt.Sprintf("ERROR_%d", code), Message: text(message)}
+	e := &state.Error{Code: code, Name: fmt.Sprintf("ERROR_%d", code), Message: orEmpty(message)}
 	var known *kerr.Error
 	if errors.As(kerr.ErrorForCode(code), &known) && known.Code == code {
 		e.Name = known.Message
@@ -38,13 +38,16 @@ func kafkaError(code int16, message *string) error {
 	return e
 }
 
-// itemError returns kafka-go's error for one item of a request as ours.
-func itemError(err error) error {
+// fromKafkaGo converts an error code of kafka-go to a *state.Error. Other errors stay as they
+// are.
+func fromKafkaGo(err error) error {
 	var code kafka.Error
 	if !errors.As(err, &code) {
 		return err
 	}
-	return kafkaError(int16(code), new(strings.TrimPrefix(strings.TrimPrefix(err.Error(), code.Error()), ": ")))
+	message := strings.TrimPrefix(err.Error(), code.Error())
+	message = strings.TrimPrefix(message, ": ")
+	return kafkaError(int16(code), &message)
 }
 
 // unsupported returns the error for a request that the cluster does not know.
@@ -63,10 +66,17 @@ func notAlive(id state.BrokerID) error {
 	return kafkaError(kerr.BrokerNotAvailable.Code, new(fmt.Sprintf("broker %d is not alive", id)))
 }
 
-// text returns a nullable string, "" for null.
-func text(s *string) string {
+// orEmpty returns the value of a nullable string, or "".
+func orEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}
 	return *s
+}
+
+// isDenied reports whether Kafka refused a request because a right is missing.
+func isDenied(err error) bool {
+	return errors.Is(err, kerr.ClusterAuthorizationFailed) ||
+		errors.Is(err, kerr.TopicAuthorizationFailed) ||
+		errors.Is(err, kerr.GroupAuthorizationFailed)
 }

@@ -14,8 +14,9 @@ import (
 	"ballast/state"
 )
 
-// ListGroups lists the groups of all brokers by name. Kafka leaves out those that
-// we may not describe. A broker that does not answer is returned as unread.
+// ListGroups lists the groups of all brokers, sorted by name. Without Describe on the cluster,
+// Kafka lists only those that we can describe. A broker that does not respond is returned as
+// unread. The error is that of ctx.
 func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.Unread, error) {
 	var list []state.GroupListing
 	var unread []state.Unread
@@ -24,11 +25,20 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 		if r, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && err == nil {
 			err = kafkaError(r.ErrorCode, nil)
 			for _, g := range r.Groups {
-				list = append(list, state.GroupListing{Name: g.Group, Type: state.GroupType(g.GroupType), ProtocolType: g.ProtocolType, State: g.GroupState})
+				list = append(list, state.GroupListing{
+					Name:         g.Group,
+					Type:         state.GroupType(g.GroupType),
+					ProtocolType: g.ProtocolType,
+					State:        g.GroupState,
+				})
 			}
 		}
 		if err != nil {
-			unread = append(unread, state.Unread{What: "groups", Name: strconv.Itoa(int(shard.Meta.NodeID)), Reason: whyEnded(ctx, err).Error()})
+			unread = append(unread, state.Unread{
+				What:   "groups",
+				Name:   strconv.Itoa(int(shard.Meta.NodeID)),
+				Reason: explainFailure(ctx, err).Error(),
+			})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b state.GroupListing) int { return cmp.Compare(a.Name, b.Name) })
@@ -37,56 +47,70 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 	return list, unread, ctx.Err()
 }
 
-// DescribeGroups reads groups and their members, each from its coordinator. For a
-// group that was not listed the name is enough. Share and streams groups have no
-// assignment of consumers and are returned as they were listed. A group that does
-// not exist has an error with CodeGroupNotFound, one that we may not describe one
-// with CodeGroupAuthorization.
+// DescribeGroups reads groups and their members from their coordinators. A listing needs only
+// a name. Share and streams groups are returned as they were listed. The error of a group can
+// be kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last error is that of ctx.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
-	var classic, consumer map[string]described
-	if c.hasGroups(ctx) {
-		var names []string
-		for _, l := range list {
-			if l.Type == state.ClassicGroup || l.Type == "" {
-				names = append(names, l.Name)
-			}
-		}
-		classic = c.describe(ctx, names, &kmsg.DescribeGroupsRequest{Groups: names})
-		names = nil
-		for _, l := range list {
-			notClassic := l.Type == "" && errors.Is(classic[l.Name].err, kerr.GroupIDNotFound)
-			if l.Type == state.ConsumerGroup || notClassic {
-				names = append(names, l.Name)
-			}
-		}
-		consumer = c.describe(ctx, names, &kmsg.ConsumerGroupDescribeRequest{Groups: names})
-	}
+	results := c.describeByType(ctx, list)
 	out := make([]state.Group, len(list))
 	errs := make([]error, len(list))
-	for i, l := range list {
-		out[i].GroupListing = l
-		d, ok := consumer[l.Name]
-		if l.Type != state.ConsumerGroup && (!ok || d.err != nil) {
-			d, ok = classic[l.Name]
-		}
+	for i, listing := range list {
+		out[i].GroupListing = listing
+		result, found := results.of(listing)
 		switch {
-		case l.Type == state.ShareGroup || l.Type == state.StreamsGroup:
-		case !ok:
-			errs[i] = noSuchGroup(l.Name)
-		case d.err != nil:
-			errs[i] = d.err
+		case listing.Type == state.ShareGroup || listing.Type == state.StreamsGroup:
+		case !found:
+			errs[i] = noSuchGroup(listing.Name)
+		case result.err != nil:
+			errs[i] = result.err
 		default:
-			out[i] = d.group
+			out[i] = result.group
 		}
 	}
 	return out, errs, ctx.Err()
 }
 
-// hasGroups reports whether the cluster can have groups. If it lacks the topic that
-// keeps them, asking for a coordinator would create it.
-func (c *Client) hasGroups(ctx context.Context) bool {
+// groupResults are the responses about both types of consumer groups, by name.
+type groupResults struct{ classic, consumer map[string]groupResult }
+
+// describeByType sends one request for each type of group. A group of unknown type is first
+// tried as a classic one.
+func (c *Client) describeByType(ctx context.Context, list []state.GroupListing) (results groupResults) {
+	if !c.mayHaveGroups(ctx) {
+		return results
+	}
+	var classic, consumer []string
+	for _, listing := range list {
+		if listing.Type == state.ClassicGroup || listing.Type == "" {
+			classic = append(classic, listing.Name)
+		}
+	}
+	results.classic = c.askCoordinators(ctx, classic, &kmsg.DescribeGroupsRequest{Groups: classic})
+	for _, listing := range list {
+		notClassic := listing.Type == "" && errors.Is(results.classic[listing.Name].err, kerr.GroupIDNotFound)
+		if listing.Type == state.ConsumerGroup || notClassic {
+			consumer = append(consumer, listing.Name)
+		}
+	}
+	results.consumer = c.askCoordinators(ctx, consumer, &kmsg.ConsumerGroupDescribeRequest{Groups: consumer})
+	return results
+}
+
+func (r groupResults) of(listing state.GroupListing) (groupResult, bool) {
+	result, found := r.consumer[listing.Name]
+	isConsumerGroup := listing.Type == state.ConsumerGroup || (found && result.err == nil)
+	if !isConsumerGroup {
+		result, found = r.classic[listing.Name]
+	}
+	return result, found
+}
+
+// mayHaveGroups reports false if the cluster has never had a group. A request for a
+// coordinator would then create __consumer_offsets, and reads must not change the cluster.
+func (c *Client) mayHaveGroups(ctx context.Context) bool {
 	m, err := c.metadata(ctx, anyBroker, []string{"__consumer_offsets"})
-	if err != nil || len(m.Topics) != 1 || m.Topics[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
+	topicIsMissing := err == nil && len(m.Topics) == 1 && m.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
+	if !topicIsMissing {
 		return true
 	}
 	list, unread, err := c.ListGroups(ctx)
@@ -98,33 +122,33 @@ func noSuchGroup(name string) error {
 	return kafkaError(kerr.GroupIDNotFound.Code, new("Group "+name+" not found."))
 }
 
-// described is a group, or why it cannot be read.
-type described struct {
+// groupResult is a group, or why it cannot be read.
+type groupResult struct {
 	group state.Group
 	err   error
 }
 
-// describe asks the coordinators for groups of one type. If the cluster does not
+// askCoordinators asks the coordinators for groups of one type. If the cluster does not
 // have that type, it has no such groups.
-func (c *Client) describe(ctx context.Context, names []string, req kmsg.Request) map[string]described {
-	found := map[string]described{}
-	if len(names) == 0 || !c.requests[req.Key()] {
+func (c *Client) askCoordinators(ctx context.Context, names []string, req kmsg.Request) map[string]groupResult {
+	found := map[string]groupResult{}
+	if len(names) == 0 || !c.apis[req.Key()] {
 		return found
 	}
 	failed := errors.New("the coordinator's answer does not mention this group")
 	for _, shard := range c.kgo.RequestSharded(ctx, req) {
 		if shard.Err != nil {
-			failed = whyEnded(ctx, shard.Err)
+			failed = explainFailure(ctx, shard.Err)
 		}
 		switch r := shard.Resp.(type) {
 		case *kmsg.DescribeGroupsResponse:
 			for i := range r.Groups {
 				a := &r.Groups[i]
 				err := kafkaError(a.ErrorCode, a.ErrorMessage)
-				if err == nil && a.State == "Dead" && len(a.Members) == 0 { // before version 6
+				if err == nil && a.State == "Dead" && len(a.Members) == 0 { // older versions have no error for this
 					err = noSuchGroup(a.Group)
 				}
-				found[a.Group] = described{classicGroup(a), err}
+				found[a.Group] = groupResult{group: classicGroup(a), err: err}
 			}
 		case *kmsg.ConsumerGroupDescribeResponse:
 			for i := range r.Groups {
@@ -133,13 +157,13 @@ func (c *Client) describe(ctx context.Context, names []string, req kmsg.Request)
 				if a.ErrorCode == kerr.GroupIDNotFound.Code {
 					err = noSuchGroup(a.Group)
 				}
-				found[a.Group] = described{consumerGroup(a), err}
+				found[a.Group] = groupResult{group: consumerGroup(a), err: err}
 			}
 		}
 	}
 	for _, name := range names {
 		if _, ok := found[name]; !ok {
-			found[name] = described{err: failed}
+			found[name] = groupResult{err: failed}
 		}
 	}
 	return found
@@ -154,7 +178,7 @@ func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 	}
 	for i := range a.Members {
 		m := &a.Members[i]
-		member := state.GroupMember{ID: m.MemberID, InstanceID: text(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
+		member := state.GroupMember{ID: m.MemberID, InstanceID: orEmpty(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
 		if a.ProtocolType == state.ConsumerProtocol && a.State == state.GroupStable {
 			readMember(&member, m.ProtocolMetadata, m.MemberAssignment)
 		}
@@ -172,8 +196,8 @@ func readMember(m *state.GroupMember, subscription, assignment []byte) {
 		m.Malformed = fmt.Sprintf("its subscription of %d bytes is not a consumer's", len(subscription))
 		return
 	}
-	m.Topics = sortedOnce(s.Topics)
-	m.Rack = text(s.Rack)
+	m.Topics = sortedSet(s.Topics)
+	m.Rack = orEmpty(s.Rack)
 	if len(assignment) == 0 {
 		return // it has no partitions
 	}
@@ -202,9 +226,15 @@ func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 	for i := range a.Members {
 		m := &a.Members[i]
 		g.Members = append(g.Members, state.GroupMember{
-			ID: m.MemberID, InstanceID: text(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost, Rack: text(m.RackID),
-			Topics: sortedOnce(m.SubscribedTopics), Pattern: text(m.SubscribedTopicRegex),
-			Assigned: partitions(m.Assignment), Target: partitions(m.TargetAssignment),
+			ID:         m.MemberID,
+			InstanceID: orEmpty(m.InstanceID),
+			ClientID:   m.ClientID,
+			Host:       m.ClientHost,
+			Rack:       orEmpty(m.RackID),
+			Topics:     sortedSet(m.SubscribedTopics),
+			Pattern:    orEmpty(m.SubscribedTopicRegex),
+			Assigned:   partitions(m.Assignment),
+			Target:     partitions(m.TargetAssignment),
 		})
 	}
 	sortMembers(g.Members)
@@ -221,7 +251,7 @@ func addPartitions(list []state.TopicPartition, topic string, numbers []int32) [
 	return slices.Compact(list)
 }
 
-func sortedOnce(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 func sortMembers(list []state.GroupMember) {
 	slices.SortStableFunc(list, func(a, b state.GroupMember) int { return cmp.Compare(a.ID, b.ID) })

@@ -11,29 +11,28 @@ import (
 	"ballast/state"
 )
 
-// Log keeps the records of one run after another in the cluster itself, in a
-// compacted topic with one partition, so that any machine can continue. Its lock
-// is membership of a consumer group with the topic's name: a dead holder loses it
-// when its session expires.
+// Log keeps a journal in a compacted topic with one partition, so that any machine can resume
+// a run. It implements journal.Log, and is not safe for concurrent use. Its lock is a consumer
+// group with the topic's name: a dead holder loses it when its session expires.
 //
-// A group does not fence writes: a holder that was paused can still write after it has
-// lost the lock. So each holder writes a run of its own, with a higher number than any
-// earlier holder can use, and readers take the highest. See startRun.
+// A group does not fence producers: a holder that was paused can still write after it has lost
+// the lock. So each holder writes all records under a new run number, higher than any that an
+// earlier holder can use. Readers take the highest. See startRun.
 type Log struct {
-	opts   LogOptions
-	client *Client
-	topic  *kafka.Client // reads and writes the topic
-	lock   *groupLock    // nil while we do not have it
+	opts        LogOptions
+	client      *Client
+	topicClient *kafka.Client // reads and writes the topic
+	lock        *groupLock    // nil while we do not have it
 
 	member    string // our id in the group when the lock was last confirmed
 	newestRun int64  // the highest number of a run before Lock, or of our own
 
-	run runID // that we write; zero before our first write, and after a failed one
-	seq int64 // of its last record
+	run runID // the run that we write; zero before our first write, and after a failed one
+	seq int64 // the number of its last record
 	end int64 // the offset of the next message
 }
 
-// LogOptions name a Log's topic.
+// LogOptions configure a Log.
 type LogOptions struct {
 	Topic   string
 	Session time.Duration    // after which a dead holder loses the lock; 0 is 15 s
@@ -41,7 +40,7 @@ type LogOptions struct {
 	Advice  string           // what to do if the topic or its lock is unavailable; it ends such errors
 }
 
-// DefaultSession is the Session of LogOptions that name none.
+// DefaultSession is the default of LogOptions.Session.
 const DefaultSession = 15 * time.Second
 
 // LogHeldError says that another run holds the lock.
@@ -66,11 +65,21 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	if o.Session <= 0 {
 		o.Session = DefaultSession
 	}
-	t := &kafka.Transport{ClientID: clientName, Dial: c.dial, DialTimeout: c.opts.Timeout, MetadataTTL: time.Second, MetadataTopics: []string{o.Topic}}
-	return &Log{opts: o, client: c, topic: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: t, Timeout: c.opts.Timeout}}, nil
+	transport := &kafka.Transport{
+		ClientID:       clientName,
+		Dial:           c.dial,
+		DialTimeout:    c.opts.Timeout,
+		MetadataTTL:    time.Second,
+		MetadataTopics: []string{o.Topic},
+	}
+	return &Log{
+		opts:        o,
+		client:      c,
+		topicClient: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: transport, Timeout: c.opts.Timeout},
+	}, nil
 }
 
-// Name names the log for people.
+// Name describes the log for messages.
 func (l *Log) Name() string { return fmt.Sprintf("the topic %q", l.opts.Topic) }
 
 // Topic returns the name of the topic.
@@ -79,8 +88,8 @@ func (l *Log) Topic() string { return l.opts.Topic }
 // Session returns how long a dead holder keeps the lock.
 func (l *Log) Session() time.Duration { return l.opts.Session }
 
-// Lock creates the topic if it is missing, and takes the lock or returns a
-// *LogHeldError. It does not wait for a holder. Others can read the holder.
+// Lock creates the topic if it is missing, and takes the lock without waiting. If another run
+// has it, the error is a *LogHeldError. holder describes us to other runs.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	newestRun, err := l.prepareTopic(ctx)
 	if err != nil {
@@ -105,7 +114,7 @@ func (l *Log) Held(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*l.opts.Session)
 	defer cancel()
-	member, err := l.lock.held(ctx)
+	member, err := l.lock.confirm(ctx)
 	if err != nil || member == l.member {
 		return err
 	}
@@ -116,18 +125,18 @@ func (l *Log) Held(ctx context.Context) error {
 		return err
 	}
 	if found.newest > l.newestRun {
-		l.lock.lose(errUsedByAnother)
+		l.lock.markLost(errUsedByAnother)
 	}
 	l.member = member
 	return l.lock.knownLoss()
 }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (l *Log) Close() error {
 	if l.lock != nil {
 		l.lock.release()
 		l.lock = nil
 	}
-	l.topic.Transport.(*kafka.Transport).CloseIdleConnections()
+	l.topicClient.Transport.(*kafka.Transport).CloseIdleConnections()
 	return nil
 }

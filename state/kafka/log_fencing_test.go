@@ -49,8 +49,8 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 	if err := paused.Begin(ctx, []byte("a")); err != nil {
 		t.Fatal(err)
 	}
-	nextRun := runID{number: paused.run.number + paused.lock.firstGeneration(), mark: "late"}
-	late := slices.Concat(parts(paused.run, 2, []byte("late")), parts(paused.run, 3, []byte("late")), parts(nextRun, 1, []byte("late")))
+	nextRun := runID{number: paused.run.number + paused.lock.firstGeneration(), nonce: "late"}
+	late := slices.Concat(splitRecord(paused.run, 2, []byte("late")), splitRecord(paused.run, 3, []byte("late")), splitRecord(nextRun, 1, []byte("late")))
 	paused.Close()
 
 	next := lockedLog(t, c)

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// groupLock is a lock: membership of a consumer group in which one member has the
-// topic's only partition. A member that joins makes all others join again; the
-// holder then keeps the partition, whichever member assigns it.
+// groupLock is a lock made of a consumer group: the member that is assigned the topic's only
+// partition holds it. It is also the group's assignor, since the usual ones could give the
+// partition to a member that has just joined.
 type groupLock struct {
 	topic  string
 	holder []byte
@@ -22,9 +23,9 @@ type groupLock struct {
 
 	mu         sync.Mutex
 	generation *kafka.Generation // in which we have the partition, or nil
-	first      int32             // the id of the first such generation
+	firstID    int32             // the id of the first such generation
 	lost       error             // why it is not ours any more
-	changed    chan struct{}     // closed when one of the two changes
+	changed    chan struct{}     // closed and replaced when generation or lost changes
 	done       chan struct{}     // closed when the group was left
 }
 
@@ -39,20 +40,19 @@ func readClaim(userData []byte) (c claim) {
 	return c
 }
 
-// Holder returns who has the lock, as given to Lock, and whether anybody has: a member
-// of the group that has the partition.
+// Holder returns who has the lock, as given to Lock, and whether anybody has it.
 func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
-	if !l.client.hasGroups(ctx) {
+	if !l.client.mayHaveGroups(ctx) {
 		return nil, false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout)
 	defer cancel()
-	r, err := l.topic.DescribeGroups(ctx, &kafka.DescribeGroupsRequest{GroupIDs: []string{l.opts.Topic}})
+	r, err := l.topicClient.DescribeGroups(ctx, &kafka.DescribeGroupsRequest{GroupIDs: []string{l.opts.Topic}})
 	if err != nil {
-		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", whyEnded(ctx, err)))
+		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", explainFailure(ctx, err)))
 	}
 	for _, g := range r.Groups {
-		if errors.Is(g.Error, kafka.GroupAuthorizationFailed) {
+		if isDenied(fromKafkaGo(g.Error)) {
 			return nil, false, fmt.Errorf("reading the lock of topic %q: needs Read on the group %q", l.opts.Topic, l.opts.Topic)
 		}
 		for _, m := range g.Members {
@@ -64,30 +64,36 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	return nil, false, nil // a coordinator that is not ready yet answers when we join
 }
 
-// takeLock joins the group. It returns a *LogHeldError if another member has the
-// partition; a member that has it is not disturbed.
+// takeLock joins the group, and returns the lock with our member id. It returns a
+// *LogHeldError if another member has the partition. It looks first, since joining causes a
+// rebalance.
 func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, error) {
-	if who, held, err := l.Holder(ctx); err != nil {
+	who, held, err := l.Holder(ctx)
+	if err != nil {
 		return nil, "", err
-	} else if held {
+	}
+	if held {
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
 	}
 	lock := &groupLock{topic: l.opts.Topic, holder: holder, changed: make(chan struct{}), done: make(chan struct{})}
-	var err error
 	lock.group, err = kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
-		ID: l.opts.Topic, Topics: []string{l.opts.Topic}, Brokers: l.client.addresses,
-		Dialer:         &kafka.Dialer{ClientID: clientName, DialFunc: l.client.dial},
-		GroupBalancers: []kafka.GroupBalancer{lock},
-		SessionTimeout: l.opts.Session, RebalanceTimeout: l.opts.Session, HeartbeatInterval: l.opts.Session / 5,
-		JoinGroupBackoff: 200 * time.Millisecond,
+		ID:                l.opts.Topic,
+		Topics:            []string{l.opts.Topic},
+		Brokers:           l.client.addresses,
+		Dialer:            &kafka.Dialer{ClientID: clientName, DialFunc: l.client.dial},
+		GroupBalancers:    []kafka.GroupBalancer{lock},
+		SessionTimeout:    l.opts.Session,
+		RebalanceTimeout:  l.opts.Session,
+		HeartbeatInterval: l.opts.Session / 5,
+		JoinGroupBackoff:  200 * time.Millisecond,
 	})
 	if err != nil {
 		return nil, "", err
 	}
-	go lock.run()
+	go lock.watchGenerations()
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
-	member, err := lock.held(ctx)
+	member, err := lock.confirm(ctx)
 	if err == nil {
 		return lock, member, nil
 	}
@@ -109,36 +115,36 @@ var (
 	errExpired       = errors.New("its session has expired")
 )
 
-// run follows the group through its generations until the lock is lost or given
-// back.
-func (g *groupLock) run() {
+// watchGenerations records the result of each rebalance until the lock is released.
+func (g *groupLock) watchGenerations() {
 	defer close(g.done)
 	for {
 		gen, err := g.group.Next(context.Background())
 		if errors.Is(err, kafka.ErrGroupClosed) {
 			return
 		}
+		err = fromKafkaGo(err)
 		switch {
-		case errors.Is(err, kafka.UnknownMemberId):
-			g.lose(errExpired)
+		case errors.Is(err, kerr.UnknownMemberID):
+			g.markLost(errExpired)
 		case isDenied(err):
-			g.lose(itemError(err))
+			g.markLost(err)
 		case err != nil: // kafka-go has left the group, and joins again
-			g.set(nil)
+			g.setGeneration(nil)
 		case len(gen.Assignments[g.topic]) == 0:
-			g.lose(errHeldByAnother)
+			g.markLost(errHeldByAnother)
 		default:
-			g.set(gen)
+			g.setGeneration(gen)
 		}
 	}
 }
 
-func (g *groupLock) set(gen *kafka.Generation) {
+func (g *groupLock) setGeneration(gen *kafka.Generation) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = gen
-	if gen != nil && g.first == 0 {
-		g.first = gen.ID
+	if gen != nil && g.firstID == 0 {
+		g.firstID = gen.ID
 	}
 	close(g.changed)
 	g.changed = make(chan struct{})
@@ -148,10 +154,10 @@ func (g *groupLock) set(gen *kafka.Generation) {
 func (g *groupLock) firstGeneration() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return int64(max(g.first, 1))
+	return int64(max(g.firstID, 1))
 }
 
-// knownLoss returns an error if the lock is known to be lost. It asks nobody.
+// knownLoss returns an error if the lock is known to be lost. It sends no request.
 func (g *groupLock) knownLoss() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -161,19 +167,19 @@ func (g *groupLock) knownLoss() error {
 	return nil
 }
 
-// lose notes that the lock is not ours, for good: another run may have had it.
-func (g *groupLock) lose(why error) {
+// markLost records that the lock is lost. That is final, since another run may have had it.
+func (g *groupLock) markLost(why error) {
 	g.mu.Lock()
 	g.lost = cmp.Or(g.lost, why)
 	g.mu.Unlock()
-	g.set(nil)
+	g.setGeneration(nil)
 }
 
-// held returns our member id if the coordinator accepts a commit under our generation,
-// which only the members of the present one can do. While the group changes, it
+// confirm checks that we hold the lock, and returns our member id. It commits an offset, which
+// the coordinator accepts only from members of the current generation. During a rebalance it
 // waits.
-func (g *groupLock) held(ctx context.Context) (member string, err error) {
-	last := errors.New("no answer from the group's coordinator")
+func (g *groupLock) confirm(ctx context.Context) (member string, err error) {
+	lastErr := errors.New("no answer from the group's coordinator")
 	for {
 		g.mu.Lock()
 		gen := g.generation
@@ -183,30 +189,25 @@ func (g *groupLock) held(ctx context.Context) (member string, err error) {
 			return "", err
 		}
 		if gen != nil {
-			last = gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}})
-			if last == nil {
+			lastErr = fromKafkaGo(gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}}))
+			if lastErr == nil {
 				return gen.MemberID, nil
 			}
-			if errors.Is(last, kafka.UnknownMemberId) {
-				g.lose(errExpired)
+			if errors.Is(lastErr, kerr.UnknownMemberID) {
+				g.markLost(errExpired)
 				continue
 			}
-			if isDenied(last) {
-				return "", fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, itemError(last))
+			if isDenied(lastErr) {
+				return "", fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, lastErr)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, last)
+			return "", fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, lastErr)
 		case <-changed:
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
-}
-
-// isDenied reports whether a right is missing.
-func isDenied(err error) bool {
-	return errors.Is(err, kafka.GroupAuthorizationFailed) || errors.Is(err, kafka.TopicAuthorizationFailed)
 }
 
 // release leaves the group.

@@ -9,29 +9,29 @@ import (
 )
 
 // runID names the records that one holder of the lock has written. The run with the highest
-// number counts. The random mark keeps the keys of all runs apart.
+// number counts. The random nonce keeps the keys of all runs apart.
 type runID struct {
 	number int64
-	mark   string
+	nonce  string
 }
 
-// part names one message: a part of a record of a run. Records and parts are
-// numbered, from 1 and from 0.
+// part identifies one message. A run consists of records, and a record of one or more parts.
 type part struct {
-	run         runID
-	seq         int64
-	part, parts int
+	run   runID
+	seq   int64 // of the record in its run, from 1
+	index int   // of the part in its record, from 0
+	count int   // of the parts of the record
 }
 
 // key returns the message's key. Each is used once, so that compaction deletes only
 // what a tombstone names.
 func (p part) key() string {
-	return fmt.Sprintf("%d/%s/%d/%d/%d", p.run.number, p.run.mark, p.seq, p.part, p.parts)
+	return fmt.Sprintf("%d/%s/%d/%d/%d", p.run.number, p.run.nonce, p.seq, p.index, p.count)
 }
 
 // parseKey reads a key, and reports whether it is one of ours.
 func parseKey(key string) (p part, ok bool) {
-	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.run.number, &p.run.mark, &p.seq, &p.part, &p.parts)
+	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.run.number, &p.run.nonce, &p.seq, &p.index, &p.count)
 	return p, err == nil && p.key() == key
 }
 
@@ -57,36 +57,39 @@ func (r *runs) add(key string, value []byte) {
 	if !slices.Contains(r.order, p.run) {
 		r.order = append(r.order, p.run)
 	}
-	if _, again := r.values[p]; !again {
+	if _, duplicate := r.values[p]; !duplicate {
 		r.values[p] = value
 	}
 }
 
-// latest returns the latest run whose first record is whole, with its records.
-func (r *runs) latest() (runID, [][]byte) {
+// latest returns the records of the highest run whose first record is complete.
+func (r *runs) latest() [][]byte {
 	slices.SortStableFunc(r.order, func(a, b runID) int { return cmp.Compare(b.number, a.number) })
 	for _, id := range r.order {
 		if records := r.records(id); len(records) > 0 {
-			return id, records
+			return records
 		}
 	}
-	return runID{}, nil
+	return nil
 }
 
-// records returns a run's records up to the first that is not whole.
+// records returns a run's records up to the first incomplete one.
 func (r *runs) records(id runID) (out [][]byte) {
-	list := slices.SortedFunc(maps.Keys(r.values), func(a, b part) int { return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.part, b.part)) })
+	list := slices.SortedFunc(maps.Keys(r.values), func(a, b part) int {
+		return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.index, b.index))
+	})
 	var record []byte
 	next := 0
 	for _, p := range list {
 		if p.run != id {
 			continue
 		}
-		if p.seq != int64(len(out))+1 || p.part != next {
+		if p.seq != int64(len(out))+1 || p.index != next {
 			break
 		}
 		record = append(record, r.values[p]...)
-		if next++; next == p.parts {
+		next++
+		if next == p.count {
 			out = append(out, record)
 			record = nil
 			next = 0

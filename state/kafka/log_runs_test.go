@@ -10,7 +10,7 @@ func read(list []message) string {
 	for _, m := range list {
 		r.add(m.key, m.value)
 	}
-	_, records := r.latest()
+	records := r.latest()
 	return fmt.Sprintf("%s", records)
 }
 

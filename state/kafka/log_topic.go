@@ -95,7 +95,8 @@ func (l *Log) checkConfigs(ctx context.Context, t *state.Topic) error {
 	}
 	t.Config = values[0]
 	if policy := t.Config[state.CleanupPolicy].Value; policy != "compact" {
-		return fmt.Errorf("the journal's topic %q has cleanup.policy=%s, which deletes its records. Name a topic that does not exist yet, or one that was created for the journal with cleanup.policy=compact", t.Name, policy)
+		return fmt.Errorf("the journal's topic %q has cleanup.policy=%s, which deletes its records. "+
+			"Name a topic that does not exist yet, or one that was created for the journal with cleanup.policy=compact", t.Name, policy)
 	}
 	p := &t.Partitions[0]
 	if minISR, known := t.MinISR(); known && len(p.ISR) < min(minISR, len(p.Replicas)) {
@@ -115,13 +116,13 @@ func (l *Log) readRuns(ctx context.Context, t *state.Topic) (*runs, int64, error
 		return nil, 0, l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
 	}
 	// A stray message does not ruin a journal, and another program's topic can be huge.
-	const enoughEvidence = 100
+	const maxForeignMessages = 100
 	found := &runs{values: map[part][]byte{}}
 	messages := 0
 	end, err := l.read(ctx, kafka.FirstOffset, func(m message) bool {
 		found.add(m.key, m.value)
 		messages++
-		return found.newest > 0 || messages < enoughEvidence
+		return found.newest > 0 || messages < maxForeignMessages
 	})
 	if err != nil {
 		return nil, 0, err

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// LogDirs reads disks and replica sizes, each broker's from itself. A broker that
-// does not answer has an error in errs.
+// LogDirs reads the log dirs and replica sizes of brokers, with an error per broker. It needs
+// Describe on the cluster. The last error is that of ctx.
 func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
 	out := make([]state.BrokerLogDirs, len(brokers))
 	errs := make([]error, len(brokers))
@@ -23,7 +23,10 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 
 // ReplicaSizes reads the disks of brokers, with the sizes of only the given partitions there.
 // A broker that does not answer is missing from the result.
-func (c *Client) ReplicaSizes(ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
+func (c *Client) ReplicaSizes(
+	ctx context.Context,
+	partitions map[state.BrokerID][]state.TopicPartition,
+) map[state.BrokerID]state.BrokerLogDirs {
 	brokers := slices.Collect(maps.Keys(partitions))
 	out := map[state.BrokerID]state.BrokerLogDirs{}
 	var mu sync.Mutex
@@ -41,29 +44,37 @@ func (c *Client) ReplicaSizes(ctx context.Context, partitions map[state.BrokerID
 func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state.TopicPartition) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	partitions := map[string][]int32{}
-	for _, tp := range only {
-		partitions[tp.Topic] = append(partitions[tp.Topic], tp.Partition)
-	}
-	for topic, ids := range partitions {
+	for topic, ids := range idsByTopic(only) {
 		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: ids})
 	}
-	r, err := req.RequestWith(ctx, c.readFrom(id))
+	resp, err := req.RequestWith(ctx, c.readFrom(id))
 	if err == nil {
-		err = kafkaError(r.ErrorCode, nil)
+		err = kafkaError(resp.ErrorCode, nil)
 	}
-	if err == nil && len(r.Dirs) == 0 { // how older versions answer those who may not know
+	if err == nil && len(resp.Dirs) == 0 { // older versions have no error code for a missing right
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
 	}
 	if err != nil {
 		return out, err
 	}
-	for i := range r.Dirs {
-		dir := &r.Dirs[i]
-		out.Dirs = append(out.Dirs, state.LogDir{Path: dir.Dir, Total: sizeOf(dir.TotalBytes), Usable: sizeOf(dir.UsableBytes), Offline: dir.ErrorCode != 0, Cordoned: dir.IsCordoned})
+	for i := range resp.Dirs {
+		dir := &resp.Dirs[i]
+		out.Dirs = append(out.Dirs, state.LogDir{
+			Path:     dir.Dir,
+			Total:    sizeOf(dir.TotalBytes),
+			Usable:   sizeOf(dir.UsableBytes),
+			Offline:  dir.ErrorCode != 0,
+			Cordoned: dir.IsCordoned,
+		})
 		for _, t := range dir.Topics {
 			for _, p := range t.Partitions {
-				out.Replicas = append(out.Replicas, state.ReplicaSize{TopicPartition: state.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Broker: id, Dir: dir.Dir, Bytes: p.Size, Future: p.IsFuture})
+				out.Replicas = append(out.Replicas, state.ReplicaSize{
+					TopicPartition: state.TopicPartition{Topic: t.Topic, Partition: p.Partition},
+					Broker:         id,
+					Dir:            dir.Dir,
+					Bytes:          p.Size,
+					Future:         p.IsFuture,
+				})
 			}
 		}
 	}
@@ -82,47 +93,26 @@ func sizeOf(n int64) state.Size {
 // For a replica that does not exist yet, Kafka returns kerr.ReplicaNotAvailable, but uses
 // the log dir when it creates the replica, unless the broker restarts first.
 func (c *Client) AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) ([]error, error) {
-	byBroker := map[state.BrokerID][]int{}
-	for i, a := range alters {
-		byBroker[a.Broker] = append(byBroker[a.Broker], i)
+	writer := batchWriter[state.AlterLogDir, state.TopicPartition]{
+		name: state.AlterLogDirsAPI.Name,
+		key:  func(a state.AlterLogDir) state.TopicPartition { return a.TopicPartition },
+		send: sendLogDirs,
 	}
-	brokers := slices.Sorted(maps.Keys(byBroker))
-	errs := make([]error, len(alters))
-	inParallel(len(brokers), func(n int) {
-		indexes := byBroker[brokers[n]]
-		request := items[state.TopicPartition]{name: "AlterReplicaLogDirs", to: brokers[n]}
-		for _, i := range indexes {
-			request.keys = append(request.keys, alters[i].TopicPartition)
-		}
-		request.send = func(ctx context.Context, to requester, at []int) (map[state.TopicPartition]error, error) {
-			var batch []state.AlterLogDir
-			for _, k := range at {
-				batch = append(batch, alters[indexes[k]])
-			}
-			return sendLogDirs(ctx, to, batch)
-		}
-		itemErrs, _ := request.write(ctx, c) // a broker's failure is in the errors of its items
-		for k, i := range indexes {
-			errs[i] = itemErrs[k]
-		}
-	})
+	errs, _ := writer.writeByBroker(ctx, c, alters, func(a state.AlterLogDir) state.BrokerID { return a.Broker })
 	return errs, ctx.Err()
 }
 
 // sendLogDirs sends one AlterReplicaLogDirs request.
 func sendLogDirs(ctx context.Context, to requester, alters []state.AlterLogDir) (map[state.TopicPartition]error, error) {
-	partitions := map[string]map[string][]int32{} // by path and topic
+	byPath := map[string][]state.TopicPartition{}
 	for _, a := range alters {
-		if partitions[a.Path] == nil {
-			partitions[a.Path] = map[string][]int32{}
-		}
-		partitions[a.Path][a.Topic] = append(partitions[a.Path][a.Topic], a.Partition)
+		byPath[a.Path] = append(byPath[a.Path], a.TopicPartition)
 	}
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	for _, path := range slices.Sorted(maps.Keys(partitions)) {
+	for _, path := range slices.Sorted(maps.Keys(byPath)) {
 		dir := kmsg.AlterReplicaLogDirsRequestDir{Dir: path}
-		for _, topic := range slices.Sorted(maps.Keys(partitions[path])) {
-			dir.Topics = append(dir.Topics, kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: topic, Partitions: partitions[path][topic]})
+		for topic, ids := range idsByTopic(byPath[path]) {
+			dir.Topics = append(dir.Topics, kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: topic, Partitions: ids})
 		}
 		req.Dirs = append(req.Dirs, dir)
 	}

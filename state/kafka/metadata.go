@@ -26,15 +26,18 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot
 	})
 }
 
-// withMoves reads topics, and adds the moves in flight and the dead brokers. read
-// gets the moves from before.
-func (c *Client) withMoves(ctx context.Context, read func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)) (*state.Snapshot, error) {
+// topicReader reads live brokers and topics. It gets the moves that were in flight just before.
+type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
+
+// withMoves reads topics, and adds the moves in flight and the dead brokers. While the topics
+// contradict the moves, it reads again, for about three seconds.
+func (c *Client) withMoves(ctx context.Context, read topicReader) (*state.Snapshot, error) {
 	before, _, err := c.movesIfAllowed(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for wait := 50 * time.Millisecond; ; wait *= 2 {
-		taken := time.Now().UTC().Truncate(time.Second) // reading takes longer than a fraction says
+	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
+		taken := time.Now().UTC().Truncate(time.Second) // the read itself is not more exact
 		s, err := read(ctx, before)
 		if err != nil {
 			return nil, err
@@ -44,14 +47,16 @@ func (c *Client) withMoves(ctx context.Context, read func(context.Context, []sta
 		if err != nil {
 			return nil, err
 		}
-		if addMoves(s, before, after) || wait > 2*time.Second {
+		consistent := addMoves(s, before, after)
+		lastAttempt := backoff > 2*time.Second
+		if consistent || lastAttempt {
 			s.Unread = append(s.Unread, unread...)
-			if err := c.addDead(ctx, s); err != nil {
+			if err := c.addDeadBrokers(ctx, s); err != nil {
 				return nil, err
 			}
 			return normalized(s)
 		}
-		if err := sleep(ctx, wait); err != nil {
+		if err := sleep(ctx, backoff); err != nil {
 			return nil, err
 		}
 	}
@@ -64,10 +69,16 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	if err != nil {
 		return nil, err
 	}
-	s := &state.Snapshot{ClusterID: text(m.ClusterID), MinISRCapped: new(c.minISRCapped)}
+	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.minISRCapped)}
 	for i := range m.Brokers {
 		b := &m.Brokers[i]
-		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(b.NodeID), Rack: text(b.Rack), Host: b.Host, Port: int(b.Port), Alive: true})
+		s.Brokers = append(s.Brokers, state.Broker{
+			ID:    state.BrokerID(b.NodeID),
+			Rack:  orEmpty(b.Rack),
+			Host:  b.Host,
+			Port:  int(b.Port),
+			Alive: true,
+		})
 	}
 	for i := range m.Topics {
 		if err := addTopic(s, &m.Topics[i]); err != nil {
@@ -81,17 +92,15 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 
 // metadata asks one broker for the brokers and the named topics (nil: all).
 func (c *Client) metadata(ctx context.Context, id state.BrokerID, topics []string) (*kmsg.MetadataResponse, error) {
-	ask := c.read()
-	if id != anyBroker {
-		ask = c.readFrom(id)
-	}
-	m, err := metadataRequest(topics).RequestWith(ctx, ask)
+	m, err := metadataRequest(topics).RequestWith(ctx, c.readFrom(id))
 	if err != nil {
 		return nil, err
 	}
 	return m, checkCluster(m, c.clusterID)
 }
 
+// metadataRequest asks for the brokers and the named topics: all for nil, none for an empty
+// list.
 func metadataRequest(topics []string) *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	if topics != nil {
@@ -103,21 +112,21 @@ func metadataRequest(topics []string) *kmsg.MetadataRequest {
 	return req
 }
 
-// checkCluster returns an error if the metadata is one, or that of another cluster than
-// the wanted one. "" is any cluster.
+// checkCluster returns the error in a response, or an *OtherClusterError. If want is "", any
+// cluster is accepted.
 func checkCluster(m *kmsg.MetadataResponse, want string) error {
 	if err := kafkaError(m.ErrorCode, nil); err != nil {
 		return fmt.Errorf("reading metadata: %w", err)
 	}
-	if found := text(m.ClusterID); want != "" && found != want {
+	if found := orEmpty(m.ClusterID); want != "" && found != want {
 		return &OtherClusterError{Want: want, Found: found}
 	}
 	return nil
 }
 
-// brokers returns the live brokers, and the one that takes changes: in ZooKeeper
-// mode the controller, in KRaft mode any.
-func (c *Client) brokers(ctx context.Context) (live []state.BrokerID, controller state.BrokerID, err error) {
+// liveBrokers returns the live brokers and the one that accepts writes. With ZooKeeper that is
+// the controller. With KRaft it is any broker, which forwards them.
+func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, controller state.BrokerID, err error) {
 	m, err := c.metadata(ctx, anyBroker, []string{})
 	if err != nil {
 		return nil, 0, err
@@ -131,7 +140,7 @@ func (c *Client) brokers(ctx context.Context) (live []state.BrokerID, controller
 // addTopic adds a topic of a metadata answer. It leaves out a topic that does not
 // exist, and one that may not be described, which it lists as unread.
 func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
-	name := text(t.Topic)
+	name := orEmpty(t.Topic)
 	switch t.ErrorCode {
 	case 0:
 	case kerr.UnknownTopicOrPartition.Code:
@@ -145,19 +154,25 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 	partitions := make([]state.Partition, len(t.Partitions))
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if p.Partition < 0 || int(p.Partition) >= len(partitions) || partitions[p.Partition].Replicas != nil {
+		inRange := p.Partition >= 0 && int(p.Partition) < len(partitions)
+		if !inRange || partitions[p.Partition].Replicas != nil {
 			return fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d", name, len(partitions), p.Partition)
 		}
-		partitions[p.Partition] = state.Partition{ID: p.Partition, Leader: state.BrokerID(p.Leader),
-			Replicas: state.BrokerIDs(p.Replicas), ISR: state.BrokerIDs(p.ISR), Offline: state.BrokerIDs(p.OfflineReplicas)}
+		partitions[p.Partition] = state.Partition{
+			ID:       p.Partition,
+			Leader:   state.BrokerID(p.Leader),
+			Replicas: state.BrokerIDs(p.Replicas),
+			ISR:      state.BrokerIDs(p.ISR),
+			Offline:  state.BrokerIDs(p.OfflineReplicas),
+		}
 	}
 	s.Topics = append(s.Topics, state.Topic{Name: name, ID: state.TopicID(t.TopicID), Internal: t.IsInternal, Partitions: partitions})
 	return nil
 }
 
-// addDead adds the brokers that are not alive: those that are registered, with
+// addDeadBrokers adds the brokers that are not alive: those that are registered, with
 // their racks (from Kafka 4.0 on, KIP-1073), and others that replicas name.
-func (c *Client) addDead(ctx context.Context, s *state.Snapshot) error {
+func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	known := map[state.BrokerID]bool{}
 	for i := range s.Brokers {
 		known[s.Brokers[i].ID] = true
@@ -169,24 +184,22 @@ func (c *Client) addDead(ctx context.Context, s *state.Snapshot) error {
 		}
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	if c.requests[req.Key()] {
+	if c.apis[req.Key()] {
 		req.IncludeFencedBrokers = true
-		d, err := req.RequestWith(ctx, c.read())
+		resp, err := req.RequestWith(ctx, c.readFromAny())
 		if err != nil {
 			return err
 		}
-		if err := kafkaError(d.ErrorCode, d.ErrorMessage); err != nil {
+		if err := kafkaError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 			s.Unread = append(s.Unread, state.Unread{What: "fenced_brokers", Reason: err.Error()})
 		}
-		for _, b := range d.Brokers {
-			add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: text(b.Rack), Host: b.Host, Port: int(b.Port)})
+		for _, b := range resp.Brokers {
+			add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 		}
 	}
-	for i := range s.Topics {
-		for j := range s.Topics[i].Partitions {
-			for _, id := range s.Topics[i].Partitions[j].Replicas {
-				add(state.Broker{ID: id})
-			}
+	for _, p := range s.Partitions {
+		for _, id := range p.Replicas {
+			add(state.Broker{ID: id})
 		}
 	}
 	return nil

@@ -3,6 +3,8 @@ package kafka
 import (
 	"context"
 	"errors"
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,23 +13,26 @@ import (
 	"ballast/state"
 )
 
-// Reassignments lists the moves in flight, by topic and partition.
+// Reassignments lists the moves in flight, sorted by topic and partition (KIP-455). It needs
+// Describe on the cluster.
 func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.Topics = nil // all; an empty list would be none
-	r, err := req.RequestWith(ctx, c.read())
+	resp, err := req.RequestWith(ctx, c.readFromAny())
 	if err == nil {
-		err = kafkaError(r.ErrorCode, r.ErrorMessage)
+		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return nil, err
 	}
 	var out []state.OngoingReassignment
-	for _, t := range r.Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			out = append(out, state.OngoingReassignment{
 				TopicPartition: state.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-				Replicas:       state.BrokerIDs(p.Replicas), Adding: state.BrokerIDs(p.AddingReplicas), Removing: state.BrokerIDs(p.RemovingReplicas),
+				Replicas:       state.BrokerIDs(p.Replicas),
+				Adding:         state.BrokerIDs(p.AddingReplicas),
+				Removing:       state.BrokerIDs(p.RemovingReplicas),
 			})
 		}
 	}
@@ -44,15 +49,15 @@ func (c *Client) movesIfAllowed(ctx context.Context) ([]state.OngoingReassignmen
 	return moves, nil, err
 }
 
-// addMoves marks the moves in flight, which were listed before and after the
-// partitions were read. The controller lists them and is ahead of the brokers'
-// metadata, so its replicas win. addMoves reports whether the metadata fits them.
+// addMoves adds the moves in flight to a snapshot, given the controller's lists from before
+// and after its metadata was read. The controller is ahead of the brokers, so its replicas
+// win. It reports whether the metadata was consistent with the lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
-	fits := true
+	consistent := true
 	listed := make(map[state.TopicPartition]bool, len(after))
 	for _, m := range after {
 		listed[m.TopicPartition] = true
-		p := partition(s, m.TopicPartition)
+		p := s.Partition(m.TopicPartition)
 		if p == nil {
 			continue
 		}
@@ -61,123 +66,123 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 		p.Removing = m.Removing
 	}
 	// With ZooKeeper, brokers can show an ISR that does not belong to the replicas.
-	for i := range s.Topics {
-		for j := range s.Topics[i].Partitions {
-			fits = keepReplicas(&s.Topics[i].Partitions[j]) && fits
+	for _, p := range s.Partitions {
+		if dropNonReplicas(p) {
+			consistent = false
 		}
 	}
-	// A move may just have ended, and the metadata still shows its adding and removing
-	// replicas.
+	// If a move has just ended, metadata can still show its old and new replicas together.
+	// That would look like a higher replication factor.
 	for _, m := range before {
-		if p := partition(s, m.TopicPartition); p != nil && !listed[m.TopicPartition] && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas) {
+		p := s.Partition(m.TopicPartition)
+		ended := p != nil && !listed[m.TopicPartition]
+		if ended && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas) {
 			return false
 		}
 	}
-	return fits
+	return consistent
 }
 
-// keepReplicas removes a leader and members of the ISR that are not replicas, and
-// reports whether there were none.
-func keepReplicas(p *state.Partition) bool {
-	isReplica := func(id state.BrokerID) bool { return slices.Contains(p.Replicas, id) }
-	n := len(p.ISR)
-	p.ISR = slices.DeleteFunc(p.ISR, func(id state.BrokerID) bool { return !isReplica(id) })
-	if p.Leader != state.NoLeader && !isReplica(p.Leader) {
+// dropNonReplicas removes a leader and members of the ISR that are not replicas. It reports
+// whether there were any.
+func dropNonReplicas(p *state.Partition) bool {
+	notReplica := func(id state.BrokerID) bool { return !slices.Contains(p.Replicas, id) }
+	inSync := len(p.ISR)
+	p.ISR = slices.DeleteFunc(p.ISR, notReplica)
+	if p.Leader != state.NoLeader && notReplica(p.Leader) {
 		p.Leader = state.NoLeader
-		n = -1
+		return true
 	}
-	return len(p.ISR) == n
-}
-
-// partition finds a partition of the snapshot, or returns nil.
-func partition(s *state.Snapshot, tp state.TopicPartition) *state.Partition {
-	t := s.Topic(tp.Topic)
-	if t == nil || tp.Partition < 0 || int(tp.Partition) >= len(t.Partitions) {
-		return nil
-	}
-	return &t.Partitions[tp.Partition]
+	return len(p.ISR) < inSync
 }
 
 // Reassign submits reassignments (KIP-455), and cancels those with nil Replicas.
 func (c *Client) Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error) {
-	partitions := make([]state.TopicPartition, len(moves))
-	for i := range moves {
-		partitions[i] = moves[i].TopicPartition
+	writer := batchWriter[state.Reassignment, state.TopicPartition]{
+		name: state.AlterReassignmentsAPI.Name,
+		key:  func(m state.Reassignment) state.TopicPartition { return m.TopicPartition },
+		send: c.sendReassignments,
 	}
-	return items[state.TopicPartition]{name: "AlterPartitionReassignments", to: anyBroker, keys: partitions,
-		send: func(ctx context.Context, to requester, at []int) (map[state.TopicPartition]error, error) {
-			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-			req.TimeoutMillis = c.writeMillis()
-			for topic, at := range byTopic(partitions, at) {
-				t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-				t.Topic = topic
-				for _, i := range at {
-					p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-					p.Partition = moves[i].Partition
-					p.Replicas = state.Int32s(moves[i].Replicas)
-					t.Partitions = append(t.Partitions, p)
-				}
-				req.Topics = append(req.Topics, t)
-			}
-			r, err := req.RequestWith(ctx, to)
-			if err == nil {
-				err = kafkaError(r.ErrorCode, r.ErrorMessage)
-			}
-			if err != nil {
-				return nil, err
-			}
-			errs := map[state.TopicPartition]error{}
-			for _, t := range r.Topics {
-				for _, p := range t.Partitions {
-					errs[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = kafkaError(p.ErrorCode, p.ErrorMessage)
-				}
-			}
-			return errs, nil
-		}}.write(ctx, c)
+	return writer.write(ctx, c, anyBroker, moves)
 }
 
-// ElectPreferred elects the preferred leaders, never in an unclean election. A
-// partition whose preferred replica already leads is no error.
+func (c *Client) sendReassignments(ctx context.Context, to requester, moves []state.Reassignment) (map[state.TopicPartition]error, error) {
+	byTopic := map[string][]kmsg.AlterPartitionAssignmentsRequestTopicPartition{}
+	for _, m := range moves {
+		p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: state.Int32s(m.Replicas)}
+		byTopic[m.Topic] = append(byTopic[m.Topic], p)
+	}
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = c.brokerTimeoutMillis()
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic, Partitions: byTopic[topic]})
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err == nil {
+		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return nil, err
+	}
+	errs := map[state.TopicPartition]error{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			errs[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = kafkaError(p.ErrorCode, p.ErrorMessage)
+		}
+	}
+	return errs, nil
+}
+
+// ElectPreferred elects the preferred leaders (KIP-460). It never asks for an unclean
+// election. It succeeds for a partition whose preferred replica already leads.
 func (c *Client) ElectPreferred(ctx context.Context, partitions []state.TopicPartition) ([]error, error) {
-	return items[state.TopicPartition]{name: "ElectLeaders", to: anyBroker, keys: partitions,
-		send: func(ctx context.Context, to requester, at []int) (map[state.TopicPartition]error, error) {
-			req := kmsg.NewPtrElectLeadersRequest()
-			req.ElectionType = 0
-			req.TimeoutMillis = c.writeMillis() // 0: preferred
-			for topic, at := range byTopic(partitions, at) {
-				t := kmsg.NewElectLeadersRequestTopic()
-				t.Topic = topic
-				for _, i := range at {
-					t.Partitions = append(t.Partitions, partitions[i].Partition)
-				}
-				req.Topics = append(req.Topics, t)
-			}
-			r, err := req.RequestWith(ctx, to)
-			if err == nil {
-				err = kafkaError(r.ErrorCode, nil)
-			}
-			if err != nil {
-				return nil, err
-			}
-			errs := map[state.TopicPartition]error{}
-			for _, t := range r.Topics {
-				for _, p := range t.Partitions {
-					err := kafkaError(p.ErrorCode, p.ErrorMessage)
-					if p.ErrorCode == kerr.ElectionNotNeeded.Code {
-						err = nil
-					}
-					errs[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
-				}
-			}
-			return errs, nil
-		}}.write(ctx, c)
+	writer := batchWriter[state.TopicPartition, state.TopicPartition]{
+		name: state.ElectLeadersAPI.Name,
+		key:  identity[state.TopicPartition],
+		send: c.sendElections,
+	}
+	return writer.write(ctx, c, anyBroker, partitions)
 }
 
-// byTopic groups the partitions at the given places by topic.
-func byTopic(partitions []state.TopicPartition, at []int) map[string][]int {
-	out := map[string][]int{}
-	for _, i := range at {
-		out[partitions[i].Topic] = append(out[partitions[i].Topic], i)
+func (c *Client) sendElections(ctx context.Context, to requester, batch []state.TopicPartition) (map[state.TopicPartition]error, error) {
+	const preferredElection = 0
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.ElectionType = preferredElection
+	req.TimeoutMillis = c.brokerTimeoutMillis()
+	for topic, ids := range idsByTopic(batch) {
+		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: ids})
 	}
-	return out
+	resp, err := req.RequestWith(ctx, to)
+	if err == nil {
+		err = kafkaError(resp.ErrorCode, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	errs := map[state.TopicPartition]error{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err := kafkaError(p.ErrorCode, p.ErrorMessage)
+			if p.ErrorCode == kerr.ElectionNotNeeded.Code {
+				err = nil
+			}
+			errs[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
+		}
+	}
+	return errs, nil
+}
+
+// idsByTopic groups partitions as requests list them. The topics are sorted.
+func idsByTopic(partitions []state.TopicPartition) iter.Seq2[string, []int32] {
+	ids := map[string][]int32{}
+	for _, tp := range partitions {
+		ids[tp.Topic] = append(ids[tp.Topic], tp.Partition)
+	}
+	return func(yield func(string, []int32) bool) {
+		for _, topic := range slices.Sorted(maps.Keys(ids)) {
+			if !yield(topic, ids[topic]) {
+				return
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,14 +37,14 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
 	var mu sync.Mutex
 	inParallel(len(leaders), func(i int) {
-		led := byLeader[leaders[i]]
-		slices.SortFunc(led, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
-		led = slices.Compact(led)
-		earliest := c.listOffsets(ctx, led, earliestOffset)
+		ofLeader := byLeader[leaders[i]]
+		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
+		ofLeader = slices.Compact(ofLeader)
+		earliest := c.listOffsets(ctx, ofLeader, earliestOffset)
 		if len(earliest) == 0 {
 			return
 		}
-		latest := c.listOffsets(ctx, led, latestOffset)
+		latest := c.listOffsets(ctx, ofLeader, latestOffset)
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, first := range earliest {
@@ -113,7 +115,7 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) (unknown []s
 		if groupsErr == nil && positions.Committed == nil {
 			positions.Committed = noGroups
 		}
-		if p := partition(s, tp); p != nil {
+		if p := s.Partition(tp); p != nil {
 			p.Offsets = positions
 		}
 	}
@@ -128,7 +130,7 @@ func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 		}
 		dirs, _ := c.logDirsOf(ctx, s.Brokers[i].ID) // without an answer, the older sizes stay
 		for _, r := range dirs.Replicas {
-			if p := partition(s, r.TopicPartition); p != nil && p.Leader == r.Broker && !r.Future {
+			if p := s.Partition(r.TopicPartition); p != nil && p.Leader == r.Broker && !r.Future {
 				p.Size = sizeOf(r.Bytes)
 			}
 		}
@@ -199,4 +201,29 @@ func (c *Client) groupOffsets(ctx context.Context, group string) (map[state.Topi
 		}
 	}
 	return offsets, nil
+}
+
+// Offsets reads the earliest and latest offset of every partition of a topic. Unlike
+// PartitionOffsets, it returns all or an error: some of them could look like an empty topic.
+func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Offsets, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	admin := kadm.NewClient(c.kgo)
+	earliest, err := admin.ListStartOffsets(ctx, topic)
+	if err = cmp.Or(err, earliest.Error()); err != nil {
+		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, explainFailure(ctx, err))
+	}
+	latest, err := admin.ListEndOffsets(ctx, topic)
+	if err = cmp.Or(err, latest.Error()); err != nil {
+		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, explainFailure(ctx, err))
+	}
+	out := map[int32]state.Offsets{}
+	for id, last := range latest[topic] {
+		first, ok := earliest.Lookup(topic, id)
+		if !ok {
+			return nil, fmt.Errorf("topic %q got more partitions while its offsets were read", topic)
+		}
+		out[id] = state.Offsets{Earliest: first.Offset, Latest: last.Offset}
+	}
+	return out, nil
 }

@@ -20,12 +20,12 @@ var direct = &net.Dialer{KeepAlive: 30 * time.Second}
 
 // ProxyFromEnvironment returns a function that connects through the SOCKS5 proxy in
 // ALL_PROXY, except to the hosts in NO_PROXY. The proxy resolves the names. It returns nil
-// if there is no proxy, or only one for the web.
+// if there is no proxy, or only an HTTP proxy.
 func ProxyFromEnvironment() (DialFunc, error) {
 	address := cmp.Or(os.Getenv("ALL_PROXY"), os.Getenv("all_proxy"))
 	exceptions := cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))
-	isForWeb := strings.HasPrefix(address, "http://") || strings.HasPrefix(address, "https://")
-	if address == "" || isForWeb || exceptions == "*" {
+	isHTTP := strings.HasPrefix(address, "http://") || strings.HasPrefix(address, "https://")
+	if address == "" || isHTTP || exceptions == "*" {
 		return nil, nil
 	}
 	var socks proxy.Dialer
@@ -33,7 +33,7 @@ func ProxyFromEnvironment() (DialFunc, error) {
 	if err == nil {
 		socks, err = proxy.FromURL(parsed, direct)
 	}
-	if err != nil { // which can quote a password
+	if err != nil { // do not pass it on: it can quote a password
 		return nil, errors.New("ALL_PROXY is invalid. Use socks5://HOST:PORT, or unset it")
 	}
 	byHost := proxy.NewPerHost(socks, direct)

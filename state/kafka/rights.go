@@ -4,39 +4,31 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// Supports reports whether the brokers know a request.
-func (c *Client) Supports(api state.API) bool { return c.requests[api.Key] }
+// Supports reports whether the brokers support a request.
+func (c *Client) Supports(api state.API) bool { return c.apis[api.Key] }
 
-// MissingRights returns those of the rights that we do not have. Kafka returns our
-// rights with its metadata. If a cluster does not, none are missing.
+// MissingRights returns the needed rights that we do not have. A right that the cluster does
+// not report on is not missing: a request will show that.
 func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
-	allowed, err := c.allowed(ctx, needed)
+	allowed, err := c.allowedOperations(ctx, needed)
 	if err != nil {
 		return nil, err
 	}
 	var missing []state.Right
 	for _, r := range needed {
-		operations, known := allowed[r.Topic]
-		denied := known && !has(operations, r.Operation)
-		if r.Operation == state.OpCreate {
-			// The metadata of a topic that does not exist has no operations.
-			denied = false
-			if !has(allowed[""], state.OpCreate) {
-				t, err := c.validateCreation(ctx, r.Topic)
-				if err != nil {
-					return nil, err
-				}
-				denied = t.ErrorCode == kerr.TopicAuthorizationFailed.Code || t.ErrorCode == kerr.ClusterAuthorizationFailed.Code
-			}
+		denied, err := c.lacksRight(ctx, r, allowed)
+		if err != nil {
+			return nil, err
 		}
 		if denied && !slices.Contains(missing, r) {
 			missing = append(missing, r)
@@ -45,77 +37,77 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
-// allowed returns the operations that are allowed on the cluster ("") and on
-// topics, as bits.
-func (c *Client) allowed(ctx context.Context, needed []state.Right) (map[string]int32, error) {
-	operations := map[string]int32{}
-	const unknown = -1 << 31
-	ask := kmsg.NewPtrDescribeClusterRequest()
-	if c.requests[ask.Key()] {
-		ask.IncludeClusterAuthorizedOperations = true
-		d, err := ask.RequestWith(ctx, c.read())
+func (c *Client) lacksRight(ctx context.Context, right state.Right, allowed map[string]operationSet) (bool, error) {
+	if right.Operation != state.OpCreate {
+		operations, known := allowed[right.Topic]
+		return known && !operations.has(right.Operation), nil
+	}
+	if allowed[""].has(state.OpCreate) {
+		return false, nil
+	}
+	// Metadata has no operations for a topic that does not exist, so validate its creation.
+	errs, err := c.sendCreateTopics(ctx, c.readFromAny(), []state.NewTopic{{Name: right.Topic}}, validateOnly)
+	if err != nil {
+		return false, err
+	}
+	refusal, found := errs[right.Topic]
+	if !found {
+		return false, fmt.Errorf("the answer to CreateTopics does not mention %q", right.Topic)
+	}
+	return isDenied(refusal), nil
+}
+
+// operationSet has a bit for each operation that is allowed on a resource (KIP-430).
+type operationSet int32
+
+func (set operationSet) has(op state.Operation) bool {
+	bit, err := kmsg.ParseACLOperation(string(op))
+	return err == nil && set&(1<<bit) != 0
+}
+
+// allowedOperations returns our operations by topic, and for the cluster under "". A resource
+// is missing if Kafka does not report them.
+func (c *Client) allowedOperations(ctx context.Context, needed []state.Right) (map[string]operationSet, error) {
+	operations := map[string]operationSet{}
+	const notReported = math.MinInt32
+	describe := kmsg.NewPtrDescribeClusterRequest()
+	if c.apis[describe.Key()] {
+		describe.IncludeClusterAuthorizedOperations = true
+		cluster, err := describe.RequestWith(ctx, c.readFromAny())
 		if err != nil {
 			return nil, err
 		}
-		if d.ClusterAuthorizedOperations != unknown {
-			operations[""] = d.ClusterAuthorizedOperations
+		if cluster.ClusterAuthorizedOperations != notReported {
+			operations[""] = operationSet(cluster.ClusterAuthorizedOperations)
 		}
 	}
-	names := []string{}
+	var names []string
 	for _, r := range needed {
 		if r.Topic != "" {
 			names = append(names, r.Topic)
 		}
 	}
-	req := metadataRequest(slices.Compact(slices.Sorted(slices.Values(names))))
+	req := metadataRequest(state.NotNil(sortedSet(names)))
 	req.IncludeTopicAuthorizedOperations = true
-	m, err := req.RequestWith(ctx, c.read())
+	m, err := req.RequestWith(ctx, c.readFromAny())
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range m.Topics {
 		switch {
 		case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-			operations[text(t.Topic)] = 0
-		case t.ErrorCode == 0 && t.AuthorizedOperations != unknown:
-			operations[text(t.Topic)] = t.AuthorizedOperations
+			operations[orEmpty(t.Topic)] = 0
+		case t.ErrorCode == 0 && t.AuthorizedOperations != notReported:
+			operations[orEmpty(t.Topic)] = operationSet(t.AuthorizedOperations)
 		}
 	}
 	return operations, nil
 }
 
-// has reports whether operations, a set of bits, has one.
-func has(operations int32, op state.Operation) bool {
-	bit, err := kmsg.ParseACLOperation(string(op))
-	return err == nil && operations&(1<<bit) != 0
-}
-
-// validateCreation returns how the cluster would answer a topic's creation.
-func (c *Client) validateCreation(ctx context.Context, topic string) (*kmsg.CreateTopicsResponseTopic, error) {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = c.writeMillis()
-	req.ValidateOnly = true
-	t := kmsg.NewCreateTopicsRequestTopic()
-	const brokersDefault = -1
-	t.Topic = topic
-	t.NumPartitions = brokersDefault
-	t.ReplicationFactor = brokersDefault
-	req.Topics = append(req.Topics, t)
-	r, err := req.RequestWith(ctx, c.read())
-	if err != nil {
-		return nil, err
-	}
-	if len(r.Topics) != 1 {
-		return nil, fmt.Errorf("the answer to CreateTopics is about %d topics instead of one", len(r.Topics))
-	}
-	return &r.Topics[0], nil
-}
-
-// hiddenTopics returns topics that exist and may not be described: Kafka leaves
-// them out of its metadata. unknown are topics that are missing there, with the
-// brokers whose log dirs have them.
-func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, unknown map[string][]state.BrokerID) (unread []state.Unread, err error) {
-	names := slices.Sorted(maps.Keys(unknown))
+// hiddenTopics lists the topics that we have no right to describe. Metadata leaves them out,
+// but log dirs show them. onDisk has the topics that only log dirs show, with their brokers.
+func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) ([]state.Unread, error) {
+	names := slices.Sorted(maps.Keys(onDisk))
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })
 	if len(names) == 0 {
 		return nil, ctx.Err()
@@ -124,20 +116,25 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, unknown ma
 	if err != nil {
 		return nil, err
 	}
-	on := map[state.BrokerID][]string{}
+	var unread []state.Unread
+	hiddenOn := map[state.BrokerID][]string{}
 	for _, t := range m.Topics {
 		if t.ErrorCode != kerr.TopicAuthorizationFailed.Code {
 			continue // it was created or deleted just now
 		}
-		name := text(t.Topic)
+		name := orEmpty(t.Topic)
 		unread = append(unread, hiddenTopic(name))
-		for _, id := range unknown[name] {
-			on[id] = append(on[id], name)
+		for _, id := range onDisk[name] {
+			hiddenOn[id] = append(hiddenOn[id], name)
 		}
 	}
-	for id, topics := range on {
+	for id, topics := range hiddenOn {
 		slices.Sort(topics)
-		unread = append(unread, state.Unread{What: "replicas", Name: fmt.Sprint(id), Reason: "there are replicas of topics that ballast has no right to describe: " + strings.Join(topics, ", ")})
+		unread = append(unread, state.Unread{
+			What:   "replicas",
+			Name:   fmt.Sprint(id),
+			Reason: "there are replicas of topics that ballast has no right to describe: " + phrase.List("%s", topics),
+		})
 	}
 	return unread, nil
 }
@@ -151,7 +148,7 @@ func hiddenTopic(name string) state.Unread {
 func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []string) error {
 	var missing []string
 	for _, name := range names {
-		if s.Topic(name) == nil && !slices.ContainsFunc(s.Unread, func(u state.Unread) bool { return u.What == "topic" && u.Name == name }) {
+		if s.Topic(name) == nil && !slices.Contains(s.Unread, hiddenTopic(name)) {
 			missing = append(missing, name)
 		}
 	}
@@ -159,9 +156,10 @@ func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []str
 		return nil
 	}
 	named, err := c.topicsFrom(ctx, anyBroker, missing)
-	if err == nil {
-		s.Unread = append(s.Unread, named.Unread...)
-		_, err = normalized(s)
+	if err != nil {
+		return err
 	}
+	s.Unread = append(s.Unread, named.Unread...)
+	_, err = normalized(s)
 	return err
 }

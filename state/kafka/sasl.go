@@ -74,12 +74,13 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	case ScramSHA512:
 		return s.scram(scram.SHA512)
 	}
-	return nil, fmt.Errorf("unknown SASL mechanism %q: use %s, %s, %s, %s or %s", s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, AWSMSKIAM)
+	return nil, fmt.Errorf("unknown SASL mechanism %q: use %s, %s, %s, %s or %s",
+		s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, AWSMSKIAM)
 }
 
 func (s *SASL) scram(algorithm scram.Algorithm) (sasl.Mechanism, error) {
 	mechanism, err := scram.Mechanism(algorithm, s.Username, s.Password)
-	if err != nil { // which quotes the password
+	if err != nil { // do not pass it on: it quotes the password
 		return nil, errors.New("the username or the password has a character that SCRAM does not allow: check for a line break at its end")
 	}
 	return mechanism, nil
@@ -114,8 +115,8 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (bool, []byte, 
 	if len(challenge) == 0 {
 		return true, nil, nil
 	}
-	if at := time.Unix(int64(claimsOf(s.token).Expires), 0); at.Unix() > 0 && at.Before(time.Now()) {
-		return false, nil, &deniedError{"our token expired at " + at.UTC().Format(time.RFC3339) + ": get a new one"}
+	if expiry := time.Unix(int64(claimsOf(s.token).Expires), 0); expiry.Unix() > 0 && expiry.Before(time.Now()) {
+		return false, nil, &deniedError{"our token expired at " + expiry.UTC().Format(time.RFC3339) + ": get a new one"}
 	}
 	return false, nil, &deniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}
 }
@@ -129,7 +130,7 @@ type claims struct {
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {
 		text, _ := base64.RawURLEncoding.DecodeString(parts[1])
-		_ = json.Unmarshal(text, &c) // it only looked like one
+		_ = json.Unmarshal(text, &c) // a token that only looks like one has no claims
 	}
 	return c
 }
@@ -141,7 +142,8 @@ func mskToken(region string) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
 		token, _, err := signer.GenerateAuthToken(ctx, region)
 		if err != nil {
-			return "", fmt.Errorf("no AWS credentials found (set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role): %w", err)
+			return "", fmt.Errorf("no AWS credentials found "+
+				"(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role): %w", err)
 		}
 		return token, nil
 	}

@@ -15,29 +15,35 @@ import (
 )
 
 // Snapshot reads the whole cluster: brokers, topics, moves in flight, configs and
-// sizes. What cannot be read is absent, and listed in Unread.
+// sizes. Parts that cannot be read stay unknown, and are listed in Unread.
 func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	s, err := c.withMoves(ctx, c.agreedTopics)
 	if err != nil {
 		return nil, err
 	}
-	var topics, brokers, dirs, elr []state.Unread
+	// Each of these fills in different fields.
+	readers := []func(context.Context, *state.Snapshot) ([]state.Unread, error){
+		c.addTopicConfigs, c.addBrokerConfigs, c.addLogDirs, c.addELR,
+	}
+	unread := make([][]state.Unread, len(readers))
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() (err error) { topics, err = c.addTopicConfigs(ctx, s); return })
-	g.Go(func() (err error) { brokers, err = c.addBrokerConfigs(ctx, s); return })
-	g.Go(func() (err error) { dirs, err = c.addLogDirs(ctx, s); return })
-	g.Go(func() (err error) { elr, err = c.addELR(ctx, s); return })
+	for i, read := range readers {
+		g.Go(func() (err error) {
+			unread[i], err = read(ctx, s)
+			return err
+		})
+	}
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	several := slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return len(b.LogDirs) > 1 })
-	s.FixedLogDirs = several && !c.Supports(state.AlterLogDirsAPI)
+	severalDirs := slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return len(b.LogDirs) > 1 })
+	s.FixedLogDirs = severalDirs && !c.Supports(state.AlterLogDirsAPI)
 	s.TopicConfigKeys = s.ShownConfigKeys()
-	s.Unread = slices.Concat(s.Unread, topics, brokers, dirs, elr)
+	s.Unread = append(s.Unread, slices.Concat(unread...)...)
 	return normalized(s)
 }
 
-// normalized brings a snapshot into the one order that snapshots are compared in.
+// normalized sorts a snapshot and checks it.
 func normalized(s *state.Snapshot) (*state.Snapshot, error) {
 	if err := s.Normalize(); err != nil {
 		return nil, fmt.Errorf("the cluster's answers contradict each other: %w", err)
@@ -52,9 +58,9 @@ func unreadReason(err error, right string) string {
 		return err.Error()
 	}
 	switch {
-	case e.Code == kerr.ClusterAuthorizationFailed.Code || e.Code == kerr.TopicAuthorizationFailed.Code || e.Code == kerr.GroupAuthorizationFailed.Code:
+	case isDenied(err):
 		return e.Name + ": needs " + right // the broker's message can be a dump of the request
-	case e.Code == kerr.BrokerNotAvailable.Code:
+	case errors.Is(err, kerr.BrokerNotAvailable):
 		return e.Message
 	}
 	return err.Error()
@@ -85,9 +91,10 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) ([]stat
 
 // brokerConfigs are the configs of a broker that a snapshot holds: throttles, cordons, and
 // the retention and min ISR that a topic gets if its own setting is removed.
-var brokerConfigs = append(state.RetentionDefaults(), state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig)
+var brokerConfigs = append(state.RetentionDefaults(),
+	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig)
 
-// addBrokerConfigs reads these configs of the brokers.
+// addBrokerConfigs reads the brokerConfigs of all brokers.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
 	resources := brokerResources(s)
 	values, errs, err := c.Configs(ctx, resources, brokerConfigs)
@@ -118,40 +125,38 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) ([]state.Unr
 		replicas[i] = dirs.Replicas
 		errs[i] = err
 	})
-	unknown := map[string][]state.BrokerID{}
+	onlyOnDisk := map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
 		for _, r := range replicas[i] {
-			if p := partition(s, r.TopicPartition); p != nil {
+			if p := s.Partition(r.TopicPartition); p != nil {
 				p.AddReplica(r, len(s.Brokers[i].LogDirs))
-			} else if !slices.Contains(unknown[r.Topic], id) {
-				unknown[r.Topic] = append(unknown[r.Topic], id)
+			} else if !slices.Contains(onlyOnDisk[r.Topic], id) {
+				onlyOnDisk[r.Topic] = append(onlyOnDisk[r.Topic], id)
 			}
 		}
 	}
-	hidden, err := c.hiddenTopics(ctx, s, unknown)
+	hidden, err := c.hiddenTopics(ctx, s, onlyOnDisk)
 	return append(unreadable("log_dirs", brokerResources(s), errs, "Describe on the cluster"), hidden...), err
 }
 
-// elrLimit is how many partitions one DescribeTopicPartitions returns at most;
+// partitionsPerPage is how many partitions one DescribeTopicPartitions returns at most;
 // brokers have the same limit by default (max.request.partition.size.limit).
-const elrLimit = 2000
+const partitionsPerPage = 2000
 
 // addELR reads the eligible leader replicas (KIP-966). Only a replica out of the
 // ISR can be one, so nothing is asked of a healthy cluster.
 func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	req.ResponsePartitionLimit = elrLimit
+	req.ResponsePartitionLimit = partitionsPerPage
 	for i := range s.Topics { // not by value: other fields are being filled in
 		if outOfSync(s.Topics[i].Partitions) {
-			ask := kmsg.NewDescribeTopicPartitionsRequestTopic()
-			ask.Topic = s.Topics[i].Name
-			req.Topics = append(req.Topics, ask)
+			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: s.Topics[i].Name})
 		}
 	}
 	var unread []state.Unread
 	for len(req.Topics) > 0 {
-		r, err := req.RequestWith(ctx, c.read())
+		r, err := req.RequestWith(ctx, c.readFromAny())
 		if errors.Is(err, kerr.UnsupportedVersion) {
 			return []state.Unread{{What: "elr", Reason: err.Error()}}, nil
 		}
@@ -160,11 +165,11 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 		}
 		for _, t := range r.Topics {
 			if err := kafkaError(t.ErrorCode, nil); err != nil {
-				unread = append(unread, state.Unread{What: "elr", Name: text(t.Topic), Reason: err.Error()})
+				unread = append(unread, state.Unread{What: "elr", Name: orEmpty(t.Topic), Reason: err.Error()})
 			}
-			for _, in := range t.Partitions {
-				if p := partition(s, state.TopicPartition{Topic: text(t.Topic), Partition: in.Partition}); p != nil {
-					p.ELR = state.BrokerIDs(in.EligibleLeaderReplicas)
+			for _, described := range t.Partitions {
+				if p := s.Partition(state.TopicPartition{Topic: orEmpty(t.Topic), Partition: described.Partition}); p != nil {
+					p.ELR = state.BrokerIDs(described.EligibleLeaderReplicas)
 				}
 			}
 		}
@@ -172,10 +177,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 		if next == nil {
 			break
 		}
-		cursor := kmsg.NewDescribeTopicPartitionsRequestCursor()
-		cursor.Topic = next.Topic
-		cursor.Partition = next.Partition
-		req.Cursor = &cursor
+		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
 		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic })
 	}
 	return unread, nil

@@ -13,7 +13,7 @@ import (
 type requestMode int
 
 const (
-	carryOut requestMode = iota
+	execute requestMode = iota
 	validateOnly
 )
 
@@ -27,20 +27,20 @@ func (c *Client) Refusals(ctx context.Context, topics []state.NewTopic, alters [
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals := map[string]string{}
-	note := func(topic string, err error) {
-		for _, verdict := range []*kerr.Error{kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException} {
-			if errors.Is(err, verdict) {
+	addIfRefused := func(topic string, err error) {
+		for _, refusal := range []*kerr.Error{kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException} {
+			if errors.Is(err, refusal) {
 				refusals[topic] = err.Error()
 			}
 		}
 	}
 	errs, _ := c.createTopics(ctx, topics, validateOnly) // each item has the request's error
 	for i, err := range errs {
-		note(topics[i].Name, err)
+		addIfRefused(topics[i].Name, err)
 	}
-	errs, _ = c.alterConfigs(ctx, anyBroker, alters, validateOnly)
+	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, alters)
 	for i, err := range errs {
-		note(alters[i].Resource.Name, err)
+		addIfRefused(alters[i].Resource.Name, err)
 	}
 	return refusals
 }

@@ -1,13 +1,16 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 )
@@ -16,127 +19,202 @@ import (
 // answer a CreateTopics if its only controller has just restarted.
 const minWriteTimeout = 60 * time.Second
 
-// resendFor is how long a write that has changed nothing is sent again. It is short, since
-// apply sees nothing of the cluster meanwhile, and has retries of its own.
-const resendFor = 5 * time.Second
+// resendTimeout limits the retries of a write. It is short, because apply cannot observe the
+// cluster meanwhile, and has its own retries.
+const resendTimeout = 5 * time.Second
 
 // writeTimeout returns how long a write waits for its answer.
 func (c *Client) writeTimeout() time.Duration { return max(c.opts.Timeout, minWriteTimeout) }
 
-// writeMillis returns the timeout that a write's request names: less than we
-// wait ourselves, so that Kafka answers before we give up.
-func (c *Client) writeMillis() int32 {
+// brokerTimeoutMillis returns the timeout to put into a request. It is shorter than ours, so
+// that Kafka responds before we give up.
+func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
 
-// write carries out a change, which send sends once. The broker is the one with
-// the given id, or the controller for anyBroker. If the request did not reach it,
-// or it is not the controller, nothing was changed and write tries again. After
-// any other failure the change may have been carried out: an *UncertainError.
-func (c *Client) write(ctx context.Context, name string, to state.BrokerID, send func(context.Context, requester) error) error {
+// write sends one request to a broker, or to the controller for anyBroker. It retries if the
+// request is known to have changed nothing. Without a response it returns an *UncertainError.
+func (c *Client) write(ctx context.Context, name string, broker state.BrokerID, send func(context.Context, requester) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
 	defer cancel()
 	began := time.Now()
-	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {
-		live, controller, err := c.brokers(ctx)
+	for backoff := 100 * time.Millisecond; ; backoff = min(2*backoff, 2*time.Second) {
+		target, err := c.writeTarget(ctx, broker)
 		if err != nil {
 			return err
 		}
-		if to != anyBroker {
-			controller = to
-		}
-		if !slices.Contains(live, controller) && to != anyBroker {
-			return notAlive(to)
-		}
-		err = send(ctx, c.once(controller))
+		err = send(ctx, c.sendOnce(target))
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, new(*dialError)), errors.Is(err, kerr.NotController):
+		case errors.As(err, new(*dialError)), errors.Is(err, kerr.NotController): // safe to retry
 		case errors.As(err, new(*state.Error)):
 			return err
 		default:
-			return &UncertainError{Request: name, Err: whyEnded(ctx, err)}
+			return &UncertainError{Request: name, Err: explainFailure(ctx, err)}
 		}
-		if time.Since(began) >= resendFor || sleep(ctx, wait) != nil {
-			return fmt.Errorf("%s was not sent: %w", name, whyEnded(ctx, err))
+		if time.Since(began) >= resendTimeout || sleep(ctx, backoff) != nil {
+			return fmt.Errorf("%s was not sent: %w", name, explainFailure(ctx, err))
 		}
 	}
 }
 
-// One request can hold only so much. Kafka's controller writes at most 10,000
-// records for one request, and carries out the first 10,000 of a longer one.
+// writeTarget returns the broker that gets a write. It reads fresh metadata, which also checks
+// the cluster id before each write.
+func (c *Client) writeTarget(ctx context.Context, broker state.BrokerID) (state.BrokerID, error) {
+	live, controller, err := c.liveBrokers(ctx)
+	switch {
+	case err != nil:
+		return 0, err
+	case broker == anyBroker:
+		return controller, nil
+	case !slices.Contains(live, broker):
+		return 0, notAlive(broker)
+	}
+	return broker, nil
+}
+
+// sendOnce returns a requester for one broker that never retries.
+func (c *Client) sendOnce(id state.BrokerID) requester {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if !c.apis[req.Key()] {
+			return nil, unsupported(kmsg.NameForKey(req.Key()))
+		}
+		return c.kgo.Broker(int(id)).Request(ctx, req)
+	}
+}
+
+// The limits of one request. Kafka's controller writes at most 10,000 metadata records for a
+// request, and applies only the first part of a longer one.
 const (
 	maxItems  = 1000
-	maxWeight = 5000 // partitions, configs or 100 bytes of them
+	maxWeight = 5000 // a partition, a config and 100 bytes of config values each weigh 1
 )
 
-// items are the items of one write: topics, partitions or configs.
-type items[K comparable] struct {
+// batchWriter sends any number of items, such as new topics, in requests that Kafka accepts.
+type batchWriter[Item any, Key comparable] struct {
 	name   string           // of the request
-	to     state.BrokerID   // anyBroker for the controller
-	keys   []K              // by item, as the answer names them
-	errs   []error          // by item; an item that has one is not sent
-	weight func(at int) int // nil: 1 each
-	send   func(ctx context.Context, to requester, at []int) (map[K]error, error)
+	key    func(Item) Key   // identifies an item in the response
+	check  func(Item) error // optional; an item with an error is not sent
+	weight func(Item) int   // optional, 1 by default; see maxWeight
+
+	// send sends one request. Its map has an entry for each item in the response.
+	send func(ctx context.Context, to requester, batch []Item) (map[Key]error, error)
 }
 
-// write sends the items in requests that Kafka accepts, and returns the errors
-// of the items. After a request without an answer it sends no more.
-func (w items[K]) write(ctx context.Context, c *Client) ([]error, error) {
-	if w.errs == nil {
-		w.errs = make([]error, len(w.keys))
-	}
-	var failed error
-	for _, at := range w.requests() {
-		var answers map[K]error
-		if failed == nil {
-			failed = c.write(ctx, w.name, w.to, func(ctx context.Context, to requester) (err error) {
-				if answers, err = w.send(ctx, to, at); err == nil && errors.Is(answers[w.keys[at[0]]], kerr.NotController) {
-					err = answers[w.keys[at[0]]] // all items have it
-				}
-				return err
-			})
+// write sends items to a broker, or to the controller for anyBroker. If a whole request fails,
+// it sends no more, and all remaining items get that error.
+func (w batchWriter[Item, Key]) write(ctx context.Context, c *Client, broker state.BrokerID, items []Item) ([]error, error) {
+	errs := w.checkAll(items)
+	var failure error
+	for _, batch := range w.batches(items, errs) {
+		var results map[Key]error
+		if failure == nil {
+			results, failure = w.writeBatch(ctx, c, broker, pick(items, batch))
 		}
-		for _, i := range at {
-			err, ok := answers[w.keys[i]]
-			switch {
-			case failed != nil:
-				err = failed
-			case !ok:
-				err = fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, w.keys[i])
+		for _, i := range batch {
+			key := w.key(items[i])
+			result, found := results[key]
+			if !found {
+				result = fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, key)
 			}
-			w.errs[i] = err
+			errs[i] = cmp.Or(failure, result)
 		}
 	}
-	return w.errs, failed
+	return errs, failure
 }
 
-// requests divides the items among requests. Of two with the same key it refuses the
-// second.
-func (w items[K]) requests() (list [][]int) {
-	seen := map[K]bool{}
-	weight := 0
-	for i, key := range w.keys {
-		if w.errs[i] != nil {
+// writeByBroker is write for items that go to different brokers. If a certain broker fails,
+// only the errors of its items show that.
+func (w batchWriter[Item, Key]) writeByBroker(
+	ctx context.Context, c *Client, items []Item, brokerOf func(Item) state.BrokerID,
+) (errs []error, controllerErr error) {
+	indexes := map[state.BrokerID][]int{}
+	for i, item := range items {
+		broker := brokerOf(item)
+		indexes[broker] = append(indexes[broker], i)
+	}
+	brokers := slices.Sorted(maps.Keys(indexes))
+	errs = make([]error, len(items))
+	inParallel(len(brokers), func(n int) {
+		broker := brokers[n]
+		itemErrs, err := w.write(ctx, c, broker, pick(items, indexes[broker]))
+		for k, i := range indexes[broker] {
+			errs[i] = itemErrs[k]
+		}
+		if broker == anyBroker {
+			controllerErr = err
+		}
+	})
+	return errs, controllerErr
+}
+
+func (w batchWriter[Item, Key]) writeBatch(ctx context.Context, c *Client, broker state.BrokerID, batch []Item) (map[Key]error, error) {
+	var results map[Key]error
+	err := c.write(ctx, w.name, broker, func(ctx context.Context, to requester) (err error) {
+		results, err = w.send(ctx, to, batch)
+		// Some responses have no error of their own, and repeat this one for each item.
+		if first := results[w.key(batch[0])]; errors.Is(first, kerr.NotController) {
+			return first
+		}
+		return err
+	})
+	return results, err
+}
+
+// checkAll returns an error for each item that must not be sent. Of two items with the same
+// key, Kafka can apply one and report success for both.
+func (w batchWriter[Item, Key]) checkAll(items []Item) []error {
+	errs := make([]error, len(items))
+	seen := map[Key]bool{}
+	for i, item := range items {
+		if w.check != nil {
+			errs[i] = w.check(item)
+		}
+		if errs[i] != nil {
 			continue
 		}
+		key := w.key(item)
 		if seen[key] {
-			w.errs[i] = invalidRequest("%v is listed twice in one request", key)
-			continue
+			errs[i] = invalidRequest("%v is listed twice in one request", key)
 		}
 		seen[key] = true
-		more := 1
-		if w.weight != nil {
-			more = w.weight(i)
-		}
-		if len(list) == 0 || len(list[len(list)-1]) == maxItems || weight+more > maxWeight {
-			list = append(list, nil)
-			weight = 0
-		}
-		last := len(list) - 1
-		list[last] = append(list[last], i)
-		weight = weight + more
 	}
-	return list
+	return errs
 }
+
+// batches returns the indexes of the items for each request, without those that have an error.
+func (w batchWriter[Item, Key]) batches(items []Item, errs []error) [][]int {
+	var batches [][]int
+	batchWeight := 0
+	for i, item := range items {
+		if errs[i] != nil {
+			continue
+		}
+		weight := 1
+		if w.weight != nil {
+			weight = w.weight(item)
+		}
+		last := len(batches) - 1
+		if fits := last >= 0 && len(batches[last]) < maxItems && batchWeight+weight <= maxWeight; fits {
+			batches[last] = append(batches[last], i)
+			batchWeight += weight
+		} else {
+			batches = append(batches, []int{i})
+			batchWeight = weight
+		}
+	}
+	return batches
+}
+
+// pick returns the items with the given indexes.
+func pick[T any](items []T, indexes []int) []T {
+	picked := make([]T, len(indexes))
+	for n, i := range indexes {
+		picked[n] = items[i]
+	}
+	return picked
+}
+
+// identity is the key of items that are their own key.
+func identity[T any](item T) T { return item }

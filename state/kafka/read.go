@@ -13,19 +13,19 @@ import (
 	"ballast/state"
 )
 
-// requester puts requests to a cluster. The requests' RequestWith methods take it.
+// requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
 // Request implements kmsg.Requestor.
-func (a requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return a(ctx, req)
+func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return send(ctx, req)
 }
 
-// read puts a request that changes nothing to any broker. If that broker cannot
-// be reached or does not answer, it asks others.
-func (c *Client) read() requester {
+// readFromAny returns a requester for reads that any broker can serve. If one does not
+// respond, it tries others, for three times Options.Timeout in total.
+func (c *Client) readFromAny() requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if !c.requests[req.Key()] {
+		if !c.apis[req.Key()] {
 			return nil, unsupported(kmsg.NameForKey(req.Key()))
 		}
 		ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout)
@@ -35,18 +35,18 @@ func (c *Client) read() requester {
 			if err == nil {
 				return resp, nil
 			}
-			again := errors.Is(err, errNoAnswer) || errors.Is(err, errClosed) || errors.As(err, new(*dialError))
-			if !again || sleep(ctx, 50*time.Millisecond) != nil {
+			retriable := errors.Is(err, errNoAnswer) || errors.Is(err, errClosed) || errors.As(err, new(*dialError))
+			if !retriable || sleep(ctx, 50*time.Millisecond) != nil {
 				return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 			}
-			c.findController(ctx)
+			c.refreshController(ctx)
 		}
 	}
 }
 
-// findController lets franz-go learn which broker is the controller: the one that it
-// takes for it may have died. Several brokers are asked at once, as one may hang.
-func (c *Client) findController(ctx context.Context) {
+// refreshController makes franz-go look up the controller again, since the last one may have
+// died. It asks several brokers at once, since one may hang.
+func (c *Client) refreshController(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan error, 3)
@@ -63,17 +63,20 @@ func (c *Client) findController(ctx context.Context) {
 	}
 }
 
-// readOnce lets franz-go choose the broker, and waits for as long as one may take.
+// readOnce sends a read to the broker that franz-go chooses, and waits for Options.Timeout.
 func (c *Client) readOnce(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	resp, err := c.kgo.Request(ctx, req)
-	return resp, whyEnded(ctx, err)
+	return resp, explainFailure(ctx, err)
 }
 
-// readFrom puts a request that changes nothing to one broker. It asks twice,
-// since the broker may have closed an idle connection.
+// readFrom returns a requester for reads from one broker. It retries once, since the broker
+// may have closed an idle connection. A dead broker gives kerr.BrokerNotAvailable.
 func (c *Client) readFrom(id state.BrokerID) requester {
+	if id == anyBroker {
+		return c.readFromAny()
+	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		limited, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 		defer cancel()
@@ -85,20 +88,10 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if err == nil {
 			return resp, nil
 		}
-		if live, _, liveErr := c.brokers(ctx); liveErr == nil && !slices.Contains(live, id) {
+		if live, _, liveErr := c.liveBrokers(ctx); liveErr == nil && !slices.Contains(live, id) {
 			return nil, notAlive(id)
 		}
-		return nil, fmt.Errorf("broker %d: %w", id, whyEnded(limited, err))
-	}
-}
-
-// once puts a request to one broker, a single time.
-func (c *Client) once(id state.BrokerID) requester {
-	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if !c.requests[req.Key()] {
-			return nil, unsupported(kmsg.NameForKey(req.Key()))
-		}
-		return c.kgo.Broker(int(id)).Request(ctx, req)
+		return nil, fmt.Errorf("broker %d: %w", id, explainFailure(limited, err))
 	}
 }
 
