@@ -24,8 +24,8 @@ func (c *cluster) aclError() error {
 	return nil
 }
 
-// snapAccess returns the access of the first snapshot, with the present ACLs.
-func (c *cluster) snapAccess() *state.Access {
+// accessState returns the access of the first snapshot, with the present ACLs.
+func (c *cluster) accessState() *state.Access {
 	if c.Snapshot.Access == nil {
 		return nil
 	}
@@ -72,7 +72,8 @@ func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 }
 
 func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) {
-	if resp.ErrorCode, resp.ErrorMessage = wire(c.aclError()); resp.ErrorCode != 0 {
+	resp.ErrorCode, resp.ErrorMessage = encodeError(c.aclError())
+	if resp.ErrorCode != 0 {
 		return
 	}
 	filter := &kmsg.DeleteACLsRequestFilter{
@@ -86,7 +87,12 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 		w := wireACL(acl)
 		resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{
 			ResourceType: w.ResourceType, ResourceName: w.ResourceName, ResourcePatternType: w.ResourcePatternType,
-			ACLs: []kmsg.DescribeACLsResponseResourceACL{{Principal: w.Principal, Host: w.Host, Operation: w.Operation, PermissionType: w.PermissionType}},
+			ACLs: []kmsg.DescribeACLsResponseResourceACL{{
+				Principal:      w.Principal,
+				Host:           w.Host,
+				Operation:      w.Operation,
+				PermissionType: w.PermissionType,
+			}},
 		})
 	}
 }
@@ -99,7 +105,13 @@ func ACLOf(w kmsg.CreateACLsRequestCreation) state.ACL {
 		Prefixed: w.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
 	}
 	deny := w.PermissionType == kmsg.ACLPermissionTypeDeny
-	return state.ACL{Principal: w.Principal, Resource: resource, Operation: state.OperationOf(w.Operation.String()), Host: w.Host, Deny: deny}
+	return state.ACL{
+		Principal: w.Principal,
+		Resource:  resource,
+		Operation: state.OperationOf(w.Operation.String()),
+		Host:      w.Host,
+		Deny:      deny,
+	}
 }
 
 func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
@@ -114,7 +126,7 @@ func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsRespo
 		if err == nil {
 			c.acls = append(c.acls, ACLOf(w))
 		}
-		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = wire(err)
+		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = encodeError(err)
 	}
 	c.acls = state.SortedACLs(c.acls)
 }
@@ -122,7 +134,8 @@ func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsRespo
 func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
 	for i := range req.Filters {
 		result := &resp.Results[i]
-		if result.ErrorCode, result.ErrorMessage = wire(c.aclError()); result.ErrorCode != 0 {
+		result.ErrorCode, result.ErrorMessage = encodeError(c.aclError())
+		if result.ErrorCode != 0 {
 			continue
 		}
 		var kept []state.ACL

@@ -1,15 +1,11 @@
 package sandbox
 
 import (
-	"errors"
-	"fmt"
-	"reflect"
-	"sync"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"ballast/state"
 )
 
 // call is a request in progress. The cluster is locked and advanced to the present,
@@ -25,15 +21,16 @@ type call struct {
 // api is a request that the sandbox answers. Its handler gets an answer that
 // answerTo has made, and completes it.
 type api struct {
-	key, min, max int16
-	handle        func(*call, kmsg.Request, kmsg.Response)
-	writes        bool // it changes the cluster
-	waits         bool // it may wait, so it locks for itself
+	key      kmsg.Key
+	min, max int16 // versions
+	handle   func(*call, kmsg.Request, kmsg.Response)
+	writes   bool // it changes the cluster
+	waits    bool // it may wait, so it locks for itself
 }
 
 // on adapts a handler of one kind of request.
-func on[Q kmsg.Request, A kmsg.Response](f func(*call, Q, A)) func(*call, kmsg.Request, kmsg.Response) {
-	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Q), resp.(A)) }
+func on[Request kmsg.Request, Response kmsg.Response](f func(*call, Request, Response)) func(*call, kmsg.Request, kmsg.Response) {
+	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
 }
 
 var apiOf = map[int16]*api{}
@@ -43,188 +40,72 @@ var apiOf = map[int16]*api{}
 // ids, and one group at a time.
 func init() {
 	for _, a := range []api{
-		{key: 0, min: 3, max: 12, handle: on(produce), writes: true},
-		{key: 1, min: 4, max: 12, handle: on(fetch), waits: true},
-		{key: 2, min: 1, max: 6, handle: on(listOffsets)},
-		{key: 3, min: 0, max: 13, handle: on(metadata)},
-		{key: 8, min: 2, max: 9, handle: on(commitOffsets), writes: true},
-		{key: 9, min: 1, max: 7, handle: on(fetchOffsets)},
-		{key: 10, min: 0, max: 6, handle: on(findCoordinator)},
-		{key: 11, min: 1, max: 9, handle: on(joinGroup), waits: true},
-		{key: 12, min: 0, max: 4, handle: on(heartbeat)},
-		{key: 13, min: 0, max: 2, handle: on(leaveGroup)},
-		{key: 14, min: 0, max: 5, handle: on(syncGroup), waits: true},
-		{key: 15, min: 0, max: 6, handle: on(describeGroups)},
-		{key: 16, min: 0, max: 5, handle: on(listGroups)},
-		{key: 18, min: 0, max: 4, handle: on(apiVersions)},
-		{key: 19, min: 2, max: 7, handle: on(createTopics), writes: true},
-		{key: 20, min: 1, max: 6, handle: on(deleteTopics), writes: true},
-		{key: 21, min: 0, max: 2, handle: on(deleteRecords), writes: true},
-		{key: 22, min: 0, max: 5, handle: on(initProducer)},
-		{key: 29, min: 1, max: 3, handle: on(describeACLs)},
-		{key: 30, min: 1, max: 3, handle: on(createACLs), writes: true},
-		{key: 31, min: 1, max: 3, handle: on(deleteACLs), writes: true},
-		{key: 32, min: 1, max: 4, handle: on(describeConfigs)},
-		{key: 34, min: 1, max: 2, handle: on(alterLogDirs), writes: true},
-		{key: 35, min: 1, max: 5, handle: on(describeLogDirs)},
-		{key: 37, min: 0, max: 3, handle: on(createPartitions), writes: true},
-		{key: 42, min: 0, max: 2, handle: on(deleteGroups), writes: true},
-		{key: 43, min: 0, max: 2, handle: on(electLeaders), writes: true},
-		{key: 44, min: 0, max: 1, handle: on(alterConfigs), writes: true},
-		{key: 45, min: 0, max: 1, handle: on(alterReassignments), writes: true},
-		{key: 46, min: 0, max: 0, handle: on(listReassignments)},
-		{key: 48, min: 0, max: 1, handle: on(describeQuotas)},
-		{key: 50, min: 0, max: 0, handle: on(describeScram)},
-		{key: 55, min: 0, max: 2, handle: on(describeQuorum)},
-		{key: 60, min: 0, max: 2, handle: on(describeCluster)},
-		{key: 69, min: 0, max: 1, handle: on(describeConsumerGroups)},
-		{key: 74, min: 0, max: 1, handle: on(listConfigResources)},
-		{key: 75, min: 0, max: 0, handle: on(describeTopicPartitions)},
+		{key: kmsg.Produce, min: 3, max: 12, handle: on(produce), writes: true},
+		{key: kmsg.Fetch, min: 4, max: 12, handle: on(fetch), waits: true},
+		{key: kmsg.ListOffsets, min: 1, max: 6, handle: on(listOffsets)},
+		{key: kmsg.Metadata, min: 0, max: 13, handle: on(metadata)},
+		{key: kmsg.OffsetCommit, min: 2, max: 9, handle: on(commitOffsets), writes: true},
+		{key: kmsg.OffsetFetch, min: 1, max: 7, handle: on(fetchOffsets)},
+		{key: kmsg.FindCoordinator, min: 0, max: 6, handle: on(findCoordinator)},
+		{key: kmsg.JoinGroup, min: 1, max: 9, handle: on(joinGroup), waits: true},
+		{key: kmsg.Heartbeat, min: 0, max: 4, handle: on(heartbeat)},
+		{key: kmsg.LeaveGroup, min: 0, max: 2, handle: on(leaveGroup)},
+		{key: kmsg.SyncGroup, min: 0, max: 5, handle: on(syncGroup), waits: true},
+		{key: kmsg.DescribeGroups, min: 0, max: 6, handle: on(describeGroups)},
+		{key: kmsg.ListGroups, min: 0, max: 5, handle: on(listGroups)},
+		{key: kmsg.ApiVersions, min: 0, max: 4, handle: on(apiVersions)},
+		{key: kmsg.CreateTopics, min: 2, max: 7, handle: on(createTopics), writes: true},
+		{key: kmsg.DeleteTopics, min: 1, max: 6, handle: on(deleteTopics), writes: true},
+		{key: kmsg.DeleteRecords, min: 0, max: 2, handle: on(deleteRecords), writes: true},
+		{key: kmsg.InitProducerID, min: 0, max: 5, handle: on(initProducer)},
+		{key: kmsg.DescribeACLs, min: 1, max: 3, handle: on(describeACLs)},
+		{key: kmsg.CreateACLs, min: 1, max: 3, handle: on(createACLs), writes: true},
+		{key: kmsg.DeleteACLs, min: 1, max: 3, handle: on(deleteACLs), writes: true},
+		{key: kmsg.DescribeConfigs, min: 1, max: 4, handle: on(describeConfigs)},
+		{key: kmsg.AlterReplicaLogDirs, min: 1, max: 2, handle: on(alterLogDirs), writes: true},
+		{key: kmsg.DescribeLogDirs, min: 1, max: 5, handle: on(describeLogDirs)},
+		{key: kmsg.CreatePartitions, min: 0, max: 3, handle: on(createPartitions), writes: true},
+		{key: kmsg.DeleteGroups, min: 0, max: 2, handle: on(deleteGroups), writes: true},
+		{key: kmsg.ElectLeaders, min: 0, max: 2, handle: on(electLeaders), writes: true},
+		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: on(alterConfigs), writes: true},
+		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: on(alterReassignments), writes: true},
+		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, handle: on(listReassignments)},
+		{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: on(describeQuotas)},
+		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: on(describeScram)},
+		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: on(describeQuorum)},
+		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: on(describeCluster)},
+		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: on(describeConsumerGroups)},
+		{key: kmsg.ListConfigResources, min: 0, max: 1, handle: on(listConfigResources)},
+		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, handle: on(describeTopicPartitions)},
 	} {
-		a.max = min(a.max, kmsg.RequestForKey(a.key).MaxVersion())
-		apiOf[a.key] = &a
+		a.max = min(a.max, a.key.Request().MaxVersion())
+		apiOf[a.key.Int16()] = &a
 	}
 }
 
+func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
+	for _, key := range slices.Sorted(maps.Keys(apiOf)) {
+		list = append(list, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apiOf[key].min, MaxVersion: apiOf[key].max})
+	}
+	return list
+}
+
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
-	for key := range int16(100) {
-		if a := apiOf[key]; a != nil && (c == nil || !c.sandbox.unknown(key)) {
-			versions := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.min, MaxVersion: a.max}
-			if c != nil && key == kmsg.Produce.Int16() && !c.capsMinISR() {
-				versions.MaxVersion = 9 // as in Kafka 3.6
-			}
+	for _, versions := range servedVersions() {
+		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
+			versions.MaxVersion = 9 // as in Kafka 3.6
+		}
+		if !c.sandbox.isUnsupported(versions.ApiKey) {
 			resp.ApiKeys = append(resp.ApiKeys, versions)
 		}
 	}
 }
 
-// unsupportedVersion answers an ApiVersions request that is too new: version
-// 0, so that any client reads it, with what would be served.
+// unsupportedVersion answers an ApiVersions request that is too new. The response has version
+// 0, which every client can read, and lists the supported versions (KIP-511).
 func unsupportedVersion() kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
-	apiVersions(nil, nil, resp)
+	resp.ApiKeys = servedVersions()
 	resp.ErrorCode = kerr.UnsupportedVersion.Code
 	return resp
-}
-
-// refuse returns Kafka's error for one item of a request.
-func refuse(kind *kerr.Error, format string, args ...any) error {
-	return &state.Error{Code: kind.Code, Name: kind.Message, Message: fmt.Sprintf(format, args...)}
-}
-
-// wire returns an error as an answer has it: its code, 0 for none, and its message.
-func wire(err error) (code int16, message *string) {
-	var e *state.Error
-	if !errors.As(err, &e) {
-		return 0, nil
-	}
-	if e.Message == "" {
-		return e.Code, nil
-	}
-	return e.Code, &e.Message
-}
-
-// answerTo returns an answer with an item for each of the request's, such as topics
-// and their partitions. The code is in every item and, if the answer has one, at
-// the top: what Kafka's getErrorResponse makes.
-func answerTo(r kmsg.Request, code int16) kmsg.Response {
-	resp := r.ResponseKind()
-	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
-	answerACLs(r, resp, code)
-	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
-		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
-	}
-	return resp
-}
-
-// asked are the request's fields that an answer's are made of where their
-// names differ.
-var asked = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys"}
-
-// mirror fills an answer from its request: fields of the same name and type
-// are copied, a slice of structs gets an element for each of the request's,
-// and every ErrorCode is set.
-func mirror(req, resp reflect.Value, code int16) {
-	if d, ok := resp.Addr().Interface().(interface{ Default() }); ok {
-		d.Default()
-	}
-	for _, field := range mirroredFields(req.Type(), resp.Type()) {
-		to := resp.Field(field.to)
-		if field.isErrorCode {
-			to.SetInt(int64(code))
-			continue
-		}
-		from := req.Field(field.from)
-		if from.IsZero() && from.Kind() == reflect.Slice {
-			continue // another field of the request may have the items
-		}
-		switch {
-		case to.Type() == from.Type():
-			to.Set(from)
-		case to.Type() == reflect.PointerTo(from.Type()):
-			to.Set(from.Addr())
-		case isStructs(to) && from.Kind() == reflect.Slice:
-			to.Set(reflect.MakeSlice(to.Type(), from.Len(), from.Len()))
-			for j := range from.Len() {
-				if isStructs(from) {
-					mirror(from.Index(j), to.Index(j), code)
-				} else {
-					mirrorItem(from.Index(j), to.Index(j), code)
-				}
-			}
-		}
-	}
-}
-
-// mirroredField says which field of a request fills a field of its answer, by index.
-type mirroredField struct {
-	from, to    int
-	isErrorCode bool
-}
-
-// mirroredFieldsOf caches mirroredFields, since finding a field by its name is slow.
-var mirroredFieldsOf sync.Map
-
-func mirroredFields(req, resp reflect.Type) []mirroredField {
-	pair := [2]reflect.Type{req, resp}
-	if known, ok := mirroredFieldsOf.Load(pair); ok {
-		return known.([]mirroredField)
-	}
-	var fields []mirroredField
-	for i := range resp.NumField() {
-		name := resp.Field(i).Name
-		if name == "ErrorCode" {
-			fields = append(fields, mirroredField{to: i, isErrorCode: true})
-		}
-		for _, source := range []string{name, asked[name]} {
-			if from, ok := req.FieldByName(source); ok && name != "UnknownTags" {
-				fields = append(fields, mirroredField{from: from.Index[0], to: i})
-			}
-		}
-	}
-	mirroredFieldsOf.Store(pair, fields)
-	return fields
-}
-
-func isStructs(v reflect.Value) bool {
-	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct
-}
-
-// mirrorItem makes an item for a partition's number or a name.
-func mirrorItem(from, to reflect.Value, code int16) {
-	if d, ok := to.Addr().Interface().(interface{ Default() }); ok {
-		d.Default()
-	}
-	for _, name := range []string{"Partition", "Group", "Key", "Topic"} {
-		switch f := to.FieldByName(name); {
-		case !f.IsValid():
-		case f.Type() == from.Type():
-			f.Set(from)
-		case f.Type() == reflect.PointerTo(from.Type()):
-			f.Set(from.Addr())
-		}
-	}
-	if f := to.FieldByName("ErrorCode"); f.IsValid() {
-		f.SetInt(int64(code))
-	}
 }

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// Clock is the time that the cluster lives by. Everything that the cluster
-// does over time (copying, session timeouts, ordered delays) follows it;
-// consumer groups alone live by the wall clock, as their clients do.
+// Clock is the time of a cluster. Copies, broker sessions and the delays of faults follow it.
+// Consumer groups use the wall clock, as their clients do.
 type Clock interface {
 	Now() time.Time
 	// Sleep returns when d has passed, or with the context's error before that.
@@ -44,7 +43,7 @@ func (c *scaled) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Manual is a clock that only Advance moves. Sleepers wake when their time has come.
+// Manual is a clock that only Advance moves.
 type Manual struct {
 	mu      sync.Mutex
 	now     time.Time
@@ -63,7 +62,7 @@ func (c *Manual) Now() time.Time {
 	return c.now
 }
 
-// Advance moves the clock on by d and wakes those whose time has come.
+// Advance moves the clock forward by d, and wakes the sleepers that are due.
 func (c *Manual) Advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

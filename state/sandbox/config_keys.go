@@ -16,7 +16,7 @@ type brokerConfig struct {
 	kind      state.ConfigType
 	value     string // its default
 	unset     bool   // it has no default
-	fixed     bool   // cannot be changed while the broker runs
+	readOnly  bool   // cannot be changed while the broker runs
 	perBroker bool   // dynamic, but not as the cluster's default
 }
 
@@ -28,13 +28,13 @@ var (
 		state.FollowerRate:        {kind: state.TypeLong, unset: true},
 		state.LogDirRate:          {kind: state.TypeLong, unset: true},
 		state.CordonConfig:        {kind: state.TypeList, perBroker: true},
-		"broker.rack":             {kind: state.TypeString, unset: true, fixed: true},
-		"node.id":                 {kind: state.TypeInt, unset: true, fixed: true},
-		"log.dirs":                {kind: state.TypeList, unset: true, fixed: true},
+		"broker.rack":             {kind: state.TypeString, unset: true, readOnly: true},
+		"node.id":                 {kind: state.TypeInt, unset: true, readOnly: true},
+		"log.dirs":                {kind: state.TypeList, unset: true, readOnly: true},
 		"listeners":               {kind: state.TypeList, unset: true, perBroker: true},
-		"log.retention.hours":     {kind: state.TypeInt, value: "168", fixed: true},
-		state.TieredStorageConfig: {kind: state.TypeBoolean, unset: true, fixed: true},
-		"num.partitions":          {kind: state.TypeInt, value: "1", fixed: true},
+		"log.retention.hours":     {kind: state.TypeInt, value: "168", readOnly: true},
+		state.TieredStorageConfig: {kind: state.TypeBoolean, unset: true, readOnly: true},
+		"num.partitions":          {kind: state.TypeInt, value: "1", readOnly: true},
 		"log.cleaner.threads":     {kind: state.TypeInt, value: "1"},
 	}
 )
@@ -61,14 +61,15 @@ func typeOf(name string) state.ConfigType {
 	return brokerConfigs[name].kind
 }
 
-// invalid returns what is wrong with the value of a topic config, in Kafka's words, or "".
-func invalid(k *state.TopicConfig, value string) string {
-	if wrong := invalidType(k.Type, value); wrong != "" {
-		return wrong
+// valueProblem returns what is wrong with the value of a topic config, in Kafka's words, or "".
+func valueProblem(k *state.TopicConfig, value string) string {
+	if problem := typeProblem(k.Type, value); problem != "" {
+		return problem
 	}
 	if k.Name == state.LeaderList || k.Name == state.FollowerList {
 		if _, ok := parseThrottled(value); !ok {
-			return "Value must be the literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],..."
+			return "Value must be the literal '*' or a list of replicas in the following format: " +
+				"[partitionId]:[brokerId],[partitionId]:[brokerId],..."
 		}
 	}
 	words := []string{strings.TrimSpace(value)}
@@ -92,7 +93,7 @@ func invalid(k *state.TopicConfig, value string) string {
 	return ""
 }
 
-func invalidType(kind state.ConfigType, value string) string {
+func typeProblem(kind state.ConfigType, value string) string {
 	value = strings.TrimSpace(value)
 	var err error
 	switch kind {
@@ -135,34 +136,34 @@ func (c *cluster) checkTopicConfig(key string, value *string) error {
 	case k == nil:
 		return refuse(kerr.InvalidConfig, "Unknown topic config name: %s", key)
 	}
-	if wrong := invalid(k, *value); wrong != "" {
-		return refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: %s", *value, key, wrong)
+	if problem := valueProblem(k, *value); problem != "" {
+		return refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: %s", *value, key, problem)
 	}
 	return nil
 }
 
 // checkBrokerConfig returns the error for a dynamic config of a broker or of all, or nil.
 // Kafka accepts keys that it does not know.
-func checkBrokerConfig(key string, value *string, all bool) error {
+func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	k := brokerConfigs[key]
 	switch {
-	case key == state.MinISRConfig && !all:
+	case key == state.MinISRConfig && !forAllBrokers:
 		return refuse(kerr.InvalidConfig, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.")
-	case k.fixed:
+	case k.readOnly:
 		return refuse(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", key)
-	case k.perBroker && all:
+	case k.perBroker && forAllBrokers:
 		return refuse(kerr.InvalidRequest, "Cannot update these configs at default cluster level, broker id must be specified: [%s]", key)
 	case value == nil:
 		return nil
 	}
-	wrong := invalidType(k.kind, *value)
+	problem := typeProblem(k.kind, *value)
 	if inherited := inheritedFrom[key]; inherited != nil {
-		wrong = invalid(inherited, *value)
-	} else if wrong == "" && k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-") {
-		wrong = "Value must be at least 0"
+		problem = valueProblem(inherited, *value)
+	} else if problem == "" && k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-") {
+		problem = "Value must be at least 0"
 	}
-	if wrong != "" {
-		return refuse(kerr.InvalidRequest, "Invalid value %s for configuration %s: %s", *value, key, wrong)
+	if problem != "" {
+		return refuse(kerr.InvalidRequest, "Invalid value %s for configuration %s: %s", *value, key, problem)
 	}
 	return nil
 }
@@ -178,7 +179,7 @@ type setting struct {
 func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 	add := func(values map[string]string, source kmsg.ConfigSource) {
 		if v, ok := values[key]; ok {
-			out = append(out, setting{key, v, source})
+			out = append(out, setting{name: key, value: v, source: source})
 		}
 	}
 	if b != nil {
@@ -190,9 +191,9 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 	}
 	add(c.static, kmsg.ConfigSourceStaticBrokerConfig)
 	if k := inheritedFrom[key]; k != nil && !slices.Contains(inOtherUnits, key) {
-		out = append(out, setting{key, k.Default, kmsg.ConfigSourceDefaultConfig})
+		out = append(out, setting{name: key, value: k.Default, source: kmsg.ConfigSourceDefaultConfig})
 	} else if k, ok := brokerConfigs[key]; ok && !k.unset {
-		out = append(out, setting{key, k.value, kmsg.ConfigSourceDefaultConfig})
+		out = append(out, setting{name: key, value: k.value, source: kmsg.ConfigSourceDefaultConfig})
 	}
 	return out
 }
@@ -201,7 +202,7 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 // them. The first counts.
 func (c *cluster) topicSettings(t *topic, key string, b *broker) (out []setting) {
 	if v, ok := t.overrides[key]; ok {
-		out = append(out, setting{key, v, kmsg.ConfigSourceDynamicTopicConfig})
+		out = append(out, setting{name: key, value: v, source: kmsg.ConfigSourceDynamicTopicConfig})
 	}
 	if k := topicConfigs[key]; k != nil && k.Broker != "" {
 		out = append(out, c.brokerSettings(b, k.Broker)...)
@@ -215,27 +216,6 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 		return set[0].value, set[0].source
 	}
 	return topicConfigs[key].Default, kmsg.ConfigSourceDefaultConfig
-}
-
-// loadOtherKeys takes over the topic configs of a snapshot that is from another release of
-// Kafka, or from a vendor's brokers.
-func (c *cluster) loadOtherKeys(s *state.Snapshot) {
-	c.otherKeys = map[string]string{}
-	inheritance := state.NewInheritance(s)
-	add := func(key string) {
-		if topicConfigs[key] == nil {
-			inherited, _ := inheritance.Inherited(key)
-			c.otherKeys[key] = inherited.Value
-		}
-	}
-	for _, key := range s.TopicConfigKeys {
-		add(key)
-	}
-	for i := range s.Topics {
-		for key := range s.Topics[i].Config {
-			add(key)
-		}
-	}
 }
 
 // checkCombination returns the error for changes of a topic's overrides that do not fit

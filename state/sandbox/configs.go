@@ -13,14 +13,17 @@ import (
 	"ballast/state"
 )
 
-type configEntry = kmsg.DescribeConfigsResponseResourceConfig
+type (
+	configEntry  = kmsg.DescribeConfigsResponseResourceConfig
+	configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+)
 
 func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) {
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		out := &resp.Resources[i]
 		entries, err := c.configsOf(r.ResourceType, r.ResourceName, r.ConfigNames)
-		out.ErrorCode, out.ErrorMessage = wire(err)
+		out.ErrorCode, out.ErrorMessage = encodeError(err)
 		for _, e := range c.visible(r, entries) {
 			if r.ConfigNames == nil || slices.Contains(r.ConfigNames, e.Name) {
 				if !req.IncludeSynonyms {
@@ -37,8 +40,8 @@ func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.Descr
 func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []string) ([]configEntry, error) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		if wrong := invalidName(name); wrong != "" {
-			return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", wrong)
+		if problem := nameProblem(name); problem != "" {
+			return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
 		}
 		t := c.topics[name]
 		if t == nil {
@@ -88,7 +91,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 		out = append(out, e)
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.otherKeys)) {
-		byDefault := setting{key, c.otherKeys[key], kmsg.ConfigSourceDefaultConfig}
+		byDefault := setting{name: key, value: c.otherKeys[key], source: kmsg.ConfigSourceDefaultConfig}
 		out = append(out, entry(key, state.TypeString, append(c.topicSettings(t, key, c.broker), byDefault)))
 	}
 	return out
@@ -114,7 +117,8 @@ func (c *call) brokerEntries(keys []string) (out []configEntry) {
 // defaultEntries are the cluster-wide dynamic defaults.
 func (c *call) defaultEntries() (out []configEntry) {
 	for _, name := range slices.Sorted(maps.Keys(c.defaults)) {
-		out = append(out, brokerEntry(name, []setting{{name, c.defaults[name], kmsg.ConfigSourceDynamicDefaultBrokerConfig}}))
+		byDefault := setting{name: name, value: c.defaults[name], source: kmsg.ConfigSourceDynamicDefaultBrokerConfig}
+		out = append(out, brokerEntry(name, []setting{byDefault}))
 	}
 	return out
 }
@@ -122,7 +126,7 @@ func (c *call) defaultEntries() (out []configEntry) {
 func brokerEntry(name string, set []setting) configEntry {
 	kind := typeOf(name)
 	e := entry(name, kind, set)
-	e.ReadOnly = kind == "" || brokerConfigs[name].fixed
+	e.ReadOnly = kind == "" || brokerConfigs[name].readOnly
 	if kind == "" {
 		e.IsSensitive = true
 		e.Value = nil
@@ -138,7 +142,11 @@ func entry(name string, kind state.ConfigType, set []setting) configEntry {
 	e.Source = kmsg.ConfigSourceDefaultConfig
 	e.ConfigType, _ = kmsg.ParseConfigType(string(kind))
 	for _, s := range set {
-		e.ConfigSynonyms = append(e.ConfigSynonyms, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: s.name, Value: &s.value, Source: s.source})
+		e.ConfigSynonyms = append(e.ConfigSynonyms, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
+			Name:   s.name,
+			Value:  &s.value,
+			Source: s.source,
+		})
 	}
 	if len(set) > 0 {
 		e.Value = &set[0].value
@@ -150,12 +158,12 @@ func entry(name string, kind state.ConfigType, set []setting) configEntry {
 
 func alterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
 	for i := range req.Resources {
-		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = wire(c.alter(&req.Resources[i], req.ValidateOnly))
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = encodeError(c.alter(&req.Resources[i], req.ValidateOnly))
 	}
 }
 
 // alter changes one resource: everything that is asked for, or nothing.
-func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, dry bool) error {
+func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
 	if err := checkNames(r); err != nil {
 		return err
 	}
@@ -164,43 +172,52 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, dry bool) e
 		return err
 	}
 	next := map[string]*string{}
-	for _, x := range r.Configs {
-		kind := typeOf(x.Name)
-		base := values[x.Name]
-		if k := topicConfigs[x.Name]; t != nil && k != nil {
-			kind = k.Type
-			base, _ = c.topicValue(t, x.Name, nil)
-		}
-		value, err := altered(x, base, kind)
-		if err == nil && t != nil {
-			err = c.checkTopicConfig(x.Name, value)
-		} else if err == nil {
-			err = checkBrokerConfig(x.Name, value, r.ResourceName == "")
-		}
+	for _, change := range r.Configs {
+		value, err := c.checkedValue(r, t, change, values[change.Name])
 		if err != nil {
 			return err
 		}
-		next[x.Name] = value
+		next[change.Name] = value
 	}
 	if t != nil {
 		if err := c.checkCombination(t, next); err != nil {
 			return err
 		}
 	}
-	if dry {
+	if validateOnly {
 		return nil
 	}
 	for name, value := range next {
 		c.hide(r.ResourceType, r.ResourceName, name)
-		if delete(values, name); value != nil {
+		delete(values, name)
+		if value != nil {
 			values[name] = *value
 		}
 	}
 	if t != nil {
 		t.configsChanged(next)
 	}
-	c.dirty = true
+	c.ratesStale = true
 	return nil
+}
+
+// checkedValue returns the value of a config after a change, or nil if it is deleted. t is nil
+// if the resource is not a topic.
+func (c *call) checkedValue(r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, before string) (*string, error) {
+	kind := typeOf(change.Name)
+	if k := topicConfigs[change.Name]; t != nil && k != nil {
+		kind = k.Type
+		before, _ = c.topicValue(t, change.Name, nil) // a list can be appended to its inherited value
+	}
+	value, err := altered(change, before, kind)
+	switch {
+	case err != nil:
+		return nil, err
+	case t != nil:
+		return value, c.checkTopicConfig(change.Name, value)
+	}
+	forAllBrokers := r.ResourceName == ""
+	return value, checkBrokerConfig(change.Name, value, forAllBrokers)
 }
 
 // overridesOf returns the configs that are set on a resource itself, and its topic if it
@@ -221,7 +238,7 @@ func (c *call) overridesOf(r *kmsg.IncrementalAlterConfigsRequestResource) (*top
 	return nil, c.broker.dynamic, c.checkOwnID(r.ResourceName, "Unexpected broker id, expected %d, but received %s")
 }
 
-// configsChanged does what follows from new values.
+// configsChanged applies the side effects of new configs.
 func (t *topic) configsChanged(changed map[string]*string) {
 	t.readThrottles()
 	if _, ok := changed[state.MinISRConfig]; !ok {
@@ -237,13 +254,13 @@ func (t *topic) configsChanged(changed map[string]*string) {
 func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 	seen := map[string]bool{}
 	var null []string
-	for _, x := range r.Configs {
-		if seen[x.Name] {
+	for _, change := range r.Configs {
+		if seen[change.Name] {
 			return refuse(kerr.InvalidRequest, "Error due to duplicate config keys")
 		}
-		seen[x.Name] = true
-		if x.Value == nil && x.Op != kmsg.IncrementalAlterConfigOpDelete {
-			null = append(null, x.Name)
+		seen[change.Name] = true
+		if change.Value == nil && change.Op != kmsg.IncrementalAlterConfigOpDelete {
+			null = append(null, change.Name)
 		}
 	}
 	if len(null) > 0 {
@@ -253,30 +270,31 @@ func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 }
 
 // altered returns the value after an operation, nil for none.
-func altered(x kmsg.IncrementalAlterConfigsRequestResourceConfig, base string, kind state.ConfigType) (*string, error) {
-	switch x.Op {
+func altered(change configChange, base string, kind state.ConfigType) (*string, error) {
+	switch change.Op {
 	case kmsg.IncrementalAlterConfigOpDelete:
 		return nil, nil
 	case kmsg.IncrementalAlterConfigOpSet:
-		return x.Value, nil
+		return change.Value, nil
 	}
 	switch kind {
 	case "":
-		return nil, refuse(kerr.InvalidConfig, "Unknown config name: %s", x.Name)
+		return nil, refuse(kerr.InvalidConfig, "Unknown config name: %s", change.Name)
 	case state.TypeList:
 	default:
-		return nil, refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", x.Op, x.Name)
+		return nil, refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", change.Op, change.Name)
 	}
 	have := splitList(base)
-	given := splitList(*x.Value)
-	if x.Op == kmsg.IncrementalAlterConfigOpAppend {
+	given := splitList(*change.Value)
+	if change.Op == kmsg.IncrementalAlterConfigOpAppend {
 		have = append(have, slices.DeleteFunc(given, func(v string) bool { return slices.Contains(have, v) })...)
 	} else {
 		have = slices.DeleteFunc(have, func(v string) bool { return slices.Contains(given, v) })
 	}
 	value := strings.Join(have, ",")
 	if len(value) > state.MaxConfigBytes {
-		return nil, refuse(kerr.InvalidConfig, "The configuration value cannot be added because it exceeds the maximum value size of %d bytes.", state.MaxConfigBytes)
+		return nil, refuse(kerr.InvalidConfig,
+			"The configuration value cannot be added because it exceeds the maximum value size of %d bytes.", state.MaxConfigBytes)
 	}
 	return &value, nil
 }

@@ -14,39 +14,39 @@ import (
 // KillBroker kills a broker's process (SIGKILL): connections are cut at once,
 // and the cluster believes it alive until its session has expired.
 func (s *Sandbox) KillBroker(id state.BrokerID) error {
-	return s.end(id, func(c *cluster, b *broker) {
+	return s.endProcess(id, func(c *cluster, b *broker) {
 		if !b.fenced {
 			b.fenceAt = c.now.Add(c.SessionTimeout)
 		}
 	})
 }
 
-// StopBroker shuts a broker down in order (SIGTERM): its leaders move and its
+// StopBroker shuts a broker down cleanly (SIGTERM): its leaders move and its
 // replicas leave the ISR before it ends, so the cluster knows at once.
-func (s *Sandbox) StopBroker(id state.BrokerID) error { return s.end(id, (*cluster).fence) }
+func (s *Sandbox) StopBroker(id state.BrokerID) error { return s.endProcess(id, (*cluster).fence) }
 
-func (s *Sandbox) end(id state.BrokerID, farewell func(*cluster, *broker)) error {
-	c, done := s.lock()
-	defer done()
+func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, *broker)) error {
+	c, unlock := s.lock()
+	defer unlock()
 	b := c.byID[int32(id)]
 	if b == nil || !b.running {
 		return fmt.Errorf("broker %d is not running", id)
 	}
 	c.reportDisturbance(Disturbance{Liveness: true})
-	farewell(c, b)
+	notifyController(c, b)
 	b.running = false
 	b.joinAt = noEvent
-	c.dirty = true
+	c.ratesStale = true
 	b.listener.Close()
-	b.cut()
+	b.disconnect()
 	return nil
 }
 
 // RestartBroker starts a dead broker again, on its old port and with what its
 // log dirs hold: its replicas copy what they lack. It is in metadata 100 ms later.
 func (s *Sandbox) RestartBroker(id state.BrokerID) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	b := c.byID[int32(id)]
 	if b == nil || b.running {
 		return fmt.Errorf("broker %d is not dead", id)
@@ -65,7 +65,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	b.running = true
 	b.joinAt = c.now.Add(restartTime)
 	b.outdated = nil
-	c.dirty = true
+	c.ratesStale = true
 	s.serve(b, l)
 	return nil
 }
@@ -73,8 +73,8 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 // Fill adds bytes to a partition and its in-sync replicas. Consumers cannot read
 // them, but each 1,000 bytes count as one offset.
 func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	p := c.partition(topic, partition)
 	if p == nil {
 		return fmt.Errorf("no partition %s-%d", topic, partition)
@@ -85,30 +85,30 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	return nil
 }
 
-// Traffic lets producers add so many bytes per second to a partition from now
-// on; 0 ends it.
+// Traffic sets the rate at which producers write to a partition. 0 stops them.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	p := c.partition(topic, id)
 	if p == nil {
 		return fmt.Errorf("no partition %s-%d", topic, id)
 	}
 	c.growing = slices.DeleteFunc(c.growing, func(x *partition) bool { return x == p })
-	if p.traffic = float64(bytesPerSecond); bytesPerSecond > 0 {
+	p.traffic = float64(bytesPerSecond)
+	if bytesPerSecond > 0 {
 		c.growing = append(c.growing, p)
 	}
-	c.dirty = true
+	c.ratesStale = true
 	return nil
 }
 
 // The functions below act like another tool. They ignore faults and do not appear in
 // the log of requests.
 
-// ForeignReassignment submits a reassignment; no replicas at all cancel one.
+// ForeignReassignment submits a reassignment. Without replicas, it cancels one.
 func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ...state.BrokerID) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	p := c.partition(topic, partition)
 	if p == nil {
 		return refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, partition)
@@ -122,8 +122,8 @@ func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ..
 
 // ForeignDelete deletes a topic.
 func (s *Sandbox) ForeignDelete(topic string) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	t := c.topics[topic]
 	if t == nil {
 		return refuse(kerr.UnknownTopicOrPartition, "")
@@ -133,46 +133,46 @@ func (s *Sandbox) ForeignDelete(topic string) error {
 	return nil
 }
 
-// ForeignPartitions makes a topic have count partitions.
+// ForeignPartitions adds partitions to a topic until it has count.
 func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	c.reportDisturbance(Disturbance{Topic: topic})
 	r := kmsg.NewCreatePartitionsRequestTopic()
 	r.Topic = topic
 	r.Count = count
-	return s.callOn(c).addPartitions(&r, false)
+	return s.foreignCall(c).addPartitions(&r, false)
 }
 
 // ForeignConfig sets a config of a topic, a broker or all brokers; a nil value
 // deletes the override.
 func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *string) error {
-	c, done := s.lock()
-	defer done()
-	change := Disturbance{Config: key}
+	c, unlock := s.lock()
+	defer unlock()
+	disturbance := Disturbance{Config: key}
 	if r.Type == state.TopicResource {
-		change.Topic = r.Name
+		disturbance.Topic = r.Name
 	}
-	c.reportDisturbance(change)
+	c.reportDisturbance(disturbance)
 	x := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 	x.Name = key
 	x.Value = value
 	if value == nil {
 		x.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
-	on := s.callOn(c)
+	foreign := s.foreignCall(c)
 	for _, b := range c.brokers {
 		if r.Type == state.BrokerResource && itoa(b.id) == r.Name {
-			on.broker = b
+			foreign.broker = b
 		}
 	}
-	return on.alter(&kmsg.IncrementalAlterConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{x},
+	return foreign.alter(&kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name, Configs: []configChange{x},
 	}, false)
 }
 
-// callOn returns a call to any live broker.
-func (s *Sandbox) callOn(c *cluster) *call {
+// foreignCall returns a call to any live broker.
+func (s *Sandbox) foreignCall(c *cluster) *call {
 	at := slices.IndexFunc(c.brokers, func(b *broker) bool { return !b.fenced })
 	return &call{cluster: c, sandbox: s, broker: c.brokers[max(at, 0)]}
 }

@@ -17,7 +17,7 @@ type logDir struct {
 	usable   int64        // at the time that base was measured; -1 unknown
 	base     float64      // used at that time
 	used     float64      // bytes of replicas here
-	inflow   float64      // bytes per second of copies that arrive, as last shared out
+	inflow   float64      // bytes per second of copies that arrive, set by allocateBandwidth
 	replicas []*partition // by topic and id
 	offline  bool
 }
@@ -107,14 +107,14 @@ func (c *cluster) dropLog(p *partition, id int32) {
 	d.used -= float64(p.bytesAt(id))
 	d.replicas = slices.DeleteFunc(d.replicas, func(other *partition) bool { return other == p })
 	p.dirs = slices.DeleteFunc(p.dirs, func(other *logDir) bool { return other == d })
-	c.dirty = true
+	c.ratesStale = true
 }
 
 // failDir takes a log directory offline. The broker keeps running, even without any other.
 func (c *cluster) failDir(d *logDir) {
 	b := d.broker
 	d.offline = true
-	c.dirty = true
+	c.ratesStale = true
 	for _, f := range slices.Clone(b.futures) {
 		if f.to == d || b.dir(f.p) == d {
 			c.dropFuture(f)
@@ -123,8 +123,8 @@ func (c *cluster) failDir(d *logDir) {
 	c.eachPartitionOn(b.id, func(p *partition) {
 		if b.dir(p) == d {
 			c.leaveISR(p, b.id)
-			c.electAny(p)
-			c.complete(p)
+			c.ensureLeader(p)
+			c.completeMove(p)
 		}
 	})
 }
@@ -134,7 +134,7 @@ type future struct {
 	p     *partition
 	to    *logDir
 	bytes float64
-	rate  float64 // bytes per second by which it grows, as last shared out
+	rate  float64 // bytes per second by which it grows, set by allocateBandwidth
 }
 
 // missing returns the bytes that are left to copy.
@@ -158,7 +158,7 @@ func (c *cluster) dropFuture(f *future) {
 	b := f.to.broker
 	f.to.used -= f.bytes
 	b.futures = slices.DeleteFunc(b.futures, func(other *future) bool { return other == f })
-	c.dirty = true
+	c.ratesStale = true
 }
 
 // shareDirRate divides a broker's throttle for log directories among its future replicas.
@@ -188,58 +188,17 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 	}
 }
 
-// loadLog puts a replica of a snapshot into its log directory. If the snapshot does not say
-// which, an offline replica is in a failed one, and any other is where Kafka would put it.
-func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID) {
-	b := c.byID[int32(id)]
-	d := b.dirAt(from.LogDirs.On(id))
-	failed := slices.IndexFunc(b.dirs, func(d *logDir) bool { return d.offline })
-	switch {
-	case d != nil:
-	case failed >= 0 && slices.Contains(from.Offline, id):
-		d = b.dirs[failed]
-	default:
-		d = b.nextDir()
-	}
-	d.add(p)
-	if slices.Contains(from.Adding, id) && !slices.Contains(from.ISR, id) {
-		d.used += float64(min(from.Copied[id], p.size))
-	} else {
-		d.used += float64(p.size)
-	}
-	if to := b.dirAt(from.Future[id].Path); to != nil && to != d && !to.offline {
-		f := &future{p: p, to: to, bytes: float64(min(from.Future[id].Bytes, p.size))}
-		to.used += f.bytes
-		b.futures = append(b.futures, f)
-	}
-}
-
-// snapLogs adds what the brokers report about a partition's replicas.
-func (c *cluster) snapLogs(p *partition, to *state.Partition) {
-	for _, d := range p.dirs {
-		b := d.broker
-		if d.offline || !b.running || b.fenced {
-			continue
-		}
-		id := state.BrokerID(b.id)
-		to.AddReplica(state.ReplicaSize{Broker: id, Dir: d.path, Bytes: p.bytesAt(b.id)}, len(b.dirs))
-		if f := b.future(p); f != nil {
-			to.AddReplica(state.ReplicaSize{Broker: id, Dir: f.to.path, Bytes: int64(f.bytes), Future: true}, len(b.dirs))
-		}
-	}
-}
-
-// SetDisk makes a broker's first log directory have so many usable bytes now.
+// SetDisk is SetLogDir for a broker's first log directory.
 func (s *Sandbox) SetDisk(id state.BrokerID, usable int64) error { return s.SetLogDir(id, "", usable) }
 
-// SetLogDir makes a log directory have so many usable bytes now, as if other data had taken or
-// freed the space. An empty path is the broker's first.
+// SetLogDir sets the usable bytes of a log directory, as if other data had taken or freed
+// space. An empty path means the broker's first.
 func (s *Sandbox) SetLogDir(id state.BrokerID, path string, usable int64) error {
 	return s.onLogDir(id, path, func(c *cluster, d *logDir) {
 		d.usable = usable
 		d.base = d.used
 		d.total = max(d.total, usable+int64(d.used))
-		c.dirty = true
+		c.ratesStale = true
 	})
 }
 
@@ -249,8 +208,8 @@ func (s *Sandbox) FailLogDir(id state.BrokerID, path string) error {
 }
 
 func (s *Sandbox) onLogDir(id state.BrokerID, path string, change func(*cluster, *logDir)) error {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	b := c.byID[int32(id)]
 	if b == nil {
 		return fmt.Errorf("no broker %d", id)

@@ -16,26 +16,26 @@ const AnyKey int16 = -1
 
 // Fault makes requests fail. Several faults can affect the same request.
 type Fault struct {
-	Key     int16                   // of the requests that it meets, or AnyKey
-	Brokers []state.BrokerID        // that are asked; nil: any
+	Key     int16                   // of the requests that it affects, or AnyKey
+	Brokers []state.BrokerID        // that receive them; nil: any
 	Only    func(kmsg.Request) bool // which of these requests; nil: all
 	Times   int                     // how often; 0: until it is removed
 
-	Delay     time.Duration // the request is worked on so much later, by the cluster's clock
+	Delay     time.Duration // the request is handled this much later, by the cluster's clock
 	Code      int16         // every item of the answer has this error, and nothing is done
 	NoRequest bool          // the connection is cut before anything is done
 	NoAnswer  bool          // the connection is cut after it has been done
 	Unknown   bool          // the brokers do not know the request, like those of some managed services
-	Throttle  time.Duration // the answer says so much throttle time (a quota's)
+	Throttle  time.Duration // the throttle time in the answer, as with a quota
 
 	// Rewrite changes the answer, as a broker with a stale or partial view would. It must
 	// not change lists of metadata in place: the cluster shares them.
 	Rewrite func(kmsg.Response)
 
-	met int
+	hits int
 }
 
-// Order adds a fault and returns a function that removes it.
+// Order injects a fault, and returns a function that removes it.
 func (s *Sandbox) Order(f Fault) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,21 +52,21 @@ func (s *Sandbox) DropConnections(id state.BrokerID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if b := s.cluster.byID[int32(id)]; b != nil && b.running {
-		b.cut()
-		b.connected, b.cut = context.WithCancel(s.ctx)
+		b.disconnect()
+		b.connected, b.disconnect = context.WithCancel(s.ctx)
 	}
 }
 
 // matchFaults logs a request and returns what all faults together do to it.
 func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	s.log(c, broker, r)
 	for _, f := range s.faults {
 		if !f.matches(state.BrokerID(broker), r) {
 			continue
 		}
-		f.met++
+		f.hits++
 		effect.Delay += f.Delay
 		effect.Code = cmp.Or(f.Code, effect.Code)
 		effect.NoRequest = effect.NoRequest || f.NoRequest || f.Unknown
@@ -82,19 +82,19 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 func (f *Fault) matches(broker state.BrokerID, r received) bool {
 	rightKey := f.Key == r.key || f.Key == AnyKey
 	rightBroker := f.Brokers == nil || slices.Contains(f.Brokers, broker)
-	usedUp := f.Times > 0 && f.met >= f.Times
+	usedUp := f.Times > 0 && f.hits >= f.Times
 	return rightKey && rightBroker && !usedUp && (f.Only == nil || f.Only(r.request))
 }
 
-// unknown reports whether a fault makes brokers not know a request.
-func (s *Sandbox) unknown(key int16) bool {
+// isUnsupported reports whether a fault makes brokers not know a request.
+func (s *Sandbox) isUnsupported(key int16) bool {
 	return slices.ContainsFunc(s.faults, func(f *Fault) bool { return f.Key == key && f.Unknown })
 }
 
-// hiding is an order to hide writes of a config for a while.
+// hiding is one call of HideConfig.
 type hiding struct {
 	key   string
-	d     time.Duration
+	delay time.Duration
 	reads int
 }
 
@@ -114,19 +114,19 @@ type hiddenConfig struct {
 
 func (h *hiddenConfig) expired(now time.Time) bool { return h.reads <= 0 && !now.Before(h.until) }
 
-// HideConfig makes DescribeConfigs show new values of a config key late: after time d
-// and n reads. In Kafka this takes about 60 ms.
-func (s *Sandbox) HideConfig(key string, d time.Duration, n int) {
+// HideConfig makes DescribeConfigs show new values of a key late: after both the delay and the
+// number of reads. In Kafka the delay is about 60 ms.
+func (s *Sandbox) HideConfig(key string, delay time.Duration, reads int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hiding = append(s.hiding, hiding{key, d, n})
+	s.hiding = append(s.hiding, hiding{key: key, delay: delay, reads: reads})
 }
 
-// hide is called before a config changes. It keeps the old value, if HideConfig asked
-// for it and readers can see that.
+// hide is called before a config changes. If HideConfig applies to it, it saves the value that
+// readers see now.
 func (c *call) hide(kind kmsg.ConfigResourceType, name, key string) {
 	for _, h := range c.sandbox.hiding {
-		k := hiddenKey{kind, name, key}
+		k := hiddenKey{kind: kind, name: name, key: key}
 		if h.key != key {
 			continue
 		}
@@ -139,7 +139,7 @@ func (c *call) hide(kind kmsg.ConfigResourceType, name, key string) {
 				hidden.old = &entries[at]
 			}
 		}
-		hidden.until = c.now.Add(h.d)
+		hidden.until = c.now.Add(h.delay)
 		hidden.reads = h.reads
 	}
 }
@@ -181,10 +181,10 @@ func (s *Sandbox) StallMove(topic string, partition int32) { s.setStalled(topic,
 func (s *Sandbox) ResumeMove(topic string, partition int32) { s.setStalled(topic, partition, false) }
 
 func (s *Sandbox) setStalled(topic string, id int32, stalled bool) {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	if p := c.partition(topic, id); p != nil {
 		p.stalled = stalled
-		c.dirty = true
+		c.ratesStale = true
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// await waits until ready returns true, which it asks with the sandbox locked. It
-// returns with the sandbox locked, and false if that is closed.
+// await polls ready with the sandbox locked, and returns with it still locked. It returns
+// false if the sandbox is closed first.
 func (c *call) await(ready func() bool) bool {
 	for {
 		c.sandbox.mu.Lock()
@@ -32,36 +32,39 @@ func (c *call) awaitGroup(g *group, m *member, ready func() bool) bool {
 	m.waiting++
 	c.sandbox.mu.Unlock()
 	ok := c.await(func() bool {
-		g.expire(time.Now())
+		g.advance(time.Now())
 		return ready()
 	})
 	m.waiting--
-	m.seen = time.Now()
+	m.lastSeen = time.Now()
 	return ok
 }
 
 func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) {
-	_, done := c.sandbox.lock()
-	defer done()
+	_, unlock := c.sandbox.lock()
+	defer unlock()
 	resp.Generation = -1
 	resp.Protocol = new("")
-	g, code := c.coordinatedGroup(req.Group, true)
-	if resp.ErrorCode = code; code != 0 {
+	g, code := c.ensureGroup(req.Group)
+	resp.ErrorCode = code
+	if code != 0 {
 		return
 	}
-	m, code := c.memberOf(g, req)
+	m, code := c.joiningMember(g, req)
 	if m != nil {
 		resp.MemberID = m.id
 	}
-	if resp.ErrorCode = code; code != 0 {
+	resp.ErrorCode = code
+	if code != 0 {
 		return
 	}
-	if g.state != groupStable || m.id == g.leader || !m.hasProtocols(req.Protocols) { // it asks for something new
+	needsRebalance := g.state != groupStable || m.id == g.leader || !m.hasProtocols(req.Protocols)
+	if needsRebalance {
 		m.protocols = req.Protocols
 		if len(g.active()) == 1 {
 			g.protocolType = req.ProtocolType
 		}
-		g.prepare()
+		g.startRebalance()
 		m.joined = true
 		generation := g.generation
 		if !c.awaitGroup(g, m, func() bool { return g.generation > generation || g.member(m.id) != m }) {
@@ -72,14 +75,18 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 			return
 		}
 	}
-	m.seen = time.Now()
+	m.lastSeen = time.Now()
 	resp.Generation = g.generation
-	resp.ProtocolType = &g.protocolType
-	resp.Protocol = &g.protocol
+	resp.ProtocolType = new(g.protocolType)
+	resp.Protocol = new(g.protocol)
 	resp.LeaderID = g.leader
 	if m.id == g.leader {
 		for _, o := range g.active() {
-			resp.Members = append(resp.Members, kmsg.JoinGroupResponseMember{MemberID: o.id, InstanceID: o.instance, ProtocolMetadata: o.metadata(g.protocol)})
+			resp.Members = append(resp.Members, kmsg.JoinGroupResponseMember{
+				MemberID:         o.id,
+				InstanceID:       o.instance,
+				ProtocolMetadata: o.metadata(g.protocol),
+			})
 		}
 	}
 }
@@ -91,9 +98,9 @@ func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 	})
 }
 
-// memberOf returns the member that sent a request, or a new one if it has no id yet,
+// joiningMember returns the member that sent a request, or a new one if it has no id yet,
 // or an error code.
-func (c *call) memberOf(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
+func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
 	fits := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
 		return !slices.ContainsFunc(others, func(m *member) bool { return m.metadata(p.Name) == nil })
@@ -114,8 +121,13 @@ func (c *call) memberOf(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 		g.leave(func(m *member) bool { return m.instance != nil && *m.instance == *req.InstanceID })
 	}
 	m := &member{
-		id: g.newID(c.client), instance: req.InstanceID, client: c.client, host: "/" + c.host, seen: time.Now(),
-		session: time.Duration(req.SessionTimeoutMillis) * time.Millisecond, rebalance: time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
+		id:               g.newID(c.client),
+		instance:         req.InstanceID,
+		client:           c.client,
+		host:             "/" + c.host,
+		lastSeen:         time.Now(),
+		sessionTimeout:   time.Duration(req.SessionTimeoutMillis) * time.Millisecond,
+		rebalanceTimeout: time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 	}
 	g.members = append(g.members, m)
 	if req.Version >= 4 && req.InstanceID == nil {
@@ -126,10 +138,11 @@ func (c *call) memberOf(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 }
 
 func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) {
-	_, done := c.sandbox.lock()
-	defer done()
-	g, m, code := c.memberIn(req.Group, req.MemberID, req.Generation)
-	if resp.ErrorCode = code; code != 0 {
+	_, unlock := c.sandbox.lock()
+	defer unlock()
+	g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
+	resp.ErrorCode = code
+	if code != 0 {
 		return
 	}
 	if g.state == groupCompleting && m.id == g.leader {
@@ -149,16 +162,16 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 	case g.state != groupStable || g.generation != req.Generation:
 		resp.ErrorCode = kerr.RebalanceInProgress.Code
 	default:
-		resp.ProtocolType = &g.protocolType
-		resp.Protocol = &g.protocol
+		resp.ProtocolType = new(g.protocolType)
+		resp.Protocol = new(g.protocol)
 		resp.MemberAssignment = m.assigned
 	}
 }
 
-// memberIn returns a member of the current generation, or an error code. While the
-// group rebalances that is 27.
-func (c *call) memberIn(name, id string, generation int32) (*group, *member, int16) {
-	g, code := c.coordinatedGroup(name, false)
+// currentMember returns a member of the current generation, or an error code. While the
+// group rebalances the code is REBALANCE_IN_PROGRESS.
+func (c *call) currentMember(name, id string, generation int32) (*group, *member, int16) {
+	g, code := c.coordinatedGroup(name)
 	if code != 0 {
 		return nil, nil, code
 	}
@@ -169,7 +182,7 @@ func (c *call) memberIn(name, id string, generation int32) (*group, *member, int
 	case generation != g.generation:
 		return g, nil, kerr.IllegalGeneration.Code
 	}
-	m.seen = time.Now()
+	m.lastSeen = time.Now()
 	if g.state == groupPreparing {
 		return g, m, kerr.RebalanceInProgress.Code
 	}
@@ -177,12 +190,13 @@ func (c *call) memberIn(name, id string, generation int32) (*group, *member, int
 }
 
 func heartbeat(c *call, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) {
-	_, _, resp.ErrorCode = c.memberIn(req.Group, req.MemberID, req.Generation)
+	_, _, resp.ErrorCode = c.currentMember(req.Group, req.MemberID, req.Generation)
 }
 
 func leaveGroup(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
-	g, code := c.coordinatedGroup(req.Group, false)
-	if resp.ErrorCode = code; code == 0 && !g.leave(func(m *member) bool { return m.id == req.MemberID }) {
+	g, code := c.coordinatedGroup(req.Group)
+	resp.ErrorCode = code
+	if code == 0 && !g.leave(func(m *member) bool { return m.id == req.MemberID }) {
 		resp.ErrorCode = kerr.UnknownMemberID.Code
 	}
 }

@@ -26,32 +26,32 @@ const (
 // group is a classic consumer group. Its timers are looked at whenever a
 // request of the group comes or waits; they run by the wall clock.
 type group struct {
-	name         string
-	state        string
-	generation   int32
-	protocolType string
-	protocol     string
-	leader       string
-	members      []*member // in the order in which they joined
-	offsets      map[state.TopicPartition]offset
-	rebalanceBy  time.Time
-	made         int
-	keepsUp      bool // it has no members, but its offsets are always the latest
+	name              string
+	state             string
+	generation        int32
+	protocolType      string
+	protocol          string
+	leader            string
+	members           []*member // in the order in which they joined
+	offsets           map[state.TopicPartition]offset
+	rebalanceDeadline time.Time
+	idsIssued         int
+	keepsUp           bool // it has no members, but its offsets are always the latest
 }
 
 type member struct {
-	id        string
-	instance  *string
-	client    string
-	host      string
-	session   time.Duration
-	rebalance time.Duration
-	protocols []kmsg.JoinGroupRequestProtocol
-	assigned  []byte
-	seen      time.Time
-	joined    bool // has joined the rebalance under way
-	waiting   int  // requests that wait: a member that waits does not expire
-	pending   bool // has been given an id and has not come back with it
+	id               string
+	instance         *string
+	client           string
+	host             string
+	sessionTimeout   time.Duration
+	rebalanceTimeout time.Duration
+	protocols        []kmsg.JoinGroupRequestProtocol
+	assigned         []byte
+	lastSeen         time.Time
+	joined           bool // has joined the rebalance under way
+	waiting          int  // requests that wait: a member that waits does not expire
+	pending          bool // has been given an id and has not come back with it
 }
 
 type offset struct {
@@ -72,9 +72,9 @@ func (c *cluster) coordinator(name string) *broker {
 	return live[int(h.Sum32()%uint32(len(live)))]
 }
 
-// coordinatedGroup returns a group that this broker coordinates, or an error code. A missing
-// group is Dead, unless create is set.
-func (c *call) coordinatedGroup(name string, create bool) (*group, int16) {
+// coordinatedGroup returns a group that this broker coordinates, or an error code. A group
+// that does not exist is Dead.
+func (c *call) coordinatedGroup(name string) (*group, int16) {
 	switch {
 	case name == "":
 		return nil, kerr.InvalidGroupID.Code
@@ -84,13 +84,19 @@ func (c *call) coordinatedGroup(name string, create bool) (*group, int16) {
 	g := c.sandbox.groups[name]
 	if g == nil {
 		g = &group{name: name, state: groupDead, offsets: map[state.TopicPartition]offset{}}
-		if create {
-			g.state = groupEmpty
-			c.sandbox.groups[name] = g
-		}
 	}
-	g.expire(time.Now())
+	g.advance(time.Now())
 	return g, 0
+}
+
+// ensureGroup is coordinatedGroup, but creates a group that does not exist.
+func (c *call) ensureGroup(name string) (*group, int16) {
+	g, code := c.coordinatedGroup(name)
+	if code == 0 && g.state == groupDead {
+		g.state = groupEmpty
+		c.sandbox.groups[name] = g
+	}
+	return g, code
 }
 
 func (g *group) member(id string) *member {
@@ -104,20 +110,18 @@ func (g *group) member(id string) *member {
 
 // newID makes a member's id as Kafka does: the client's id and something unique.
 func (g *group) newID(client string) string {
-	g.made++
+	g.idsIssued++
 	h := fnv.New128a()
-	fmt.Fprintf(h, "%s %d %d", g.name, g.made, time.Now().UnixNano())
+	fmt.Fprintf(h, "%s %d %d", g.name, g.idsIssued, time.Now().UnixNano())
 	return fmt.Sprintf("%s-%x", client, h.Sum(nil))
 }
 
-// expire removes members whose session is over and, when a rebalance has
-// lasted as long as it may, those that have not joined it. It ends the first half
-// of a rebalance once every member has joined: a new generation, its protocol,
-// its leader.
-func (g *group) expire(now time.Time) {
-	late := g.state == groupPreparing && now.After(g.rebalanceBy)
+// advance removes members whose session has expired, or that have missed a rebalance. Once all
+// others have joined, it starts the next generation.
+func (g *group) advance(now time.Time) {
+	late := g.state == groupPreparing && now.After(g.rebalanceDeadline)
 	g.leave(func(m *member) bool {
-		sessionExpired := m.waiting == 0 && now.Sub(m.seen) > m.session
+		sessionExpired := m.waiting == 0 && now.Sub(m.lastSeen) > m.sessionTimeout
 		missedRebalance := late && !m.joined && !m.pending
 		return sessionExpired || missedRebalance
 	})
@@ -132,27 +136,27 @@ func (g *group) expire(now time.Time) {
 		g.leader = all[0].id
 	}
 	for _, m := range all {
-		m.seen = now
+		m.lastSeen = now
 	}
 }
 
 // leave takes members out, and makes the others join again. It reports whether there
 // were any.
 func (g *group) leave(who func(*member) bool) bool {
-	gone := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !who(m) })
-	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(gone, m) })
-	if slices.ContainsFunc(gone, func(m *member) bool { return !m.pending }) {
-		g.prepare()
+	leaving := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !who(m) })
+	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
+	if slices.ContainsFunc(leaving, func(m *member) bool { return !m.pending }) {
+		g.startRebalance()
 	}
-	return len(gone) > 0
+	return len(leaving) > 0
 }
 
 func (g *group) active() []*member {
 	return slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return m.pending })
 }
 
-// prepare starts a rebalance, unless one is running or the group is empty.
-func (g *group) prepare() {
+// startRebalance starts a rebalance, unless one is running or the group is empty.
+func (g *group) startRebalance() {
 	if len(g.active()) == 0 {
 		g.state = groupEmpty
 		g.leader = ""
@@ -167,10 +171,10 @@ func (g *group) prepare() {
 	for _, m := range g.members {
 		m.joined = false
 		m.assigned = nil
-		longest = max(longest, m.rebalance)
+		longest = max(longest, m.rebalanceTimeout)
 	}
 	g.state = groupPreparing
-	g.rebalanceBy = time.Now().Add(longest)
+	g.rebalanceDeadline = time.Now().Add(longest)
 }
 
 // selectProtocol returns the protocol that all members support and most of them prefer.
@@ -206,14 +210,15 @@ func (m *member) metadata(protocol string) []byte {
 func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
-		g, code := c.coordinatedGroup(out.Group, false)
-		if out.ErrorCode = code; code != 0 {
+		g, code := c.coordinatedGroup(out.Group)
+		out.ErrorCode = code
+		if code != 0 {
 			continue
 		}
 		out.State = g.state
 		out.ProtocolType = g.protocolType
 		if g.state == groupDead && req.Version >= 6 {
-			out.ErrorCode, out.ErrorMessage = wire(noGroup(g.name))
+			out.ErrorCode, out.ErrorMessage = encodeError(noGroup(g.name))
 		}
 		if g.state == groupStable {
 			out.Protocol = g.protocol
@@ -234,12 +239,18 @@ func noGroup(name string) error {
 }
 
 func listGroups(c *call, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) {
-	wanted := func(filter []string, value string) bool { // in any case
+	wanted := func(filter []string, value string) bool {
 		return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, value) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.sandbox.groups)) {
-		if g := c.sandbox.groups[name]; c.coordinator(name) == c.broker && wanted(req.StatesFilter, g.state) && wanted(req.TypesFilter, "classic") {
-			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{Group: name, ProtocolType: g.protocolType, GroupState: g.state, GroupType: "classic"})
+		g := c.sandbox.groups[name]
+		if c.coordinator(name) == c.broker && wanted(req.StatesFilter, g.state) && wanted(req.TypesFilter, "classic") {
+			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{
+				Group:        name,
+				ProtocolType: g.protocolType,
+				GroupState:   g.state,
+				GroupType:    "classic",
+			})
 		}
 	}
 }
@@ -247,7 +258,7 @@ func listGroups(c *call, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsRespo
 func deleteGroups(c *call, _ *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
-		g, code := c.coordinatedGroup(out.Group, false)
+		g, code := c.coordinatedGroup(out.Group)
 		switch {
 		case code != 0:
 			out.ErrorCode = code
@@ -266,8 +277,9 @@ func deleteGroups(c *call, _ *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsR
 func describeConsumerGroups(c *call, _ *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
-		if _, out.ErrorCode = c.coordinatedGroup(out.Group, false); out.ErrorCode == 0 {
-			out.ErrorCode, out.ErrorMessage = wire(noGroup(out.Group))
+		_, out.ErrorCode = c.coordinatedGroup(out.Group)
+		if out.ErrorCode == 0 {
+			out.ErrorCode, out.ErrorMessage = encodeError(noGroup(out.Group))
 		}
 	}
 }

@@ -6,18 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
 )
 
-// follow adds a follower for each replica that is out of sync and removes all others.
+// updateFollowers adds a follower for each replica that is out of sync and removes all others.
 // New ones start with the given number of bytes.
-func (c *cluster) follow(p *partition, bytes float64) {
-	kept := p.behind[:0:0]
-	for _, f := range p.behind {
+func (c *cluster) updateFollowers(p *partition, bytes float64) {
+	kept := p.followers[:0:0]
+	for _, f := range p.followers {
 		if slices.Contains(p.replicas, f.broker) && !slices.Contains(p.isr, f.broker) {
 			kept = append(kept, f)
 		} else {
 			f.removed = true
-			c.dirty = true
+			c.ratesStale = true
 		}
 	}
 	for _, id := range p.replicas {
@@ -27,9 +29,9 @@ func (c *cluster) follow(p *partition, bytes float64) {
 		f := &follower{p: p, broker: id, bytes: bytes, startAt: c.now.Add(c.CopyDelay), visibleAt: c.now.Add(logDelay)}
 		kept = append(kept, f)
 		c.lagging = append(c.lagging, f)
-		c.dirty = true
+		c.ratesStale = true
 	}
-	p.behind = kept
+	p.followers = kept
 }
 
 // joinISR adds a follower that has caught up to the ISR.
@@ -39,13 +41,13 @@ func (c *cluster) joinISR(f *follower) {
 	if !c.canCopy(f) {
 		f.caughtUp = false
 		f.bytes = float64(p.size)
-		c.dirty = true
+		c.ratesStale = true
 		return
 	}
 	p.isr = with(p.isr, f.broker)
 	c.clearELR(p)
-	c.follow(p, 0)
-	c.complete(p)
+	c.updateFollowers(p, 0)
+	c.completeMove(p)
 }
 
 // clearELR forgets eligible leaders once the ISR is large enough (KIP-966).
@@ -57,22 +59,17 @@ func (c *cluster) clearELR(p *partition) {
 	}
 }
 
-// capsMinISR reports whether the cluster caps min.insync.replicas, as Kafka does since 3.7.
-func (c *cluster) capsMinISR() bool {
-	return c.Snapshot.MinISRCapped == nil || *c.Snapshot.MinISRCapped
-}
-
 // effectiveMinISR returns how many replicas must be in sync for a write with acks=all.
 // Replicas that are being added count towards the cap (Partition.effectiveMinIsr).
 func (c *cluster) effectiveMinISR(p *partition) int {
-	if c.capsMinISR() {
+	if c.Snapshot.CapsMinISR() {
 		return min(c.minISR(p.topic), len(p.replicas))
 	}
 	return c.minISR(p.topic)
 }
 
 func (c *cluster) minISR(t *topic) int {
-	v, _ := c.topicValue(t, "min.insync.replicas", nil)
+	v, _ := c.topicValue(t, state.MinISRConfig, nil)
 	n, err := strconv.Atoi(v)
 	if err != nil {
 		return 1
@@ -90,12 +87,12 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	p.elr = with(without(p.elr, []int32{id}), id)
 	p.isr = without(p.isr, []int32{id})
 	c.clearELR(p)
-	c.follow(p, float64(p.size))
+	c.updateFollowers(p, float64(p.size))
 }
 
-// electAny keeps a valid leader. Otherwise it elects the first replica that is alive
+// ensureLeader keeps a valid leader. Otherwise it elects the first replica that is alive
 // and in sync, or an eligible leader replica, or none.
-func (c *cluster) electAny(p *partition) {
+func (c *cluster) ensureLeader(p *partition) {
 	if p.leader >= 0 && slices.Contains(p.isr, p.leader) && c.usable(p, p.leader) {
 		return
 	}
@@ -136,7 +133,7 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 	p.size = size
 	p.isr = []int32{id}
 	c.clearELR(p)
-	c.follow(p, float64(size))
+	c.updateFollowers(p, float64(size))
 }
 
 func (c *cluster) setLeader(p *partition, id int32) {
@@ -144,7 +141,7 @@ func (c *cluster) setLeader(p *partition, id int32) {
 		c.saveView(p)
 		p.leader = id
 		p.epoch++
-		c.dirty = true
+		c.ratesStale = true
 	}
 }
 
@@ -155,11 +152,11 @@ func (c *cluster) fence(b *broker) {
 		return
 	}
 	b.fenced = true
-	c.dirty = true
+	c.ratesStale = true
 	c.eachPartitionOn(b.id, func(p *partition) {
 		c.leaveISR(p, b.id)
-		c.electAny(p)
-		c.complete(p)
+		c.ensureLeader(p)
+		c.completeMove(p)
 	})
 	if c.controller == b.id {
 		c.pickController()
@@ -170,11 +167,11 @@ func (c *cluster) fence(b *broker) {
 func (c *cluster) unfence(b *broker) {
 	b.joinAt = noEvent
 	b.fenced = false
-	c.dirty = true
+	c.ratesStale = true
 	c.eachPartitionOn(b.id, func(p *partition) {
 		if p.leader < 0 {
-			c.electAny(p)
-			c.complete(p)
+			c.ensureLeader(p)
+			c.completeMove(p)
 		}
 	})
 	c.pickController()
@@ -207,8 +204,8 @@ func (c *cluster) eachPartitionOn(id int32, f func(*partition)) {
 
 // The types of election.
 const (
-	preferred = 0
-	unclean   = 1
+	preferredElection = 0
+	uncleanElection   = 1
 )
 
 func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
@@ -223,14 +220,14 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 		}
 		*resp = *answerTo(req, 0).(*kmsg.ElectLeadersResponse)
 	}
-	if req.ElectionType != preferred && req.ElectionType != unclean {
+	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
 		resp.ErrorCode = kerr.InvalidRequest.Code
 	}
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			p.ErrorCode, p.ErrorMessage = wire(c.elect(t.Topic, p.Partition, req.ElectionType))
+			p.ErrorCode, p.ErrorMessage = encodeError(c.elect(t.Topic, p.Partition, req.ElectionType))
 		}
 		if all {
 			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool {
@@ -242,7 +239,7 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 }
 
 func (c *cluster) elect(name string, id int32, kind int8) error {
-	if kind != preferred && kind != unclean {
+	if kind != preferredElection && kind != uncleanElection {
 		return refuse(kerr.InvalidRequest, "Unknown election type %d", kind)
 	}
 	if c.topics[name] == nil {
@@ -252,7 +249,7 @@ func (c *cluster) elect(name string, id int32, kind int8) error {
 	if p == nil {
 		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, id)
 	}
-	if kind == unclean {
+	if kind == uncleanElection {
 		return c.electUnclean(p)
 	}
 	first := p.replicas[0]
@@ -280,7 +277,7 @@ func (c *cluster) electUnclean(p *partition) error {
 		if c.usable(p, id) {
 			c.electOutsideISR(p, id)
 			c.setLeader(p, id)
-			c.complete(p)
+			c.completeMove(p)
 			return nil
 		}
 	}

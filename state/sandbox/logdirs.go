@@ -93,14 +93,21 @@ func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.Alte
 
 // answerLogDirs answers each item of a request with a code. The request lists them by log
 // directory, and the answer by topic.
-func answerLogDirs(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse, code func(state.TopicPartition, string) int16) {
+func answerLogDirs(
+	req *kmsg.AlterReplicaLogDirsRequest,
+	resp *kmsg.AlterReplicaLogDirsResponse,
+	code func(state.TopicPartition, string) int16,
+) {
 	resp.Topics = nil
 	for _, dir := range req.Dirs {
 		for _, t := range dir.Topics {
 			out := kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic}
 			for _, id := range t.Partitions {
 				tp := state.TopicPartition{Topic: t.Topic, Partition: id}
-				out.Partitions = append(out.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: id, ErrorCode: code(tp, dir.Dir)})
+				out.Partitions = append(out.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{
+					Partition: id,
+					ErrorCode: code(tp, dir.Dir),
+				})
 			}
 			resp.Topics = append(resp.Topics, out)
 		}
@@ -136,7 +143,7 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	c.dropFuture(f)
 	if b.dir(p) != to {
 		b.futures = append(b.futures, &future{p: p, to: to})
-		c.dirty = true
+		c.ratesStale = true
 	}
 	return 0
 }

@@ -1,9 +1,7 @@
 package sandbox
 
 import (
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +14,8 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
-		if old.left--; old.left == 0 {
+		old.left--
+		if old.left == 0 {
 			c.broker.outdated = nil
 		}
 		return
@@ -36,10 +35,11 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
 		t := c.topicIDs[out.TopicID]
-		if out.ErrorCode = kerr.UnknownTopicID.Code; out.Topic != nil {
+		out.ErrorCode = kerr.UnknownTopicID.Code
+		if out.Topic != nil {
 			t = c.topics[*out.Topic]
 			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			if invalidName(*out.Topic) != "" {
+			if nameProblem(*out.Topic) != "" {
 				out.ErrorCode = kerr.InvalidTopicException.Code
 			}
 		}
@@ -71,89 +71,6 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	}
 }
 
-// outdatedMetadata is what a broker that is cut off answers.
-type outdatedMetadata struct {
-	answer kmsg.MetadataResponse // about all topics
-	left   int                   // answers; 0: any number
-}
-
-// answerTo fills in an answer about all topics, or about those that it lists.
-func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
-	version := resp.Version
-	wanted := resp.Topics
-	*resp = old.answer
-	resp.Version = version
-	if all {
-		return
-	}
-	resp.Topics = wanted
-	for i := range wanted {
-		wanted[i].ErrorCode = kerr.UnknownTopicOrPartition.Code
-		for _, t := range old.answer.Topics {
-			sameName := wanted[i].Topic != nil && *t.Topic == *wanted[i].Topic
-			sameID := wanted[i].Topic == nil && t.TopicID == wanted[i].TopicID
-			if sameName || sameID {
-				wanted[i] = t
-			}
-		}
-	}
-}
-
-// CutOff freezes the metadata that a broker returns, as if it had lost its connection
-// to the controller, for its next n responses, or for good if n is 0.
-func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
-	c, done := s.lock()
-	defer done()
-	b := c.byID[int32(id)]
-	if b == nil {
-		return fmt.Errorf("sandbox: unknown broker %d", id)
-	}
-	old := &outdatedMetadata{answer: kmsg.NewMetadataResponse(), left: n}
-	metadata(&call{cluster: c, sandbox: s, broker: b}, &kmsg.MetadataRequest{Version: 1}, &old.answer)
-	b.outdated = old
-	return nil
-}
-
-// Reconnect ends CutOff.
-func (s *Sandbox) Reconnect(id state.BrokerID) {
-	c, done := s.lock()
-	defer done()
-	c.byID[int32(id)].outdated = nil
-}
-
-// view is a partition as a broker's metadata shows it.
-type view struct {
-	leader, epoch      int32
-	replicas, isr, elr []int32
-}
-
-func (p *partition) view() view { return view{p.leader, p.epoch, p.replicas, p.isr, p.elr} }
-
-// past is a partition before a change that metadata does not show yet.
-type past struct {
-	view
-	until time.Time
-}
-
-// laggingView returns a partition as metadata shows it, MetadataLag ago.
-func (c *cluster) laggingView(p *partition) view {
-	for len(p.past) > 0 && !c.now.Before(p.past[0].until) {
-		p.past = p.past[1:]
-	}
-	if len(p.past) > 0 {
-		return p.past[0].view
-	}
-	return p.view()
-}
-
-// saveView keeps the present view of a partition for MetadataLag. Call it before a change.
-func (c *cluster) saveView(p *partition) {
-	until := c.now.Add(c.MetadataLag)
-	if c.MetadataLag > 0 && (len(p.past) == 0 || p.past[len(p.past)-1].until.Before(until)) {
-		p.past = append(p.past, past{p.view(), until})
-	}
-}
-
 // offline returns those of the replicas that are on brokers that are not
 // alive, or on a log directory that has failed.
 func (c *cluster) offline(p *partition, replicas []int32) []int32 {
@@ -179,7 +96,8 @@ func (b *broker) rackPtr() *string {
 }
 
 func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
-	if resp.EndpointType != 1 {
+	const brokerEndpoint = 1 // KIP-919
+	if resp.EndpointType != brokerEndpoint {
 		resp.ErrorCode = kerr.MismatchedEndpointType.Code
 		resp.ErrorMessage = new("The given endpoint type is not served here.")
 		return
@@ -188,7 +106,13 @@ func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.Descr
 	resp.ControllerID = c.controller
 	for _, b := range c.brokers {
 		if !b.fenced || req.IncludeFencedBrokers {
-			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: b.id, Host: b.host, Port: b.port, Rack: b.rackPtr(), IsFenced: b.fenced})
+			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{
+				NodeID:   b.id,
+				Host:     b.host,
+				Port:     b.port,
+				Rack:     b.rackPtr(),
+				IsFenced: b.fenced,
+			})
 		}
 	}
 }
@@ -247,8 +171,14 @@ func describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest, 
 func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsResponseTopicPartition {
 	v := c.laggingView(p)
 	out := kmsg.DescribeTopicPartitionsResponseTopicPartition{
-		Partition: p.id, LeaderID: v.leader, LeaderEpoch: v.epoch, Replicas: v.replicas, ISR: v.isr, OfflineReplicas: c.offline(p, v.replicas),
-		EligibleLeaderReplicas: state.NotNil(v.elr), LastKnownELR: []int32{},
+		Partition:              p.id,
+		LeaderID:               v.leader,
+		LeaderEpoch:            v.epoch,
+		Replicas:               v.replicas,
+		ISR:                    v.isr,
+		OfflineReplicas:        c.offline(p, v.replicas),
+		EligibleLeaderReplicas: state.NotNil(v.elr),
+		LastKnownELR:           []int32{},
 	}
 	if v.leader < 0 {
 		out.ErrorCode = kerr.LeaderNotAvailable.Code
@@ -268,7 +198,11 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 		voters = []int32{separateController}
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: c.now.UnixMilli(), LastCaughtUpTimestamp: c.now.UnixMilli()}
+		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+			ReplicaID:             id,
+			LastFetchTimestamp:    c.now.UnixMilli(),
+			LastCaughtUpTimestamp: c.now.UnixMilli(),
+		}
 	}
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
@@ -300,7 +234,8 @@ func describeQuotas(_ *call, _ *kmsg.DescribeClientQuotasRequest, resp *kmsg.Des
 func describeScram(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
 	for _, u := range req.Users {
 		r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: u.Name}
-		r.ErrorCode, r.ErrorMessage = wire(refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", u.Name))
+		r.ErrorCode, r.ErrorMessage = encodeError(refuse(kerr.ResourceNotFound,
+			"Attempt to describe a user credential that does not exist: %s", u.Name))
 		resp.Results = append(resp.Results, r)
 	}
 }
@@ -308,7 +243,8 @@ func describeScram(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp 
 func listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) {
 	add := func(kind kmsg.ConfigResourceType, name string) {
 		if req.Version >= 1 && (len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, int8(kind))) {
-			resp.ConfigResources = append(resp.ConfigResources, kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)})
+			resource := kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)}
+			resp.ConfigResources = append(resp.ConfigResources, resource)
 		}
 	}
 	for _, name := range c.names {

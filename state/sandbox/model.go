@@ -33,9 +33,9 @@ type broker struct {
 	static     map[string]string                // STATIC_BROKER_CONFIG beyond the cluster's
 	outdated   *outdatedMetadata                // nil: not cut off
 
-	listener  net.Listener
-	connected context.Context // ends when all connections are cut
-	cut       context.CancelFunc
+	listener   net.Listener
+	connected  context.Context // ends when all connections are cut
+	disconnect context.CancelFunc
 
 	// Its copies share its network and its replication throttles.
 	sending, receiving, asLeader, asFollower limit
@@ -45,40 +45,39 @@ func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)
 
 // topic is a topic with its overrides.
 type topic struct {
-	name         string
-	id           [16]byte
-	number       int // of the topics that were created
-	internal     bool
-	partitions   []*partition
-	overrides    map[string]string
-	denied       bool // DescribeConfigs is not authorised
-	leaderSide   throttled
-	followerSide throttled
+	name              string
+	id                [16]byte
+	internal          bool
+	partitions        []*partition
+	overrides         map[string]string
+	denied            bool // DescribeConfigs is not authorised
+	leaderThrottled   throttledReplicas
+	followerThrottled throttledReplicas
 }
 
 // partition is a partition as the controller has it, and its log. The slices
 // of ids are never changed in place: answers that are still being written
 // share them.
 type partition struct {
-	topic    *topic
-	id       int32
-	replicas []int32
-	isr      []int32
-	elr      []int32
-	adding   []int32
-	removing []int32
-	leader   int32
-	epoch    int32
-	dirs     []*logDir   // of the replicas, in any order
-	behind   []*follower // replicas that are not in sync, of any liveness
-	stalled  bool
-	log      log
-	size     int64   // bytes of an in-sync replica
-	traffic  float64 // bytes per second that producers add
-	grown    float64 // of traffic, not yet in size
-	turnover float64 // bytes per second that producers add and retention deletes, see traffic.go
-	turnedAt time.Time
-	past     []past // what metadata still shows, see Options.MetadataLag
+	topic     *topic
+	id        int32
+	replicas  []int32
+	isr       []int32
+	elr       []int32
+	adding    []int32
+	removing  []int32
+	leader    int32
+	epoch     int32
+	dirs      []*logDir   // of the replicas, in any order
+	followers []*follower // replicas that are not in sync, also on dead brokers
+	stalled   bool
+	log       log
+	size      int64     // bytes of an in-sync replica
+	traffic   float64   // bytes per second that producers add
+	grown     float64   // a fraction of a byte of traffic that is not in size yet
+	turnover  float64   // bytes per second that producers add and retention deletes, see traffic.go
+	turnedAt  time.Time // up to which the offsets include turnover
+	past      []past    // what metadata still shows, see Options.MetadataLag
 }
 
 // follower is a replica that is out of sync and copies if it can.
@@ -88,7 +87,7 @@ type follower struct {
 	bytes     float64 // what it has, unless caughtUp
 	caughtUp  bool    // it has all bytes, and joins the ISR at joinAt
 	joinAt    time.Time
-	rate      float64   // bytes per second, as last shared out
+	rate      float64   // bytes per second, set by allocateBandwidth
 	limits    []*limit  // that it shares with other copies
 	startAt   time.Time // when it can start to copy
 	visibleAt time.Time // when DescribeLogDirs first shows it
@@ -106,7 +105,7 @@ func (p *partition) compare(other *partition) int {
 }
 
 func (p *partition) follower(id int32) *follower {
-	for _, f := range p.behind {
+	for _, f := range p.followers {
 		if f.broker == id {
 			return f
 		}
@@ -122,7 +121,7 @@ func (p *partition) bytesAt(id int32) int64 {
 	return p.size
 }
 
-// without returns list less the ids of drop, in order, never nil.
+// without returns the ids of list that are not in drop, in order. It is never nil.
 func without(list, drop []int32) []int32 {
 	out := make([]int32, 0, len(list))
 	for _, x := range list {
@@ -135,6 +134,9 @@ func without(list, drop []int32) []int32 {
 
 // with returns list with id at its end.
 func with(list []int32, id int32) []int32 { return append(slices.Clip(list), id) }
+
+// intersect returns the ids of list that are also in other, in order.
+func intersect(list, other []int32) []int32 { return without(list, without(list, other)) }
 
 func containsAll(list, want []int32) bool { return len(without(want, list)) == 0 }
 
@@ -156,7 +158,7 @@ type cluster struct {
 	growing     []*partition      // partitions with traffic
 	steady      []*partition      // partitions with turnover
 	now         time.Time
-	dirty       bool // rates must be recalculated
+	ratesStale  bool // rates must be recalculated
 	created     int  // topics so far
 	controller  int32
 	storedBytes int64 // bytes of batches in memory
@@ -178,7 +180,8 @@ func (c *cluster) live() []*broker {
 }
 
 func (c *cluster) addTopic(name string) *topic {
-	t := &topic{name: name, number: c.created, internal: name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state", overrides: map[string]string{}}
+	internal := name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state"
+	t := &topic{name: name, internal: internal, overrides: map[string]string{}}
 	c.created++
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", c.id, name, c.created))
 	copy(t.id[:], sum[:16])
@@ -197,7 +200,7 @@ func (c *cluster) removeTopic(t *topic) {
 		for _, id := range p.replicas {
 			c.dropLog(p, id)
 		}
-		for _, f := range p.behind {
+		for _, f := range p.followers {
 			f.removed = true
 		}
 	}
@@ -206,7 +209,7 @@ func (c *cluster) removeTopic(t *topic) {
 	delete(c.topics, t.name)
 	delete(c.topicIDs, t.id)
 	c.names = slices.DeleteFunc(c.names, func(name string) bool { return name == t.name })
-	c.dirty = true
+	c.ratesStale = true
 }
 
 func (c *cluster) partition(name string, id int32) *partition {
@@ -230,7 +233,7 @@ func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
 		p.leader = p.isr[0]
 	}
 	t.partitions = append(t.partitions, p)
-	c.follow(p, 0)
+	c.updateFollowers(p, 0)
 	return p
 }
 

@@ -34,8 +34,8 @@ type View struct{ cluster *cluster }
 
 // Inspect calls f with the cluster locked and advanced to the present.
 func (s *Sandbox) Inspect(f func(View)) {
-	c, done := s.lock()
-	defer done()
+	c, unlock := s.lock()
+	defer unlock()
 	f(View{c})
 }
 
@@ -50,12 +50,12 @@ func (v View) Topic(name string) *state.Topic {
 	}
 	readable := *t
 	readable.denied = false
-	return new(v.cluster.snapTopic(&readable))
+	return new(v.cluster.topicState(&readable))
 }
 
 // Broker returns a registered broker. It has log dirs only while it serves clients.
 func (v View) Broker(id state.BrokerID) state.Broker {
-	return v.cluster.snapBroker(v.cluster.byID[int32(id)])
+	return v.cluster.brokerState(v.cluster.byID[int32(id)])
 }
 
 // Override returns the value that is set on the resource itself, or "".

@@ -51,7 +51,8 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 			case c.partition(t.Topic, p.Partition) == nil:
 				item.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			default:
-				g.offsets[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = offset{p.Offset, p.LeaderEpoch, p.Metadata}
+				tp := state.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				g.offsets[tp] = offset{offset: p.Offset, epoch: p.LeaderEpoch, metadata: p.Metadata}
 			}
 		}
 	}
@@ -61,7 +62,7 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 // the present generation, or as nobody in a group without members.
 func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	if req.Generation >= 0 || req.MemberID != "" {
-		g, m, code := c.memberIn(req.Group, req.MemberID, req.Generation)
+		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
 		if m != nil { // it can still commit while the others join again
 			code = 0
 		}
@@ -70,7 +71,7 @@ func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 		}
 		return g, code
 	}
-	g, code := c.coordinatedGroup(req.Group, true)
+	g, code := c.ensureGroup(req.Group)
 	if code == 0 && g.state != groupEmpty {
 		return nil, kerr.UnknownMemberID.Code
 	}
@@ -78,8 +79,9 @@ func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 }
 
 func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
-	g, code := c.coordinatedGroup(req.Group, false)
-	if resp.ErrorCode = code; code != 0 {
+	g, code := c.coordinatedGroup(req.Group)
+	resp.ErrorCode = code
+	if code != 0 {
 		return
 	}
 	if g.keepsUp {
@@ -87,7 +89,10 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 	}
 	if req.Topics == nil { // all that it has
 		for _, at := range slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare) {
-			resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{Topic: at.Topic, Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Partition: at.Partition}}})
+			resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{
+				Topic:      at.Topic,
+				Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Partition: at.Partition}},
+			})
 		}
 	}
 	for i := range resp.Topics {

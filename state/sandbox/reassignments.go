@@ -5,14 +5,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
 )
 
 // maxEntries is how many changes of partitions the controller takes at once.
 const maxEntries = 10_000
 
-// alterReassignments judges every entry by the state before the request, as
-// the controller does, and of the accepted ones for a partition carries out
-// the last.
+// alterReassignments checks every entry against the state before the request, as the
+// controller does. Of several valid entries for one partition, the last wins.
 func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse) {
 	targets := map[*partition][]int32{}
 	entries := 0
@@ -24,7 +25,7 @@ func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, res
 				targets[p] = entry.Replicas
 			}
 			item := &resp.Topics[i].Partitions[j]
-			item.ErrorCode, item.ErrorMessage = wire(err)
+			item.ErrorCode, item.ErrorMessage = encodeError(err)
 		}
 	}
 	for _, t := range req.Topics { // in their order, so that each run is the same
@@ -32,7 +33,7 @@ func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, res
 			p := c.partition(t.Topic, entry.Partition)
 			if target, ok := targets[p]; ok {
 				delete(targets, p)
-				_ = c.reassign(p, target) // judged above
+				_ = c.reassign(p, target) // checked above
 			}
 		}
 	}
@@ -53,7 +54,7 @@ func (c *call) checkReassignment(name string, entry kmsg.AlterPartitionAssignmen
 		_, _, err := c.reverted(p)
 		return p, err
 	}
-	return p, c.checkAssignment(entry.Replicas, -1)
+	return p, c.checkAssignment(entry.Replicas, anyRF)
 }
 
 func listReassignments(c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) {
@@ -83,10 +84,10 @@ func (c *cluster) movesInFlight() []*partition {
 	return c.moved
 }
 
-// reassign begins a reassignment as Kafka's ReplicationControlManager does
-// (changePartitionReassignment): the new list, then what it leaves out. New
-// sets that are empty leave the old ones as they were: that is why a
-// reassignment over one in flight can end somewhere else. Nil cancels it.
+// reassign starts a reassignment, or cancels it for nil
+// (ReplicationControlManager.changePartitionReassignment). As in Kafka, an empty set of adding
+// or removing replicas does not replace the previous one. So a second reassignment of a moving
+// partition can end with other replicas than it asked for.
 func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
 		replicas, isr, err := c.reverted(p)
@@ -95,7 +96,7 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 		}
 		return err
 	}
-	if err := c.checkAssignment(target, -1); err != nil {
+	if err := c.checkAssignment(target, anyRF); err != nil {
 		return err
 	}
 	removing := without(p.replicas, target)
@@ -112,22 +113,23 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 	if len(adding) > 0 {
 		p.adding = adding
 	}
-	c.follow(p, 0)
-	c.complete(p)
+	c.updateFollowers(p, 0)
+	c.completeMove(p)
 	return nil
 }
 
-// complete ends a reassignment whose added replicas are in sync. From 4.3 on
-// (see Options.Before43) replicas that stay need not be, unless the move lowers the replication
-// factor. min.insync.replicas is not looked at.
-func (c *cluster) complete(p *partition) {
+// completeMove ends a reassignment once its added replicas are in sync. The other target
+// replicas must be in sync, too, if the replication factor shrinks or with Options.Before43.
+// Kafka ignores min.insync.replicas here.
+func (c *cluster) completeMove(p *partition) {
 	if !p.inFlight() {
 		return
 	}
 	target := without(p.replicas, p.removing)
 	isr := without(p.isr, p.removing)
 	want := p.adding
-	if c.Before43 || len(target) < len(p.replicas)-len(p.adding) {
+	shrinks := len(target) < len(p.replicas)-len(p.adding)
+	if c.Before43 || shrinks {
 		want = target
 	}
 	if len(isr) == 0 || !containsAll(isr, want) {
@@ -148,14 +150,14 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	p.isr = isr
 	p.adding = nil
 	p.removing = nil
-	p.elr = without(p.elr, without(p.elr, replicas))
+	p.elr = intersect(p.elr, replicas)
 	c.clearELR(p)
-	c.follow(p, 0)
-	c.electAny(p)
+	c.updateFollowers(p, 0)
+	c.ensureLeader(p)
 	if p.leader == leader && !containsAll(replicas, before) {
 		p.epoch++
 	}
-	c.dirty = true
+	c.ratesStale = true
 }
 
 // reverted returns what a cancel makes of a partition
@@ -168,16 +170,19 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 	replicas = without(p.replicas, p.adding)
 	isr = without(p.isr, p.adding)
 	if len(isr) == 0 {
-		if unclean, _ := c.topicValue(p.topic, "unclean.leader.election.enable", nil); unclean != "true" {
-			return nil, nil, refuse(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", p.topic.name, p.id)
+		if unclean, _ := c.topicValue(p.topic, state.UncleanElection, nil); unclean != "true" {
+			return nil, nil, refuse(kerr.InvalidReplicaAssignment,
+				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", p.topic.name, p.id)
 		}
 		isr = replicas[:1:1]
 	}
 	return replicas, isr, nil
 }
 
-// checkAssignment is Kafka's validateManualPartitionAssignment. An rf of -1
-// allows any.
+// anyRF lets checkAssignment accept any replication factor.
+const anyRF = -1
+
+// checkAssignment follows Kafka's validateManualPartitionAssignment.
 func (c *cluster) checkAssignment(list []int32, rf int) error {
 	if len(list) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
@@ -186,14 +191,17 @@ func (c *cluster) checkAssignment(list []int32, rf int) error {
 	slices.Sort(sorted)
 	for i, id := range sorted {
 		if c.byID[id] == nil {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
 		if i > 0 && id == sorted[i-1] {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
 		}
 	}
-	if rf >= 0 && len(list) != rf {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).", len(list), rf)
+	if rf != anyRF && len(list) != rf {
+		return refuse(kerr.InvalidReplicaAssignment,
+			"The manual partition assignment includes a partition with %d replica(s), but this is not consistent with "+
+				"previous partitions, which have %d replica(s).", len(list), rf)
 	}
 	return nil
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// keepBytes is how much of what is produced stays readable; what comes after
-// counts as bytes and offsets only.
-const keepBytes = 256 << 20
+// maxStoredBytes limits the produced records that are kept in memory. Later ones count only as
+// bytes and offsets.
+const maxStoredBytes = 256 << 20
 
-// The places of a record batch's fields (magic 2).
+// The positions of a record batch's fields (magic 2).
 const (
 	batchHeader = 61
 	atEpoch     = 12
@@ -62,18 +62,19 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	if n <= 0 {
 		return -1, kerr.InvalidRecord.Code
 	}
-	if acks == -1 && len(p.isr) < c.effectiveMinISR(p) {
+	const acksAll = -1
+	if acks == acksAll && len(p.isr) < c.effectiveMinISR(p) {
 		return -1, kerr.NotEnoughReplicas.Code
 	}
 	first := p.log.end
-	if again, ok := p.log.sent(records); ok {
-		return again, 0
+	if original, ok := p.log.findDuplicate(records); ok {
+		return original, 0
 	}
 	binary.BigEndian.PutUint64(records, uint64(first))
 	binary.BigEndian.PutUint32(records[atEpoch:], uint32(p.epoch))
-	if c.storedBytes+int64(len(records)) <= keepBytes {
+	if c.storedBytes+int64(len(records)) <= maxStoredBytes {
 		c.storedBytes += int64(len(records))
-		p.log.batches = append(p.log.batches, batch{first, first + n - 1, records})
+		p.log.batches = append(p.log.batches, batch{first: first, last: first + n - 1, data: records})
 	}
 	p.log.end += n
 	c.grow(p, int64(len(records)))
@@ -85,8 +86,8 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 		resp.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code // the sandbox has no transactions: not authorised
 		return
 	}
-	c.sandbox.nextPID++
-	resp.ProducerID = c.sandbox.nextPID
+	c.sandbox.lastProducerID++
+	resp.ProducerID = c.sandbox.lastProducerID
 	resp.ProducerEpoch = 0
 }
 
@@ -118,12 +119,15 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 					code = kerr.OffsetOutOfRange.Code
 				}
 			}
-			if item.ErrorCode = code; code != 0 {
+			item.ErrorCode = code
+			if code != 0 {
 				enough = true
 				continue
 			}
-			for _, b := range p.log.batches[p.log.from(want.FetchOffset):] {
-				if size > 0 && (len(item.RecordBatches)+len(b.data) > int(want.PartitionMaxBytes) || size+len(b.data) > int(req.MaxBytes)) {
+			for _, b := range p.log.batches[p.log.batchIndex(want.FetchOffset):] {
+				partitionFull := len(item.RecordBatches)+len(b.data) > int(want.PartitionMaxBytes)
+				responseFull := size+len(b.data) > int(req.MaxBytes)
+				if size > 0 && (partitionFull || responseFull) { // the first batch is returned at any size (KIP-74)
 					break
 				}
 				item.RecordBatches = append(item.RecordBatches, b.data...)
@@ -141,9 +145,10 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			item.Offset = -1
 			item.Timestamp = -1
 			part, code := c.ledPartition(t.Topic, p.Partition)
-			if item.ErrorCode = code; code == 0 {
+			item.ErrorCode = code
+			if code == 0 {
 				item.LeaderEpoch = part.epoch
-				item.Offset, item.Timestamp = part.log.at(p.Timestamp)
+				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp)
 			}
 		}
 	}
@@ -175,7 +180,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	}
 	if offset > l.start {
 		left := int64(float64(p.size) * float64(l.end-offset) / float64(l.end-l.start))
-		for _, f := range p.behind {
+		for _, f := range p.followers {
 			if !f.caughtUp {
 				kept := min(f.bytes, float64(left))
 				c.useDisk(p, f.broker, kept-f.bytes)
@@ -183,13 +188,13 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 			}
 		}
 		c.grow(p, left-p.size)
-		at := l.from(offset)
+		at := l.batchIndex(offset)
 		for _, b := range l.batches[:at] {
 			c.storedBytes -= int64(len(b.data))
 		}
 		l.start = offset
 		l.batches = l.batches[at:]
-		c.dirty = true
+		c.ratesStale = true
 	}
 	return l.start, 0
 }
@@ -225,21 +230,21 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate keeps size of the before bytes: the share of the offsets.
+// truncate drops the share of the offsets by which the log shrinks from before to size bytes.
 func (l *log) truncate(size, before int64) {
 	l.end = l.start + int64(float64(l.end-l.start)*float64(size)/float64(before))
-	l.batches = l.batches[:l.from(l.end)]
+	l.batches = l.batches[:l.batchIndex(l.end)]
 }
 
-// from returns the index of the batch that holds the offset, or of the next one
+// batchIndex returns the index of the batch that holds the offset, or of the next one
 // after it.
-func (l *log) from(offset int64) int {
+func (l *log) batchIndex(offset int64) int {
 	return sort.Search(len(l.batches), func(i int) bool { return l.batches[i].last >= offset })
 }
 
-// sent returns the offset of a batch that an idempotent producer sends again: its
+// findDuplicate returns the offset of a batch that an idempotent producer sends again: its
 // newest one here has the same producer, epoch and sequence.
-func (l *log) sent(records []byte) (int64, bool) {
+func (l *log) findDuplicate(records []byte) (int64, bool) {
 	if int64(binary.BigEndian.Uint64(records[atProducer:])) < 0 {
 		return 0, false
 	}
@@ -251,9 +256,9 @@ func (l *log) sent(records []byte) (int64, bool) {
 	return 0, false
 }
 
-// at returns the offset of a timestamp in milliseconds, or of one of Kafka's
+// offsetAt returns the offset of a timestamp in milliseconds, or of one of Kafka's
 // special ones: -1 latest, -2 earliest, -4 earliest on the local disk.
-func (l *log) at(timestamp int64) (offset, time int64) {
+func (l *log) offsetAt(timestamp int64) (offset, time int64) {
 	switch timestamp {
 	case -1:
 		return l.end, -1

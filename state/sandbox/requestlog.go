@@ -90,5 +90,8 @@ func (s *Sandbox) Loads() map[int16]Load {
 func (s *Sandbox) countAnswer(key int16, bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.loads[key] = Load{s.loads[key].Requests + 1, s.loads[key].Bytes + int64(bytes)}
+	load := s.loads[key]
+	load.Requests++
+	load.Bytes += int64(bytes)
+	s.loads[key] = load
 }

@@ -18,19 +18,36 @@ import (
 // Options say what cluster to start. The zero value of every field but
 // Snapshot is usable.
 type Options struct {
-	Listen   string          // host:port of the first broker, the others on the ports after it; port 0: free ones. Default 127.0.0.1:0
-	Snapshot *state.Snapshot // what the cluster is at first; it is not changed
-	Speed    float64         // how much faster than the wall clock; default 1. Not with Clock
-	Clock    Clock           // default NewScaled(Speed)
+	Snapshot *state.Snapshot // the initial state; it is not changed
 
-	Network  *Network // nil: TCP
+	// Listen is the HOST:PORT of the first broker. The others use the next ports. Port 0
+	// chooses free ones. The default is 127.0.0.1:0.
+	Listen  string
+	Network *Network // nil: TCP
+
+	Speed    float64  // relative to the wall clock; default 1; ignored if Clock is set
+	Clock    Clock    // default NewScaled(Speed)
 	Observer Observer // nil: none
 
-	CopyRate       int64         // bytes per second that a broker sends or receives without a throttle; default 200 MB/s
-	SessionTimeout time.Duration // from a broker's death until the controller believes it; default 9 s, Kafka's
-	CopyDelay      time.Duration // from a replica's creation until it copies (a busy Kafka lets 20 s pass after a large request); default 0
-	SizeStep       int64         // DescribeLogDirs shows a copy under way in steps of so many bytes, as a throttled one comes in bursts; default 1
-	MetadataLag    time.Duration // how long metadata shows a partition as it was before a change, while ListPartitionReassignments is up to date; default 0
+	// CopyRate is the bytes per second that a broker can send, and receive, without a
+	// throttle. The default is 200 MB/s.
+	CopyRate int64
+
+	// SessionTimeout is how long the controller takes to notice a dead broker. The default
+	// is Kafka's, 9 s.
+	SessionTimeout time.Duration
+
+	// CopyDelay is how long a new replica waits before it copies. After a large request,
+	// Kafka can take 20 s.
+	CopyDelay time.Duration
+
+	// SizeStep rounds the size of a copy in DescribeLogDirs down to a multiple of this many
+	// bytes. In Kafka, a throttled copy grows in bursts.
+	SizeStep int64
+
+	// MetadataLag is how long metadata still shows a partition as it was before a change.
+	// ListPartitionReassignments is always current.
+	MetadataLag time.Duration
 
 	// Before43 ends moves as Kafka 4.0 to 4.2 do: only once every target is in
 	// sync, those that stay included.
@@ -45,27 +62,25 @@ type Options struct {
 	Stalled []state.TopicPartition
 }
 
-// Sandbox is a running cluster. Its methods may be called at any time and
-// from anywhere.
+// Sandbox is a running cluster. It is safe for concurrent use.
 type Sandbox struct {
 	clock   Clock
 	ctx     context.Context // ends with Close
 	stop    context.CancelFunc
 	serving sync.WaitGroup
 
-	mu       sync.Mutex // guards what follows
-	cluster  *cluster
-	groups   map[string]*group
-	requests []Request
-	loads    map[int16]Load
-	faults   []*Fault
-	hiding   []hiding
-	hidden   map[hiddenKey]*hiddenConfig
-	nextPID  int64
+	mu             sync.Mutex // guards what follows
+	cluster        *cluster
+	groups         map[string]*group
+	requests       []Request
+	loads          map[int16]Load
+	faults         []*Fault
+	hiding         []hiding
+	hidden         map[hiddenKey]*hiddenConfig
+	lastProducerID int64
 }
 
-// Start starts the brokers of a snapshot that are alive. The caller has to
-// Close what it gets.
+// Start starts the live brokers of a snapshot. The caller must Close the sandbox.
 func Start(o Options) (*Sandbox, error) {
 	if o.Snapshot == nil || len(o.Snapshot.Brokers) == 0 {
 		return nil, errors.New("a sandbox needs a snapshot with at least one broker")
@@ -93,8 +108,8 @@ func Start(o Options) (*Sandbox, error) {
 	return s, nil
 }
 
-// listen opens the ports of all brokers. Those of dead ones are closed again, so
-// that they keep their number for the day they come back.
+// listen opens the ports of all brokers. Those of dead brokers are closed again, but
+// RestartBroker uses the same number.
 func (s *Sandbox) listen(first string) error {
 	host, text, err := net.SplitHostPort(first)
 	port, notNumber := strconv.Atoi(text)
@@ -146,8 +161,8 @@ func (s *Sandbox) Close() error {
 	return nil
 }
 
-// lock locks the sandbox and brings the cluster up to the present. The caller
-// calls what it returns when it is done.
+// lock locks the sandbox and advances the cluster to the present. It returns the function that
+// unlocks it.
 func (s *Sandbox) lock() (*cluster, func()) {
 	s.mu.Lock()
 	s.cluster.advance(s.clock.Now())

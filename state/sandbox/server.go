@@ -17,7 +17,7 @@ const maxRequest = 100 << 20
 // serve accepts connections to a broker until its port or the sandbox is closed.
 func (s *Sandbox) serve(b *broker, l net.Listener) {
 	b.listener = l
-	b.connected, b.cut = context.WithCancel(s.ctx)
+	b.connected, b.disconnect = context.WithCancel(s.ctx)
 	context.AfterFunc(s.ctx, func() { l.Close() })
 	s.serving.Go(func() {
 		for {
@@ -153,8 +153,8 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 func (s *Sandbox) handle(c *call, req kmsg.Request, resp kmsg.Response) {
 	a := apiOf[req.Key()]
 	if !a.waits {
-		_, done := s.lock()
-		defer done()
+		_, unlock := s.lock()
+		defer unlock()
 	}
 	if c.Observer != nil && isWrite(req) {
 		defer c.Observer.Write(View{c.cluster}, c.client, req)()

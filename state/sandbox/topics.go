@@ -23,7 +23,8 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 		out.ReplicationFactor = -1
 		out.Configs = nil
 		lists, err := c.newTopic(t, &partitions)
-		if out.ErrorCode, out.ErrorMessage = wire(err); err == nil {
+		out.ErrorCode, out.ErrorMessage = encodeError(err)
+		if err == nil {
 			c.create(t, lists, req.ValidateOnly, out)
 		}
 	}
@@ -31,8 +32,8 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 
 // newTopic checks a new topic and returns the replicas of its partitions.
 func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]int32, error) {
-	if wrong := invalidName(t.Topic); wrong != "" {
-		return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", wrong)
+	if problem := nameProblem(t.Topic); problem != "" {
+		return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
 	}
 	if c.topics[t.Topic] != nil {
 		return nil, refuse(kerr.TopicAlreadyExists, "Topic '%s' already exists.", t.Topic)
@@ -75,7 +76,7 @@ func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	if rf == -1 {
 		rf = 1
 	}
-	return c.spread(&topic{}, n, rf)
+	return c.autoAssign(&topic{}, n, rf)
 }
 
 func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
@@ -86,12 +87,12 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	lists := map[int32][]int32{}
-	rf := -1
+	rf := anyRF
 	for _, a := range t.ReplicaAssignment {
 		if _, twice := lists[a.Partition]; twice {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
 		}
-		if err := c.checkNew(a.Partition, a.Replicas, rf); err != nil {
+		if err := c.checkNewPartition(a.Partition, a.Replicas, rf); err != nil {
 			return nil, err
 		}
 		rf = len(a.Replicas)
@@ -108,26 +109,28 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 	return out, nil
 }
 
-// checkNew checks the replicas of a new partition: one of them must be alive.
-func (c *cluster) checkNew(id int32, list []int32, rf int) error {
+// checkNewPartition checks the replicas of a new partition: one of them must be alive.
+func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 	if err := c.checkAssignment(list, rf); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(list, c.alive) {
-		return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", id)
+		return refuse(kerr.InvalidReplicaAssignment,
+			"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", id)
 	}
 	return nil
 }
 
-func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, dry bool, out *kmsg.CreateTopicsResponseTopic) {
+func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) {
 	made := &topic{overrides: map[string]string{}}
-	if !dry {
+	if !validateOnly {
 		made = c.addTopic(t.Topic)
 	}
 	for _, x := range t.Configs {
 		made.overrides[x.Name] = *x.Value
 	}
-	if made.readThrottles(); !dry {
+	made.readThrottles()
+	if !validateOnly {
 		for _, list := range lists {
 			c.addPartition(made, list)
 		}
@@ -142,14 +145,14 @@ func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, dry boo
 
 func createPartitions(c *call, req *kmsg.CreatePartitionsRequest, resp *kmsg.CreatePartitionsResponse) {
 	for i := range req.Topics {
-		resp.Topics[i].ErrorCode, resp.Topics[i].ErrorMessage = wire(c.addPartitions(&req.Topics[i], req.ValidateOnly))
+		resp.Topics[i].ErrorCode, resp.Topics[i].ErrorMessage = encodeError(c.addPartitions(&req.Topics[i], req.ValidateOnly))
 	}
 }
 
 // addPartitions grows a topic. The replication factor of the new partitions
 // is the length of partition 0's list as it stands: adding and removing
 // replicas of a move in flight count.
-func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, dry bool) error {
+func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	t := c.topics[r.Topic]
 	if t == nil {
 		return refuse(kerr.UnknownTopicOrPartition, "")
@@ -159,12 +162,13 @@ func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, dry bool) err
 	case r.Count == have:
 		return refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case r.Count < have:
-		return refuse(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", r.Topic, have, r.Count)
+		return refuse(kerr.InvalidPartitions,
+			"The topic %s currently has %d partition(s); %d would not be an increase.", r.Topic, have, r.Count)
 	case r.Count-have > maxEntries:
 		return refuse(kerr.UnknownServerError, "")
 	}
-	lists, err := c.newLists(t, r)
-	if err != nil || dry {
+	lists, err := c.assignNewPartitions(t, r)
+	if err != nil || validateOnly {
 		return err
 	}
 	for _, list := range lists {
@@ -173,20 +177,21 @@ func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, dry bool) err
 	return nil
 }
 
-// newLists returns the replicas of new partitions, from the request or chosen by spread.
-func (c *call) newLists(t *topic, r *kmsg.CreatePartitionsRequestTopic) ([][]int32, error) {
+// assignNewPartitions returns the replicas of new partitions, from the request or chosen by spread.
+func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopic) ([][]int32, error) {
 	have := len(t.partitions)
 	rf := len(t.partitions[0].replicas)
 	added := int(r.Count) - have
 	if r.Assignment == nil {
-		return c.spread(t, added, rf)
+		return c.autoAssign(t, added, rf)
 	}
 	if len(r.Assignment) != added {
-		return nil, refuse(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", added, len(r.Assignment))
+		return nil, refuse(kerr.InvalidReplicaAssignment,
+			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", added, len(r.Assignment))
 	}
 	var lists [][]int32
 	for i, a := range r.Assignment {
-		if err := c.checkNew(int32(have+i), a.Replicas, rf); err != nil {
+		if err := c.checkNewPartition(int32(have+i), a.Replicas, rf); err != nil {
 			return nil, err
 		}
 		lists = append(lists, slices.Clone(a.Replicas))
@@ -198,7 +203,8 @@ func deleteTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsR
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
 		t := c.topicIDs[out.TopicID]
-		if out.ErrorCode = kerr.UnknownTopicID.Code; out.Topic != nil {
+		out.ErrorCode = kerr.UnknownTopicID.Code
+		if out.Topic != nil {
 			t = c.topics[*out.Topic]
 			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
@@ -219,17 +225,20 @@ func (s *Sandbox) deleteTopic(t *topic) {
 	}
 }
 
-// spread chooses replicas for new partitions of a topic: one broker after another, in
+// autoAssign chooses replicas for new partitions of a topic: one broker after another, in
 // turn from each rack, as Kafka does. Kafka starts anywhere, this always at the same one.
-func (c *cluster) spread(t *topic, count, rf int) ([][]int32, error) {
+func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	live := c.live()
 	switch {
 	case rf <= 0:
 		return nil, refuse(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
 	case len(c.brokers) < rf:
-		return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.", rf, rf, len(c.brokers))
+		return nil, refuse(kerr.InvalidReplicationFactor,
+			"Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only"+
+				" %d broker(s) are registered or some brokers have all their log directories cordoned.", rf, rf, len(c.brokers))
 	case len(live) == 0:
-		return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
+		return nil, refuse(kerr.InvalidReplicationFactor,
+			"Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
 	}
 	inRack := map[string]int{}
 	place := map[*broker]int{}
@@ -259,8 +268,8 @@ func (c *cluster) spread(t *topic, count, rf int) ([][]int32, error) {
 
 var legalName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
 
-// invalidName returns what is wrong with a topic's name, in Kafka's words, or "".
-func invalidName(name string) string {
+// nameProblem returns what is wrong with a topic's name, in Kafka's words, or "".
+func nameProblem(name string) string {
 	switch {
 	case name == "":
 		return "the empty string is not allowed"

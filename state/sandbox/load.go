@@ -1,0 +1,298 @@
+package sandbox
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ballast/state"
+)
+
+// load creates a cluster from a snapshot. Unknown sizes become 0 and unknown configs
+// have no overrides.
+func load(o Options) (*cluster, error) {
+	s := o.Snapshot
+	c := &cluster{
+		Options:    o,
+		id:         cmp.Or(s.ClusterID, defaultClusterID),
+		byID:       map[int32]*broker{},
+		topics:     map[string]*topic{},
+		topicIDs:   map[[16]byte]*topic{},
+		defaults:   map[string]string{},
+		static:     map[string]string{},
+		now:        o.Clock.Now(),
+		ratesStale: true,
+		controller: -1,
+	}
+	for i := range s.Brokers {
+		if err := c.loadBroker(&s.Brokers[i]); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(c.brokers, func(a, b *broker) int { return cmp.Compare(a.id, b.id) })
+	c.pickController()
+	if c.controller < 0 {
+		return nil, fmt.Errorf("sandbox: no broker of the snapshot is alive")
+	}
+	c.acls = state.SortedACLs(s.ACLs())
+	c.loadInherited(s)
+	c.loadOtherKeys(s)
+	for i := range s.Topics {
+		if err := c.loadTopic(&s.Topics[i]); err != nil {
+			return nil, err
+		}
+	}
+	for _, tp := range o.Stalled {
+		p := c.partition(tp.Topic, tp.Partition)
+		if p == nil {
+			return nil, fmt.Errorf("sandbox: no partition %s to stall", tp)
+		}
+		p.stalled = true
+	}
+	for _, b := range c.brokers {
+		for _, d := range b.dirs {
+			d.base = d.used
+		}
+	}
+	return c, nil
+}
+
+func (c *cluster) loadBroker(from *state.Broker) error {
+	b := &broker{
+		id:      int32(from.ID),
+		rack:    from.Rack,
+		running: from.Alive,
+		fenced:  !from.Alive,
+		dynamic: map[string]string{},
+		static:  map[string]string{},
+	}
+	if b.id < 0 || c.byID[b.id] != nil {
+		return fmt.Errorf("sandbox: broker id %d is negative or listed twice", b.id)
+	}
+	b.loadDirs(from)
+	b.static["node.id"] = itoa(b.id)
+	b.static["broker.rack"] = b.rack
+	b.static["log.dirs"] = b.dirs[0].path
+	if b.rack == "" {
+		delete(b.static, "broker.rack")
+	}
+	if v := from.TopicDefault(state.RetentionMs); v.Source == state.SourceStatic {
+		b.static["log.retention.ms"] = v.Value // the snapshot can have it in hours
+	}
+	if v, ok := from.Config[state.TieredStorageConfig]; ok {
+		b.static[state.TieredStorageConfig] = v.Value
+	}
+	for key, v := range from.Config {
+		switch v.Source {
+		case state.SourceBroker:
+			b.dynamic[key] = v.Value
+		case state.SourceCluster:
+			c.defaults[key] = v.Value
+		case state.SourceStatic:
+			b.static[key] = v.Value
+		case state.SourceTopic, state.SourceDefault: // not set on a broker
+		}
+	}
+	c.brokers = append(c.brokers, b)
+	c.byID[b.id] = b
+	return nil
+}
+
+// loadDirs gives a broker its log directories, or one of unknown size.
+func (b *broker) loadDirs(from *state.Broker) {
+	b.chosenDirs = map[state.TopicPartition]*logDir{}
+	var cordoned []string
+	for _, d := range from.LogDirs {
+		b.dirs = append(b.dirs, &logDir{
+			broker:  b,
+			path:    d.Path,
+			total:   sizeOr(d.Total, -1),
+			usable:  sizeOr(d.Usable, -1),
+			offline: d.Offline,
+		})
+		if d.Cordoned {
+			cordoned = append(cordoned, d.Path)
+		}
+	}
+	if len(b.dirs) == 0 {
+		b.dirs = []*logDir{{broker: b, path: fmt.Sprintf("/var/lib/kafka/broker-%d", b.id), total: -1, usable: -1}}
+	}
+	if len(cordoned) > 0 && from.Config[state.CordonConfig].Value == "" {
+		b.dynamic[state.CordonConfig] = strings.Join(cordoned, ",")
+	}
+}
+
+func sizeOr(s state.Size, unknown int64) int64 {
+	if s.Known {
+		return s.Bytes
+	}
+	return unknown
+}
+
+// loadInherited sets the brokers' defaults to the values that the snapshot's topics inherit.
+// If it shows no min.insync.replicas, the cluster-wide default is 1, as in a new cluster of
+// Kafka 4.3.
+func (c *cluster) loadInherited(s *state.Snapshot) {
+	minISR, hasMinISR := state.NewInheritance(s).Inherited(state.MinISRConfig)
+	if minISR.Source == state.SourceStatic {
+		c.static[state.MinISRConfig] = minISR.Value
+	}
+	for i := range s.Topics {
+		for key, v := range s.Topics[i].Config {
+			k := topicConfigs[key]
+			if k == nil || k.Broker == "" {
+				continue
+			}
+			hasMinISR = hasMinISR || key == state.MinISRConfig
+			switch {
+			case v.Source == state.SourceCluster || v.Source == state.SourceBroker:
+				c.defaults[k.Broker] = v.Value
+			case v.Source == state.SourceStatic || (v.Source == state.SourceDefault && v.Value != k.Default):
+				c.static[k.Broker] = v.Value
+			}
+		}
+	}
+	if _, ok := c.defaults[state.MinISRConfig]; !ok && !hasMinISR {
+		c.defaults[state.MinISRConfig] = "1"
+	}
+}
+
+func (c *cluster) loadTopic(from *state.Topic) error {
+	if c.topics[from.Name] != nil {
+		return fmt.Errorf("sandbox: topic %q is listed twice", from.Name)
+	}
+	t := c.addTopic(from.Name)
+	if id, err := base64.RawURLEncoding.DecodeString(from.ID); err == nil && len(id) == len(t.id) {
+		delete(c.topicIDs, t.id)
+		t.id = [16]byte(id)
+		c.topicIDs[t.id] = t
+	}
+	t.internal = t.internal || from.Internal
+	for key, v := range from.Config {
+		if v.Source == state.SourceTopic {
+			t.overrides[key] = v.Value
+		}
+	}
+	t.readThrottles()
+	t.partitions = make([]*partition, 0, len(from.Partitions))
+	for i := range from.Partitions {
+		if err := c.loadPartition(t, &from.Partitions[i]); err != nil {
+			return err
+		}
+	}
+	if len(t.partitions) == 0 {
+		return fmt.Errorf("sandbox: topic %q has no partition", from.Name)
+	}
+	return nil
+}
+
+func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
+	if int(from.ID) != len(t.partitions) {
+		return fmt.Errorf("sandbox: partitions of topic %q are not 0, 1, 2, …: found %d in place of %d", t.name, from.ID, len(t.partitions))
+	}
+	p := &partition{
+		topic:    t,
+		id:       from.ID,
+		replicas: state.Int32s(from.Replicas),
+		isr:      state.Int32s(from.ISR),
+		elr:      state.Int32s(from.ELR),
+		leader:   int32(from.Leader),
+		adding:   state.Int32s(from.Adding),
+		removing: state.Int32s(from.Removing),
+		size:     sizeOr(from.Size, 0),
+	}
+	if err := c.checkAssignment(p.replicas, anyRF); err != nil {
+		return fmt.Errorf("sandbox: %s-%d: %w", t.name, p.id, err)
+	}
+	p.isr = intersect(p.isr, p.replicas)
+	p.elr = intersect(p.elr, p.replicas)
+	t.partitions = append(t.partitions, p)
+	if p.size > 0 {
+		p.log.fill(p.size)
+	}
+	for _, id := range from.Replicas {
+		c.loadLog(p, from, id)
+	}
+	if from.WriteRate.BytesPerSecond > 0 {
+		p.turnover = float64(from.WriteRate.BytesPerSecond)
+		p.turnedAt = c.now
+		c.steady = append(c.steady, p)
+	}
+	if p.inFlight() {
+		c.moved = append(c.moved, p)
+	}
+	c.loadFollowers(p, from.Copied)
+	return nil
+}
+
+// loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. A
+// replica that is being added has the bytes that it has copied. Any other has all bytes, since
+// a snapshot does not show its lag.
+func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
+	c.updateFollowers(p, float64(p.size))
+	for _, f := range p.followers {
+		f.visibleAt = time.Time{}
+		f.startAt = time.Time{}
+		if slices.Contains(p.adding, f.broker) {
+			f.bytes = float64(min(copied[state.BrokerID(f.broker)], p.size))
+		}
+	}
+	for _, id := range p.isr {
+		if !c.usable(p, id) {
+			c.leaveISR(p, id)
+		}
+	}
+	c.ensureLeader(p)
+	c.completeMove(p)
+	p.epoch = 0
+}
+
+// loadLog puts a replica of a snapshot into its log directory. If the snapshot does not say
+// which, an offline replica is in a failed one, and any other is where Kafka would put it.
+func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID) {
+	b := c.byID[int32(id)]
+	d := b.dirAt(from.LogDirs.On(id))
+	failed := slices.IndexFunc(b.dirs, func(d *logDir) bool { return d.offline })
+	switch {
+	case d != nil:
+	case failed >= 0 && slices.Contains(from.Offline, id):
+		d = b.dirs[failed]
+	default:
+		d = b.nextDir()
+	}
+	d.add(p)
+	if slices.Contains(from.Adding, id) && !slices.Contains(from.ISR, id) {
+		d.used += float64(min(from.Copied[id], p.size))
+	} else {
+		d.used += float64(p.size)
+	}
+	if to := b.dirAt(from.Future[id].Path); to != nil && to != d && !to.offline {
+		f := &future{p: p, to: to, bytes: float64(min(from.Future[id].Bytes, p.size))}
+		to.used += f.bytes
+		b.futures = append(b.futures, f)
+	}
+}
+
+// loadOtherKeys takes over the topic configs of a snapshot that is from another release of
+// Kafka, or from a vendor's brokers.
+func (c *cluster) loadOtherKeys(s *state.Snapshot) {
+	c.otherKeys = map[string]string{}
+	inheritance := state.NewInheritance(s)
+	add := func(key string) {
+		if topicConfigs[key] == nil {
+			inherited, _ := inheritance.Inherited(key)
+			c.otherKeys[key] = inherited.Value
+		}
+	}
+	for _, key := range s.TopicConfigKeys {
+		add(key)
+	}
+	for i := range s.Topics {
+		for key := range s.Topics[i].Config {
+			add(key)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+// refuse returns Kafka's error for one item of a request.
+func refuse(kind *kerr.Error, format string, args ...any) error {
+	return &state.Error{Code: kind.Code, Name: kind.Message, Message: fmt.Sprintf(format, args...)}
+}
+
+// encodeError returns the code and message for a response. Nil has the code 0.
+func encodeError(err error) (code int16, message *string) {
+	var e *state.Error
+	if !errors.As(err, &e) {
+		return 0, nil
+	}
+	if e.Message == "" {
+		return e.Code, nil
+	}
+	return e.Code, &e.Message
+}
+
+// answerTo returns a response with an item for each item of the request, and the code in all
+// of its error fields, like Kafka's getErrorResponse. It uses reflection, so that a Fault
+// works for every request.
+func answerTo(r kmsg.Request, code int16) kmsg.Response {
+	resp := r.ResponseKind()
+	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
+	answerACLs(r, resp, code)
+	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
+		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
+	}
+	return resp
+}
+
+// requestFieldFor has the fields of responses that have another name in the request.
+var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys"}
+
+// mirror fills an answer from its request: fields of the same name and type
+// are copied, a slice of structs gets an element for each of the request's,
+// and every ErrorCode is set.
+func mirror(req, resp reflect.Value, code int16) {
+	if d, ok := resp.Addr().Interface().(interface{ Default() }); ok {
+		d.Default()
+	}
+	for _, field := range mirroredFields(req.Type(), resp.Type()) {
+		to := resp.Field(field.to)
+		if field.isErrorCode {
+			to.SetInt(int64(code))
+			continue
+		}
+		from := req.Field(field.from)
+		if from.IsZero() && from.Kind() == reflect.Slice {
+			continue // another field of the request may have the items
+		}
+		switch {
+		case to.Type() == from.Type():
+			to.Set(from)
+		case to.Type() == reflect.PointerTo(from.Type()):
+			to.Set(from.Addr())
+		case isStructs(to) && from.Kind() == reflect.Slice:
+			to.Set(reflect.MakeSlice(to.Type(), from.Len(), from.Len()))
+			for j := range from.Len() {
+				if isStructs(from) {
+					mirror(from.Index(j), to.Index(j), code)
+				} else {
+					mirrorItem(from.Index(j), to.Index(j), code)
+				}
+			}
+		}
+	}
+}
+
+// mirroredField says which field of a request fills a field of its answer, by index.
+type mirroredField struct {
+	from, to    int
+	isErrorCode bool
+}
+
+// mirroredFieldsOf caches mirroredFields, since finding a field by its name is slow.
+var mirroredFieldsOf sync.Map
+
+func mirroredFields(req, resp reflect.Type) []mirroredField {
+	pair := [2]reflect.Type{req, resp}
+	if known, ok := mirroredFieldsOf.Load(pair); ok {
+		return known.([]mirroredField)
+	}
+	var fields []mirroredField
+	for i := range resp.NumField() {
+		name := resp.Field(i).Name
+		if name == "ErrorCode" {
+			fields = append(fields, mirroredField{to: i, isErrorCode: true})
+		}
+		for _, source := range []string{name, requestFieldFor[name]} {
+			if from, ok := req.FieldByName(source); ok && name != "UnknownTags" {
+				fields = append(fields, mirroredField{from: from.Index[0], to: i})
+			}
+		}
+	}
+	mirroredFieldsOf.Store(pair, fields)
+	return fields
+}
+
+func isStructs(v reflect.Value) bool {
+	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct
+}
+
+// mirrorItem makes an item for a partition's number or a name.
+func mirrorItem(from, to reflect.Value, code int16) {
+	if d, ok := to.Addr().Interface().(interface{ Default() }); ok {
+		d.Default()
+	}
+	for _, name := range []string{"Partition", "Group", "Key", "Topic"} {
+		switch f := to.FieldByName(name); {
+		case !f.IsValid():
+		case f.Type() == from.Type():
+			f.Set(from)
+		case f.Type() == reflect.PointerTo(from.Type()):
+			f.Set(from.Addr())
+		}
+	}
+	if f := to.FieldByName("ErrorCode"); f.IsValid() {
+		f.SetInt(int64(code))
+	}
+}
