@@ -35,7 +35,7 @@ type ACL struct {
 	Deny      bool      `json:"deny,omitempty"`
 }
 
-// Resource is a name, or all names that begin alike (KIP-290).
+// Resource is a name, or all names with a prefix (KIP-290).
 type Resource struct {
 	Kind     ResourceKind `json:"resource"`
 	Name     string       `json:"name"` // can be Wildcard
@@ -107,7 +107,8 @@ func (a ACL) String() string {
 
 // Compare orders ACLs by principal and resource.
 func (a ACL) Compare(b ACL) int {
-	if order := cmp.Or(strings.Compare(a.Principal, b.Principal), cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name)); order != 0 {
+	order := cmp.Or(strings.Compare(a.Principal, b.Principal), cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name))
+	if order != 0 {
 		return order
 	}
 	return cmp.Or(

@@ -80,19 +80,29 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 	minLag, minKnown := configs.Number(MinCompactionLag)
 	maxLag, maxKnown := configs.Number(MaxCompactionLag)
 	if minKnown && maxKnown && minLag > maxLag {
-		out = append(out, ConfigConflict{MinCompactionLag, MinCompactionLag + " is above " + MaxCompactionLag,
-			fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first or raise the second.", minLag, maxLag)})
+		out = append(out, ConfigConflict{
+			Key:     MinCompactionLag,
+			Problem: MinCompactionLag + " is above " + MaxCompactionLag,
+			Advice:  fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first or raise the second.", minLag, maxLag),
+		})
 	}
 	if wasTiered && configs.Is(RemoteStorage, false) && configs.Is(RemoteDelete, false) {
-		out = append(out, ConfigConflict{RemoteStorage, "Tiered storage cannot be switched off without " + RemoteDelete,
-			"To delete the records in tiered storage, also set " + RemoteDelete + " to true. To keep them, leave " + RemoteStorage + " on and set " + RemoteCopyDisable + " to true."})
+		out = append(out, ConfigConflict{
+			Key:     RemoteStorage,
+			Problem: "Tiered storage cannot be switched off without " + RemoteDelete,
+			Advice: "To delete the records in tiered storage, also set " + RemoteDelete + " to true. " +
+				"To keep them, leave " + RemoteStorage + " on and set " + RemoteCopyDisable + " to true.",
+		})
 	}
 	if !configs.Is(RemoteStorage, true) {
 		return out
 	}
 	if configs.Has(CleanupPolicy, "compact") {
-		out = append(out, ConfigConflict{RemoteStorage, "A compacted topic cannot use tiered storage",
-			"Kafka refuses that. Set " + CleanupPolicy + ` to "delete", or leave ` + RemoteStorage + " off."})
+		out = append(out, ConfigConflict{
+			Key:     RemoteStorage,
+			Problem: "A compacted topic cannot use tiered storage",
+			Advice:  "Kafka refuses that. Set " + CleanupPolicy + ` to "delete", or leave ` + RemoteStorage + " off.",
+		})
 	}
 	out = append(out, localRetentionConflicts(configs, LocalRetentionMs, RetentionMs)...)
 	return append(out, localRetentionConflicts(configs, LocalRetentionBytes, RetentionBytes)...)
@@ -110,13 +120,21 @@ func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []
 		return nil
 	}
 	values := fmt.Sprintf("%s is %d, and %s is %d.", localKey, local, totalKey, total)
+	keepsMoreLocally := total > unlimited && (local == unlimited || local > total)
 	switch {
-	case total > unlimited && (local == unlimited || local > total):
-		return []ConfigConflict{{localKey, localKey + " is above " + totalKey,
-			"Kafka refuses that with tiered storage: " + values + " Lower the first or raise the second."}}
+	case keepsMoreLocally:
+		return []ConfigConflict{{
+			Key:     localKey,
+			Problem: localKey + " is above " + totalKey,
+			Advice:  "Kafka refuses that with tiered storage: " + values + " Lower the first or raise the second.",
+		}}
 	case configs.Is(RemoteCopyDisable, true):
-		return []ConfigConflict{{localKey, localKey + " differs from " + totalKey,
-			"Kafka refuses that with " + RemoteCopyDisable + ": " + values + " Set the first to -2, which means the same as the second."}}
+		return []ConfigConflict{{
+			Key:     localKey,
+			Problem: localKey + " differs from " + totalKey,
+			Advice: "Kafka refuses that with " + RemoteCopyDisable + ": " + values +
+				" Set the first to -2, which means the same as the second.",
+		}}
 	}
 	return nil
 }

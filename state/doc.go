@@ -1,6 +1,6 @@
 // Package state describes a Kafka cluster in plain types: a snapshot of its
 // brokers and topics, requests that change them, and consumer groups.
 //
-// It also reads and writes snapshot documents (codec.go). It imports no other
-// package of this module and opens no connections. Read snapshot.go first.
+// It also reads and writes snapshot documents (codec.go, document.go). It imports no
+// other package of this module and opens no connections. Read snapshot.go first.
 package state

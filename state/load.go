@@ -66,7 +66,8 @@ func (b *Broker) DiskPercent(load Load, added, declared int64) *float64 {
 	return PercentOf(used+added, capacity)
 }
 
-// PercentOf returns the share of a capacity to a tenth of a percent, or nil if it is 0.
+// PercentOf returns used as a percentage of capacity, rounded to a tenth. It returns nil if
+// the capacity is 0.
 func PercentOf(used, capacity int64) *float64 {
 	if capacity <= 0 {
 		return nil
@@ -115,7 +116,11 @@ func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
 	}
 	usage := map[BrokerID]Usage{}
 	for id, sum := range sums {
-		usage[id] = Usage{NetworkIn: sum.in.value(), NetworkOut: sum.out.value(), Approximate: sum.in.isRough() || sum.out.isRough()}
+		usage[id] = Usage{
+			NetworkIn:   sum.in.value(),
+			NetworkOut:  sum.out.value(),
+			Approximate: sum.in.isApproximate() || sum.out.isApproximate(),
+		}
 	}
 	return usage
 }
@@ -163,7 +168,7 @@ func (s *rateSum) add(r Rate) {
 	}
 }
 
-func (s *rateSum) isRough() bool { return s.approximate > 0 && s.approximate >= s.total/10 }
+func (s *rateSum) isApproximate() bool { return s.approximate > 0 && s.approximate >= s.total/10 }
 
 func (s *rateSum) value() *int64 {
 	if s.incomplete {

@@ -100,7 +100,8 @@ type AlterLogDir struct {
 	Path   string   `json:"path"`
 }
 
-// AddReplica records what a broker with so many log dirs reports about its replica.
+// AddReplica records what a broker reports about its replica. logDirs is the number of that
+// broker's log dirs: with only one, the path is not stored.
 func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
 		return // it is about to be deleted
@@ -150,6 +151,22 @@ func (p *Partition) LeftToCopy(broker BrokerID) int64 {
 		return 0
 	}
 	return max(0, p.Size.Bytes-p.Copied[broker])
+}
+
+// BrokerLogDirs is a broker's response to DescribeLogDirs.
+type BrokerLogDirs struct {
+	Broker   BrokerID
+	Dirs     []LogDir
+	Replicas []ReplicaSize
+}
+
+// ReplicaSize is the size of one replica.
+type ReplicaSize struct {
+	TopicPartition
+	Broker BrokerID
+	Dir    string
+	Bytes  int64
+	Future bool // a copy that is moving to this log dir
 }
 
 // Find returns the paths of a partition's replica and of its future replica; "" if there is none.

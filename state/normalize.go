@@ -31,9 +31,9 @@ func (s *Snapshot) Normalize() error {
 			return fmt.Errorf("broker %d is listed twice", s.Brokers[i].ID)
 		}
 	}
-	free := int64(maxClusterBytes)
+	bytesLeft := int64(maxClusterBytes)
 	for i := range s.Topics {
-		if err := s.Topics[i].normalize(&free); err != nil {
+		if err := s.Topics[i].normalize(&bytesLeft); err != nil {
 			return fmt.Errorf("topic %q: %w", s.Topics[i].Name, err)
 		}
 	}
@@ -75,8 +75,8 @@ func (b *Broker) normalize() error {
 	return checkConfig(b.Config)
 }
 
-// normalize also takes the topic's size from the free bytes of the cluster.
-func (t *Topic) normalize(free *int64) error {
+// normalize also subtracts the topic's size from what is left of maxClusterBytes.
+func (t *Topic) normalize(bytesLeft *int64) error {
 	if t.Name == "" {
 		return errors.New("the name is empty")
 	}
@@ -94,10 +94,10 @@ func (t *Topic) normalize(free *int64) error {
 		if err := p.normalize(); err != nil {
 			return fmt.Errorf("partition %d: %w", i, err)
 		}
-		if p.Size.Bytes > *free/int64(len(p.Replicas)) {
+		if p.Size.Bytes > *bytesLeft/int64(len(p.Replicas)) {
 			return fmt.Errorf("partition %d: %d bytes are more than a cluster can hold", i, p.Size.Bytes)
 		}
-		*free -= p.Size.Bytes * int64(len(p.Replicas))
+		*bytesLeft -= p.Size.Bytes * int64(len(p.Replicas))
 	}
 	return checkConfig(t.Config)
 }

@@ -89,9 +89,9 @@ type resourceDocument struct {
 // MarshalJSON writes {"type":"topic","name":"orders"}.
 func (r ConfigResource) MarshalJSON() ([]byte, error) {
 	if r.Type == TopicResource {
-		return json.Marshal(resourceDocument{"topic", r.Name})
+		return json.Marshal(resourceDocument{Type: "topic", Name: r.Name})
 	}
-	return json.Marshal(resourceDocument{"broker", r.Name})
+	return json.Marshal(resourceDocument{Type: "broker", Name: r.Name})
 }
 
 // SameOverride reports whether two config values are the same text, or both nil.
@@ -116,22 +116,6 @@ type Offsets struct {
 	Latest   int64 `json:"latest"`
 }
 
-// BrokerLogDirs is a broker's response to DescribeLogDirs.
-type BrokerLogDirs struct {
-	Broker   BrokerID
-	Dirs     []LogDir
-	Replicas []ReplicaSize
-}
-
-// ReplicaSize is the size of one replica.
-type ReplicaSize struct {
-	TopicPartition
-	Broker BrokerID
-	Dir    string
-	Bytes  int64
-	Future bool // a copy that is moving to this log dir
-}
-
 // Error is Kafka's error for one item of a request.
 type Error struct {
 	Code    int16  // such as 39
@@ -151,3 +135,17 @@ func (e *Error) Is(target error) bool {
 	known, ok := target.(*kerr.Error)
 	return ok && known.Code == e.Code
 }
+
+// API is a request of Kafka's protocol that some clusters do not have.
+type API struct {
+	Key  int16
+	Name string
+}
+
+// The requests that some managed services leave out.
+var (
+	AlterLogDirsAPI       = API{Key: 34, Name: "AlterReplicaLogDirs"}
+	ElectLeadersAPI       = API{Key: 43, Name: "ElectLeaders"}
+	AlterReassignmentsAPI = API{Key: 45, Name: "AlterPartitionReassignments"}
+	ListReassignmentsAPI  = API{Key: 46, Name: "ListPartitionReassignments"}
+)

@@ -54,17 +54,3 @@ func (r Right) GrantCommand(principal string) string {
 	return fmt.Sprintf("kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s %s",
 		cmp.Or(principal, "User:NAME"), r.Operation, resource)
 }
-
-// API is a request of Kafka's protocol that some clusters do not have.
-type API struct {
-	Key  int16
-	Name string
-}
-
-// The requests that some managed services leave out.
-var (
-	AlterLogDirsAPI       = API{34, "AlterReplicaLogDirs"}
-	ElectLeadersAPI       = API{43, "ElectLeaders"}
-	AlterReassignmentsAPI = API{45, "AlterPartitionReassignments"}
-	ListReassignmentsAPI  = API{46, "ListPartitionReassignments"}
-)

@@ -13,7 +13,7 @@ import (
 // BrokerID is a Kafka node id. Ids may be 0 and need not be consecutive.
 type BrokerID int32
 
-// BrokerIDs converts the ids in a message of Kafka's, nil for none.
+// BrokerIDs converts ids from Kafka's protocol. An empty list becomes nil.
 func BrokerIDs(ids []int32) []BrokerID {
 	if len(ids) == 0 {
 		return nil
@@ -25,7 +25,7 @@ func BrokerIDs(ids []int32) []BrokerID {
 	return out
 }
 
-// Int32s converts broker ids for a message of Kafka's. Nil stays nil.
+// Int32s converts ids for Kafka's protocol. Nil stays nil, which cancels a reassignment.
 func Int32s(ids []BrokerID) []int32 {
 	if ids == nil {
 		return nil
@@ -45,7 +45,7 @@ const NoLeader BrokerID = -1
 const MinISRConfig = "min.insync.replicas"
 
 // The configs of replication throttles: the rates are configs of brokers, and the lists of
-// replicas that they hold for are configs of topics.
+// replicas that they apply to are configs of topics.
 const (
 	LeaderRate   = "leader.replication.throttled.rate"
 	FollowerRate = "follower.replication.throttled.rate"
@@ -80,8 +80,10 @@ type Snapshot struct {
 
 // Unread is a part of a snapshot that could not be read.
 type Unread struct {
-	What   string `json:"what"`   // "topic", "topic_config", "broker_config", "log_dirs", "replicas", "reassignments" or "metadata"
-	Name   string `json:"name"`   // the topic, or the broker's id
+	// What is "topic", "topic_config", "broker_config", "log_dirs", "replicas",
+	// "reassignments", "metadata", "fenced_brokers", "elr" or "groups".
+	What   string `json:"what"`
+	Name   string `json:"name"`   // the topic, the broker's id, or "" for the whole cluster
 	Reason string `json:"reason"` // such as "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"
 }
 
@@ -93,7 +95,7 @@ type Broker struct {
 	Port    int
 	Alive   bool                   // registered and not fenced
 	LogDirs []LogDir               // nil if unreadable
-	Config  map[string]ConfigValue // nil if unreadable; only the throttle rates and CordonConfig
+	Config  map[string]ConfigValue // nil if unreadable; only throttles, cordons, min ISR and RetentionDefaults
 
 	Cordoned bool // all its log dirs are cordoned (KIP-1066): it must not get new replicas
 }
@@ -191,7 +193,7 @@ func (s *Snapshot) Partitions(yield func(TopicPartition, *Partition) bool) {
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for j := range t.Partitions {
-			if !yield(TopicPartition{t.Name, t.Partitions[j].ID}, &t.Partitions[j]) {
+			if !yield(TopicPartition{Topic: t.Name, Partition: t.Partitions[j].ID}, &t.Partitions[j]) {
 				return
 			}
 		}
@@ -292,14 +294,14 @@ func TopicID(id [16]byte) string {
 // ShownConfigKeys returns the config keys that any topic shows, sorted. It returns nil if
 // they are too few to be all that the brokers have: some services show only a selection.
 func (s *Snapshot) ShownConfigKeys() []string {
-	const fewestOfKafka = 20 // every release since 1.0 has more
+	const minKafkaKeys = 20 // every release since 1.0 has more
 	keys := map[string]bool{}
 	for i := range s.Topics {
 		for key := range s.Topics[i].Config {
 			keys[key] = true
 		}
 	}
-	if len(keys) < fewestOfKafka {
+	if len(keys) < minKafkaKeys {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(keys))

@@ -40,7 +40,8 @@ func (s *Snapshot) OffsetQueries() []OffsetQuery {
 		tiered := t.Tiered()
 		for id := range t.Partitions {
 			p := &t.Partitions[id]
-			queries = append(queries, OffsetQuery{TopicPartition{t.Name, p.ID}, p.Leader, tiered})
+			tp := TopicPartition{Topic: t.Name, Partition: p.ID}
+			queries = append(queries, OffsetQuery{TopicPartition: tp, Leader: p.Leader, Tiered: tiered})
 		}
 	}
 	return queries
@@ -54,12 +55,12 @@ type Positions struct {
 
 // Tiered reports whether the topic is known to keep old records in remote storage (KIP-405).
 func (t *Topic) Tiered() bool {
-	return strings.EqualFold(strings.TrimSpace(t.Config["remote.storage.enable"].Value), "true")
+	return strings.EqualFold(strings.TrimSpace(t.Config[RemoteStorage].Value), "true")
 }
 
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.
 func (t *Topic) Compacted() bool {
-	return strings.Contains(t.Config["cleanup.policy"].Value, "compact")
+	return strings.Contains(t.Config[CleanupPolicy].Value, "compact")
 }
 
 // LogReading is the leader's log of a partition at one moment.
@@ -173,7 +174,7 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		to = min(to, after.Latest)
 		keepsUp := before.Latest-from <= uncommitted && after.Latest-to <= uncommitted
 		switch {
-		case to <= from:
+		case to <= from: // the group is idle, or was rewound
 		case keepsUp:
 			records += written // exact, wherever its commits fall in the window
 		default:

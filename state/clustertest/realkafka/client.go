@@ -12,13 +12,12 @@ import (
 	"ballast/state"
 )
 
-// awaitAlive waits until every running broker's metadata shows the given
-// brokers alive. (Franz-go asks here, so that the client under test is not
-// what says that the cluster is there.)
+// awaitAlive waits until all running brokers show the given ones as alive. It does not use the
+// client under test.
 func (c *Cluster) awaitAlive(ctx context.Context, ids ...state.BrokerID) error {
-	err := c.untilAllShow(ctx, append(ids, ControllerID), nil, func(m *kmsg.MetadataResponse) error {
+	err := c.awaitMetadata(ctx, append(ids, ControllerID), nil, func(m *kmsg.MetadataResponse) error {
 		for _, id := range ids {
-			if id != ControllerID && !slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == int32(id) }) {
+			if id != ControllerID && !listsBroker(m, id) {
 				return fmt.Errorf("broker %d is not alive", id)
 			}
 		}
@@ -30,14 +29,29 @@ func (c *Cluster) awaitAlive(ctx context.Context, ids ...state.BrokerID) error {
 	return nil
 }
 
+// awaitDead waits until no running broker shows another one as alive.
+func (c *Cluster) awaitDead(ctx context.Context, id state.BrokerID) error {
+	return c.awaitMetadata(ctx, nil, nil, func(m *kmsg.MetadataResponse) error {
+		if listsBroker(m, id) {
+			return fmt.Errorf("broker %d is still registered", id)
+		}
+		return nil
+	})
+}
+
+func listsBroker(m *kmsg.MetadataResponse, id state.BrokerID) bool {
+	return slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == int32(id) })
+}
+
 // AwaitTopics waits until every running broker knows the topics. A busy broker
 // knows of a new topic later than the controller.
 func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	return c.untilAllShow(ctx, nil, topics, func(m *kmsg.MetadataResponse) error {
+	return c.awaitMetadata(ctx, nil, topics, func(m *kmsg.MetadataResponse) error {
 		for _, t := range m.Topics {
-			if t.ErrorCode != 0 || slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
+			leaderless := slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })
+			if t.ErrorCode != 0 || leaderless {
 				return fmt.Errorf("the topic %q, or a leader of it, is not known", *t.Topic)
 			}
 		}
@@ -45,12 +59,14 @@ func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 	})
 }
 
-// untilAllShow waits until nothing is missing in any running broker's metadata of
-// brokers and the named topics. It returns an error if one of the given nodes
-// has ended.
-func (c *Cluster) untilAllShow(ctx context.Context, nodes []state.BrokerID, topics []string, missing func(*kmsg.MetadataResponse) error) error {
+// metadataCheck returns what is still wrong in a response, or nil.
+type metadataCheck func(*kmsg.MetadataResponse) error
+
+// awaitMetadata waits until the metadata of every running broker passes a check. It fails at
+// once if one of the given nodes has exited.
+func (c *Cluster) awaitMetadata(ctx context.Context, nodes []state.BrokerID, topics []string, check metadataCheck) error {
 	for {
-		err := c.missingAnywhere(ctx, topics, missing)
+		err := c.checkAllBrokers(ctx, topics, check)
 		if err == nil {
 			return nil
 		}
@@ -67,15 +83,15 @@ func (c *Cluster) untilAllShow(ctx context.Context, nodes []state.BrokerID, topi
 	}
 }
 
-// missingAnywhere says what is missing in which running broker's metadata, or nil.
-func (c *Cluster) missingAnywhere(ctx context.Context, topics []string, missing func(*kmsg.MetadataResponse) error) error {
+// checkAllBrokers returns the first error of the check on any running broker.
+func (c *Cluster) checkAllBrokers(ctx context.Context, topics []string, check metadataCheck) error {
 	for _, asked := range c.Brokers() {
 		if !c.nodes[asked].running() {
 			continue
 		}
 		m, err := c.metadata(ctx, asked, topics...)
 		if err == nil {
-			err = missing(m)
+			err = check(m)
 		}
 		if err != nil {
 			return fmt.Errorf("broker %d: %w", asked, err)

@@ -38,8 +38,8 @@ type Cluster struct {
 	client  *kgo.Client              // its seeds are the brokers, in order
 }
 
-// Start runs a cluster until the test ends, and gives it when all brokers are
-// alive. When the test fails, the ends of the nodes' logs are printed.
+// Start runs a cluster until the test ends. It returns when all brokers are alive. If the test
+// fails, it prints the ends of the nodes' logs.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	Require(t)
@@ -78,8 +78,13 @@ func start(ctx context.Context, dir string, o Options) (*Cluster, error) {
 	if err := c.prepare(); err != nil {
 		return c, err
 	}
-	c.client, err = kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableIdempotentWrite(), kgo.RecordDeliveryTimeout(time.Minute))
+	c.client, err = kgo.NewClient(
+		kgo.SeedBrokers(c.Bootstrap()...),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.DisableIdempotentWrite(),
+		kgo.RecordDeliveryTimeout(time.Minute),
+	)
 	if err != nil {
 		return c, err
 	}
@@ -103,14 +108,14 @@ func (c *Cluster) prepare() error {
 			n.class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 		}
 		if i > 0 {
-			n.secure = ports[brokers+i]
+			n.securePort = ports[brokers+i]
 		}
-		n.props = filepath.Join(n.dir, "server.properties")
+		n.propertiesFile = filepath.Join(n.dir, "server.properties")
 		c.nodes[id] = n
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {
 			return err
 		}
-		if err := writeProperties(n.props, properties(n, c.Options, ports[0])); err != nil {
+		if err := writeProperties(n.propertiesFile, properties(n, c.Options, ports[0])); err != nil {
 			return err
 		}
 	}
@@ -123,7 +128,7 @@ func (c *Cluster) run(ctx context.Context) error {
 	for _, n := range c.nodes {
 		g.Go(func() error {
 			if !c.Options.ZooKeeper() {
-				out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.props)
+				out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile)
 				if err != nil {
 					return fmt.Errorf("formatting node %d: %w\n%s", n.id, err, out)
 				}
@@ -161,7 +166,7 @@ func (c *Cluster) stop() {
 	c.lock.Close()
 }
 
-// Brokers are the brokers' ids, from 1.
+// Brokers returns the brokers' ids, from 1.
 func (c *Cluster) Brokers() []state.BrokerID {
 	var ids []state.BrokerID
 	for i := range c.Options.Brokers {
@@ -170,10 +175,10 @@ func (c *Cluster) Brokers() []state.BrokerID {
 	return ids
 }
 
-// Rack is a broker's rack.
+// Rack returns a broker's rack.
 func (c *Cluster) Rack(id state.BrokerID) string { return c.Options.rack(id) }
 
-// Bootstrap are the addresses of all brokers.
+// Bootstrap returns the addresses of all brokers.
 func (c *Cluster) Bootstrap() []string {
 	var addrs []string
 	for _, id := range c.Brokers() {
@@ -212,7 +217,9 @@ func (c *Cluster) Restart(id state.BrokerID) error {
 	defer cancel()
 	if c.Options.ZooKeeper() && id != ControllerID {
 		// ZooKeeper refuses a broker whose last session has not expired.
-		time.Sleep(time.Until(n.ended.Add(sessionMillis*time.Millisecond + time.Second)))
+		if err := c.awaitDead(ctx, id); err != nil {
+			return err
+		}
 	}
 	if err := n.start(); err != nil {
 		return err
@@ -220,14 +227,13 @@ func (c *Cluster) Restart(id state.BrokerID) error {
 	return c.awaitAlive(ctx, id)
 }
 
-// Pause stops a node in its tracks (SIGSTOP): connections to it stay open, and
-// nothing answers.
+// Pause freezes a node (SIGSTOP). Its connections stay open, but it does not respond.
 func (c *Cluster) Pause(id state.BrokerID) error { return c.nodes[id].signal(syscall.SIGSTOP) }
 
 // Resume continues a paused node.
 func (c *Cluster) Resume(id state.BrokerID) error { return c.nodes[id].signal(syscall.SIGCONT) }
 
-// Logs are the ends of all nodes' logs.
+// Logs returns the ends of all nodes' logs.
 func (c *Cluster) Logs() string {
 	var b strings.Builder
 	for _, id := range append(c.Brokers(), ControllerID) {

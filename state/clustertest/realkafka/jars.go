@@ -1,7 +1,6 @@
 package realkafka
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -73,10 +72,8 @@ func fetch(ctx context.Context, cache, dir, version string) error {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+out,
 		"-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j") // slf4j-simple is the logger
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", version, err, said.Bytes())
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", version, err, output)
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return err
@@ -84,8 +81,8 @@ func fetch(ctx context.Context, cache, dir, version string) error {
 	return os.Rename(out, dir)
 }
 
-// lockFile waits for a lock between processes, and says so. It goes with the
-// process that holds it.
+// lockFile takes a lock between processes, and prints a line if it has to wait. The lock is
+// released if its process ends.
 func lockFile(ctx context.Context, path string) (*flock.Flock, error) {
 	lock := flock.New(path)
 	if ok, err := lock.TryLock(); ok || err != nil {

@@ -8,9 +8,6 @@ import (
 
 func TestMavenFillsAnEmptyCache(t *testing.T) {
 	Require(t)
-	if testing.Short() {
-		t.Skip("fetches 54 MB")
-	}
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	dir, err := Jars(t.Context(), DefaultVersion)
 	if err != nil {

@@ -21,18 +21,16 @@ var jvmFlags = []string{"-Xmx220m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1
 
 // node is one JVM: a broker, the KRaft controller, or ZooKeeper.
 type node struct {
-	id    state.BrokerID
-	class string
-	port  int
-	// secure is the port of a broker's secure listener.
-	secure int
-	dir    string // its properties, data and log
-	jars   string
-	props  string // file
+	id             state.BrokerID
+	class          string
+	port           int
+	securePort     int    // of a broker's second listener
+	dir            string // its properties, data and log
+	jars           string
+	propertiesFile string
 
-	cmd   *exec.Cmd
-	done  chan struct{} // closed when the process has ended
-	ended time.Time     // when kill ended it
+	cmd  *exec.Cmd
+	done chan struct{} // closed when the process has ended
 }
 
 // java is a command that runs a class of Kafka's.
@@ -46,10 +44,13 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	cmd := java(context.Background(), n.jars, jvmFlags, n.class, n.props)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, log, log
+	cmd := java(context.Background(), n.jars, jvmFlags, n.class, n.propertiesFile)
+	cmd.Dir = n.dir
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = ownGroup()
-	started, done := make(chan error), make(chan struct{})
+	started := make(chan error)
+	done := make(chan struct{})
 	go func() {
 		// The kernel ends the child with the thread that started it, so the
 		// thread is kept for it.
@@ -66,13 +67,14 @@ func (n *node) start() error {
 	if err := <-started; err != nil {
 		return fmt.Errorf("starting node %d: %w", n.id, err)
 	}
-	n.cmd, n.done = cmd, done
+	n.cmd = cmd
+	n.done = done
 	return nil
 }
 
 func (n *node) log() string { return filepath.Join(n.dir, "node.log") }
 
-// running says whether the process lives.
+// running reports whether the process is running.
 func (n *node) running() bool {
 	if n.done == nil {
 		return false
@@ -100,7 +102,6 @@ func (n *node) end(sig syscall.Signal) error {
 	}
 	select {
 	case <-n.done:
-		n.ended = time.Now()
 		return nil
 	case <-time.After(20 * time.Second):
 		return fmt.Errorf("node %d (process %d) does not end", n.id, n.cmd.Process.Pid)

@@ -2,6 +2,7 @@ package realkafka
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -57,7 +58,7 @@ func (o Options) release() string { return strings.TrimSuffix(o.Version, withZoo
 // rack returns the rack of a broker: r1 for the first ones, and so on.
 func (o Options) rack(id state.BrokerID) string {
 	perRack := (o.Brokers + o.Racks - 1) / o.Racks
-	return "r" + string(rune('1'+(int(id)-1)/perRack))
+	return fmt.Sprintf("r%d", 1+(int(id)-1)/perRack)
 }
 
 // RequireAll is for tests that `make test` leaves out because they take long.

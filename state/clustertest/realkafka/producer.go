@@ -53,7 +53,10 @@ func (p *Producer) Write(ctx context.Context, to state.TopicPartition, value []b
 // batchOf encodes a record batch (KIP-98) with one record.
 func batchOf(value []byte) []byte {
 	// The batch's length and checksum cover the bytes after their own fields.
-	const lengthEnds, checksumEnds = 12, 21
+	const (
+		lengthEnds   = 12
+		checksumEnds = 21
+	)
 
 	record := kmsg.Record{Value: value}
 	record.Length = int32(len(record.AppendTo(nil)) - 1)

@@ -68,7 +68,7 @@ func properties(n *node, o Options, metadataPort int) map[string]string {
 		if o.ZooKeeper() {
 			p["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer"
 		}
-		p["super.users"] = "User:ANONYMOUS" // who comes by a listener without authentication
+		p["super.users"] = "User:ANONYMOUS" // clients of the listener without authentication
 	}
 	maps.Copy(p, o.Config)
 	return p

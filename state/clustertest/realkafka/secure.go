@@ -3,6 +3,7 @@ package realkafka
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -29,7 +30,7 @@ func (s *Secure) properties(n *node) map[string]string {
 	line := func(pem string) string { return strings.ReplaceAll(strings.TrimSpace(pem), "\n", `\n`) }
 	const prefix = "listener.name.secure."
 	p := map[string]string{
-		"listeners":                               fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,SECURE://127.0.0.1:%d", n.port, n.secure),
+		"listeners":                               fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,SECURE://127.0.0.1:%d", n.port, n.securePort),
 		prefix + "sasl.enabled.mechanisms":        "SCRAM-SHA-512,OAUTHBEARER",
 		prefix + "scram-sha-512.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
 		prefix + "oauthbearer.sasl.jaas.config":   "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
@@ -48,20 +49,19 @@ func (s *Secure) properties(n *node) map[string]string {
 // addUser creates the user of the secure listener, and waits until every broker
 // accepts its password.
 func (c *Cluster) addUser(ctx context.Context, s *Secure) error {
-	done, err := kadm.NewClient(c.client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: s.User, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: s.Password}})
-	if err == nil {
-		err = done.Error()
+	user := kadm.UpsertSCRAM{User: s.User, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: s.Password}
+	result, err := kadm.NewClient(c.client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{user})
+	if err := errors.Join(err, result.Error()); err != nil {
+		return err
 	}
 	for _, addr := range c.SecureBootstrap() {
-		for err == nil {
-			if err := logIn(ctx, addr, s); err == nil {
-				break
-			} else if ctx.Err() != nil {
+		for err := logIn(ctx, addr, s); err != nil; err = logIn(ctx, addr, s) {
+			if ctx.Err() != nil {
 				return fmt.Errorf("%s does not accept the user: %w", addr, err)
 			}
 		}
 	}
-	return err
+	return nil
 }
 
 // logIn authenticates the user at one address.
@@ -70,8 +70,12 @@ func logIn(ctx context.Context, addr string, s *Secure) error {
 	if err != nil {
 		return err
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}}),
-		kgo.SASL(scram.Auth{User: s.User, Pass: s.Password}.AsSha512Mechanism()), kgo.RetryTimeout(time.Second))
+	cl, err := kgo.NewClient(
+		kgo.SeedBrokers(addr),
+		kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}}),
+		kgo.SASL(scram.Auth{User: s.User, Pass: s.Password}.AsSha512Mechanism()),
+		kgo.RetryTimeout(time.Second),
+	)
 	if err != nil {
 		return err
 	}
@@ -83,7 +87,7 @@ func logIn(ctx context.Context, addr string, s *Secure) error {
 func (c *Cluster) SecureBootstrap() []string {
 	var addrs []string
 	for _, id := range c.Brokers() {
-		addrs = append(addrs, fmt.Sprintf("127.0.0.1:%d", c.nodes[id].secure))
+		addrs = append(addrs, fmt.Sprintf("127.0.0.1:%d", c.nodes[id].securePort))
 	}
 	return addrs
 }

@@ -15,7 +15,7 @@ var shared struct {
 	err     error
 }
 
-// Shared gives the cluster that all tests of a test binary use, with the
+// Shared returns the cluster that all tests of a test binary use, with the
 // default options; the first that asks starts it. Tests leave it as they found
 // it: no throttle, no dead broker, no topic of theirs. A package that uses it
 // ends its TestMain with Main.

@@ -26,7 +26,13 @@ var oldTools = map[string]string{
 }
 
 // toolFlags keep a tool's JVM small and its log off the output.
-var toolFlags = []string{"-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
+var toolFlags = []string{
+	"-Xmx128m",
+	"-XX:+UseSerialGC",
+	"-XX:TieredStopAtLevel=1",
+	"-Xshare:auto",
+	"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+}
 
 // Tool runs one of Kafka's command line tools, e.g.
 //

@@ -57,7 +57,7 @@ const (
 // decryptKey decrypts an EncryptedPrivateKeyInfo (RFC 5208).
 func decryptKey(der []byte, password Password) (crypto.PrivateKey, error) {
 	if password.Text == "" {
-		return nil, password.wrong()
+		return nil, password.decryptionError()
 	}
 	var info struct {
 		Encryption pkix.AlgorithmIdentifier
@@ -77,7 +77,7 @@ func decryptKey(der []byte, password Password) (crypto.PrivateKey, error) {
 		return nil, errOldEncryption
 	}
 	if err != nil {
-		return nil, password.wrong()
+		return nil, password.decryptionError()
 	}
 	return key, nil
 }

@@ -105,12 +105,13 @@ func (p *settings) options() (o kafka.Options, err error) {
 
 var (
 	hostAndPort = regexp.MustCompile(`^[\w.%:\[\]-]+:\d+$`)
-	// plainWord matches a value that has not swallowed the next line, with its secret.
+	// plainWord matches a value that is safe to print. After a stray backslash, a value
+	// includes the next line, which can have a secret.
 	plainWord = regexp.MustCompile(`^[\w.-]+$`)
 )
 
-// check returns an error for the first value that is not supported, or else for all such
-// names.
+// check returns an error for the first unsupported value, or else for all unsupported names.
+// It skips names that are exempt.
 func (p *settings) check(supported map[string][]string, exempt func(name string) bool) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
@@ -127,7 +128,8 @@ func (p *settings) check(supported map[string][]string, exempt func(name string)
 		}
 	}
 	if len(unknown) > 0 {
-		return invalid(strings.Join(unknown, ", "), "cannot be used: not supported by ballast. If the cluster does not need that, use a copy of the file without it")
+		return invalid(strings.Join(unknown, ", "),
+			"cannot be used: not supported by ballast. If the cluster does not need that, use a copy of the file without it")
 	}
 	return nil
 }
@@ -142,9 +144,9 @@ func (p *settings) password(name string) Password {
 
 func (p *settings) text(name string) Input { return Input{Setting: name, Text: p.values[name]} }
 
-// store returns "ssl.keystore" or "ssl.truststore", or else the PEM text of another property.
-// A relative path starts at the working directory, as for Kafka's tools. If there is no
-// such file, it starts at the properties file.
+// store returns the file of "ssl.keystore" or "ssl.truststore", or else the PEM text in the
+// property textName. A relative path starts at the working directory, as for Kafka's tools. If
+// no file is there, it starts at the properties file.
 func (p *settings) store(name, textName string) (Input, error) {
 	in := Input{Setting: name + ".location", File: p.values[name+".location"], Password: p.password(name + ".password")}
 	if in.File == "" {

@@ -16,14 +16,22 @@ const (
 	mskOAuthHandler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 )
 
-// supportedSASL is like supportedTLS. Of Java classes, it has those whose work ballast does.
+// supportedSASL is like supportedTLS. Of Java classes, it has those that ballast implements.
 var supportedSASL = map[string][]string{
 	"sasl.mechanism": {kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512, kafka.OAuthBearer, kafka.AWSMSKIAM},
 	jaasConfig:       nil,
-	loginHandler:     {oauthClasses + "OAuthBearerLoginCallbackHandler", oauthClasses + "secured.OAuthBearerLoginCallbackHandler", mskOAuthHandler},
+	loginHandler: {
+		oauthClasses + "OAuthBearerLoginCallbackHandler",
+		oauthClasses + "secured.OAuthBearerLoginCallbackHandler",
+		mskOAuthHandler,
+	},
 
-	"sasl.client.callback.handler.class":   {"software.amazon.msk.auth.iam.IAMClientCallbackHandler", mskOAuthHandler},
-	"sasl.oauthbearer.jwt.retriever.class": {oauthClasses + "DefaultJwtRetriever", oauthClasses + "ClientCredentialsJwtRetriever", oauthClasses + "FileJwtRetriever"},
+	"sasl.client.callback.handler.class": {"software.amazon.msk.auth.iam.IAMClientCallbackHandler", mskOAuthHandler},
+	"sasl.oauthbearer.jwt.retriever.class": {
+		oauthClasses + "DefaultJwtRetriever",
+		oauthClasses + "ClientCredentialsJwtRetriever",
+		oauthClasses + "FileJwtRetriever",
+	},
 
 	oauthEndpoint:     nil,
 	oauthClientID:     nil,
@@ -84,7 +92,8 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 		return nil, invalid(jaasConfig, `is missing or invalid. Write it as: MODULE required NAME="VALUE" …;`)
 	}
 	if !knownModule.MatchString(module[1]) {
-		return nil, invalid(jaasConfig, "has the login module %s, which ballast does not support. Use Kafka's own module for %s", module[1], mechanism)
+		return nil, invalid(jaasConfig, "has the login module %s, which ballast does not support. Use Kafka's own module for %s",
+			module[1], mechanism)
 	}
 	login := &settings{values: map[string]string{}, dir: p.dir}
 	for _, option := range jaasOption.FindAllStringSubmatch(module[2], -1) {

@@ -15,16 +15,16 @@ import (
 // store is the content of an Input.
 type store struct {
 	certificates []*x509.Certificate
-	keys         []sealedKey
+	keys         []keyLoader
 }
 
-// sealedKey returns a private key, given its password if it has one.
-type sealedKey func(Password) (crypto.PrivateKey, error)
+// keyLoader returns a private key, given its password if it has one.
+type keyLoader func(Password) (crypto.PrivateKey, error)
 
 var errDamaged = errors.New("is damaged, or in a format that ballast cannot read. Use PEM, PKCS12 or JKS, with an RSA, EC or Ed25519 key")
 
-// wrong returns the error for a password that does not decrypt.
-func (p Password) wrong() error {
+// decryptionError returns the error for a password that does not decrypt.
+func (p Password) decryptionError() error {
 	switch {
 	case p.Setting == "":
 		return errors.New("is a store with a password. Use PEM, or name the store in a properties_file")
@@ -47,7 +47,7 @@ func (in Input) open() (s store, err error) {
 			return s, err
 		}
 	}
-	defer in.nameError(&err)
+	defer in.wrapError(&err)
 	switch {
 	case bytes.HasPrefix(content, []byte(jksMagic)):
 		return decodeJKS(content, in.Password)
@@ -57,9 +57,9 @@ func (in Input) open() (s store, err error) {
 	return decodePEM(content)
 }
 
-// nameError is deferred, and adds the setting to an error. It also catches panics: block
+// wrapError is deferred, and adds the setting to an error. It also catches panics: block
 // ciphers panic on damaged input, which not every decoder checks first.
-func (in Input) nameError(err *error) {
+func (in Input) wrapError(err *error) {
 	if recover() != nil {
 		*err = errDamaged
 	}
@@ -83,9 +83,9 @@ func (in Input) keys(password Password) (keys []crypto.PrivateKey, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer in.nameError(&err)
-	for _, unseal := range s.keys {
-		key, err := unseal(password)
+	defer in.wrapError(&err)
+	for _, load := range s.keys {
+		key, err := load(password)
 		if err != nil {
 			return nil, err
 		}
@@ -103,13 +103,14 @@ func decodePKCS12(content []byte, password Password) (store, error) {
 	}
 	key, leaf, others, err := pkcs12.DecodeChain(content, password.Text)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return store{}, password.wrong()
+		return store{}, password.decryptionError()
 	}
 	if err != nil {
-		return store{}, errors.New("is not a PKCS12 store that ballast can read. It must be undamaged, and have at most one key, with the store's password")
+		return store{}, errors.New("is not a PKCS12 store that ballast can read. " +
+			"It must be undamaged, and have at most one key, with the store's password")
 	}
-	unseal := func(Password) (crypto.PrivateKey, error) { return key, nil }
-	return store{certificates: append([]*x509.Certificate{leaf}, others...), keys: []sealedKey{unseal}}, nil
+	load := func(Password) (crypto.PrivateKey, error) { return key, nil }
+	return store{certificates: append([]*x509.Certificate{leaf}, others...), keys: []keyLoader{load}}, nil
 }
 
 func decodeJKS(content []byte, password Password) (store, error) {
@@ -119,7 +120,7 @@ func decodeJKS(content []byte, password Password) (store, error) {
 	case !strings.Contains(err.Error(), "invalid digest"): // the library has no type for it
 		return store{}, errDamaged
 	case password.Text != "": // without one, Java does not check the digest either
-		return store{}, password.wrong()
+		return store{}, password.decryptionError()
 	}
 	var s store
 	var encoded []keystore.Certificate
@@ -132,7 +133,7 @@ func decodeJKS(content []byte, password Password) (store, error) {
 			s.keys = append(s.keys, func(own Password) (crypto.PrivateKey, error) {
 				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(own.Text, password.Text)))
 				if err != nil {
-					return nil, own.wrong()
+					return nil, own.decryptionError()
 				}
 				return parseKey(entry.PrivateKey)
 			})

@@ -1,0 +1,251 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// The types below are a snapshot as JSON, as in docs/snapshot.schema.json.
+// Pointers distinguish a missing value from 0 or false.
+
+type snapshotDocument struct {
+	Format          string           `json:"format"`
+	Version         int              `json:"version"`
+	ClusterID       string           `json:"cluster_id"`
+	TakenAt         time.Time        `json:"taken_at,omitzero"`
+	MinISRCapped    *bool            `json:"min_isr_capped,omitempty"`
+	TopicConfigKeys []string         `json:"topic_config_keys,omitempty"`
+	FixedLogDirs    bool             `json:"fixed_log_dirs,omitempty"`
+	Access          *Access          `json:"access,omitempty"`
+	Brokers         []brokerDocument `json:"brokers"`
+	Topics          []topicDocument  `json:"topics"`
+	Unread          []Unread         `json:"unread,omitempty"`
+}
+
+type brokerDocument struct {
+	ID       *BrokerID              `json:"id"`
+	Rack     string                 `json:"rack,omitempty"`
+	Host     string                 `json:"host,omitempty"`
+	Port     int                    `json:"port,omitempty"`
+	Alive    *bool                  `json:"alive"`
+	Cordoned bool                   `json:"cordoned,omitempty"`
+	LogDirs  []logDirDocument       `json:"log_dirs,omitzero"`
+	Config   map[string]ConfigValue `json:"config,omitzero"`
+}
+
+type logDirDocument struct {
+	Path     string `json:"path"`
+	Total    *int64 `json:"total_bytes,omitempty"`
+	Usable   *int64 `json:"usable_bytes,omitempty"`
+	Offline  bool   `json:"offline,omitempty"`
+	Cordoned bool   `json:"cordoned,omitempty"`
+}
+
+type topicDocument struct {
+	Name       string                 `json:"name"`
+	ID         string                 `json:"id,omitempty"`
+	Internal   bool                   `json:"internal"`
+	Partitions []partitionDocument    `json:"partitions"`
+	Config     map[string]ConfigValue `json:"config,omitzero"`
+}
+
+type partitionDocument struct {
+	ID       *int32     `json:"id"`
+	Replicas []BrokerID `json:"replicas"`
+	ISR      []BrokerID `json:"isr"`
+	Leader   *BrokerID  `json:"leader"`
+	Adding   []BrokerID `json:"adding"`
+	Removing []BrokerID `json:"removing"`
+	Offline  []BrokerID `json:"offline,omitempty"`
+	ELR      []BrokerID `json:"elr,omitempty"`
+	Bytes    *int64     `json:"bytes,omitempty"`
+
+	WriteRate   *int64     `json:"write_bytes_per_second,omitempty"`
+	ReadRate    *int64     `json:"read_bytes_per_second,omitempty"`
+	Approximate bool       `json:"traffic_approximate,omitempty"`
+	Offsets     *Positions `json:"offsets,omitempty"`
+
+	Copied  map[BrokerID]int64         `json:"copied_bytes,omitempty"`
+	LogDirs ReplicaDirs                `json:"log_dirs,omitempty"`
+	Future  map[BrokerID]FutureReplica `json:"future_replicas,omitempty"`
+}
+
+func newDocument(s *Snapshot) *snapshotDocument {
+	return &snapshotDocument{
+		Format:          Format,
+		Version:         Version,
+		ClusterID:       s.ClusterID,
+		TakenAt:         s.TakenAt.UTC(),
+		MinISRCapped:    s.MinISRCapped,
+		TopicConfigKeys: s.TopicConfigKeys,
+		FixedLogDirs:    s.FixedLogDirs,
+		Access:          s.Access,
+		Brokers:         convertAll(s.Brokers, (*Broker).document),
+		Topics:          convertAll(s.Topics, (*Topic).document),
+		Unread:          s.Unread,
+	}
+}
+
+// convertAll converts each item of a list. The result is never nil.
+func convertAll[From, To any](list []From, convert func(*From) To) []To {
+	out := make([]To, len(list))
+	for i := range list {
+		out[i] = convert(&list[i])
+	}
+	return out
+}
+
+func (b *Broker) document() brokerDocument {
+	doc := brokerDocument{ID: &b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: &b.Alive, Cordoned: b.Cordoned, Config: b.Config}
+	if b.LogDirs != nil {
+		doc.LogDirs = convertAll(b.LogDirs, (*LogDir).document)
+	}
+	return doc
+}
+
+func (d LogDir) document() logDirDocument {
+	return logDirDocument{Path: d.Path, Total: encodeSize(d.Total), Usable: encodeSize(d.Usable), Offline: d.Offline, Cordoned: d.Cordoned}
+}
+
+func (t *Topic) document() topicDocument {
+	partitions := convertAll(t.Partitions, (*Partition).document)
+	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
+}
+
+func (p *Partition) document() partitionDocument {
+	return partitionDocument{
+		ID:          &p.ID,
+		Replicas:    p.Replicas,
+		ISR:         NotNil(p.ISR),
+		Leader:      &p.Leader,
+		Adding:      NotNil(p.Adding),
+		Removing:    NotNil(p.Removing),
+		Offline:     p.Offline,
+		ELR:         p.ELR,
+		Bytes:       encodeSize(p.Size),
+		WriteRate:   encodeRate(p.WriteRate),
+		ReadRate:    encodeRate(p.ReadRate),
+		Offsets:     p.Offsets,
+		Approximate: p.WriteRate.Approximate || p.ReadRate.Approximate,
+		Copied:      p.Copied,
+		LogDirs:     p.LogDirs,
+		Future:      p.Future,
+	}
+}
+
+// NotNil returns a list as documents have it: [] in JSON, never null.
+func NotNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+func (doc *snapshotDocument) checkRequiredFields() error {
+	if doc.Brokers == nil || doc.Topics == nil {
+		return errors.New(`"brokers" or "topics" is missing`)
+	}
+	for i, b := range doc.Brokers {
+		if b.ID == nil || b.Alive == nil {
+			return fmt.Errorf(`brokers[%d]: "id" or "alive" is missing`, i)
+		}
+	}
+	for _, t := range doc.Topics {
+		for i, p := range t.Partitions {
+			if p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
+				return fmt.Errorf(`topic %q, partitions[%d]: "id", "replicas", "isr" or "leader" is missing`, t.Name, i)
+			}
+		}
+	}
+	return nil
+}
+
+func (doc *snapshotDocument) snapshot() (*Snapshot, error) {
+	if err := doc.checkRequiredFields(); err != nil {
+		return nil, err
+	}
+	s := &Snapshot{
+		ClusterID:       doc.ClusterID,
+		TakenAt:         doc.TakenAt.UTC(),
+		Unread:          doc.Unread,
+		Access:          doc.Access,
+		TopicConfigKeys: doc.TopicConfigKeys,
+		FixedLogDirs:    doc.FixedLogDirs,
+		MinISRCapped:    doc.MinISRCapped,
+	}
+	for _, b := range doc.Brokers {
+		s.Brokers = append(s.Brokers, b.broker())
+	}
+	for _, t := range doc.Topics {
+		s.Topics = append(s.Topics, t.topic())
+	}
+	return s, s.Normalize()
+}
+
+func (b *brokerDocument) broker() Broker {
+	out := Broker{ID: *b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: *b.Alive, Cordoned: b.Cordoned, Config: b.Config}
+	if b.LogDirs != nil {
+		out.LogDirs = convertAll(b.LogDirs, (*logDirDocument).logDir)
+	}
+	return out
+}
+
+func (d *logDirDocument) logDir() LogDir {
+	return LogDir{Path: d.Path, Total: decodeSize(d.Total), Usable: decodeSize(d.Usable), Offline: d.Offline, Cordoned: d.Cordoned}
+}
+
+func (t *topicDocument) topic() Topic {
+	partitions := convertAll(t.Partitions, (*partitionDocument).partition)
+	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
+}
+
+func (p *partitionDocument) partition() Partition {
+	out := Partition{
+		ID:        *p.ID,
+		Replicas:  p.Replicas,
+		ISR:       p.ISR,
+		Leader:    *p.Leader,
+		Adding:    p.Adding,
+		Removing:  p.Removing,
+		Offline:   p.Offline,
+		ELR:       p.ELR,
+		Size:      decodeSize(p.Bytes),
+		WriteRate: decodeRate(p.WriteRate),
+		ReadRate:  decodeRate(p.ReadRate),
+		Offsets:   p.Offsets,
+		Copied:    p.Copied,
+		LogDirs:   p.LogDirs,
+		Future:    p.Future,
+	}
+	out.markApproximate(p.Approximate)
+	return out
+}
+
+func encodeSize(s Size) *int64 {
+	if !s.Known {
+		return nil
+	}
+	return &s.Bytes
+}
+
+func decodeSize(bytes *int64) Size {
+	if bytes == nil {
+		return Size{}
+	}
+	return KnownSize(*bytes)
+}
+
+func encodeRate(r Rate) *int64 {
+	if !r.Known {
+		return nil
+	}
+	return new(r.BytesPerSecond)
+}
+
+func decodeRate(bytesPerSecond *int64) Rate {
+	if bytesPerSecond == nil {
+		return Rate{}
+	}
+	return KnownRate(*bytesPerSecond)
+}
