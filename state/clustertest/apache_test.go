@@ -2,10 +2,12 @@ package clustertest_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
@@ -50,14 +52,10 @@ func TestACordonedBrokerIsShown(t *testing.T) {
 	all := "*"
 	set(&all)
 	t.Cleanup(func() { set(nil) })
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	wait.Until(t, "only broker 5 is cordoned", func() bool {
 		s, _ := snapshot(t, k)
-		if s.Broker(5).Cordoned && !s.Broker(4).Cordoned {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("broker 5 is %+v", s.Broker(5))
-		}
-	}
+		return s.Broker(5).Cordoned && !s.Broker(4).Cordoned
+	})
 }
 
 func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
@@ -84,17 +82,16 @@ func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
 	if took > 40*time.Second { // a few requests may wait for it, 5 s each
 		t.Errorf("with a broker that hangs, a snapshot took %v", took)
 	}
-	if b := s.Broker(4); b == nil && c.Options.Major() >= 4 || b != nil && b.LogDirs != nil {
+	if b := s.Broker(4); (b == nil && c.Options.Major() >= 4) || (b != nil && b.LogDirs != nil) {
 		t.Errorf("the broker that hangs is %+v", b)
 	}
 	resume()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if s, _ := snapshot(t, k); len(s.Unread) == 0 && len(s.Brokers) == 6 {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("the broker goes on, and still %v", s.Unread)
+	wait.UntilNil(t, "the broker is back", func() error {
+		if s, _ := snapshot(t, k); len(s.Unread) > 0 || len(s.Brokers) != 6 {
+			return fmt.Errorf("%d brokers, unread: %v", len(s.Brokers), s.Unread)
 		}
-	}
+		return nil
+	})
 }
 
 func snapshot(t *testing.T, k *kafka.Client) (*state.Snapshot, time.Duration) {
@@ -109,7 +106,7 @@ func snapshot(t *testing.T, k *kafka.Client) (*state.Snapshot, time.Duration) {
 
 // remove deletes a topic at a test's end, when its context has ended.
 func remove(t *testing.T, k *kafka.Client, topic string) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
 	if errs, err := k.DeleteTopics(ctx, []string{topic}); err != nil || errs[0] != nil {
 		t.Error(errs, err)

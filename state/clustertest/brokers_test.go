@@ -26,7 +26,8 @@ func brokers(s *suite) {
 			s.Errorf("broker %d's log dirs or configs could not be read", b.ID)
 		}
 		for _, d := range b.LogDirs {
-			if d.Path == "" || d.Offline || (!d.Total.Known || !d.Usable.Known) && !s.Before4 || d.Usable.Bytes > d.Total.Bytes {
+			sizeMissing := !s.Before4 && (!d.Total.Known || !d.Usable.Known)
+			if d.Path == "" || d.Offline || sizeMissing || d.Usable.Bytes > d.Total.Bytes {
 				s.Errorf("broker %d has the log dir %+v", b.ID, d)
 			}
 		}

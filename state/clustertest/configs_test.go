@@ -1,7 +1,10 @@
 package clustertest_test
 
 import (
+	"fmt"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
 )
@@ -43,7 +46,7 @@ func topicConfigs(s *suite) {
 func (s *suite) onlyTheKeysAskedFor(name string) {
 	s.Helper()
 	values, errs, err := s.Cluster.Configs(s.ctx, []state.ConfigResource{topicRes(name), topicRes(name + "-not")}, []string{"cleanup.policy"})
-	s.refused("reading configs", []int16{0, 3}, errs, err)
+	s.refused("reading configs", []error{nil, kerr.UnknownTopicOrPartition}, errs, err)
 	if len(values[0]) != 1 || values[0]["cleanup.policy"].Value != "delete" {
 		s.Errorf("asked for cleanup.policy, there is %v", values[0])
 	}
@@ -53,26 +56,26 @@ func (s *suite) onlyTheKeysAskedFor(name string) {
 // would be lost on the way is not sent.
 func configErrors(s *suite) {
 	name := s.create(ids(1, 2))
-	alter := func(what string, want int16, res state.ConfigResource, keysAndValues ...string) {
+	alter := func(what string, want error, res state.ConfigResource, keysAndValues ...string) {
 		s.Helper()
 		a := state.AlterConfigs{Resource: res}
 		for i := 0; i < len(keysAndValues); i += 2 {
 			a.Changes = append(a.Changes, state.ConfigChange{Name: keysAndValues[i], Value: &keysAndValues[i+1]})
 		}
 		errs, err := s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{a})
-		s.refused(what, []int16{want}, errs, err)
+		s.refused(what, []error{want}, errs, err)
 	}
-	alter("an unknown key", 40, topicRes(name), "no.such.key", "1")
-	alter("a bad value", 40, topicRes(name), "retention.ms", "abc")
-	alter("a value out of range", 40, topicRes(name), "min.insync.replicas", "0")
-	alter("a topic that is not there", 3, topicRes(name+"-not"), "retention.ms", "1")
-	alter("a good and a bad key", 40, topicRes(name), "retention.ms", "77", "no.such.key", "1")
-	alter("a malformed throttle list", 40, topicRes(name), "leader.replication.throttled.replicas", "0:1:2")
-	alter("an asterisk and more", 40, topicRes(name), "leader.replication.throttled.replicas", "*,0:1")
-	alter("a negative rate", 42, brokerRes(1), "leader.replication.throttled.rate", "-1")
-	alter("a rate that is no number", 42, brokerRes(1), "leader.replication.throttled.rate", "abc")
-	alter("a broker config that cannot change", 42, brokerRes(1), "broker.rack", "r9")
-	alter("min.insync.replicas above the replication factor", 0, topicRes(name), "min.insync.replicas", "5")
+	alter("an unknown key", kerr.InvalidConfig, topicRes(name), "no.such.key", "1")
+	alter("a bad value", kerr.InvalidConfig, topicRes(name), "retention.ms", "abc")
+	alter("a value out of range", kerr.InvalidConfig, topicRes(name), "min.insync.replicas", "0")
+	alter("a topic that is not there", kerr.UnknownTopicOrPartition, topicRes(name+"-not"), "retention.ms", "1")
+	alter("a good and a bad key", kerr.InvalidConfig, topicRes(name), "retention.ms", "77", "no.such.key", "1")
+	alter("a malformed throttle list", kerr.InvalidConfig, topicRes(name), "leader.replication.throttled.replicas", "0:1:2")
+	alter("an asterisk and more", kerr.InvalidConfig, topicRes(name), "leader.replication.throttled.replicas", "*,0:1")
+	alter("a negative rate", kerr.InvalidRequest, brokerRes(1), "leader.replication.throttled.rate", "-1")
+	alter("a rate that is no number", kerr.InvalidRequest, brokerRes(1), "leader.replication.throttled.rate", "abc")
+	alter("a broker config that cannot change", kerr.InvalidRequest, brokerRes(1), "broker.rack", "r9")
+	alter("min.insync.replicas above the replication factor", nil, topicRes(name), "min.insync.replicas", "5")
 	if got, _ := s.config(topicRes(name), "retention.ms"); got.Value == "77" {
 		s.Errorf("of a good and a bad key, the good one was set")
 	}
@@ -98,11 +101,11 @@ func throttleRates(s *suite) {
 		s.Errorf("broker 3 has the rate of broker 2: %+v", got)
 	}
 	s.set(allBrokers, key, "2000000")
-	s.await("broker 3 has the default's rate", func() string {
+	s.await("broker 3 has the default's rate", func() error {
 		if got, _ := s.config(brokerRes(3), key); got != (state.ConfigValue{Value: "2000000", Source: state.SourceCluster}) {
-			return got.Value
+			return fmt.Errorf("it is %+v", got)
 		}
-		return ""
+		return nil
 	})
 	snap, err := s.Cluster.Snapshot(s.ctx)
 	s.must(err)
@@ -117,5 +120,5 @@ func throttleRates(s *suite) {
 	})
 	s.resetAtEnd(brokerRes(4), key)
 	s.resetAtEnd(brokerRes(5), key)
-	s.refused("rates of several brokers", []int16{0, 8, 0}, errs, err)
+	s.refused("rates of several brokers", []error{nil, kerr.BrokerNotAvailable, nil}, errs, err)
 }

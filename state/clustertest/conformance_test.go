@@ -74,9 +74,8 @@ func embedded(t *testing.T, from *state.Snapshot) harness {
 		Fill: func(_ context.Context, topic string, partition int32, bytes int64) error {
 			return s.Fill(topic, partition, bytes)
 		},
-		Kill:     s.KillBroker,
-		Restart:  s.RestartBroker,
-		Patience: 20 * time.Second,
-		Speed:    speed,
+		Kill:    s.KillBroker,
+		Restart: s.RestartBroker,
+		Speed:   speed,
 	}
 }

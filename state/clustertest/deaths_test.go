@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// deaths: a dead broker leaves the living after its session; its replicas
+// deaths: a dead broker is fenced after its session; its replicas
 // stay, offline and out of the ISR; moves onto it wait for it, and can be
 // cancelled; when it is back everything is as it was.
 func deaths(s *suite) {
@@ -25,13 +25,13 @@ func deaths(s *suite) {
 			_ = s.Restart(6)
 		}
 	})
-	s.await("the broker is known to be dead", func() string { return s.seenDead(name) })
+	s.await("the broker is known to be dead", func() error { return s.seenDead(name) })
 	s.readWithout(6)
 	if !s.ZooKeeper { // which refuses to move onto the dead
 		s.moveOntoTheDead(name)
 	}
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}})
-	s.refused("electing the dead", []int16{kerr.PreferredLeaderNotAvailable.Code}, errs, err)
+	s.refused("electing the dead", []error{kerr.PreferredLeaderNotAvailable}, errs, err)
 
 	s.must(s.Restart(6))
 	dead = false
@@ -43,29 +43,29 @@ func deaths(s *suite) {
 		s.Errorf("the preferred leader that came back leads by itself: %d", p.Leader)
 	}
 	s.done(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
-	s.await("the preferred leader leads", func() string {
+	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 6 {
-			return fmt.Sprintf("%d leads", p.Leader)
+			return fmt.Errorf("%d leads", p.Leader)
 		}
-		return ""
+		return nil
 	})
 }
 
-// seenDead says what is not yet as it must be with broker 6 dead.
-func (s *suite) seenDead(name string) string {
+// seenDead checks that metadata shows broker 6 as dead.
+func (s *suite) seenDead(name string) error {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
 	s.must(err)
 	b, p := snap.Broker(6), snap.Topic(name).Partitions[0]
 	switch {
 	case b == nil || b.Alive:
-		return fmt.Sprintf("it is %+v", b)
+		return fmt.Errorf("it is %+v", b)
 	case b.Rack != "r3" && !s.Before4:
-		return fmt.Sprintf("its rack is %q", b.Rack)
+		return fmt.Errorf("its rack is %q", b.Rack)
 	case p.Leader != 1 || !slices.Equal(p.Replicas, ids(6, 1)) || !slices.Equal(p.ISR, ids(1)) || !slices.Equal(p.Offline, ids(6)):
-		return fmt.Sprintf("its partition is %+v", p)
+		return fmt.Errorf("its partition is %+v", p)
 	}
-	return ""
+	return nil
 }
 
 // readWithout checks that a snapshot is read all the same, and says what of
@@ -86,7 +86,7 @@ func (s *suite) readWithout(id state.BrokerID) {
 		s.Errorf("what could not be read of broker %d is not said: %v", id, snap.Unread)
 	}
 	_, errs, err := s.Cluster.LogDirs(s.ctx, ids(id, 1))
-	s.refused("log dirs of a dead and a live broker", []int16{8, 0}, errs, err)
+	s.refused("log dirs of a dead and a live broker", []error{kerr.BrokerNotAvailable, nil}, errs, err)
 }
 
 // moveOntoTheDead starts two moves onto broker 6: one that is cancelled, and
@@ -96,18 +96,18 @@ func (s *suite) moveOntoTheDead(name string) {
 	s.move(name, 1, ids(1, 6))
 	s.move(name, 2, ids(1, 6))
 	for n := int32(1); n <= 2; n++ {
-		s.await("the move waits", func() string {
+		s.await("the move waits", func() error {
 			if o := s.ongoing(name, n); o == nil || !state.SameSet(o.Adding, ids(6)) || !state.SameSet(o.Removing, ids(2)) {
-				return fmt.Sprintf("it is %+v", o)
+				return fmt.Errorf("it is %+v", o)
 			}
-			return ""
+			return nil
 		})
 	}
 	s.move(name, 2, nil)
-	s.await("the cancelled move is gone", func() string {
+	s.await("the cancelled move is gone", func() error {
 		if p := s.partition(name, 2); p.InFlight() || !state.SameSet(p.Replicas, ids(1, 2)) {
-			return fmt.Sprintf("it is %+v", *p)
+			return fmt.Errorf("it is %+v", *p)
 		}
-		return ""
+		return nil
 	})
 }

@@ -3,6 +3,8 @@ package clustertest_test
 import (
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"ballast/state"
 )
 
@@ -16,12 +18,12 @@ func elections(s *suite) {
 	s.move(name, 0, ids(3, 2, 1))
 	s.settled(name, 0, 3, 2, 1)
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{tp(name, 0), tp(name, 1), tp(name, 9), tp(name+"-not", 0)})
-	s.refused("electing", []int16{0, 0, 3, 3}, errs, err)
-	s.await("the preferred leader leads", func() string {
+	s.refused("electing", []error{nil, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
+	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 3 {
-			return fmt.Sprintf("%d leads", p.Leader)
+			return fmt.Errorf("%d leads", p.Leader)
 		}
-		return ""
+		return nil
 	})
 	if p := s.partition(name, 1); p.Leader != 4 {
 		s.Errorf("an election that was not needed made %d the leader", p.Leader)

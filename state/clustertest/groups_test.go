@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/planner/consumer"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
@@ -47,13 +48,13 @@ var balancers = map[consumer.Assignor]kgo.GroupBalancer{
 }
 
 // groups checks that groups which a client has joined are read as they are, and
-// that what is foreseen for a growth is what they get.
-func groups(t *testing.T, bootstrap []string, known func(context.Context, ...string) error) {
+// that what is predicted for a growth is what they get.
+func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, ...string) error) {
 	c := dial(t, bootstrap)
 	for _, a := range consumer.Assignors {
 		t.Run(string(a), func(t *testing.T) {
 			topic, name := "gt-"+string(a), "group-"+string(a)
-			create(t, c, topic, 5, known)
+			create(t, c, topic, 5, awaitTopics)
 			members := join(t, bootstrap, name, topic, 2, kgo.Balancers(balancers[a]))
 			now := stable(t, c, name, 5)
 			if now.Type != state.ClassicGroup || now.ProtocolType != state.ConsumerProtocol || now.Assignor != string(a) || len(now.Members) != 2 {
@@ -71,22 +72,22 @@ func groups(t *testing.T, bootstrap []string, known func(context.Context, ...str
 	t.Run("one that rebalances", func(t *testing.T) { rebalancing(t, c, bootstrap) })
 }
 
-// grows adds partitions, and holds what the group then gets against what was foreseen.
+// grows adds partitions, and compares the group's new assignment with the prediction.
 func grows(t *testing.T, c *kafka.Client, topic string, a consumer.Assignor, now state.Group) {
 	t.Helper()
-	foreseen := consumer.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
+	predicted := consumer.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
 	errs, err := c.AddPartitions(t.Context(), []state.NewPartitions{{Topic: topic, Count: 8, Assignments: [][]state.BrokerID{{1}, {2}, {3}}}})
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
 	after := stable(t, c, now.Name, 8)
 	want, got := consumer.Assignment{}, consumer.Present(&after)
-	for _, x := range foreseen.Members {
+	for _, x := range predicted.Members {
 		want[x.ID] = x.After
 	}
 	if a == consumer.Range || a == consumer.RoundRobin {
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("foreseen, but not so: %s", diff)
+			t.Errorf("predicted, but not so: %s", diff)
 		}
 		return
 	}
@@ -94,8 +95,8 @@ func grows(t *testing.T, c *kafka.Client, topic string, a consumer.Assignor, now
 	for _, x := range consumer.Compare(&now, got) {
 		lost += len(x.Lost)
 	}
-	if g, w := lost, len(foreseen.Moved); g != w {
-		t.Errorf("%d partitions changed hands, and %d were foreseen", g, w)
+	if g, w := lost, len(predicted.Moved); g != w {
+		t.Errorf("%d partitions changed hands, and %d were predicted", g, w)
 	}
 }
 
@@ -137,10 +138,10 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	t.Cleanup(m.Close)
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Group, req.ProtocolType, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = "half", state.ConsumerProtocol, 30_000, 30_000
-	words := kmsg.NewConsumerMemberMetadata()
-	words.Topics = []string{"t"}
+	subscription := kmsg.NewConsumerMemberMetadata()
+	subscription.Topics = []string{"t"}
 	p := kmsg.NewJoinGroupRequestProtocol()
-	p.Name, p.Metadata = "range", words.AppendTo(nil)
+	p.Name, p.Metadata = "range", subscription.AppendTo(nil)
 	req.Protocols = append(req.Protocols, p)
 	for range 2 { // the first answer has the member's id (KIP-394)
 		resp, err := req.RequestWith(t.Context(), m)
@@ -175,7 +176,7 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 }
 
 // create makes a topic, each partition with one replica, and deletes it at the end.
-func create(t *testing.T, c *kafka.Client, topic string, partitions int, known func(context.Context, ...string) error) {
+func create(t *testing.T, c *kafka.Client, topic string, partitions int, awaitTopics func(context.Context, ...string) error) {
 	t.Helper()
 	n := state.NewTopic{Name: topic}
 	for i := range partitions {
@@ -186,7 +187,7 @@ func create(t *testing.T, c *kafka.Client, topic string, partitions int, known f
 		t.Fatal(err, errs)
 	}
 	t.Cleanup(func() { remove(t, c, topic) })
-	if err := known(t.Context(), topic); err != nil {
+	if err := awaitTopics(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -220,21 +221,20 @@ func stable(t *testing.T, c *kafka.Client, name string, partitions int) state.Gr
 	})
 }
 
-func awaitGroup(t *testing.T, c *kafka.Client, name string, as func(*state.Group) bool) state.Group {
+func awaitGroup(t *testing.T, c *kafka.Client, name string, ready func(*state.Group) bool) (group state.Group) {
 	t.Helper()
-	last := ""
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	wait.UntilNil(t, "group "+name+" is ready", func() error {
 		got, errs, err := c.DescribeGroups(t.Context(), []state.GroupListing{{Name: name}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if errs[0] == nil && as(&got[0]) {
-			return got[0]
+		group = got[0]
+		if errs[0] == nil && !ready(&group) {
+			return fmt.Errorf("it is %+v", group)
 		}
-		last = fmt.Sprintf("%+v %v", got[0], errs[0])
-	}
-	t.Fatalf("waited 30 seconds, and still the group is %s", last)
-	return state.Group{}
+		return errs[0]
+	})
+	return group
 }
 
 // leave lets all members leave, and waits until the group is empty.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"ballast/internal/wait"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -47,13 +48,13 @@ func logs(t *testing.T, bootstrap []string) {
 	}
 	big := bytes.Repeat([]byte("0123456789"), 250_000)
 	begin(t, l, "begin", "two", "", string(big))
-	want(t, l, "begin", "two", "", string(big))
+	wantRecords(t, l, "begin", "two", "", string(big))
 	refused(t, c, "first")
 	held(t, l)
-	want(t, openLog(t, c), "begin", "two", "", string(big)) // reading needs no lock
+	wantRecords(t, openLog(t, c), "begin", "two", "", string(big)) // reading needs no lock
 
 	begin(t, l, "again", "b")
-	want(t, l, "again", "b")
+	wantRecords(t, l, "again", "b")
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -62,17 +63,17 @@ func logs(t *testing.T, bootstrap []string) {
 	lock(t, next, "second")
 	refused(t, c, "second")
 	appendTo(t, next, "c")
-	want(t, next, "again", "b", "c")
+	wantRecords(t, next, "again", "b", "c")
 	if err := next.Close(); err != nil {
 		t.Fatal(err)
 	}
-	survived(t, c, bootstrap)
+	pausedHolder(t, c, bootstrap)
 }
 
-// survived: the lock of a process that hangs is free when its session expires,
+// pausedHolder: the lock of a process that hangs is free when its session expires,
 // and what it wrote is there. When it wakes up it knows that it has lost the lock,
 // and writes nothing more.
-func survived(t *testing.T, c *kafka.Client, bootstrap []string) {
+func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), holdVariable+"="+strings.Join(bootstrap, ","))
 	out, err := cmd.StdoutPipe()
@@ -98,24 +99,22 @@ func survived(t *testing.T, c *kafka.Client, bootstrap []string) {
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	heir := openLog(t, c)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		err := heir.Lock(t.Context(), []byte("heir"))
-		if err == nil {
-			break
-		}
-		if !errors.As(err, new(*kafka.LogHeldError)) || time.Now().After(deadline) {
+	successor := openLog(t, c)
+	wait.UntilNil(t, "the lock of the paused process expires", func() error {
+		err := successor.Lock(t.Context(), []byte("successor"))
+		if err != nil && !errors.As(err, new(*kafka.LogHeldError)) {
 			t.Fatal(err)
 		}
-	}
-	appendTo(t, heir, "of the heir")
+		return err
+	})
+	appendTo(t, successor, "of the successor")
 	if err := cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	says("lost: ")
-	held(t, heir)
-	appendTo(t, heir, "last")
-	want(t, heir, "again", "b", "c", "of the process", "of the heir", "last")
+	held(t, successor)
+	appendTo(t, successor, "last")
+	wantRecords(t, successor, "again", "b", "c", "of the process", "of the successor", "last")
 }
 
 // holdVariable tells a process to lock a log of the cluster that it names.
@@ -142,9 +141,8 @@ func hold(bootstrap string) error {
 	if l.Append(ctx, []byte("unaware")) == nil {
 		return errors.New("a record was added after the pause")
 	}
-	for err == nil {
-		time.Sleep(100 * time.Millisecond)
-		err = l.Held(ctx)
+	if err = l.Held(ctx); err == nil {
+		return errors.New("the lock is still held after the pause")
 	}
 	if l.Append(ctx, []byte("too late")) == nil {
 		return errors.New("the lock is lost, and a record was added")
@@ -214,7 +212,7 @@ func records(t *testing.T, l *kafka.Log) [][]byte {
 	return got
 }
 
-func want(t *testing.T, l *kafka.Log, list ...string) {
+func wantRecords(t *testing.T, l *kafka.Log, list ...string) {
 	t.Helper()
 	got := records(t, l)
 	short := func(s string) string { return fmt.Sprintf("%.20q (%d bytes)", s, len(s)) }

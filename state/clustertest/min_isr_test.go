@@ -49,10 +49,10 @@ func (s *suite) acceptsWrites(what, topic string, accepts bool) {
 	producer, err := realkafka.NewProducer(s.Bootstrap)
 	s.must(err)
 	defer producer.Close()
-	s.await(what, func() string {
+	s.await(what, func() error {
 		if got := producer.Write(s.ctx, state.TopicPartition{Topic: topic}, nil); got != want {
-			return fmt.Sprintf("a write returns %v, not %v", got, want)
+			return fmt.Errorf("a write returns %v, not %v", got, want)
 		}
-		return ""
+		return nil
 	})
 }

@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 )
 
 // moves: a move ends with the replicas that were asked for, in order, in sync;
-// the leader stays where it stays a replica, and goes to the first of the new
-// ones where not; the removed copy's data go.
+// the leader stays if it stays a replica, and goes to the first of the new
+// ones if not; the removed replica is deleted.
 func moves(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2), ids(1, 2))
 	s.must(s.Fill(s.ctx, name, 0, 500_000))
@@ -24,17 +25,17 @@ func moves(s *suite) {
 		s.Errorf("a leader that stays a replica was replaced by %d", p.Leader)
 	}
 	s.settled(name, 2, 1, 2)
-	s.await("the new copy has the data", func() string {
+	s.await("the new copy has the data", func() error {
 		if size, _ := s.replicaSize(6, name, 0); size < 500_000 {
-			return fmt.Sprintf("it has %d bytes", size)
+			return fmt.Errorf("it has %d bytes", size)
 		}
-		return ""
+		return nil
 	})
-	s.await("the old copy goes", func() string {
+	s.await("the old copy goes", func() error {
 		if _, ok := s.replicaSize(1, name, 0); ok {
-			return "it is on broker 1"
+			return errors.New("it is on broker 1")
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -87,7 +88,7 @@ func cancel(s *suite) {
 	s.move(name, 0, ids(3, 4))
 	s.move(name, 0, ids(3, 4)) // again: accepted, and nothing changes
 	s.move(name, 1, ids(2, 3))
-	s.await("the move is in flight", func() string { return s.inFlight(name) })
+	s.await("the move is in flight", func() error { return s.inFlight(name) })
 	all, err := s.Cluster.Metadata(s.ctx, nil)
 	s.must(err)
 	if p := all.Topic(name).Partitions[1]; !state.SameSet(p.Adding, ids(3)) || !state.SameSet(p.Removing, ids(1)) || !slices.Equal(p.Target(), ids(2, 3)) {
@@ -96,37 +97,37 @@ func cancel(s *suite) {
 	s.move(name, 0, nil)
 	s.move(name, 1, nil)
 	for n := range int32(2) {
-		s.await("the old replicas are back", func() string {
+		s.await("the old replicas are back", func() error {
 			if p := s.partition(name, n); p.InFlight() || !state.SameSet(p.Replicas, ids(1, 2)) || !state.SameSet(p.ISR, ids(1, 2)) || p.Leader != 1 {
-				return fmt.Sprintf("it is %+v", *p)
+				return fmt.Errorf("it is %+v", *p)
 			}
-			return ""
+			return nil
 		})
 	}
 	if p := s.partition(name, 1); !slices.Equal(p.Replicas, ids(2, 1)) {
 		s.Errorf("[1 2] -> [2 3], cancelled, is %v; Kafka leaves [2 1]", p.Replicas)
 	}
-	s.await("the partial copy goes", func() string {
+	s.await("the partial copy goes", func() error {
 		if _, ok := s.replicaSize(3, name, 0); ok && !s.ZooKeeper { // there it stays on the disk
-			return "it is on broker 3"
+			return errors.New("it is on broker 3")
 		}
-		return ""
+		return nil
 	})
 	errs, err := s.Cluster.Reassign(s.ctx, []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: name}}})
-	s.refused("cancelling what is not in flight", []int16{kerr.NoReassignmentInProgress.Code}, errs, err)
+	s.refused("cancelling what is not in flight", []error{kerr.NoReassignmentInProgress}, errs, err)
 }
 
-// inFlight says what is not yet as a held move [1 2] -> [3 4] must be.
-func (s *suite) inFlight(name string) string {
+// inFlight checks that a topic shows the throttled move [1 2] -> [3 4].
+func (s *suite) inFlight(name string) error {
 	s.Helper()
 	o, p := s.ongoing(name, 0), s.partition(name, 0)
 	switch {
 	case o == nil || !slices.Equal(o.Replicas, ids(3, 4, 1, 2)) || !state.SameSet(o.Adding, ids(3, 4)) || !state.SameSet(o.Removing, ids(1, 2)):
-		return fmt.Sprintf("it is listed as %+v", o)
+		return fmt.Errorf("it is listed as %+v", o)
 	case !slices.Equal(p.Replicas, ids(3, 4, 1, 2)) || !state.SameSet(p.Adding, ids(3, 4)) || !state.SameSet(p.Removing, ids(1, 2)) || !state.SameSet(p.ISR, ids(1, 2)) || p.Leader != 1:
-		return fmt.Sprintf("it is %+v", *p)
+		return fmt.Errorf("it is %+v", *p)
 	}
-	return ""
+	return nil
 }
 
 // moveErrors: a request is good or bad for each partition by itself.
@@ -138,13 +139,13 @@ func moveErrors(s *suite) {
 	errs, err := s.Cluster.Reassign(s.ctx, []state.Reassignment{
 		move(name, 0, ids(1, 99)), move(name, 1, ids(2, 1)), move(name, 7, ids(1)), move(name+"-not", 0, ids(1)),
 	})
-	s.refused("moving", []int16{39, 0, 3, 3}, errs, err)
+	s.refused("moving", []error{kerr.InvalidReplicaAssignment, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
 	for what, replicas := range map[string][]state.BrokerID{"a broker twice": ids(1, 1), "an empty list": ids(), "a negative id": ids(1, -5)} {
 		if replicas == nil {
 			replicas = []state.BrokerID{}
 		}
 		errs, err = s.Cluster.Reassign(s.ctx, []state.Reassignment{move(name, 0, replicas)})
-		s.refused(what, []int16{39}, errs, err)
+		s.refused(what, []error{kerr.InvalidReplicaAssignment}, errs, err)
 	}
 	s.settled(name, 0, 1, 2)
 	s.settled(name, 1, 2, 1)

@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -23,14 +24,14 @@ func throttledRate(s *suite) {
 	began := time.Now()
 	s.move(name, 0, ids(2))
 	var sizes []int64
-	s.await("the move ends", func() string {
+	s.await("the move ends", func() error {
 		if size, ok := s.replicaSize(2, name, 0); ok && (len(sizes) == 0 || size != sizes[len(sizes)-1]) {
 			sizes = append(sizes, size)
 		}
 		if p := s.partition(name, 0); p.InFlight() || !slices.Equal(p.Replicas, ids(2)) {
-			return "it is in flight"
+			return errors.New("it is in flight")
 		}
-		return ""
+		return nil
 	})
 	least := (bytes - burst) * time.Second / 2_000_000
 	if took := time.Duration(float64(time.Since(began)) * s.Speed); took < least*9/10 {

@@ -1,7 +1,10 @@
 package clustertest_test
 
 import (
+	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
 )
@@ -17,21 +20,21 @@ func sizes(s *suite) {
 		s.Errorf("an empty topic has the offsets %v", offsets)
 	}
 	s.must(s.Fill(s.ctx, name, 0, bytes))
-	s.await("the size is known", func() string {
+	s.await("the size is known", func() error {
 		snap, err := s.Cluster.Snapshot(s.ctx)
 		s.must(err)
 		ps := snap.Topic(name).Partitions
 		if p, q := ps[0].Size, ps[1].Size; p.Bytes < bytes || p.Bytes > 2*bytes || !q.Known || q.Bytes != 0 {
-			return fmt.Sprintf("filled it is %+v, and empty %+v", p, q)
+			return fmt.Errorf("filled it is %+v, and empty %+v", p, q)
 		}
-		return ""
+		return nil
 	})
 	for _, id := range ids(4, 6) {
-		s.await("every replica has the data", func() string {
+		s.await("every replica has the data", func() error {
 			if size, ok := s.replicaSize(id, name, 0); !ok || size < bytes {
-				return fmt.Sprintf("on broker %d it has %d bytes", id, size)
+				return fmt.Errorf("on broker %d it has %d bytes", id, size)
 			}
-			return ""
+			return nil
 		})
 	}
 	if _, ok := s.replicaSize(1, name, 0); ok {
@@ -42,7 +45,7 @@ func sizes(s *suite) {
 	if offsets[0].Earliest != 0 || offsets[0].Latest < 1 || offsets[1] != (state.Offsets{}) {
 		s.Errorf("the filled topic has the offsets %v", offsets)
 	}
-	if _, err := s.Cluster.Offsets(s.ctx, name+"-not"); code(err) != 3 {
+	if _, err := s.Cluster.Offsets(s.ctx, name+"-not"); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		s.Errorf("the offsets of a topic that is not there: %v", err)
 	}
 }

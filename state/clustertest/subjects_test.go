@@ -3,7 +3,6 @@ package clustertest_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"ballast/state"
 	"ballast/state/kafka"
@@ -33,9 +32,6 @@ type harness struct {
 	// Before37 says that its Kafka does not cap min.insync.replicas.
 	Before37 bool
 
-	// Patience is how long the suite waits for changes to show; 0 is a minute.
-	Patience time.Duration
-
 	// Speed is how many times as fast as real time the cluster's clock runs; 0 is 1.
 	Speed float64
 }
@@ -59,15 +55,12 @@ var subjects = []struct {
 	{"acks=all needs enough replicas in sync", minISR},
 	{"a refused move says why", moveErrors},
 	{"the preferred leader is elected", elections},
-	{"the voters of the metadata quorum are told", quorum},
+	{"the voters of the metadata quorum are listed", quorum},
 	{"a broker dies and comes back", deaths},
 }
 
 // run checks that a cluster behaves as Kafka does.
 func run(t *testing.T, h harness) {
-	if h.Patience == 0 {
-		h.Patience = time.Minute
-	}
 	if h.Speed == 0 {
 		h.Speed = 1
 	}

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/internal/wait"
 	"ballast/state"
 )
 
@@ -19,6 +22,9 @@ type suite struct {
 	harness
 	ctx context.Context
 }
+
+// cleanupTimeout limits requests after a test, whose own context has ended.
+const cleanupTimeout = time.Minute
 
 // ids makes a list of brokers.
 func ids(list ...state.BrokerID) []state.BrokerID { return list }
@@ -31,7 +37,7 @@ func (s *suite) must(err error) {
 	}
 }
 
-// done checks a write in which every item has to be done.
+// done checks that every item of a write succeeded.
 func (s *suite) done(errs []error, err error) {
 	s.Helper()
 	s.must(err)
@@ -42,52 +48,30 @@ func (s *suite) done(errs []error, err error) {
 	}
 }
 
-// refused checks a write whose items' codes are given; 0 is one that is done.
-func (s *suite) refused(what string, codes []int16, errs []error, err error) {
+// refused checks the error of each item of a write. Nil stands for success.
+func (s *suite) refused(what string, wanted, errs []error, err error) {
 	s.Helper()
 	if err != nil {
 		s.Errorf("%s: %v", what, err)
 		return
 	}
-	if len(errs) != len(codes) {
-		s.Errorf("%s: %d answers to %d items", what, len(errs), len(codes))
+	if len(errs) != len(wanted) {
+		s.Errorf("%s: %d answers to %d items", what, len(errs), len(wanted))
 		return
 	}
-	for i, want := range codes {
-		got := code(errs[i])
-		if s.Before4 && want == 40 && got == 42 { // INVALID_CONFIG was INVALID_REQUEST
-			continue
-		}
-		if got != int(want) {
-			s.Errorf("%s: item %d has code %d (%v), Kafka's is %d", what, i, got, errs[i], want)
+	for i, want := range wanted {
+		got := errs[i]
+		olderCode := s.Before4 && want == kerr.InvalidConfig && errors.Is(got, kerr.InvalidRequest)
+		if !errors.Is(got, want) && !olderCode {
+			s.Errorf("%s: item %d has the error %v, but Kafka's is %v", what, i, got, want)
 		}
 	}
 }
 
-// code is the code of Kafka's error, 0 for none, and -1000 for an error that
-// is not Kafka's.
-func code(err error) int {
-	var e *state.Error
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &e):
-		return int(e.Code)
-	}
-	return -1000
-}
-
-// await waits until what holds. It is given as a function that says what is
-// still missing, "" for nothing.
-func (s *suite) await(what string, missing func() string) {
+// await waits until a check returns nil.
+func (s *suite) await(what string, check func() error) {
 	s.Helper()
-	last := ""
-	for deadline := time.Now().Add(s.Patience); time.Now().Before(deadline); time.Sleep(30 * time.Millisecond) {
-		if last = missing(); last == "" {
-			return
-		}
-	}
-	s.Fatalf("%s: waited %v, and still %s", what, s.Patience, last)
+	wait.UntilNil(s.T, what, check)
 }
 
 // create creates a topic for this test, and deletes it at its end.
@@ -98,7 +82,7 @@ func (s *suite) create(assignments ...[]state.BrokerID) string {
 	return name
 }
 
-// letters keeps what a topic's name may have.
+// letters maps the name of a test to characters that a topic's name can have.
 func letters(r rune) rune {
 	switch {
 	case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
@@ -113,28 +97,28 @@ func (s *suite) createAs(name string, config map[string]string, assignments ...[
 	s.Helper()
 	s.done(s.Cluster.CreateTopics(s.ctx, []state.NewTopic{{Name: name, Assignments: assignments, Config: config}}))
 	s.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), s.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
 		if _, err := s.Cluster.DeleteTopics(ctx, []string{name}); err != nil {
 			s.Errorf("cleaning up: %v", err)
 		}
 	})
 	s.Cluster.AwaitAgreement(s.ctx, []string{name}) // the next request can go to any broker
-	s.await("the topic is created", func() string {
+	s.await("the topic is created", func() error {
 		t := s.topic(name)
 		if t == nil || len(t.Partitions) != len(assignments) {
-			return "it is not in the metadata"
+			return errors.New("it is not in the metadata")
 		}
 		for _, p := range t.Partitions {
 			if p.Leader == state.NoLeader {
-				return "it has no leader"
+				return errors.New("it has no leader")
 			}
 		}
-		return ""
+		return nil
 	})
 }
 
-// topic reads a topic's metadata, nil where it does not exist.
+// topic reads a topic's metadata, nil if it does not exist.
 func (s *suite) topic(name string) *state.Topic {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
@@ -146,11 +130,11 @@ func (s *suite) topic(name string) *state.Topic {
 func (s *suite) partition(topic string, n int32) *state.Partition {
 	s.Helper()
 	var t *state.Topic
-	s.await(fmt.Sprintf("%s-%d is shown", topic, n), func() string { // with ZooKeeper, brokers learn of it one after another
+	s.await(fmt.Sprintf("%s-%d is shown", topic, n), func() error { // with ZooKeeper, brokers learn of it one after another
 		if t = s.topic(topic); t == nil || int(n) >= len(t.Partitions) {
-			return "it is not in the metadata"
+			return errors.New("it is not in the metadata")
 		}
-		return ""
+		return nil
 	})
 	return &t.Partitions[n]
 }
@@ -179,18 +163,17 @@ func (s *suite) move(topic string, n int32, replicas []state.BrokerID) {
 func (s *suite) settled(topic string, n int32, replicas ...state.BrokerID) *state.Partition {
 	s.Helper()
 	var p *state.Partition
-	s.await(fmt.Sprintf("%s-%d becomes %v", topic, n, replicas), func() string {
+	s.await(fmt.Sprintf("%s-%d becomes %v", topic, n, replicas), func() error {
 		p = s.partition(topic, n)
 		if p.InFlight() || !slices.Equal(p.Replicas, replicas) || !state.SameSet(p.ISR, replicas) {
-			return fmt.Sprintf("it is %+v", *p)
+			return fmt.Errorf("it is %+v", *p)
 		}
-		return ""
+		return nil
 	})
 	return p
 }
 
-// set sets one config of a resource, and with "" resets it, and waits until
-// it reads so.
+// set sets a config, or deletes it for "", and waits until reads show that.
 func (s *suite) set(res state.ConfigResource, key, value string) {
 	s.Helper()
 	change := state.ConfigChange{Name: key, Value: &value}
@@ -201,16 +184,16 @@ func (s *suite) set(res state.ConfigResource, key, value string) {
 	if res.Type == state.TopicResource {
 		s.Cluster.AwaitAgreement(s.ctx, []string{res.Name})
 	}
-	s.await(fmt.Sprintf("%s of %q becomes %q", key, res.Name, value), func() string {
+	s.await(fmt.Sprintf("%s of %q becomes %q", key, res.Name, value), func() error {
 		got, ok := s.config(res, key)
-		if overridden(got, ok) != (value != "") || value != "" && got.Value != value {
-			return fmt.Sprintf("it is %q (%s)", got.Value, got.Source)
+		if overridden(got, ok) != (value != "") || (value != "" && got.Value != value) {
+			return fmt.Errorf("it is %q (%s)", got.Value, got.Source)
 		}
-		return ""
+		return nil
 	})
 }
 
-// overridden says whether a config is set on the very resource.
+// overridden reports whether a config has a dynamic value.
 func overridden(v state.ConfigValue, ok bool) bool {
 	return ok && (v.Source == state.SourceTopic || v.Source == state.SourceBroker || v.Source == state.SourceCluster)
 }
@@ -227,7 +210,7 @@ func (s *suite) config(res state.ConfigResource, key string) (state.ConfigValue,
 // resetAtEnd deletes a config when the test ends.
 func (s *suite) resetAtEnd(res state.ConfigResource, keys ...string) {
 	s.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), s.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
 		alter := state.AlterConfigs{Resource: res}
 		for _, key := range keys {

@@ -1,7 +1,10 @@
 package clustertest_test
 
 import (
+	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
 )
@@ -19,22 +22,22 @@ func topics(s *suite) {
 		s.Errorf("%s is internal", name)
 	}
 	s.done(s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name, Count: 4, Assignments: [][]state.BrokerID{ids(5, 4, 2), ids(1, 6, 3)}}}))
-	s.await("the topic grows", func() string {
+	s.await("the topic grows", func() error {
 		if n := len(s.topic(name).Partitions); n != 4 {
-			return fmt.Sprintf("it has %d partitions", n)
+			return fmt.Errorf("it has %d partitions", n)
 		}
-		return ""
+		return nil
 	})
 	s.settled(name, 2, 5, 4, 2)
 	s.settled(name, 3, 1, 6, 3)
 	s.settled(name, 0, 3, 1, 5)
 	s.inEveryReading(name)
 	s.done(s.Cluster.DeleteTopics(s.ctx, []string{name}))
-	s.await("the topic goes", func() string {
+	s.await("the topic goes", func() error {
 		if s.topic(name) != nil {
-			return "it is in the metadata"
+			return errors.New("it is in the metadata")
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -62,15 +65,23 @@ func (s *suite) inEveryReading(name string) {
 // ones are done.
 func topicErrors(s *suite) {
 	name := s.create(ids(1, 3), ids(2, 4))
-	create := func(n string, a ...[]state.BrokerID) state.NewTopic { return state.NewTopic{Name: n, Assignments: a} }
 	good := name + "-good"
-	ask, codes := []state.NewTopic{
-		create(name, ids(1, 2)), create(good, ids(1, 2)), create(name+"-twice", ids(1, 1)), create(name+"-uneven", ids(1, 2), ids(3)), create("no/slash", ids(1)),
-		{Name: name + "-config", Assignments: [][]state.BrokerID{ids(1)}, Config: map[string]string{"no.such.key": "1"}},
-		{Name: name + "-value", Assignments: [][]state.BrokerID{ids(1)}, Config: map[string]string{"retention.ms": "soon"}},
-	}, []int16{36, 0, 39, 39, 17, 40, 40}
+	var ask []state.NewTopic
+	var codes []error
+	expect := func(want error, topic string, config map[string]string, assignments ...[]state.BrokerID) {
+		ask = append(ask, state.NewTopic{Name: topic, Assignments: assignments, Config: config})
+		codes = append(codes, want)
+	}
+	expect(kerr.TopicAlreadyExists, name, nil, ids(1, 2))
+	expect(nil, good, nil, ids(1, 2))
+	expect(kerr.InvalidReplicaAssignment, name+"-twice", nil, ids(1, 1))
+	expect(kerr.InvalidReplicaAssignment, name+"-uneven", nil, ids(1, 2), ids(3))
+	expect(kerr.InvalidTopicException, "no/slash", nil, ids(1))
+	expect(kerr.InvalidConfig, name+"-config", map[string]string{"no.such.key": "1"}, ids(1))
+	expect(kerr.InvalidConfig, name+"-value", map[string]string{"retention.ms": "soon"}, ids(1))
 	if !s.ZooKeeper { // which accepts both
-		ask, codes = append(ask, create(name+"-99", ids(1, 99)), create(name+"-none", ids())), append(codes, 39, 39)
+		expect(kerr.InvalidReplicaAssignment, name+"-99", nil, ids(1, 99))
+		expect(kerr.InvalidReplicaAssignment, name+"-none", nil, ids())
 	}
 	errs, err := s.Cluster.CreateTopics(s.ctx, ask)
 	s.done(s.Cluster.DeleteTopics(s.ctx, []string{good}))
@@ -78,9 +89,9 @@ func topicErrors(s *suite) {
 
 	add := func(count int32, a ...[]state.BrokerID) {
 		s.Helper()
-		codes := []int16{39}
+		codes := []error{kerr.InvalidReplicaAssignment}
 		if count <= 2 {
-			codes[0] = 37
+			codes[0] = kerr.InvalidPartitions
 		}
 		errs, err := s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name, Count: count, Assignments: a}})
 		s.refused(fmt.Sprintf("growing to %d with %v", count, a), codes, errs, err)
@@ -92,7 +103,7 @@ func topicErrors(s *suite) {
 	add(3, ids(1, 1))
 	add(4, ids(1, 3))
 	errs, err = s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name + "-not", Count: 3, Assignments: [][]state.BrokerID{ids(1)}}})
-	s.refused("growing what is not there", []int16{3}, errs, err)
+	s.refused("growing what is not there", []error{kerr.UnknownTopicOrPartition}, errs, err)
 	errs, err = s.Cluster.DeleteTopics(s.ctx, []string{name + "-not", name})
-	s.refused("deleting", []int16{3, 0}, errs, err)
+	s.refused("deleting", []error{kerr.UnknownTopicOrPartition, nil}, errs, err)
 }

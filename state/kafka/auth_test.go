@@ -22,7 +22,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// secure runs a server that wants TLS and a password.
+// secure runs a server that requires TLS and a password.
 func secure(t *testing.T, mechanism string, opts ...kfake.Opt) ([]string, *tls.Config) {
 	t.Helper()
 	certificate, pool := certify(t)
@@ -35,7 +35,7 @@ func secure(t *testing.T, mechanism string, opts ...kfake.Opt) ([]string, *tls.C
 	return c.ListenAddrs(), &tls.Config{RootCAs: pool}
 }
 
-// certify makes a certificate of its own for loopback.
+// certify makes a self-signed certificate for loopback.
 func certify(t *testing.T) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -54,7 +54,7 @@ func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
 	for _, mechanism := range []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512} {
 		addrs, config := secure(t, mechanism)
 		who := &kafka.SASL{Mechanism: mechanism, Username: "me", Password: "s3cret"}
-		c := dial(t, kafka.Options{Bootstrap: addrs, TLS: config, SASL: who, Timeout: 5 * time.Second})
+		c := dial(t, kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		if s, err := c.Snapshot(t.Context()); err != nil || len(s.Brokers) != 2 {
 			t.Errorf("%s: %v", mechanism, err)
 		}
@@ -67,11 +67,11 @@ func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
 	}
 }
 
-func TestWrongCredentialsAreSaidWithoutBeingPrinted(t *testing.T) {
+func TestWrongCredentialsAreReportedButNotPrinted(t *testing.T) {
 	for _, mechanism := range []string{kafka.Plain, kafka.ScramSHA512} {
 		addrs, config := secure(t, mechanism)
 		who := &kafka.SASL{Mechanism: mechanism, Username: "me", Password: "wr0ng"}
-		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs, TLS: config, SASL: who, Timeout: 5 * time.Second})
+		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		var unreachable *kafka.UnreachableError
 		if !errors.As(err, &unreachable) || !unreachable.Denied || !strings.Contains(err.Error(), addrs[0]+": authentication failed: it refuses user \"me\"") || strings.Contains(err.Error(), "wr0ng") {
 			t.Errorf("%s: %v", mechanism, err)
@@ -93,14 +93,14 @@ func TestAnUntrustedCertificateIsRefused(t *testing.T) {
 	}
 }
 
-func TestAListenerThatSpeaksSomethingElseIsToldSo(t *testing.T) {
+func TestAListenerWithAnotherProtocolIsExplained(t *testing.T) {
 	s := start(t, nil)
-	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], TLS: &tls.Config{}, Timeout: 5 * time.Second})
+	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], TLS: &tls.Config{}})
 	if err == nil || !strings.Contains(err.Error(), "remove the tls block") {
 		t.Error(err)
 	}
 	addrs, config := secure(t, kafka.Plain)
-	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, SASL: &kafka.SASL{Mechanism: "SCRAM-SHA-999", Username: "me"}, Timeout: 5 * time.Second})
+	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, SASL: &kafka.SASL{Mechanism: "SCRAM-SHA-999", Username: "me"}})
 	if err == nil {
 		t.Error("no such mechanism")
 	}
@@ -130,7 +130,7 @@ func TestOlderBrokersAreReadInTheirVersions(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.MaxVersions(kversion.V2_8_0()), kfake.SeedTopics(2, "a"))
 	must(t, err)
 	t.Cleanup(c.Close)
-	s, err := dial(t, kafka.Options{Bootstrap: c.ListenAddrs(), Timeout: 5 * time.Second}).Snapshot(t.Context())
+	s, err := dial(t, kafka.Options{Bootstrap: c.ListenAddrs()}).Snapshot(t.Context())
 	if err != nil || len(s.Brokers) != 3 || len(s.Topic("a").Partitions) != 2 {
 		t.Fatal(s, err)
 	}

@@ -34,7 +34,7 @@ func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
 
 func TestDialRefusesAnotherCluster(t *testing.T) {
 	s := start(t, nil)
-	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], ClusterID: "another", Timeout: time.Second})
+	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], ClusterID: "another"})
 	var other *kafka.OtherClusterError
 	if !errors.As(err, &other) || other.Want != "another" || other.Found != s.ClusterID() || !strings.Contains(err.Error(), `not "another"`) {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestDialRefusesAnotherCluster(t *testing.T) {
 
 func TestDialNeedsOneAddressThatAnswers(t *testing.T) {
 	s := start(t, nil)
-	c := dial(t, kafka.Options{Bootstrap: []string{closedPort(t), s.Bootstrap()[3]}, Timeout: 2 * time.Second})
+	c := dial(t, kafka.Options{Bootstrap: []string{closedPort(t), s.Bootstrap()[3]}})
 	if snap, err := c.Snapshot(t.Context()); err != nil || len(snap.Brokers) != 6 {
 		t.Fatal(snap, err)
 	}

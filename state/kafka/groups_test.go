@@ -5,11 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -17,9 +18,9 @@ import (
 
 // Keys of the requests about groups.
 const (
-	findCoordinatorKey = 10
-	describeGroupsKey  = 15
-	listGroupsKey      = 16
+	findCoordinatorKey = int16(kmsg.FindCoordinator)
+	describeGroupsKey  = int16(kmsg.DescribeGroups)
+	listGroupsKey      = int16(kmsg.ListGroups)
 )
 
 // withGroup starts a sandbox in which a real client is the only member of a group.
@@ -32,13 +33,11 @@ func withGroup(t *testing.T) (*sandbox.Sandbox, *kafka.Client) {
 	}
 	t.Cleanup(m.Close)
 	c := connect(t, s)
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if got, errs := describe(t, c, "g"); errs[0] == nil && got[0].State == state.GroupStable {
-			return s, c
-		} else if time.Now().After(deadline) {
-			t.Fatal("the group does not settle", got, errs)
-		}
-	}
+	wait.Until(t, "the group is stable", func() bool {
+		got, errs := describe(t, c, "g")
+		return errs[0] == nil && got[0].State == state.GroupStable
+	})
+	return s, c
 }
 
 func describe(t *testing.T, c *kafka.Client, names ...string) ([]state.Group, []error) {
@@ -63,7 +62,7 @@ func TestAGroupIsReadWithItsMembers(t *testing.T) {
 	}
 }
 
-func TestAGroupThatMayNotBeReadSaysSo(t *testing.T) {
+func TestAnUnauthorizedGroupHasAnError(t *testing.T) {
 	for name, key := range map[string]int16{"its coordinator": findCoordinatorKey, "the group": describeGroupsKey} {
 		s, _ := withGroup(t)
 		s.Order(sandbox.Fault{Key: key, Code: kerr.GroupAuthorizationFailed.Code})
@@ -78,8 +77,10 @@ func TestAGroupThatMayNotBeReadSaysSo(t *testing.T) {
 // A coordinator that is loading, or has moved, is asked again.
 func TestACoordinatorThatIsNotReadyIsAskedAgain(t *testing.T) {
 	for name, fault := range map[string][2]int16{
-		"none is known": {findCoordinatorKey, 15}, "it has moved": {describeGroupsKey, 16},
-		"it loads": {describeGroupsKey, 14}, "it loads, asked for its list": {listGroupsKey, 14},
+		"none is known":                {findCoordinatorKey, kerr.CoordinatorNotAvailable.Code},
+		"it has moved":                 {describeGroupsKey, kerr.NotCoordinator.Code},
+		"it loads":                     {describeGroupsKey, kerr.CoordinatorLoadInProgress.Code},
+		"it loads, asked for its list": {listGroupsKey, kerr.CoordinatorLoadInProgress.Code},
 	} {
 		s, c := withGroup(t)
 		s.Order(sandbox.Fault{Key: fault[0], Code: fault[1], Times: 1})
@@ -93,9 +94,9 @@ func TestACoordinatorThatIsNotReadyIsAskedAgain(t *testing.T) {
 	}
 }
 
-func TestABrokerThatDoesNotListItsGroupsIsSaid(t *testing.T) {
+func TestABrokerThatDoesNotListItsGroupsIsReported(t *testing.T) {
 	s, c := withGroup(t)
-	s.Order(sandbox.Fault{Key: listGroupsKey, Brokers: []state.BrokerID{2}, Code: 31})
+	s.Order(sandbox.Fault{Key: listGroupsKey, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
 	_, unread, err := c.ListGroups(t.Context())
 	if err != nil || len(unread) != 1 || unread[0].Name != "2" || !strings.Contains(unread[0].Reason, "CLUSTER_AUTHORIZATION_FAILED") {
 		t.Errorf("%v %v", unread, err)
@@ -103,9 +104,9 @@ func TestABrokerThatDoesNotListItsGroupsIsSaid(t *testing.T) {
 }
 
 // To look for the coordinator of a group makes Kafka create the topic for groups.
-func TestNobodyIsAskedForACoordinatorWhereThereAreNoGroups(t *testing.T) {
+func TestNoCoordinatorIsRequestedIfThereAreNoGroups(t *testing.T) {
 	s := start(t, nil)
-	s.Order(sandbox.Fault{Key: findCoordinatorKey, Code: 15})
+	s.Order(sandbox.Fault{Key: findCoordinatorKey, Code: kerr.CoordinatorNotAvailable.Code})
 	_, errs := describe(t, connect(t, s), "g")
 	var of *state.Error
 	if !errors.As(errs[0], &of) || of.Code != kerr.GroupIDNotFound.Code {

@@ -35,13 +35,13 @@ func dial(t testing.TB, o kafka.Options) *kafka.Client {
 	return c
 }
 
-// connect dials a sandbox with a timeout that tests can wait for.
+// connect dials a sandbox.
 func connect(t testing.TB, s *sandbox.Sandbox) *kafka.Client {
 	t.Helper()
-	return dial(t, kafka.Options{Bootstrap: s.Bootstrap(), Timeout: 2 * time.Second})
+	return dial(t, kafka.Options{Bootstrap: s.Bootstrap()})
 }
 
-// topics adds n topics of so many partitions with three replicas.
+// topics returns a function for start that adds topics, with three replicas per partition.
 func topics(names []string, partitions int) func(*state.Snapshot) {
 	return func(s *state.Snapshot) {
 		for _, name := range names {
@@ -55,7 +55,7 @@ func topics(names []string, partitions int) func(*state.Snapshot) {
 	}
 }
 
-// closedPort is an address of loopback where nobody listens.
+// closedPort returns a loopback address without a listener.
 func closedPort(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -99,4 +99,11 @@ func startInMemory(t *testing.T, from *state.Snapshot) (*sandbox.Sandbox, kafka.
 		time.Sleep(time.Minute) // of the fake clock: the clients' timers must end before the test
 	})
 	return s, kafka.Options{Bootstrap: s.Bootstrap(), Proxy: network.Dial}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -32,37 +33,30 @@ func openLog(t *testing.T, c *kafka.Client) *kafka.Log {
 // take locks a log, waiting for another's session to expire.
 func take(t *testing.T, l *kafka.Log) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	wait.UntilNil(t, "the lock is free", func() error {
 		err := l.Lock(t.Context(), []byte("us"))
-		if err == nil {
-			return
+		if !errors.As(err, new(*kafka.LogHeldError)) {
+			must(t, err)
 		}
-		if !errors.As(err, new(*kafka.LogHeldError)) || time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err
+	})
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestALogWithoutAnAnswerIsNotWritten(t *testing.T) {
-	s := start(t, nil)
-	c := connect(t, s)
-	l := openLog(t, c)
-	take(t, l)
-	must(t, l.Begin(t.Context(), []byte("a")))
-	undo := s.Order(sandbox.Fault{Key: 0, Code: 19}) // NOT_ENOUGH_REPLICAS, for as long as one waits
-	defer undo()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	if err := l.Append(ctx, []byte("b")); err == nil {
-		t.Error("a record that was not stored was acknowledged")
-	}
+func TestAppendFailsIfTheRecordIsNotStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(6, 3))
+		c := dial(t, options)
+		l := openLog(t, c)
+		take(t, l)
+		must(t, l.Begin(t.Context(), []byte("a")))
+		undo := s.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.NotEnoughReplicas.Code})
+		defer undo()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if err := l.Append(ctx, []byte("b")); err == nil {
+			t.Error("a record that was not stored was acknowledged")
+		}
+	})
 }
 
 func TestALogsTopicIsSpreadOverRacks(t *testing.T) {
@@ -101,9 +95,8 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 	holder := openLog(t, c)
 	take(t, holder)
 	must(t, holder.Begin(t.Context(), []byte("a")))
-	// Without the look before it, the others join the group, and everybody
-	// has to join again.
-	s.Order(sandbox.Fault{Key: 15, Code: 16}) // DescribeGroups
+	// The others cannot see the holder, so they join the group and cause a rebalance.
+	s.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.NotCoordinator.Code})
 	for range 3 {
 		if err := openLog(t, c).Lock(t.Context(), []byte("other")); !errors.As(err, new(*kafka.LogHeldError)) {
 			t.Fatal(err)

@@ -36,7 +36,7 @@ func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
 	}
 }
 
-func TestWithoutCredentialsOfAWSItSaysWhereFrom(t *testing.T) {
+func TestMissingAWSCredentialsAreExplained(t *testing.T) {
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"} {
 		t.Setenv(name, "")
 	}
@@ -53,7 +53,7 @@ func TestWithoutCredentialsOfAWSItSaysWhereFrom(t *testing.T) {
 	}
 }
 
-func TestTheAddressesOfMSKTellTheirRegion(t *testing.T) {
+func TestTheRegionIsReadFromMSKAddresses(t *testing.T) {
 	for addr, want := range map[string]string{
 		"b-1.prod.abc123.c2.kafka.eu-west-1.amazonaws.com:9098":        "eu-west-1",
 		"b-1-public.prod.abc123.c2.kafka.us-east-2.amazonaws.com:9198": "us-east-2",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,16 +19,16 @@ import (
 
 // Keys of requests, for the sandbox's faults and log.
 const (
-	metadataKey     = 3
-	apiVersionsKey  = 18
-	createTopicsKey = 19
-	configsKey      = 32
-	logDirsKey      = 35
-	alterConfigsKey = 44
-	reassignKey     = 45
+	metadataKey     = int16(kmsg.Metadata)
+	apiVersionsKey  = int16(kmsg.ApiVersions)
+	createTopicsKey = int16(kmsg.CreateTopics)
+	configsKey      = int16(kmsg.DescribeConfigs)
+	logDirsKey      = int16(kmsg.DescribeLogDirs)
+	alterConfigsKey = int16(kmsg.IncrementalAlterConfigs)
+	reassignKey     = int16(kmsg.AlterPartitionAssignments)
 )
 
-func TestWhatMayNotBeReadIsAbsentAndSaid(t *testing.T) {
+func TestUnauthorizedConfigsAreListedAsUnread(t *testing.T) {
 	s := start(t, topics([]string{"a", "secret"}, 1))
 	s.DenyConfigs("secret")
 	c := connect(t, s)
@@ -43,10 +44,10 @@ func TestWhatMayNotBeReadIsAbsentAndSaid(t *testing.T) {
 	}
 }
 
-func TestRefusedClusterReadingsAreSaid(t *testing.T) {
+func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
-	s.Order(sandbox.Fault{Key: logDirsKey, Code: 31})
-	s.Order(sandbox.Fault{Key: 46, Code: 31}) // ListPartitionReassignments
+	s.Order(sandbox.Fault{Key: logDirsKey, Code: kerr.ClusterAuthorizationFailed.Code})
+	s.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	snap, err := connect(t, s).Snapshot(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -62,22 +63,27 @@ func TestRefusedClusterReadingsAreSaid(t *testing.T) {
 	}
 }
 
-func TestABrokerThatDoesNotAnswerHoldsUpASnapshotNoLongerThanItsTimeout(t *testing.T) {
-	s := start(t, topics([]string{"a"}, 6))
-	s.Order(sandbox.Fault{Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Hour})
-	c := dial(t, kafka.Options{Bootstrap: s.Bootstrap(), Timeout: time.Second})
-	began := time.Now()
-	snap, err := c.Snapshot(t.Context())
-	if err != nil || time.Since(began) > time.Minute {
-		t.Fatalf("after %v: %v", time.Since(began), err)
-	}
-	if len(snap.Unread) == 0 || slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.Name != "3" || !strings.Contains(u.Reason, "no answer in time") }) {
-		t.Errorf("what was not read is said to be %v", snap.Unread)
-	}
-	ps := snap.Topics[0].Partitions
-	if ps[2].Leader != 3 || ps[2].Size.Known || !ps[0].Size.Known {
-		t.Errorf("the sizes are %+v", ps)
-	}
+func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := sandbox.Empty(6, 3)
+		topics([]string{"a"}, 6)(cluster)
+		s, options := startInMemory(t, cluster)
+		s.Order(sandbox.Fault{Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Hour})
+		options.Timeout = time.Second
+		c := dial(t, options)
+		began := time.Now()
+		snap, err := c.Snapshot(t.Context())
+		if err != nil || time.Since(began) > time.Minute {
+			t.Fatalf("after %v: %v", time.Since(began), err)
+		}
+		if len(snap.Unread) == 0 || slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.Name != "3" || !strings.Contains(u.Reason, "no answer in time") }) {
+			t.Errorf("what was not read is said to be %v", snap.Unread)
+		}
+		ps := snap.Topics[0].Partitions
+		if ps[2].Leader != 3 || ps[2].Size.Known || !ps[0].Size.Known {
+			t.Errorf("the sizes are %+v", ps)
+		}
+	})
 }
 
 func TestRequestsDoNotGrowWithTopics(t *testing.T) {
@@ -108,7 +114,7 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 	}
 }
 
-func TestReadingsGoOnAtAnotherBroker(t *testing.T) {
+func TestReadsFailOverToAnotherBroker(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
 	c := connect(t, s)
 	for id := state.BrokerID(1); id <= 6; id++ {

@@ -41,7 +41,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 func TestAWriteGoesToTheController(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
-	s.Order(sandbox.Fault{Key: createTopicsKey, Code: 41, Times: 2})
+	s.Order(sandbox.Fault{Key: createTopicsKey, Code: kerr.NotController.Code, Times: 2})
 	if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}

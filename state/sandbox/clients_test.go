@@ -7,12 +7,14 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state/sandbox"
 )
 
@@ -30,7 +32,7 @@ func (l *lab) produce(topic string, p int32, n, bytes int) {
 	}
 }
 
-func TestWhatIsProducedIsReadBackAndTakesRoom(t *testing.T) {
+func TestProducedRecordsCanBeReadAndUseDiskSpace(t *testing.T) {
 	l := newLab(t)
 	if code, text := l.tryCreate("t", ids(1, 2), ids(3, 4)); code != 0 {
 		t.Fatal(code, text)
@@ -104,7 +106,7 @@ func TestDeletedRecordsMoveTheEarliestOffsetAndFreeRoom(t *testing.T) {
 	}
 }
 
-func TestAPartitionUnderMinISRTakesNoRecordsOfAllAcks(t *testing.T) {
+func TestAPartitionUnderMinISRRefusesAcksAll(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.mustSet(1, topicRes, "t", "min.insync.replicas", "2")
@@ -134,7 +136,7 @@ func TestAConsumerFollowsItsPartitionThroughAMove(t *testing.T) {
 	}
 }
 
-// consumerGroup is a member of group g on topic t.
+// member returns a member of group g on topic t.
 func (l *lab) member(session time.Duration) *kgo.Client {
 	return l.connect(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/10), kgo.DisableAutoCommit())
 }
@@ -144,22 +146,12 @@ func (l *lab) group() kmsg.DescribeGroupsResponseGroup {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{"g"}
 	for b := 1; b <= 6; b++ {
-		if g := ask[*kmsg.DescribeGroupsResponse](l, b, req).Groups[0]; g.ErrorCode != 16 {
+		if g := ask[*kmsg.DescribeGroupsResponse](l, b, req).Groups[0]; g.ErrorCode != kerr.NotCoordinator.Code {
 			return g
 		}
 	}
 	l.Fatal("no broker coordinates the group")
 	return kmsg.DescribeGroupsResponseGroup{}
-}
-
-// until polls, as a client does, until holds or 10 s have passed.
-func (l *lab) until(what string, holds func() bool) {
-	l.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			l.Fatalf("waited 10 s until %s", what)
-		}
-	}
 }
 
 func (l *lab) assigned() (members int, partitions []int32) {
@@ -200,16 +192,16 @@ func TestTheMembersOfAGroupShareItsPartitions(t *testing.T) {
 			return n == members && slices.Equal(partitions, ids(0, 1, 2, 3)) && l.group().State == "Stable"
 		}
 	}
-	l.until("two members have four partitions", stable(2))
+	wait.Until(t, "two members have four partitions", stable(2))
 	l.produce("t", 2, 3, 10)
-	l.until("an offset can be committed", func() bool {
+	wait.Until(t, "an offset can be committed", func() bool {
 		return first.CommitRecords(ctx, &kgo.Record{Topic: "t", Partition: 2, Offset: 2}) == nil
 	})
 	same(t, "what was committed", l.committed("t", 2), int64(3))
 	first.Close()
-	l.until("one member has four partitions", stable(1))
+	wait.Until(t, "one member has four partitions", stable(1))
 	second.Close()
-	l.until("the group is empty", func() bool { return l.group().State == "Empty" })
+	wait.Until(t, "the group is empty", func() bool { return l.group().State == "Empty" })
 	same(t, "what is committed still", l.committed("t", 2), int64(3))
 }
 
@@ -238,37 +230,39 @@ func (l *lab) topicID(topic string) [16]byte {
 }
 
 func TestAMemberThatFallsSilentIsRemoved(t *testing.T) {
-	l := newLab(t)
-	if code, text := l.tryCreate("t", ids(1)); code != 0 {
-		t.Fatal(code, text)
-	}
-	join := kmsg.NewPtrJoinGroupRequest()
-	join.Group, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.ProtocolType = "g", 50, 50, "consumer"
-	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: []byte{1}}}
-	broker := int(coordinator(l))
-	out := ask[*kmsg.JoinGroupResponse](l, broker, join)
-	same(t, "an id is given first", out.ErrorCode, int16(79))
-	join.MemberID = out.MemberID
-	out = ask[*kmsg.JoinGroupResponse](l, broker, join)
-	same(t, "then it joins and leads", []any{out.ErrorCode, out.Generation, out.LeaderID}, []any{int16(0), int32(1), out.MemberID})
-	sync := kmsg.NewPtrSyncGroupRequest()
-	sync.Group, sync.Generation, sync.MemberID = "g", 1, out.MemberID
-	sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: out.MemberID, MemberAssignment: []byte("mine")}}
-	same(t, "its assignment", string(ask[*kmsg.SyncGroupResponse](l, broker, sync).MemberAssignment), "mine")
-	beat := kmsg.NewPtrHeartbeatRequest()
-	beat.Group, beat.Generation, beat.MemberID = "g", 0, out.MemberID
-	same(t, "an old generation", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, int16(22))
-	beat.Generation = 1
-	same(t, "a heartbeat", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, int16(0))
-	l.until("its session is over", func() bool { return l.group().State == "Empty" })
-	same(t, "a heartbeat too late", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, int16(25))
-	commit := kmsg.NewPtrOffsetCommitRequest()
-	commit.Group, commit.Generation, commit.MemberID = "g", 1, out.MemberID
-	x := kmsg.NewOffsetCommitRequestTopic()
-	x.Topic, x.TopicID, x.Partitions = "t", l.topicID("t"), []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}
-	commit.Topics = append(commit.Topics, x)
-	c := ask[*kmsg.OffsetCommitResponse](l, broker, commit)
-	same(t, "a commit too late", c.Topics[0].Partitions[0].ErrorCode, int16(25))
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, inMemory)
+		if code, text := l.tryCreate("t", ids(1)); code != 0 {
+			t.Fatal(code, text)
+		}
+		join := kmsg.NewPtrJoinGroupRequest()
+		join.Group, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.ProtocolType = "g", 50, 50, "consumer"
+		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: []byte{1}}}
+		broker := int(coordinator(l))
+		out := ask[*kmsg.JoinGroupResponse](l, broker, join)
+		same(t, "an id is given first", out.ErrorCode, kerr.MemberIDRequired.Code)
+		join.MemberID = out.MemberID
+		out = ask[*kmsg.JoinGroupResponse](l, broker, join)
+		same(t, "then it joins and leads", []any{out.ErrorCode, out.Generation, out.LeaderID}, []any{int16(0), int32(1), out.MemberID})
+		sync := kmsg.NewPtrSyncGroupRequest()
+		sync.Group, sync.Generation, sync.MemberID = "g", 1, out.MemberID
+		sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: out.MemberID, MemberAssignment: []byte("mine")}}
+		same(t, "its assignment", string(ask[*kmsg.SyncGroupResponse](l, broker, sync).MemberAssignment), "mine")
+		beat := kmsg.NewPtrHeartbeatRequest()
+		beat.Group, beat.Generation, beat.MemberID = "g", 0, out.MemberID
+		same(t, "an old generation", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, kerr.IllegalGeneration.Code)
+		beat.Generation = 1
+		same(t, "a heartbeat", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, int16(0))
+		wait.Until(t, "its session is over", func() bool { return l.group().State == "Empty" })
+		same(t, "a heartbeat too late", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, kerr.UnknownMemberID.Code)
+		commit := kmsg.NewPtrOffsetCommitRequest()
+		commit.Group, commit.Generation, commit.MemberID = "g", 1, out.MemberID
+		x := kmsg.NewOffsetCommitRequestTopic()
+		x.Topic, x.TopicID, x.Partitions = "t", l.topicID("t"), []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}
+		commit.Topics = append(commit.Topics, x)
+		c := ask[*kmsg.OffsetCommitResponse](l, broker, commit)
+		same(t, "a commit too late", c.Topics[0].Partitions[0].ErrorCode, kerr.UnknownMemberID.Code)
+	})
 }
 
 func coordinator(l *lab) int32 {
@@ -287,9 +281,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		_, err := try(l, 1, reassignment("t", 0, ids(2)))
 		ended <- err
 	}()
-	for l.clock.Sleeping() == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	wait.Until(t, "the request is delayed", func() bool { return l.clock.Sleeping() > 0 })
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}

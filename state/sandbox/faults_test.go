@@ -4,26 +4,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
 
 // The keys of the requests that these tests are about.
 const (
-	keyDescribeConfigs = 32
-	keyDelete          = 20
-	keyGrow            = 37
-	keyReassign        = 45
+	keyDescribeConfigs = int16(kmsg.DescribeConfigs)
+	keyDelete          = int16(kmsg.DeleteTopics)
+	keyGrow            = int16(kmsg.CreatePartitions)
+	keyReassign        = int16(kmsg.AlterPartitionAssignments)
 )
 
 func TestARequestThatFailsDoesNothing(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	l.Order(sandbox.Fault{Key: keyReassign, Code: 39, Times: 2})
+	l.Order(sandbox.Fault{Key: keyReassign, Code: kerr.InvalidReplicaAssignment.Code, Times: 2})
 	for range 2 {
-		if code, _ := l.reassign("t", 0, ids(1, 3)); code != 39 {
+		if code, _ := l.reassign("t", 0, ids(1, 3)); code != kerr.InvalidReplicaAssignment.Code {
 			t.Errorf("code %d", code)
 		}
 	}
@@ -35,35 +37,35 @@ func TestEveryRequestCanBeMadeToFail(t *testing.T) {
 	l := newLab(t)
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
-	l.Order(sandbox.Fault{Key: keyDelete, Code: 41, Times: 1})
+	l.Order(sandbox.Fault{Key: keyDelete, Code: kerr.NotController.Code, Times: 1})
 	out := ask[*kmsg.DeleteTopicsResponse](l, 1, del).Topics
-	if len(out) != 1 || out[0].ErrorCode != 41 || *out[0].Topic != "t" {
+	if len(out) != 1 || out[0].ErrorCode != kerr.NotController.Code || *out[0].Topic != "t" {
 		t.Errorf("%+v", out)
 	}
 	elect := kmsg.NewPtrElectLeadersRequest()
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: ids(3, 4)}}
-	l.Order(sandbox.Fault{Key: 43, Code: 31, Times: 1})
+	l.Order(sandbox.Fault{Key: kmsg.ElectLeaders.Int16(), Code: kerr.ClusterAuthorizationFailed.Code, Times: 1})
 	e := ask[*kmsg.ElectLeadersResponse](l, 1, elect)
-	if e.ErrorCode != 31 || len(e.Topics[0].Partitions) != 2 || e.Topics[0].Partitions[1].Partition != 4 || e.Topics[0].Partitions[1].ErrorCode != 31 {
+	if e.ErrorCode != kerr.ClusterAuthorizationFailed.Code || len(e.Topics[0].Partitions) != 2 || e.Topics[0].Partitions[1].Partition != 4 || e.Topics[0].Partitions[1].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
 		t.Errorf("%+v", e)
 	}
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{"g"}
-	l.Order(sandbox.Fault{Key: 10, Code: 15, Times: 1})
+	l.Order(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Code: kerr.CoordinatorNotAvailable.Code, Times: 1})
 	f := ask[*kmsg.FindCoordinatorResponse](l, 1, find).Coordinators
-	if len(f) != 1 || f[0].Key != "g" || f[0].ErrorCode != 15 {
+	if len(f) != 1 || f[0].Key != "g" || f[0].ErrorCode != kerr.CoordinatorNotAvailable.Code {
 		t.Errorf("%+v", f)
 	}
 }
 
-func TestAFaultMeetsOnlyTheRequestsAndBrokersThatItNames(t *testing.T) {
+func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
 	l := newLab(t)
 	l.create("a", ids(1, 2))
 	l.create("b", ids(1, 2))
 	ofB := func(r kmsg.Request) bool { return r.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Topic == "b" }
-	remove := l.Order(sandbox.Fault{Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: 31})
+	remove := l.Order(sandbox.Fault{Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
 	l.move("a", 0, 1, 3)
-	if code, _ := l.reassign("b", 0, ids(1, 3)); code != 31 {
+	if code, _ := l.reassign("b", 0, ids(1, 3)); code != kerr.ClusterAuthorizationFailed.Code {
 		t.Errorf("code %d", code)
 	}
 	if resp, err := try(l, 4, reassignment("b", 0, ids(1, 3))); err != nil || resp.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode != 0 {
@@ -73,7 +75,7 @@ func TestAFaultMeetsOnlyTheRequestsAndBrokersThatItNames(t *testing.T) {
 	l.move("b", 0, 1, 3)
 }
 
-func TestALostAnswerIsToAWriteThatWasDone(t *testing.T) {
+func TestAWriteTakesEffectIfOnlyItsAnswerIsLost(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.Order(sandbox.Fault{Key: keyReassign, NoAnswer: true, Times: 1})
@@ -89,7 +91,7 @@ func TestALostAnswerIsToAWriteThatWasDone(t *testing.T) {
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
 
-func TestALateAnswerComesWhenItsTimeHasCome(t *testing.T) {
+func TestADelayFollowsTheClock(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	remove := l.Order(sandbox.Fault{Key: keyReassign, Delay: 30 * time.Second})
@@ -98,9 +100,7 @@ func TestALateAnswerComesWhenItsTimeHasCome(t *testing.T) {
 		_, err := try(l, 2, reassignment("t", 0, ids(1, 3)))
 		answered <- err
 	}()
-	for l.clock.Sleeping() == 0 {
-		l.is("t", 0, ids(1, 2), ids(1, 2))
-	}
+	wait.Until(t, "the request is delayed", func() bool { return l.clock.Sleeping() > 0 })
 	l.pass(29 * time.Second)
 	l.is("t", 0, ids(1, 2), ids(1, 2))
 	l.pass(time.Second)
@@ -112,9 +112,9 @@ func TestALateAnswerComesWhenItsTimeHasCome(t *testing.T) {
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
 
-func TestAQuotaTellsItsThrottleTime(t *testing.T) {
+func TestAQuotaSetsTheThrottleTime(t *testing.T) {
 	l := newLab(t)
-	l.Order(sandbox.Fault{Key: 60, Throttle: 15 * time.Millisecond, Times: 1})
+	l.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Throttle: 15 * time.Millisecond, Times: 1})
 	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(15))
 	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(0))
 }
@@ -144,13 +144,13 @@ func TestConfigsThatMayNotBeRead(t *testing.T) {
 	r.ResourceType, r.ResourceName = topicRes, "t"
 	req.Resources = append(req.Resources, r)
 	out := ask[*kmsg.DescribeConfigsResponse](l, 1, req).Resources[0]
-	same(t, "code and configs", []any{out.ErrorCode, len(out.Configs)}, []any{int16(29), 0})
+	same(t, "code and configs", []any{out.ErrorCode, len(out.Configs)}, []any{kerr.TopicAuthorizationFailed.Code, 0})
 	if l.Snapshot().Topic("t").Config != nil {
 		t.Error("the snapshot has its configs")
 	}
 }
 
-func TestTheLogOfRequestsTellsWhatWasWritten(t *testing.T) {
+func TestTheRequestLogListsWrites(t *testing.T) {
 	l := newLab(t)
 	l.create("a", ids(1, 2))
 	l.create("b", ids(1, 2))
@@ -176,7 +176,7 @@ func TestTheLogOfRequestsTellsWhatWasWritten(t *testing.T) {
 	same(t, "reads of configs", len(l.Requests(keyDescribeConfigs)), 1)
 }
 
-func TestAForeignReassignmentIsNobodysRequest(t *testing.T) {
+func TestAForeignReassignmentIsNotLogged(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.ForgetRequests()
@@ -197,7 +197,7 @@ func TestDroppedConnectionsCanBeOpenedAgain(t *testing.T) {
 	l.move("t", 0, 1, 3)
 }
 
-func TestWhatAnotherToolDoesIsDoneAndNotLogged(t *testing.T) {
+func TestForeignChangesTakeEffectAndAreNotLogged(t *testing.T) {
 	l := newLab(t)
 	l.create("a", ids(1, 2))
 	l.create("b", ids(1, 2))

@@ -25,12 +25,13 @@ const MB = 1_000_000
 type lab struct {
 	*testing.T
 	*sandbox.Sandbox
-	clock  *sandbox.Manual
-	client *kgo.Client
+	clock   *sandbox.Manual
+	client  *kgo.Client
+	network *sandbox.Network // nil: TCP
 }
 
 // newLab starts six brokers in three racks, a session of 6 s, and copies at
-// 100 MB/s where nothing throttles them.
+// 100 MB/s if nothing throttles them.
 func newLab(t *testing.T, change ...func(*sandbox.Options)) *lab {
 	t.Helper()
 	clock := sandbox.NewManual(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
@@ -43,13 +44,16 @@ func newLab(t *testing.T, change ...func(*sandbox.Options)) *lab {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	l := &lab{T: t, Sandbox: s, clock: clock}
+	l := &lab{T: t, Sandbox: s, clock: clock, network: o.Network}
 	l.client = l.connect()
 	return l
 }
 
 func (l *lab) connect(opts ...kgo.Opt) *kgo.Client {
 	l.Helper()
+	if l.network != nil {
+		opts = append(opts, kgo.Dialer(l.network.Dial))
+	}
 	return connect(l.T, l.Sandbox, opts...)
 }
 
@@ -144,7 +148,7 @@ func reassignment(topic string, p int32, replicas []int32) *kmsg.AlterPartitionA
 	return req
 }
 
-// move is reassign where it has to be accepted.
+// move is reassign, but fails the test on an error.
 func (l *lab) move(topic string, p int32, replicas ...int32) {
 	l.Helper()
 	if code, text := l.reassign(topic, p, replicas); code != 0 {
@@ -159,7 +163,7 @@ func (l *lab) cancel(topic string, p int32) {
 	}
 }
 
-// ongoing returns a move in flight as ListPartitionReassignments tells it.
+// ongoing returns a move in flight as ListPartitionReassignments lists it.
 func (l *lab) ongoing(topic string, p int32) (replicas, adding, removing []int32) {
 	l.Helper()
 	resp := ask[*kmsg.ListPartitionReassignmentsResponse](l, 3, kmsg.NewPtrListPartitionReassignmentsRequest())
@@ -234,8 +238,8 @@ func (l *lab) restart(id state.BrokerID) {
 	l.pass(time.Second)
 }
 
-// sizes returns the bytes of a partition on a broker by its DescribeLogDirs,
-// -1 where it has no log there.
+// size returns the bytes of a partition on a broker by its DescribeLogDirs,
+// -1 if it has no log there.
 func (l *lab) size(topic string, p int32, broker int) int64 {
 	l.Helper()
 	resp := ask[*kmsg.DescribeLogDirsResponse](l, broker, kmsg.NewPtrDescribeLogDirsRequest())
@@ -277,7 +281,7 @@ const (
 	brokerRes = kmsg.ConfigResourceTypeBroker
 )
 
-// mustSet is set where it has to be accepted.
+// mustSet is set, but fails the test on an error.
 func (l *lab) mustSet(broker int, kind kmsg.ConfigResourceType, name string, pairs ...string) {
 	l.Helper()
 	if code, text := l.set(broker, kind, name, pairs...); code != 0 {
@@ -285,7 +289,7 @@ func (l *lab) mustSet(broker int, kind kmsg.ConfigResourceType, name string, pai
 	}
 }
 
-// config reads a config as a broker shows it; source 0 where it is not there.
+// config reads a config as a broker shows it; source 0 if it is not there.
 func (l *lab) config(broker int, kind kmsg.ConfigResourceType, name, key string) (value string, source kmsg.ConfigSource) {
 	l.Helper()
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -316,6 +320,9 @@ func (l *lab) refused(what string, gotCode int16, gotText string, code int16, te
 func lagging(d time.Duration) func(*sandbox.Options) {
 	return func(o *sandbox.Options) { o.MetadataLag = d }
 }
+
+// inMemory lets a lab run under testing/synctest.
+func inMemory(o *sandbox.Options) { o.Network = &sandbox.Network{} }
 
 // from starts the lab with that snapshot.
 func from(s *state.Snapshot) func(*sandbox.Options) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state/sandbox"
@@ -164,14 +165,14 @@ func TestMovesThatAreRefused(t *testing.T) {
 		code     int16
 		text     string
 	}{
-		{"nothing to cancel", "m", 0, nil, 85, ""},
-		{"unknown partition", "m", 7, nil, 3, "Unable to find partition m:7."},
-		{"negative partition", "m", -1, ids(1), 3, "Unable to find partition m:-1."},
-		{"unknown topic", "nosuch", 0, ids(1), 3, "Unable to find a topic named nosuch."},
-		{"unknown broker", "m", 0, ids(1, 99), 39, "The manual partition assignment includes broker 99, but no such broker is registered."},
-		{"negative broker", "m", 0, ids(1, -5), 39, "The manual partition assignment includes broker -5, but no such broker is registered."},
-		{"a broker twice", "m", 0, ids(1, 2, 1), 39, "The manual partition assignment includes the broker 1 more than once."},
-		{"empty list", "m", 0, []int32{}, 39, "The manual partition assignment includes an empty replica list."},
+		{"nothing to cancel", "m", 0, nil, kerr.NoReassignmentInProgress.Code, ""},
+		{"unknown partition", "m", 7, nil, kerr.UnknownTopicOrPartition.Code, "Unable to find partition m:7."},
+		{"negative partition", "m", -1, ids(1), kerr.UnknownTopicOrPartition.Code, "Unable to find partition m:-1."},
+		{"unknown topic", "nosuch", 0, ids(1), kerr.UnknownTopicOrPartition.Code, "Unable to find a topic named nosuch."},
+		{"unknown broker", "m", 0, ids(1, 99), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes broker 99, but no such broker is registered."},
+		{"negative broker", "m", 0, ids(1, -5), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes broker -5, but no such broker is registered."},
+		{"a broker twice", "m", 0, ids(1, 2, 1), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes the broker 1 more than once."},
+		{"empty list", "m", 0, []int32{}, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes an empty replica list."},
 	} {
 		code, text := l.reassign(c.topic, c.p, c.replicas)
 		l.refused(c.what, code, text, c.code, c.text)
@@ -189,9 +190,9 @@ func TestACancelThatWouldStrandAPartitionIsRefused(t *testing.T) {
 	l.move("s", 0, 4)
 	l.kill(5)
 	m := l.metadata("s", 0)
-	same(t, "leader, error, ISR", []any{m.Leader, m.ErrorCode, len(m.ISR)}, []any{int32(-1), int16(5), 0})
+	same(t, "leader, error, ISR", []any{m.Leader, m.ErrorCode, len(m.ISR)}, []any{int32(-1), kerr.LeaderNotAvailable.Code, 0})
 	code, text := l.reassign("s", 0, nil)
-	l.refused("cancel", code, text, 39, "Unable to revert partition assignment for s:0 because it would require an unclean leader election.")
+	l.refused("cancel", code, text, kerr.InvalidReplicaAssignment.Code, "Unable to revert partition assignment for s:0 because it would require an unclean leader election.")
 	l.restart(5)
 	l.leads("s", 0, 5)
 	l.ResumeMove("s", 0)

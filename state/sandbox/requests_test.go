@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -23,12 +24,12 @@ func TestTopicsThatAreRefused(t *testing.T) {
 		code       int16
 		text       string
 	}{
-		{"exists", "ct.x", [][]int32{{1}}, 36, "Topic 'ct.x' already exists."},
-		{"collides", "ct_x", [][]int32{{1}}, 17, "Topic 'ct_x' collides with existing topic: ct.x"},
-		{"bad name", "a b", [][]int32{{1}}, 17, "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"},
-		{"uneven", "n", [][]int32{{1, 2}, {3}}, 39, "The manual partition assignment includes a partition with 1 replica(s), but this is not consistent with previous partitions, which have 2 replica(s)."},
-		{"unknown broker", "n", [][]int32{{1, 77}}, 39, "The manual partition assignment includes broker 77, but no such broker is registered."},
-		{"only dead ones", "n", [][]int32{{6}}, 39, "All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled shutdown."},
+		{"exists", "ct.x", [][]int32{{1}}, kerr.TopicAlreadyExists.Code, "Topic 'ct.x' already exists."},
+		{"collides", "ct_x", [][]int32{{1}}, kerr.InvalidTopicException.Code, "Topic 'ct_x' collides with existing topic: ct.x"},
+		{"bad name", "a b", [][]int32{{1}}, kerr.InvalidTopicException.Code, "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"},
+		{"uneven", "n", [][]int32{{1, 2}, {3}}, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes a partition with 1 replica(s), but this is not consistent with previous partitions, which have 2 replica(s)."},
+		{"unknown broker", "n", [][]int32{{1, 77}}, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes broker 77, but no such broker is registered."},
+		{"only dead ones", "n", [][]int32{{6}}, kerr.InvalidReplicaAssignment.Code, "All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled shutdown."},
 	} {
 		code, text := l.tryCreate(c.name, c.lists...)
 		l.refused(c.what, code, text, c.code, c.text)
@@ -64,7 +65,7 @@ func TestATopicIsSpreadOverRacks(t *testing.T) {
 	x.Topic, x.ReplicationFactor = "seven", 7
 	req.Topics[0] = x
 	out := ask[*kmsg.CreateTopicsResponse](l, 1, req).Topics[0]
-	l.refused("seven replicas", out.ErrorCode, text(out.ErrorMessage), 38, "Unable to replicate the partition 7 time(s): The target replication factor of 7 cannot be reached because only 6 broker(s) are registered or some brokers have all their log directories cordoned.")
+	l.refused("seven replicas", out.ErrorCode, text(out.ErrorMessage), kerr.InvalidReplicationFactor.Code, "Unable to replicate the partition 7 time(s): The target replication factor of 7 cannot be reached because only 6 broker(s) are registered or some brokers have all their log directories cordoned.")
 }
 
 func (l *lab) grow(name string, count int32, lists ...[]int32) (int16, string) {
@@ -88,7 +89,7 @@ func TestPartitionsAddedInFlightTakeTheRawListsLength(t *testing.T) {
 	l.StallMove("p", 0)
 	l.move("p", 0, 3, 4)
 	code, text := l.grow("p", 2, ids(1, 2))
-	l.refused("an explicit RF of 2", code, text, 39, "The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 4 replica(s).")
+	l.refused("an explicit RF of 2", code, text, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 4 replica(s).")
 	if code, text := l.grow("p", 3); code != 0 {
 		t.Fatal(code, text)
 	}
@@ -116,12 +117,12 @@ func TestGrowthThatIsRefused(t *testing.T) {
 		code  int16
 		text  string
 	}{
-		{"same", "p", 1, nil, 37, "Topic already has 1 partition(s)."},
-		{"fewer", "p", 0, nil, 37, "The topic p currently has 1 partition(s); 0 would not be an increase."},
-		{"unknown", "nosuch", 5, nil, 3, ""},
-		{"too few lists", "p", 3, [][]int32{{1, 2}}, 39, "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified."},
-		{"too many", "p", 10_002, nil, -1, ""},
-		{"only dead ones", "p", 2, [][]int32{{5, 5}}, 39, "The manual partition assignment includes the broker 5 more than once."},
+		{"same", "p", 1, nil, kerr.InvalidPartitions.Code, "Topic already has 1 partition(s)."},
+		{"fewer", "p", 0, nil, kerr.InvalidPartitions.Code, "The topic p currently has 1 partition(s); 0 would not be an increase."},
+		{"unknown", "nosuch", 5, nil, kerr.UnknownTopicOrPartition.Code, ""},
+		{"too few lists", "p", 3, [][]int32{{1, 2}}, kerr.InvalidReplicaAssignment.Code, "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified."},
+		{"too many", "p", 10_002, nil, kerr.UnknownServerError.Code, ""},
+		{"only dead ones", "p", 2, [][]int32{{5, 5}}, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes the broker 5 more than once."},
 	} {
 		code, text := l.grow(c.topic, c.count, c.lists...)
 		l.refused(c.what, code, text, c.code, c.text)
@@ -142,30 +143,30 @@ func TestConfigsThatAreRefused(t *testing.T) {
 		code             int16
 		text             string
 	}{
-		{topicRes, "t", "no.such.key", "1", 40, "Unknown topic config name: no.such.key"},
-		{topicRes, "t", "retention.ms", "abc", 40, "Invalid value abc for configuration retention.ms: Not a number of type LONG"},
-		{topicRes, "t", "min.insync.replicas", "0", 40, "Invalid value 0 for configuration min.insync.replicas: Value must be at least 1"},
-		{topicRes, "nosuch", "retention.ms", "1", 3, "The topic 'nosuch' does not exist."},
+		{topicRes, "t", "no.such.key", "1", kerr.InvalidConfig.Code, "Unknown topic config name: no.such.key"},
+		{topicRes, "t", "retention.ms", "abc", kerr.InvalidConfig.Code, "Invalid value abc for configuration retention.ms: Not a number of type LONG"},
+		{topicRes, "t", "min.insync.replicas", "0", kerr.InvalidConfig.Code, "Invalid value 0 for configuration min.insync.replicas: Value must be at least 1"},
+		{topicRes, "nosuch", "retention.ms", "1", kerr.UnknownTopicOrPartition.Code, "The topic 'nosuch' does not exist."},
 		{topicRes, "t", state.LeaderList, "0:1:2", 40, "Invalid value 0:1:2 for configuration " + state.LeaderList + ": " + malformed},
 		{topicRes, "t", state.LeaderList, "none", 40, "Invalid value none for configuration " + state.LeaderList + ": " + malformed},
 		{topicRes, "t", state.LeaderList, "*,0:1", 40, "Invalid value *,0:1 for configuration " + state.LeaderList + ": " + malformed},
-		{brokerRes, "1", "broker.rack", "r9", 42, "Cannot update these configs dynamically: [broker.rack]"},
-		{brokerRes, "", "listeners", "x", 42, "Cannot update these configs at default cluster level, broker id must be specified: [listeners]"},
-		{brokerRes, "1", state.LeaderRate, "abc", 42, "Invalid value abc for configuration leader.replication.throttled.rate: Not a number of type LONG"},
-		{brokerRes, "1", state.LeaderRate, "-1", 42, "Invalid value -1 for configuration leader.replication.throttled.rate: Value must be at least 0"},
-		{brokerRes, "1", "min.insync.replicas", "2", 40, "Broker-level min.insync.replicas cannot be altered while ELR is enabled."},
-		{brokerRes, "3", state.LeaderRate, "1", 42, "Unexpected broker id, expected 1, but received 3"},
+		{brokerRes, "1", "broker.rack", "r9", kerr.InvalidRequest.Code, "Cannot update these configs dynamically: [broker.rack]"},
+		{brokerRes, "", "listeners", "x", kerr.InvalidRequest.Code, "Cannot update these configs at default cluster level, broker id must be specified: [listeners]"},
+		{brokerRes, "1", state.LeaderRate, "abc", kerr.InvalidRequest.Code, "Invalid value abc for configuration leader.replication.throttled.rate: Not a number of type LONG"},
+		{brokerRes, "1", state.LeaderRate, "-1", kerr.InvalidRequest.Code, "Invalid value -1 for configuration leader.replication.throttled.rate: Value must be at least 0"},
+		{brokerRes, "1", "min.insync.replicas", "2", kerr.InvalidConfig.Code, "Broker-level min.insync.replicas cannot be altered while ELR is enabled."},
+		{brokerRes, "3", state.LeaderRate, "1", kerr.InvalidRequest.Code, "Unexpected broker id, expected 1, but received 3"},
 	} {
 		code, text := l.set(1, c.kind, c.name, c.key, c.value)
 		l.refused(c.key+"="+c.value, code, text, c.code, c.text)
 	}
 	code, text := l.set(1, topicRes, "t", "retention.ms", "5", "no.such.key", "1")
-	l.refused("one good, one bad", code, text, 40, "Unknown topic config name: no.such.key")
+	l.refused("one good, one bad", code, text, kerr.InvalidConfig.Code, "Unknown topic config name: no.such.key")
 	if _, source := l.config(1, topicRes, "t", "retention.ms"); source != 5 {
 		t.Error("the good one was taken")
 	}
 	code, text = l.set(1, topicRes, "t", "retention.ms", "5", "retention.ms", "6")
-	l.refused("twice", code, text, 42, "Error due to duplicate config keys")
+	l.refused("twice", code, text, kerr.InvalidRequest.Code, "Error due to duplicate config keys")
 	l.mustSet(1, topicRes, "t", "min.insync.replicas", "5") // above RF: Kafka takes it
 	l.mustSet(1, topicRes, "t", state.LeaderList, "77:99")
 }
@@ -189,18 +190,18 @@ func TestListsAreAppendedAndSubtracted(t *testing.T) {
 	step(remove, "", "", 5)
 	step(set, "*", "*", 1)
 	code, text := l.alter(1, topicRes, "t", add, state.LeaderList, "0:1")
-	if code != 40 || !strings.Contains(text, "must be the literal '*'") {
+	if code != kerr.InvalidConfig.Code || !strings.Contains(text, "must be the literal '*'") {
 		t.Error(code, text)
 	}
 	code, text = l.alter(1, topicRes, "t", add, "retention.ms", "1")
-	l.refused("append to a number", code, text, 40, "Can't APPEND to key retention.ms because its type is not LIST.")
+	l.refused("append to a number", code, text, kerr.InvalidConfig.Code, "Can't APPEND to key retention.ms because its type is not LIST.")
 	long := strings.Repeat("100000:100000,", 2340)
 	code, text = l.alter(1, topicRes, "t", set, state.FollowerList, long[:len(long)-1])
 	if code != 0 {
 		t.Fatal(code, text)
 	}
 	code, text = l.alter(1, topicRes, "t", add, state.FollowerList, "1:1,2:2,3:3")
-	l.refused("too long", code, text, 40, "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.")
+	l.refused("too long", code, text, kerr.InvalidConfig.Code, "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.")
 }
 
 func TestAnUnknownBrokerConfigIsKeptAndNotShown(t *testing.T) {
@@ -215,7 +216,7 @@ func TestAnUnknownBrokerConfigIsKeptAndNotShown(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	out := ask[*kmsg.DescribeConfigsResponse](l, 1, req).Resources[0]
-	l.refused("of another broker", out.ErrorCode, text(out.ErrorMessage), 42, "Unexpected broker id, expected 1 or empty string, but received 2")
+	l.refused("of another broker", out.ErrorCode, text(out.ErrorMessage), kerr.InvalidRequest.Code, "Unexpected broker id, expected 1 or empty string, but received 2")
 }
 
 func (l *lab) elect(kind int8, topic string, p int32) (int16, string) {
@@ -233,24 +234,24 @@ func TestElections(t *testing.T) {
 	l := newLab(t)
 	l.create("e", ids(1, 2))
 	code, text := l.elect(0, "e", 0)
-	l.refused("leads already", code, text, 84, "Leader election not needed for topic partition.")
+	l.refused("leads already", code, text, kerr.ElectionNotNeeded.Code, "Leader election not needed for topic partition.")
 	l.move("e", 0, 2, 1)
 	l.leads("e", 0, 1)
 	code, text = l.elect(0, "e", 0)
 	l.refused("reordered", code, text, 0, "")
 	l.leads("e", 0, 2)
 	code, text = l.elect(0, "e", 9)
-	l.refused("unknown partition", code, text, 3, "No such partition as e-9")
+	l.refused("unknown partition", code, text, kerr.UnknownTopicOrPartition.Code, "No such partition as e-9")
 	code, text = l.elect(0, "nosuch", 0)
-	l.refused("unknown topic", code, text, 3, "No such topic as nosuch")
+	l.refused("unknown topic", code, text, kerr.UnknownTopicOrPartition.Code, "No such topic as nosuch")
 	code, text = l.elect(7, "e", 0)
-	l.refused("unknown type", code, text, 42, "Unknown election type 7")
+	l.refused("unknown type", code, text, kerr.InvalidRequest.Code, "Unknown election type 7")
 	code, text = l.elect(1, "e", 0)
-	l.refused("unclean on a healthy one", code, text, 84, "Leader election not needed for topic partition.")
+	l.refused("unclean on a healthy one", code, text, kerr.ElectionNotNeeded.Code, "Leader election not needed for topic partition.")
 	l.kill(2)
 	l.leads("e", 0, 1)
 	code, text = l.elect(0, "e", 0)
-	l.refused("preferred dead", code, text, 80, "The preferred leader was not available.")
+	l.refused("preferred dead", code, text, kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available.")
 	l.restart(2)
 	l.leads("e", 0, 1) // it does not come back by itself
 	code, text = l.elect(0, "e", 0)
@@ -337,7 +338,7 @@ func TestARequestThatOnlyValidatesChangesNothing(t *testing.T) {
 	l.refused("a value", out[0].ErrorCode, text(out[0].ErrorMessage), 0, "")
 	alter.Resources = alter.Resources[1:]
 	out = ask[*kmsg.IncrementalAlterConfigsResponse](l, 1, alter).Resources
-	l.refused("a null", out[0].ErrorCode, text(out[0].ErrorMessage), 42, "Null value not supported for : segment.ms")
+	l.refused("a null", out[0].ErrorCode, text(out[0].ErrorMessage), kerr.InvalidRequest.Code, "Null value not supported for : segment.ms")
 	if _, source := l.config(1, topicRes, "t", "retention.ms"); source != 5 {
 		t.Error("the value was taken")
 	}
@@ -375,7 +376,7 @@ func (l *lab) tcp(raw []byte) []byte {
 	return out
 }
 
-func TestWhatIsNotKafkaIsCutOff(t *testing.T) {
+func TestAnotherProtocolEndsTheConnection(t *testing.T) {
 	l := newLab(t)
 	same(t, "answer to HTTP", len(l.tcp([]byte("GET / HTTP/1.1\r\n\r\n"))), 0)
 	same(t, "answer to a short frame", len(l.tcp([]byte{0, 0, 0, 3, 1, 2, 3})), 0)

@@ -23,7 +23,7 @@ func TestEmptyPutsNeighboursInOneRack(t *testing.T) {
 	same(t, "more racks than brokers", sandbox.Empty(2, 5).Brokers[1].Rack, "r2")
 }
 
-func TestWhatCannotBeStartedIsRefused(t *testing.T) {
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	topic := func(p ...state.Partition) *state.Snapshot {
 		s := sandbox.Empty(2, 0)
 		s.Topics = []state.Topic{{Name: "t", Partitions: p}}

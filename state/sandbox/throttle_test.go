@@ -54,7 +54,7 @@ func TestEitherSideAloneThrottles(t *testing.T) {
 	}
 }
 
-func TestTheClustersDefaultRateHoldsWhereABrokerHasNone(t *testing.T) {
+func TestTheDefaultRateAppliesIfABrokerHasNone(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1), ids(2))
 	l.fill("t", 0, 90*MB)
@@ -111,7 +111,7 @@ func TestMovesOntoABrokerShareItsRate(t *testing.T) {
 	}
 }
 
-func TestWhatOneMoveCannotUseIsTheOthers(t *testing.T) {
+func TestUnusedBandwidthGoesToOtherMoves(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1), ids(2))
 	l.fill("t", 0, 990*MB)

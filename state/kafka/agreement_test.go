@@ -22,8 +22,8 @@ func TestASnapshotIsNotThatOfABrokerThatIsCutOff(t *testing.T) {
 	if errs, err := connect(t, s).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}
-	for range 8 { // the other broker is drawn
-		c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:2], Timeout: 2 * time.Second})
+	for range 8 { // the brokers are chosen at random
+		c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:2]})
 		snap, err := c.Snapshot(t.Context())
 		if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
 			t.Fatal(err, snap)
@@ -50,24 +50,21 @@ func TestASnapshotWaitsForABrokerThatIsBehind(t *testing.T) {
 	}
 }
 
-func TestBrokersThatGoOnDifferingAreSaid(t *testing.T) {
-	t.Parallel() // it waits for ten seconds
-	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(2, 2)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	if err := s.CutOff(1, 0); err != nil {
-		t.Fatal(err)
-	}
-	c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:]})
-	if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
-	}
-	snap, err := c.Snapshot(t.Context())
-	if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
-		t.Fatal(err, snap)
-	}
+func TestBrokersThatKeepDisagreeingAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(2, 2))
+		if err := s.CutOff(1, 0); err != nil {
+			t.Fatal(err)
+		}
+		c := dial(t, options)
+		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
+			t.Fatal(errs, err)
+		}
+		snap, err := c.Snapshot(t.Context())
+		if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
+			t.Fatal(err, snap)
+		}
+	})
 }
 
 func asksForAllTopics(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).Topics == nil }
