@@ -48,8 +48,9 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 	}
 }
 
-// topicsFromTwo asks two brokers at once. It returns the first answer, and the
-// other unless that broker fails or is much slower.
+// topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is
+// much slower. second is nil if only one responds. Unlike MetadataFromTwo, it does not cancel
+// a slow request, since all topics of a large cluster can take long.
 func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
 	live, _, err := c.liveBrokers(ctx)
 	if err != nil {
@@ -61,30 +62,44 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 		id       state.BrokerID
 		snapshot *state.Snapshot // nil if the broker failed
 	}
-	answers := make(chan answer, 2)
-	asked := rand.Perm(len(live))[:min(2, len(live))]
-	for _, i := range asked {
+	unasked := pick(live, rand.Perm(len(live))[:min(3, len(live))])
+	answers := make(chan answer, len(unasked))
+	pending := 0
+	askNext := func() bool {
+		if len(unasked) == 0 {
+			return false
+		}
+		id := unasked[0]
+		unasked = unasked[1:]
+		pending++
 		go func() {
-			s, _ := c.topicsFrom(ctx, live[i], nil)
-			answers <- answer{id: live[i], snapshot: s}
+			s, _ := c.topicsFrom(ctx, id, nil)
+			answers <- answer{id: id, snapshot: s}
 		}()
+		return true
 	}
+	askNext()
+	askNext()
 	began := time.Now()
 	var tooSlow <-chan time.Time
-	for range asked {
+	for pending > 0 {
 		select {
 		case a := <-answers:
-			if first != nil {
+			pending--
+			switch {
+			case a.snapshot == nil:
+				askNext()
+			case first != nil:
 				return first, from, a.snapshot, nil
+			default:
+				first = a.snapshot
+				from = a.id
+				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
 			}
-			if a.snapshot == nil {
-				continue
-			}
-			first = a.snapshot
-			from = a.id
-			tooSlow = time.After(max(slowBrokerTimeout, 2*time.Since(began)))
 		case <-tooSlow:
-			return first, from, nil, nil
+			if !askNext() {
+				return first, from, nil, nil
+			}
 		}
 	}
 	if first == nil {

@@ -93,3 +93,25 @@ func TestBrokersWithDifferentDefaultsAgree(t *testing.T) {
 		}
 	})
 }
+
+func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
+	for _, fault := range []sandbox.Fault{{Code: kerr.UnknownServerError.Code}, {Delay: 20 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, options := startInMemory(t, sandbox.Empty(3, 3))
+			must(t, s.CutOff(2, 0))
+			_, err := dial(t, options).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
+			must(t, err)
+			fault.Key = metadataKey
+			fault.Only = asksForAllTopics
+			fault.Brokers = []state.BrokerID{3}
+			s.Order(fault)
+			for range 10 { // the brokers are chosen at random
+				snap, err := dial(t, options).Snapshot(t.Context())
+				must(t, err)
+				if snap.Topic("later") == nil && len(snap.Unread) == 0 {
+					t.Fatal("the snapshot is stale, and does not say so")
+				}
+			}
+		})
+	}
+}
