@@ -49,7 +49,7 @@ func (r *reviews) ok(err error) {
 
 func (r *reviews) write(dir, hcl string) string {
 	hcl += fmt.Sprintf("\ncluster \"lab\" { bootstrap = [%q] }\n", r.box.Bootstrap()[0])
-	hcl += "apply {\n gate_settle = \"0s\"\n max_batch_partitions = 1\n elections = { count = 50, every = \"1s\" }\n}\n"
+	hcl += "apply {\n gate_settle = \"0s\"\n max_batch_partitions = 1\n}\n"
 	r.ok(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
 	return dir
 }
@@ -177,8 +177,8 @@ func TestANewTopicTakesApprovedDefaults(t *testing.T) {
 
 func TestAnErrorRefusesOnlyItsAddress(t *testing.T) {
 	r := newReviews(t)
-	head := "topic \"a\" { partitions = 2 }\n" + topicC + drain1
-	approved := r.review(topicA, head)
+	head := "topic \"a\" { partitions = 2 }\n" + topicB + topicC + drain1
+	approved := r.review(topicA+topicB, head)
 	r.ok(r.box.ForeignPartitions("a", 5))
 	r.ok(r.box.Fill("a", 0, 50_000_000)) // a drain covers whatever is on its broker
 	r.apply(exitPartWay, `Not approved: topic "a" has an error`, head, approved)

@@ -16,7 +16,13 @@ func TestPoliciesLimitMovesBetweenDisks(t *testing.T) {
 		{Path: "/b", Total: state.KnownSize(1e9), Usable: state.KnownSize(1e9)},
 	}
 	only := []state.BrokerID{1}
-	partition := state.Partition{Replicas: only, ISR: only, Leader: 1, Size: state.KnownSize(1e8), LogDirs: state.ReplicaDirs{{Broker: 1, Path: "/a"}}}
+	partition := state.Partition{
+		Replicas: only,
+		ISR:      only,
+		Leader:   1,
+		Size:     state.KnownSize(1e8),
+		LogDirs:  state.ReplicaDirs{{Broker: 1, Path: "/a"}},
+	}
 	snap.Topics = []state.Topic{{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{partition}}}
 	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	r := &reviews{T: t, box: box, main: t.TempDir()}

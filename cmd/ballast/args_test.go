@@ -54,36 +54,36 @@ func TestTyposGetSuggestions(t *testing.T) {
 }
 
 func TestEveryFlagHasItsEnvironmentVariable(t *testing.T) {
-	for _, verb := range newApp().Commands {
-		for _, f := range verb.Flags {
+	for _, command := range newApp().Commands {
+		for _, f := range command.Flags {
 			name := f.Names()[0]
 			want := "BALLAST_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 			vars := f.(cli.DocGenerationFlag).GetEnvVars()
 			if len(vars) != 1 || vars[0] != want {
-				t.Errorf("%s -%s has %v, want %s", verb.Name, name, vars, want)
+				t.Errorf("%s -%s has %v, want %s", command.Name, name, vars, want)
 			}
 		}
 	}
 }
 
 func TestEveryCommandIsDocumented(t *testing.T) {
-	for _, verb := range newApp().Commands {
-		code, out, _ := ballast("help", verb.Name)
+	for _, command := range newApp().Commands {
+		code, out, _ := ballast("help", command.Name)
 		if code != exitDone {
-			t.Errorf("help %s: exit %d", verb.Name, code)
+			t.Errorf("help %s: exit %d", command.Name, code)
 		}
-		for _, f := range verb.Flags {
+		for _, f := range command.Flags {
 			if name := f.Names()[0]; !strings.Contains(out, "-"+name) {
-				t.Errorf("help %s does not name -%s", verb.Name, name)
+				t.Errorf("help %s does not name -%s", command.Name, name)
 			}
 		}
-		if verb.Usage == "" || verb.UsageText == "" {
-			t.Errorf("%s has no usage", verb.Name)
+		if command.Usage == "" || command.UsageText == "" {
+			t.Errorf("%s has no usage", command.Name)
 		}
 	}
 }
 
-func FuzzArrange(f *testing.F) {
+func FuzzReorderArgs(f *testing.F) {
 	for _, s := range []string{"plan -json DIR", "plan\x00-out", "apply -- -x", "-h", "help", "plan -=", "plan --=x"} {
 		f.Add(s)
 	}

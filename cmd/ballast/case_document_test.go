@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-func (j *judged) checkDocument() {
+func (j *caseRun) checkDocument() {
 	if j.plan.Errored != (j.exit == exitError) {
 		j.Errorf("errored is %v and the exit status %d", j.plan.Errored, j.exit)
 	}
@@ -20,7 +20,7 @@ func (j *judged) checkDocument() {
 	}
 }
 
-func (j *judged) checkChanges() {
+func (j *caseRun) checkChanges() {
 	seen := map[string]bool{}
 	for _, c := range j.plan.Changes {
 		if seen[c.Topic] {
@@ -40,7 +40,7 @@ func (j *judged) checkChanges() {
 	}
 }
 
-func (j *judged) checkAssignments(c plans.Change, live *state.Topic) {
+func (j *caseRun) checkAssignments(c plans.Change, live *state.Topic) {
 	n := int32(0)
 	if live != nil {
 		n = int32(len(live.Partitions))
@@ -69,7 +69,7 @@ func (j *judged) checkAssignments(c plans.Change, live *state.Topic) {
 	}
 }
 
-func (j *judged) checkAssignment(topic string, a plans.Assignment, p *state.Partition) {
+func (j *caseRun) checkAssignment(topic string, a plans.Assignment, p *state.Partition) {
 	tp := show(state.TopicPartition{Topic: topic, Partition: a.Partition})
 	if unique := slices.Compact(slices.Sorted(slices.Values(a.After))); len(unique) != len(a.After) || len(unique) == 0 {
 		j.Errorf("%s: %v is empty or repeats a broker", tp, a.After)
@@ -84,7 +84,7 @@ func (j *judged) checkAssignment(topic string, a plans.Assignment, p *state.Part
 		j.Errorf("%s: before is %v, the snapshot says %v", tp, a.Before, p.Target())
 	}
 	lead := a.After[0]
-	if l := living(j.before, a.After); len(l) > 0 {
+	if l := liveBrokers(j.before, a.After); len(l) > 0 {
 		lead = l[0]
 	}
 	if a.LeaderAfter != lead || a.LeaderBefore != p.Leader {
@@ -96,7 +96,7 @@ func (j *judged) checkAssignment(topic string, a plans.Assignment, p *state.Part
 	j.checkBytes(tp, a, p)
 }
 
-func (j *judged) checkBytes(tp string, a plans.Assignment, p *state.Partition) {
+func (j *caseRun) checkBytes(tp string, a plans.Assignment, p *state.Partition) {
 	var got int64
 	if a.Bytes != nil {
 		got = *a.Bytes
@@ -128,8 +128,8 @@ func removed(a plans.Assignment) (out brokers) {
 	return out
 }
 
-// counted is the summary that the changes make.
-func (j *judged) counted() plans.Summary {
+// counted computes the summary from the changes.
+func (j *caseRun) counted() plans.Summary {
 	var n plans.Summary
 	for _, c := range j.plan.Changes {
 		switch c.Action {
@@ -166,7 +166,7 @@ func count(n *plans.Summary, action plans.Action, a plans.Assignment) {
 	}
 }
 
-func (j *judged) checkSummary() {
+func (j *caseRun) checkSummary() {
 	want := j.counted()
 	want.TopicsUnchanged, want.TopicsUnmanaged = j.plan.Summary.TopicsUnchanged, j.plan.Summary.TopicsUnmanaged
 	if j.plan.Summary != want {
@@ -178,7 +178,7 @@ func (j *judged) checkSummary() {
 	}
 }
 
-func (j *judged) checkBrokers() {
+func (j *caseRun) checkBrokers() {
 	for _, t := range j.before.Topics {
 		for i := range t.Partitions {
 			if t.Partitions[i].InFlight() {
@@ -189,7 +189,8 @@ func (j *judged) checkBrokers() {
 	before, after := replicasOn(layout(j.before)), replicasOn(layout(j.after))
 	for _, b := range j.plan.Brokers {
 		if b.Before.Replicas != before[b.ID] || b.After.Replicas != after[b.ID] {
-			j.Errorf("broker %d: %d -> %d replicas, the changes make %d -> %d", b.ID, b.Before.Replicas, b.After.Replicas, before[b.ID], after[b.ID])
+			j.Errorf("broker %d: %d -> %d replicas, the changes make %d -> %d",
+				b.ID, b.Before.Replicas, b.After.Replicas, before[b.ID], after[b.ID])
 		}
 	}
 }

@@ -26,7 +26,7 @@ type wantedState struct {
 	DistinctRacksNotLower bool                      `json:"distinct_racks_not_lower"`
 }
 
-func (j *judged) checkExpected() {
+func (j *caseRun) checkExpected() {
 	j.checkDiagnostics()
 	j.checkNumbers()
 	j.checkWantedAssignments()
@@ -47,7 +47,7 @@ func (j *judged) checkExpected() {
 	}
 }
 
-func (j *judged) checkDiagnostics() {
+func (j *caseRun) checkDiagnostics() {
 	for _, want := range []struct {
 		list     []wantedDiagnostic
 		severity config.Severity
@@ -80,7 +80,7 @@ func (w wantedDiagnostic) mentioned(text string) bool {
 	return true
 }
 
-// mentions says whether a text has one of the alternatives "a|b", case aside.
+// mentions reports whether a text has one of the alternatives "a|b", ignoring case.
 func mentions(text, alternatives string) bool {
 	for a := range strings.SplitSeq(alternatives, "|") {
 		if strings.Contains(strings.ToLower(text), strings.ToLower(a)) {
@@ -90,8 +90,8 @@ func mentions(text, alternatives string) bool {
 	return false
 }
 
-// checkPrinted looks for what is expected in diagnostics that were printed.
-func (j *judged) checkPrinted(text string) {
+// checkPrinted looks for the expected errors in printed diagnostics.
+func (j *caseRun) checkPrinted(text string) {
 	blocks := regexp.MustCompile(`(?im)^\W*(error|warning)\b`).FindAllStringIndex(text, -1)
 	for _, w := range j.want.Errors {
 		found := false
@@ -102,7 +102,9 @@ func (j *judged) checkPrinted(text string) {
 			}
 			block := text[b[0]:end]
 			line := w.Line == 0 || regexp.MustCompile(`(?i)(line |:)`+strconv.Itoa(w.Line)+`\b`).MatchString(block)
-			found = found || line && mentions(block, w.Topic) && mentions(block, w.File) && w.mentioned(block)
+			if line && mentions(block, w.Topic) && mentions(block, w.File) && w.mentioned(block) {
+				found = true
+			}
 		}
 		if !found {
 			j.Errorf("no error like %+v in:\n%s", w, text)
@@ -110,7 +112,7 @@ func (j *judged) checkPrinted(text string) {
 	}
 }
 
-func (j *judged) checkNumbers() {
+func (j *caseRun) checkNumbers() {
 	doc, _ := json.Marshal(j.plan.Summary)
 	var summary map[string]any
 	json.Unmarshal(doc, &summary)
@@ -128,14 +130,18 @@ func (j *judged) checkNumbers() {
 		what string
 		want *int
 		got  int
-	}{{"copies", copies, n.ReplicasAdded}, {"removed", j.want.Removed, n.ReplicasRemoved}, {"leader_moves", j.want.LeaderMoves, n.LeadersMoved}} {
+	}{
+		{"copies", copies, n.ReplicasAdded},
+		{"removed", j.want.Removed, n.ReplicasRemoved},
+		{"leader_moves", j.want.LeaderMoves, n.LeadersMoved},
+	} {
 		if c.want != nil && *c.want != c.got {
 			j.Errorf("%s is %d, want %d", c.what, c.got, *c.want)
 		}
 	}
 }
 
-func (j *judged) checkWantedAssignments() {
+func (j *caseRun) checkWantedAssignments() {
 	final := layout(j.after)
 	for topic, rows := range j.want.Assignments {
 		for id, w := range rows {
@@ -169,7 +175,7 @@ func (w wantedReplicas) wrong(got brokers) string {
 	return ""
 }
 
-func (j *judged) checkConfigs() {
+func (j *caseRun) checkConfigs() {
 	for topic, keys := range j.want.Config {
 		rows := map[string]plans.ConfigChange{}
 		for _, c := range j.plan.Changes {
@@ -195,7 +201,7 @@ func (j *judged) checkConfigs() {
 	}
 }
 
-func (j *judged) checkRisks() {
+func (j *caseRun) checkRisks() {
 	for topic, wanted := range j.want.Risks {
 		for _, w := range wanted {
 			if !slices.ContainsFunc(j.plan.Changes, func(c plans.Change) bool {
@@ -207,7 +213,7 @@ func (j *judged) checkRisks() {
 	}
 }
 
-func (j *judged) checkInFlight() {
+func (j *caseRun) checkInFlight() {
 	for _, want := range j.want.InFlight {
 		if !slices.ContainsFunc(j.plan.InFlight, func(m plans.InFlight) bool {
 			doc, _ := json.Marshal(m)
@@ -225,20 +231,20 @@ func (j *judged) checkInFlight() {
 	}
 }
 
-func (j *judged) checkStepOrder() {
+func (j *caseRun) checkStepOrder() {
 	pairs := j.want.Steps
 	for _, t := range j.want.NeverSameTime {
 		pairs = append(pairs, struct{ Before, After wantedStep }{wantedStep{plans.Reassign, t}, wantedStep{plans.AddPartitions, t}})
 	}
 	for _, p := range pairs {
-		first, then := j.places(p.Before), j.places(p.After)
+		first, then := j.stepIndexes(p.Before), j.stepIndexes(p.After)
 		if len(first) == 0 || len(then) == 0 || slices.Max(first) >= slices.Min(then) {
 			j.Errorf("%v is at %v, %v at %v", p.Before, first, p.After, then)
 		}
 	}
 }
 
-func (j *judged) places(w wantedStep) (out []int) {
+func (j *caseRun) stepIndexes(w wantedStep) (out []int) {
 	for i, s := range j.plan.Steps {
 		about := w.Topic == "" || s.Topic == w.Topic || slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return m.Topic == w.Topic })
 		if s.Kind == w.Kind && about {
@@ -248,9 +254,8 @@ func (j *judged) places(w wantedStep) (out []int) {
 	return out
 }
 
-// held counts by broker over the partitions of a topic, or of all for "*":
-// replicas, or preferred leaders.
-func (j *judged) held(topic string, leadersOnly bool) map[state.BrokerID]int {
+// countPerBroker counts the replicas or the preferred leaders of each broker. Topic "*" means all topics.
+func (j *caseRun) countPerBroker(topic string, leadersOnly bool) map[state.BrokerID]int {
 	n := map[state.BrokerID]int{}
 	for tp, list := range layout(j.after) {
 		if topic != "*" && tp.Topic != topic {
@@ -266,7 +271,7 @@ func (j *judged) held(topic string, leadersOnly bool) map[state.BrokerID]int {
 	return n
 }
 
-func apart[K comparable](load map[K]int, over []K) int {
+func skew[K comparable](load map[K]int, over []K) int {
 	if len(over) == 0 {
 		return 0
 	}
@@ -277,11 +282,11 @@ func apart[K comparable](load map[K]int, over []K) int {
 	return slices.Max(values) - slices.Min(values)
 }
 
-func (j *judged) checkAfter() {
+func (j *caseRun) checkAfter() {
 	w := j.want.After
 	for topic, most := range w.TopicReplicaSpread {
-		if got := apart(j.held(topic, false), j.eligible(topic)); got > most {
-			j.Errorf("replicas of %s are %d apart: %v", topic, got, j.held(topic, false))
+		if got := skew(j.countPerBroker(topic, false), j.eligible(topic)); got > most {
+			j.Errorf("replicas of %s are %d apart: %v", topic, got, j.countPerBroker(topic, false))
 		}
 	}
 	for topic, most := range w.TopicLeaderSpread {
@@ -289,15 +294,15 @@ func (j *judged) checkAfter() {
 		if l := j.want.Rules.Topics[topic].LeaderBrokers; l != nil {
 			over = l
 		}
-		if got := apart(j.held(topic, true), over); got > most {
-			j.Errorf("leaders of %s are %d apart: %v", topic, got, j.held(topic, true))
+		if got := skew(j.countPerBroker(topic, true), over); got > most {
+			j.Errorf("leaders of %s are %d apart: %v", topic, got, j.countPerBroker(topic, true))
 		}
 	}
 	j.checkLeaderRacks()
 	for topic, rows := range w.ReplicasPerBroker {
 		for id, want := range rows {
 			n, _ := strconv.Atoi(id)
-			if got := j.held(topic, false)[state.BrokerID(n)]; got != want {
+			if got := j.countPerBroker(topic, false)[state.BrokerID(n)]; got != want {
 				j.Errorf("%s has %d replicas on broker %d, want %d", topic, got, n, want)
 			}
 		}
@@ -305,7 +310,7 @@ func (j *judged) checkAfter() {
 	j.checkPlaces()
 }
 
-func (j *judged) checkLeaderRacks() {
+func (j *caseRun) checkLeaderRacks() {
 	for topic, most := range j.want.After.TopicLeaderRackSpread {
 		load, racks := map[string]int{}, []string{}
 		for _, b := range j.eligible(topic) {
@@ -313,16 +318,16 @@ func (j *judged) checkLeaderRacks() {
 				racks = append(racks, r)
 			}
 		}
-		for b, n := range j.held(topic, true) {
+		for b, n := range j.countPerBroker(topic, true) {
 			load[rackOf(j.before, b)] += n
 		}
-		if got := apart(load, racks); got > most {
+		if got := skew(load, racks); got > most {
 			j.Errorf("leaders of %s by rack are %d apart: %v", topic, got, load)
 		}
 	}
 }
 
-func (j *judged) checkPlaces() {
+func (j *caseRun) checkPlaces() {
 	w := j.want.After
 	before := layout(j.before)
 	for tp, list := range layout(j.after) {

@@ -27,7 +27,7 @@ func alive(s *state.Snapshot, id state.BrokerID) bool {
 	return b != nil && b.Alive
 }
 
-func living(s *state.Snapshot, list brokers) brokers {
+func liveBrokers(s *state.Snapshot, list brokers) brokers {
 	var out brokers
 	for _, id := range list {
 		if alive(s, id) {
@@ -39,11 +39,11 @@ func living(s *state.Snapshot, list brokers) brokers {
 
 // replayChanges makes the plan's changes on a copy of the snapshot. It shares
 // nothing with the planner's own Replay.
-func (j *judged) replayChanges() *state.Snapshot {
+func (j *caseRun) replayChanges() *state.Snapshot {
 	s := *j.before
 	topics := map[string]state.Topic{}
 	for _, t := range s.Topics {
-		topics[t.Name] = j.landed(t)
+		topics[t.Name] = j.afterMoves(t)
 	}
 	for _, c := range j.plan.Changes {
 		if c.Action == plans.Delete {
@@ -60,31 +60,31 @@ func (j *judged) replayChanges() *state.Snapshot {
 	return &s
 }
 
-// landed is a topic whose moves in flight have ended.
-func (j *judged) landed(t state.Topic) state.Topic {
+// afterMoves returns a topic as it is after its moves in flight.
+func (j *caseRun) afterMoves(t state.Topic) state.Topic {
 	t.Partitions = slices.Clone(t.Partitions)
 	for i := range t.Partitions {
 		if p := &t.Partitions[i]; p.InFlight() {
-			j.put(p, p.Target())
+			j.setReplicas(p, p.Target())
 		}
 	}
 	return t
 }
 
-// put gives a partition a list of replicas, all living ones in sync.
-func (j *judged) put(p *state.Partition, list brokers) {
+// setReplicas gives a partition a list of replicas. Those on live brokers are in sync.
+func (j *caseRun) setReplicas(p *state.Partition, list brokers) {
 	p.Replicas, p.Adding, p.Removing, p.Offline = list, nil, nil, nil
-	p.ISR = slices.Clone(living(j.before, list))
+	p.ISR = slices.Clone(liveBrokers(j.before, list))
 	slices.Sort(p.ISR)
 	if !slices.Contains(p.ISR, p.Leader) {
 		p.Leader = state.NoLeader
-		if l := living(j.before, list); len(l) > 0 {
+		if l := liveBrokers(j.before, list); len(l) > 0 {
 			p.Leader = l[0]
 		}
 	}
 }
 
-func (j *judged) changed(t state.Topic, c plans.Change) state.Topic {
+func (j *caseRun) changed(t state.Topic, c plans.Change) state.Topic {
 	if t.Name == "" {
 		t = state.Topic{Name: c.Topic, Config: map[string]state.ConfigValue{}}
 	}
@@ -94,7 +94,7 @@ func (j *judged) changed(t state.Topic, c plans.Change) state.Topic {
 			t.Partitions = append(t.Partitions, state.Partition{ID: a.Partition, Leader: state.NoLeader, Size: state.KnownSize(0)})
 			i = len(t.Partitions) - 1
 		}
-		j.put(&t.Partitions[i], a.After)
+		j.setReplicas(&t.Partitions[i], a.After)
 		if alive(j.before, a.After[0]) {
 			t.Partitions[i].Leader = a.After[0]
 		}
@@ -128,33 +128,39 @@ func minISR(s *state.Snapshot, topic string) int {
 	return 1
 }
 
-// steps is the replay of a plan's steps, told apart from its changes.
-type steps struct {
-	*judged
+// stepReplay replays a plan's steps, independently of its changes.
+type stepReplay struct {
+	*caseRun
 	layout  map[state.TopicPartition]brokers
 	leaders map[state.TopicPartition]state.BrokerID
 	inSync  map[state.TopicPartition]int
-	floor   map[string]int // min ISR as the steps have set it
+	minISR  map[string]int // min ISR as the steps have set it
 	grown   map[string]bool
 }
 
-// checkSteps replays the steps: they are legal, safe, and end where the
-// changes end.
-func (j *judged) checkSteps() {
-	s := &steps{j, layout(j.before), map[state.TopicPartition]state.BrokerID{}, map[state.TopicPartition]int{}, map[string]int{}, map[string]bool{}}
+// checkSteps checks that the steps are valid and safe, and have the same result as the changes.
+func (j *caseRun) checkSteps() {
+	s := &stepReplay{
+		caseRun: j,
+		layout:  layout(j.before),
+		leaders: map[state.TopicPartition]state.BrokerID{},
+		inSync:  map[state.TopicPartition]int{},
+		minISR:  map[string]int{},
+		grown:   map[string]bool{},
+	}
 	for _, t := range j.before.Topics {
 		for _, p := range t.Partitions {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
-			s.leaders[tp], s.inSync[tp] = p.Leader, len(living(j.before, p.ISR))
+			s.leaders[tp], s.inSync[tp] = p.Leader, len(liveBrokers(j.before, p.ISR))
 		}
 	}
 	for _, step := range j.plan.Steps {
 		s.take(step)
 	}
-	s.ended()
+	s.checkResult()
 }
 
-func (s *steps) take(step plans.Step) {
+func (s *stepReplay) take(step plans.Step) {
 	switch step.Kind {
 	case plans.CreateTopic, plans.AddPartitions:
 		s.create(step)
@@ -170,7 +176,7 @@ func (s *steps) take(step plans.Step) {
 	case plans.SetConfig:
 		for _, c := range step.Config {
 			if c.Name == "min.insync.replicas" {
-				s.raiseFloor(step)
+				s.setMinISR(step)
 			}
 		}
 	case plans.DeleteTopic:
@@ -188,7 +194,7 @@ func key(m plans.Move) state.TopicPartition {
 	return state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-func (s *steps) create(step plans.Step) {
+func (s *stepReplay) create(step plans.Step) {
 	exists := s.before.Topic(step.Topic) != nil
 	if exists == (step.Kind == plans.CreateTopic) {
 		s.Errorf("step %d: %s of %q, which exists: %v", step.ID, step.Kind, step.Topic, exists)
@@ -198,12 +204,12 @@ func (s *steps) create(step plans.Step) {
 		if s.layout[tp] != nil {
 			s.Errorf("step %d: creates %s, which exists", step.ID, show(tp))
 		}
-		s.layout[tp], s.leaders[tp], s.inSync[tp] = m.After, m.After[0], len(living(s.before, m.After))
+		s.layout[tp], s.leaders[tp], s.inSync[tp] = m.After, m.After[0], len(liveBrokers(s.before, m.After))
 	}
 	s.grown[step.Topic] = s.grown[step.Topic] || step.Kind == plans.AddPartitions
 }
 
-func (s *steps) reassign(step plans.Step) {
+func (s *stepReplay) reassign(step plans.Step) {
 	for _, m := range step.Moves {
 		tp := key(m)
 		if s.grown[tp.Topic] {
@@ -212,8 +218,8 @@ func (s *steps) reassign(step plans.Step) {
 		if !slices.Equal(m.Before, s.layout[tp]) {
 			s.Errorf("step %d: %s is said to be %v, is %v", step.ID, show(tp), m.Before, s.layout[tp])
 		}
-		live := living(s.before, m.After)
-		s.safe(step, tp, len(live), s.floorOf(tp.Topic))
+		live := liveBrokers(s.before, m.After)
+		s.checkSafe(step, tp, len(live), s.minISROf(tp.Topic))
 		s.layout[tp], s.inSync[tp] = m.After, len(live)
 		if !slices.Contains(live, s.leaders[tp]) && len(live) > 0 {
 			s.leaders[tp] = live[0]
@@ -221,38 +227,38 @@ func (s *steps) reassign(step plans.Step) {
 	}
 }
 
-func (s *steps) floorOf(topic string) int {
-	if n, ok := s.floor[topic]; ok {
+func (s *stepReplay) minISROf(topic string) int {
+	if n, ok := s.minISR[topic]; ok {
 		return n
 	}
 	return minISR(s.before, topic)
 }
 
-func (s *steps) raiseFloor(step plans.Step) {
-	n := minISR(s.judged.after, step.Topic)
+func (s *stepReplay) setMinISR(step plans.Step) {
+	n := minISR(s.after, step.Topic)
 	for tp, sync := range s.inSync {
 		if tp.Topic == step.Topic && s.layout[tp] != nil {
-			s.safe(step, tp, sync, n)
+			s.checkSafe(step, tp, sync, n)
 		}
 	}
-	s.floor[step.Topic] = n
+	s.minISR[step.Topic] = n
 }
 
-// safe refuses a step after which fewer replicas are in sync than min ISR, or
+// checkSafe refuses a step after which fewer replicas are in sync than min ISR, or
 // none, unless it was so before or is declared to be so.
-func (s *steps) safe(step plans.Step, tp state.TopicPartition, sync, minimum int) {
+func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, minimum int) {
 	had := s.inSync[tp]
-	declared := len(living(s.before, layout(s.judged.after)[tp])) < minISR(s.judged.after, tp.Topic)
+	declared := len(liveBrokers(s.before, layout(s.after)[tp])) < minISR(s.after, tp.Topic)
 	switch {
 	case had > 0 && sync == 0:
 		s.Errorf("step %d: %s has no living replica left", step.ID, show(tp))
-	case had >= s.floorOf(tp.Topic) && sync < max(1, minimum) && !declared:
+	case had >= s.minISROf(tp.Topic) && sync < max(1, minimum) && !declared:
 		s.Errorf("step %d: %s has %d living replicas, min ISR is %d", step.ID, show(tp), sync, minimum)
 	}
 }
 
-func (s *steps) ended() {
-	want := layout(s.judged.after)
+func (s *stepReplay) checkResult() {
+	want := layout(s.after)
 	for tp := range s.layout {
 		if !slices.Equal(s.layout[tp], want[tp]) {
 			s.Errorf("the steps end with %s on %v, the changes with %v", show(tp), s.layout[tp], want[tp])

@@ -30,8 +30,8 @@ func rackOf(s *state.Snapshot, id state.BrokerID) string {
 	return ""
 }
 
-// takers are the brokers that may be given replicas.
-func (j *judged) takers() (out brokers) {
+// usableBrokers returns the brokers that can get replicas.
+func (j *caseRun) usableBrokers() (out brokers) {
 	for _, b := range j.before.Brokers {
 		if b.Alive && !slices.Contains(j.want.Rules.Drain, b.ID) {
 			out = append(out, b.ID)
@@ -40,9 +40,9 @@ func (j *judged) takers() (out brokers) {
 	return out
 }
 
-func (j *judged) eligible(topic string) (out brokers) {
+func (j *caseRun) eligible(topic string) (out brokers) {
 	rule := j.want.Rules.Topics[topic]
-	for _, b := range j.takers() {
+	for _, b := range j.usableBrokers() {
 		if (rule.Brokers == nil || slices.Contains(rule.Brokers, b)) && (rule.Racks == nil || slices.Contains(rule.Racks, rackOf(j.before, b))) {
 			out = append(out, b)
 		}
@@ -51,7 +51,7 @@ func (j *judged) eligible(topic string) (out brokers) {
 }
 
 // checkRules compares the final state with what is declared.
-func (j *judged) checkRules() {
+func (j *caseRun) checkRules() {
 	before := layout(j.before)
 	for name, rule := range j.want.Rules.Topics {
 		t := j.after.Topic(name)
@@ -69,7 +69,7 @@ func (j *judged) checkRules() {
 	}
 }
 
-func (j *judged) checkPartition(tp state.TopicPartition, rule declaredTopic, replicas, before brokers) {
+func (j *caseRun) checkPartition(tp state.TopicPartition, rule declaredTopic, replicas, before brokers) {
 	if rule.ReplicationFactor > 0 && len(replicas) != rule.ReplicationFactor {
 		j.Errorf("%s has %d replicas, declared %d", show(tp), len(replicas), rule.ReplicationFactor)
 	}
@@ -89,7 +89,7 @@ func (j *judged) checkPartition(tp state.TopicPartition, rule declaredTopic, rep
 	j.checkRacks(tp, rule, replicas, eligible)
 }
 
-func (j *judged) checkRacks(tp state.TopicPartition, rule declaredTopic, replicas, eligible brokers) {
+func (j *caseRun) checkRacks(tp state.TopicPartition, rule declaredTopic, replicas, eligible brokers) {
 	held, racks := map[string]int{}, map[string]bool{}
 	for _, b := range replicas {
 		held[rackOf(j.before, b)]++

@@ -61,8 +61,8 @@ type wantedStep struct {
 	Topic string
 }
 
-// judged is a case that is being judged.
-type judged struct {
+// caseRun is one acceptance case with its result.
+type caseRun struct {
 	*testing.T
 	dir    string
 	want   expectation
@@ -73,7 +73,7 @@ type judged struct {
 }
 
 // TestCases runs the acceptance cases: each is a configuration, a snapshot,
-// and what must come of them.
+// and the expected result.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	dirs, err := filepath.Glob("testdata/cases/*/expect.json")
@@ -81,12 +81,12 @@ func TestCases(t *testing.T) {
 		t.Fatal("there are no cases")
 	}
 	for _, file := range dirs {
-		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { judgeCase(t, file) })
+		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { runCase(t, file) })
 	}
 }
 
-func judgeCase(t *testing.T, file string) {
-	j := &judged{T: t, dir: t.TempDir()}
+func runCase(t *testing.T, file string) {
+	j := &caseRun{T: t, dir: t.TempDir()}
 	src, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -104,21 +104,21 @@ func judgeCase(t *testing.T, file string) {
 		j.validate()
 		return
 	}
-	j.judgePlan()
+	j.checkPlan()
 }
 
-func (j *judged) planOf(snapshot string) (int, string, string) {
+func (j *caseRun) planOf(snapshot string) (int, string, string) {
 	args := append([]string{"plan", "-json", "-detailed-exitcode", "-snapshot", snapshot}, j.want.Args...)
 	return ballast(append(args, j.dir)...)
 }
 
-func (j *judged) validate() {
+func (j *caseRun) validate() {
 	code, _, errOut := ballast("validate", j.dir)
 	j.checkExit(code, errOut)
 	j.checkPrinted(errOut)
 }
 
-func (j *judged) judgePlan() {
+func (j *caseRun) checkPlan() {
 	file := filepath.Join(j.dir, "snapshot.json")
 	before, _, err := state.ReadFile(file)
 	if err != nil {
@@ -150,7 +150,7 @@ func (j *judged) judgePlan() {
 	}
 }
 
-func (j *judged) checkExit(code int, errOut string) {
+func (j *caseRun) checkExit(code int, errOut string) {
 	want := 0
 	switch {
 	case j.want.Exit != nil:
@@ -166,7 +166,7 @@ func (j *judged) checkExit(code int, errOut string) {
 }
 
 // checkOrder plans from the same snapshot in another order.
-func (j *judged) checkOrder(file, first string) {
+func (j *caseRun) checkOrder(file, first string) {
 	var doc map[string]any
 	src, _ := os.ReadFile(file)
 	d := json.NewDecoder(bytes.NewReader(src))
@@ -200,8 +200,8 @@ func (j *judged) checkOrder(file, first string) {
 	}
 }
 
-// checkSecond plans again on the final state: nothing may be left.
-func (j *judged) checkSecond() {
+// checkSecond plans again on the final state: it must have no changes.
+func (j *caseRun) checkSecond() {
 	file := filepath.Join(j.dir, "after.json")
 	if err := state.WriteFile(file, j.after); err != nil {
 		j.Fatal(err)

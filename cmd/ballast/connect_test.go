@@ -41,7 +41,14 @@ func (a *authority) issue(ca bool) (cert *x509.Certificate, key *ecdsa.PrivateKe
 	a.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	a.must(err)
-	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: map[bool]string{true: "authority", false: "broker"}[ca]}, NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: ca, BasicConstraintsValid: true}
+	template := &x509.Certificate{
+		SerialNumber:          big.NewInt(time.Now().UnixNano()),
+		Subject:               pkix.Name{CommonName: map[bool]string{true: "authority", false: "broker"}[ca]},
+		NotAfter:              time.Now().Add(time.Hour),
+		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)},
+		IsCA:                  ca,
+		BasicConstraintsValid: true,
+	}
 	parent, signer := template, key
 	if !ca {
 		parent, signer = a.cert, a.key
@@ -62,15 +69,15 @@ func (a *authority) must(err error) {
 	}
 }
 
-// fortress is a server that wants TLS, a certificate of ours, and a password.
-type fortress struct {
+// secureServer is a cluster that requires TLS, a client certificate, and a password.
+type secureServer struct {
 	*authority
-	dir     string // of a configuration with which one comes in
+	dir     string // of a configuration that can connect
 	address string
 }
 
-func newFortress(t *testing.T, mechanism string) *fortress {
-	f := &fortress{authority: newAuthority(t), dir: t.TempDir()}
+func newSecureServer(t *testing.T, mechanism string) *secureServer {
+	f := &secureServer{authority: newAuthority(t), dir: t.TempDir()}
 	_, _, certPEM, keyPEM := f.issue(false)
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	f.must(err)
@@ -85,7 +92,7 @@ func newFortress(t *testing.T, mechanism string) *fortress {
 	f.file("ca.pem", string(f.pem))
 	f.file("me.pem", string(mine))
 	f.file("me.key", string(key))
-	f.file("main.hcl", fmt.Sprintf(`cluster "fortress" {
+	f.file("main.hcl", fmt.Sprintf(`cluster "secure" {
   bootstrap = [%q]
   tls {
     ca_file   = "ca.pem"
@@ -102,14 +109,13 @@ func newFortress(t *testing.T, mechanism string) *fortress {
 	return f
 }
 
-func (f *fortress) file(name, text string) {
+func (f *secureServer) file(name, text string) {
 	f.Helper()
 	f.must(os.WriteFile(filepath.Join(f.dir, name), []byte(text), 0o600))
 }
 
-// edit changes a line of the configuration, and takes the change back in the
-// end.
-func (f *fortress) edit(from, to string, then func()) {
+// edit changes a line of the configuration while a function runs.
+func (f *secureServer) edit(from, to string, then func()) {
 	f.Helper()
 	text, err := os.ReadFile(filepath.Join(f.dir, "main.hcl"))
 	f.must(err)
@@ -121,8 +127,8 @@ func (f *fortress) edit(from, to string, then func()) {
 	f.file("main.hcl", string(text))
 }
 
-// ballast runs the program from elsewhere, and sees that no secret is shown.
-func (f *fortress) ballast(wantExit int, password string, args ...string) string {
+// ballast runs the program from another directory, and checks that no secret is shown.
+func (f *secureServer) ballast(wantExit int, password string, args ...string) string {
 	f.Helper()
 	out := &bytes.Buffer{}
 	cmd := exec.Command(os.Args[0], append(args, f.dir)...)
@@ -141,7 +147,7 @@ func (f *fortress) ballast(wantExit int, password string, args ...string) string
 func TestEncryptedAndAuthenticatedConnections(t *testing.T) {
 	t.Parallel()
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
-		f := newFortress(t, mechanism)
+		f := newSecureServer(t, mechanism)
 		if out := f.ballast(exitDone, "s3same-open", "snapshot"); !strings.Contains(out, "orders") {
 			t.Errorf("%s: %s", mechanism, out)
 		}
@@ -156,7 +162,7 @@ func TestEncryptedAndAuthenticatedConnections(t *testing.T) {
 
 func TestConnectionErrorsHaveTheirLine(t *testing.T) {
 	t.Parallel()
-	f := newFortress(t, "SCRAM-SHA-512")
+	f := newSecureServer(t, "SCRAM-SHA-512")
 	_, _, _, other := f.issue(false)
 	f.file("other.key", string(other))
 	f.file("locked.key", string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})))
@@ -173,9 +179,9 @@ func TestConnectionErrorsHaveTheirLine(t *testing.T) {
 		{`"ca.pem"`, `""`, "It is empty"},
 	} {
 		f.edit(c.from, c.to, func() {
-			for _, verb := range [][]string{{"snapshot"}, {"plan"}, {"status"}} {
-				if out := f.ballast(exitError, "s3same-open", verb...); !strings.Contains(unwrapped(out), c.want) {
-					t.Errorf("%s with %s does not say %q:\n%s", verb[0], c.to, c.want, out)
+			for _, command := range [][]string{{"snapshot"}, {"plan"}, {"status"}} {
+				if out := f.ballast(exitError, "s3same-open", command...); !strings.Contains(unwrapped(out), c.want) {
+					t.Errorf("%s with %s does not say %q:\n%s", command[0], c.to, c.want, out)
 				}
 			}
 		})
@@ -184,7 +190,7 @@ func TestConnectionErrorsHaveTheirLine(t *testing.T) {
 
 func TestCertificatesAsTextAndClientProperties(t *testing.T) {
 	t.Parallel()
-	f := newFortress(t, "SCRAM-SHA-512")
+	f := newSecureServer(t, "SCRAM-SHA-512")
 	f.edit(`key_file  = "me.key"`, `key_pem = file("me.key")`, func() {
 		f.edit(`ca_file   = "ca.pem"`, `ca_pem = file("ca.pem")`, func() { f.ballast(exitDone, "s3same-open", "plan") })
 	})
@@ -216,8 +222,7 @@ func unwrapped(text string) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(text, "│", "")), " ")
 }
 
-// A password goes to nobody where its encryption is broken: a listener that
-// wants neither sees no connection.
+// If the tls block has an error, ballast must not connect and send the password in plain text.
 func TestClusterBlocksWithErrorsAreNotUsed(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -231,7 +236,7 @@ func TestClusterBlocksWithErrorsAreNotUsed(t *testing.T) {
 			close(called)
 		}
 	}()
-	f := newFortress(t, "PLAIN")
+	f := newSecureServer(t, "PLAIN")
 	f.edit(f.address, listener.Addr().String(), func() {
 		f.edit("ca_file  ", "ca_fil  ", func() {
 			if out := f.ballast(exitError, "s3same-open", "plan"); !strings.Contains(out, "ca_file") {
@@ -251,7 +256,7 @@ func TestClusterBlocksWithErrorsAreNotUsed(t *testing.T) {
 // A rehearsal is in this process: it needs no files and no password.
 func TestRehearsalsNeedNoCredentials(t *testing.T) {
 	t.Parallel()
-	f := newFortress(t, "PLAIN")
+	f := newSecureServer(t, "PLAIN")
 	snapshot := filepath.Join(t.TempDir(), "s.json")
 	f.ballast(exitDone, "s3same-open", "snapshot", "-out", snapshot)
 	f.must(os.Remove(filepath.Join(f.dir, "me.key")))

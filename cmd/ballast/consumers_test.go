@@ -18,15 +18,15 @@ import (
 	"ballast/state/sandbox"
 )
 
-// grouped is a cluster with a topic of 5 partitions, a group of two that reads it,
-// and a configuration by which it has 8.
-type grouped struct {
+// groupTest is a cluster with a topic of 5 partitions, a group of two that reads it,
+// and a configuration that raises them to 8.
+type groupTest struct {
 	*testing.T
-	box *sandbox.Sandbox // nil: it is a real one
+	box *sandbox.Sandbox // nil on real Kafka
 	dir string
 }
 
-func newGrouped(t *testing.T, assignor string) *grouped {
+func newGroupTest(t *testing.T, assignor string) *groupTest {
 	t.Helper()
 	snap := sandbox.Empty(3, 3)
 	orders := state.Topic{Name: "orders"}
@@ -37,23 +37,24 @@ func newGrouped(t *testing.T, assignor string) *grouped {
 	snap.Topics = append(snap.Topics, orders)
 	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	joinMembers(t, box.Bootstrap(), "billing", assignor, "orders", 2)
-	g := &grouped{T: t, box: box, dir: t.TempDir()}
+	g := &groupTest{T: t, box: box, dir: t.TempDir()}
 	g.configure(box.Bootstrap())
 	return g
 }
 
-func (g *grouped) configure(bootstrap []string) {
+func (g *groupTest) configure(bootstrap []string) {
 	g.Helper()
-	config := "cluster \"c\" {\n  bootstrap = [\"" + strings.Join(bootstrap, `", "`) + "\"]\n}\ntopic \"orders\" {\n  partitions = 8\n  replication_factor = 1\n}\n"
+	config := "cluster \"c\" {\n  bootstrap = [\"" + strings.Join(bootstrap, `", "`) + "\"]\n" +
+		"}\ntopic \"orders\" {\n  partitions = 8\n  replication_factor = 1\n}\n"
 	if err := os.WriteFile(filepath.Join(g.dir, "main.hcl"), []byte(config), 0o644); err != nil {
 		g.Fatal(err)
 	}
 }
 
 // ballast runs a command and returns its exit code and output.
-func (g *grouped) ballast(verb string, more ...string) (int, string) {
+func (g *groupTest) ballast(command string, more ...string) (int, string) {
 	g.Helper()
-	code, out, errOut := ballast(append(append([]string{verb}, more...), g.dir)...)
+	code, out, errOut := ballast(append(append([]string{command}, more...), g.dir)...)
 	if errOut != "" && code == exitError {
 		g.Log(errOut)
 	}
@@ -61,7 +62,7 @@ func (g *grouped) ballast(verb string, more ...string) (int, string) {
 }
 
 // consumers returns the group from the document, once it is not rebalancing.
-func (g *grouped) consumers(code int, more ...string) consumers.Group {
+func (g *groupTest) consumers(code int, more ...string) consumers.Group {
 	g.Helper()
 	var group consumers.Group
 	wait.Until(g, "the rebalance has ended", func() bool {
@@ -69,7 +70,7 @@ func (g *grouped) consumers(code int, more ...string) consumers.Group {
 		if got != code {
 			g.Fatalf("exit %d: %s", got, out)
 		}
-		isOf(g.T, schemaOf(g.T, "consumers"), "consumers", out)
+		checkSchema(g.T, schemaOf(g.T, "consumers"), "consumers", out)
 		var d consumers.Document
 		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 {
 			g.Fatal(err, out)
@@ -83,12 +84,12 @@ func (g *grouped) consumers(code int, more ...string) consumers.Group {
 func TestPredictedAssignmentsComeTrue(t *testing.T) {
 	t.Parallel()
 	for _, assignor := range []string{"range", "roundrobin"} {
-		newGrouped(t, assignor).comesAsForeseen()
+		newGroupTest(t, assignor).checkPrediction()
 	}
 }
 
-// comesAsForeseen applies the plan, and compares the new assignment with the prediction.
-func (g *grouped) comesAsForeseen() {
+// checkPrediction applies the plan, and compares the new assignment with the prediction.
+func (g *groupTest) checkPrediction() {
 	g.Helper()
 	predicted := g.consumers(exitDone)
 	if len(predicted.Forecasts) != 1 || !predicted.Forecasts[0].Own || predicted.Forecasts[0].After.Partitions != 8 {
@@ -115,7 +116,7 @@ func (g *grouped) comesAsForeseen() {
 
 func TestHiddenGroupsAreErrors(t *testing.T) {
 	t.Parallel()
-	g := newGrouped(t, "range")
+	g := newGroupTest(t, "range")
 	defer g.box.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.GroupAuthorizationFailed.Code})()
 	if got := g.consumers(exitError); !strings.Contains(got.Error, "needs Describe on the group") || len(got.Members) > 0 {
 		t.Errorf("%+v", got)
@@ -124,7 +125,7 @@ func TestHiddenGroupsAreErrors(t *testing.T) {
 
 func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
 	t.Parallel()
-	g := newGrouped(t, "cooperative-sticky")
+	g := newGroupTest(t, "cooperative-sticky")
 	text, err := os.ReadFile(filepath.Join(g.dir, "main.hcl"))
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +142,7 @@ func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
 
 func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
 	t.Parallel()
-	g := newGrouped(t, "range")
+	g := newGroupTest(t, "range")
 	defer g.box.Order(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})()
 	got := g.consumers(exitDone) // it was named, so that no list is needed
 	if len(got.Forecasts) != 1 {

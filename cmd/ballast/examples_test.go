@@ -23,20 +23,20 @@ var examples = map[string]struct {
 	"quickstart": {
 		says: []string{`+ topic "audit" will be created`, "replication factor 2 -> 3", "partitions 6 -> 12", "Copies: 6 replicas"},
 		holds: func(t *testing.T, s *state.Snapshot) {
-			shaped(t, s, "orders", 6, 3)
-			shaped(t, s, "payments", 12, 3)
-			shaped(t, s, "audit", 3, 3)
-			shaped(t, s, "sessions", 2, 3)
+			checkShape(t, s, "orders", 6, 3)
+			checkShape(t, s, "payments", 12, 3)
+			checkShape(t, s, "audit", 3, 3)
+			checkShape(t, s, "sessions", 2, 3)
 		},
 	},
 	"raise-replication-factor": {
 		says:  []string{"replication factor 1 -> 3", "[5] -> [5 +6 +7]", "Copies: 6 replicas", "min.insync.replicas"},
-		holds: func(t *testing.T, s *state.Snapshot) { shaped(t, s, "foo", 3, 3) },
+		holds: func(t *testing.T, s *state.Snapshot) { checkShape(t, s, "foo", 3, 3) },
 	},
 	"add-partitions": {
 		says: []string{"partitions 4 -> 12", "partitions 3 -> 6", "existing keys map to different partitions"},
 		holds: func(t *testing.T, s *state.Snapshot) {
-			shaped(t, s, "clicks", 12, 3)
+			checkShape(t, s, "clicks", 12, 3)
 			load := map[state.BrokerID]int{}
 			for _, p := range s.Topic("clicks").Partitions {
 				for _, b := range p.Replicas {
@@ -76,15 +76,15 @@ var examples = map[string]struct {
 		vars: "prod.hclvars",
 		says: []string{`+ topic "audit" will be created`, "partitions 6 -> 12", "retention.ms 604800000 (7 days) -> 2592000000 (30 days)"},
 		holds: func(t *testing.T, s *state.Snapshot) {
-			shaped(t, s, "orders", 12, 3)
-			shaped(t, s, "audit", 3, 3)
+			checkShape(t, s, "orders", 12, 3)
+			checkShape(t, s, "audit", 3, 3)
 		},
 	},
 	"thousand-topics": {
 		says: []string{"Plan: 998 to create, 1 to change, 0 to delete. It adds 3 partitions."},
 		holds: func(t *testing.T, s *state.Snapshot) {
-			shaped(t, s, "orders.eu.events", 24, 3)
-			shaped(t, s, "support.us.traces", 2, 3)
+			checkShape(t, s, "orders.eu.events", 24, 3)
+			checkShape(t, s, "support.us.traces", 2, 3)
 			if len(s.Topics) != 1000 {
 				t.Errorf("%d topics", len(s.Topics))
 			}
@@ -106,7 +106,7 @@ var examples = map[string]struct {
 	},
 	"policies": {
 		says:  []string{`Warning: Policy "orders grow at night"`, "orders-us gets 2 more partitions", "Read the 2 warnings first."},
-		holds: func(t *testing.T, s *state.Snapshot) { shaped(t, s, "orders-eu", 3, 3) },
+		holds: func(t *testing.T, s *state.Snapshot) { checkShape(t, s, "orders-eu", 3, 3) },
 	},
 	"leader-preference": {
 		says: []string{"0 to delete. It moves 8 leaders."},
@@ -120,7 +120,7 @@ var examples = map[string]struct {
 	},
 }
 
-func shaped(t *testing.T, s *state.Snapshot, name string, partitions, copies int) {
+func checkShape(t *testing.T, s *state.Snapshot, name string, partitions, copies int) {
 	t.Helper()
 	topic := s.Topic(name)
 	if topic == nil || len(topic.Partitions) != partitions {
@@ -133,8 +133,8 @@ func shaped(t *testing.T, s *state.Snapshot, name string, partitions, copies int
 	}
 }
 
-// TestExamples plans each example, carries it out on a sandbox that begins as
-// its snapshot, and finds nothing left to do.
+// TestExamples plans each example, applies it to an embedded cluster that starts as
+// its snapshot, and checks that no changes are left.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	snapshots, _ := filepath.Glob("../../examples/*/snapshot.json")
@@ -155,7 +155,7 @@ func TestExamples(t *testing.T) {
 				t.Error(err)
 			}
 			box := startSandbox(t, filepath.Join(dir, "snapshot.json"))
-			verb := func(wantExit int, args ...string) string {
+			mustRun := func(wantExit int, args ...string) string {
 				t.Helper()
 				code, out, errOut := ballast(append(args, dir)...)
 				if code != wantExit {
@@ -166,22 +166,27 @@ func TestExamples(t *testing.T) {
 			bootstrap := strings.Join(box.Bootstrap(), ",")
 			files, _ := filepath.Glob(filepath.Join(dir, "*.hclvars"))
 			for _, file := range files {
-				verb(exitDone, "validate", "-var-file", file)
+				mustRun(exitDone, "validate", "-var-file", file)
 			}
 			var vars []string
 			if want.vars != "" {
 				vars = []string{"-var-file", filepath.Join(dir, want.vars)}
 			}
-			verb(exitDone, append([]string{"validate"}, vars...)...)
-			verb(exitDone, "fmt", "-check")
-			plan := verb(exitChanges, append([]string{"plan", "-detailed-exitcode", "-snapshot", filepath.Join(dir, "snapshot.json")}, vars...)...)
+			mustRun(exitDone, append([]string{"validate"}, vars...)...)
+			mustRun(exitDone, "fmt", "-check")
+			plan := mustRun(exitChanges, append([]string{
+				"plan",
+				"-detailed-exitcode",
+				"-snapshot",
+				filepath.Join(dir, "snapshot.json"),
+			}, vars...)...)
 			for _, s := range want.says {
 				if !strings.Contains(strings.Join(strings.Fields(plan), " "), s) {
 					t.Errorf("the plan does not say %q:\n%s", s, plan)
 				}
 			}
-			verb(exitDone, append([]string{"apply", "-auto-approve", "-bootstrap", bootstrap}, vars...)...)
-			verb(exitDone, append([]string{"plan", "-detailed-exitcode", "-bootstrap", bootstrap}, vars...)...)
+			mustRun(exitDone, append([]string{"apply", "-auto-approve", "-bootstrap", bootstrap}, vars...)...)
+			mustRun(exitDone, append([]string{"plan", "-detailed-exitcode", "-bootstrap", bootstrap}, vars...)...)
 			want.holds(t, box.Snapshot())
 		})
 	}
@@ -197,8 +202,7 @@ func startSandbox(t *testing.T, file string) *sandbox.Sandbox {
 	return box
 }
 
-// TestReadmeShowsTheRealPlan holds the plan in README.md against what the
-// program prints today.
+// TestReadmeShowsTheRealPlan compares the plan in README.md with the real output.
 func TestReadmeShowsTheRealPlan(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {

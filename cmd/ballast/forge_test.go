@@ -150,7 +150,14 @@ func (f *forge) command(ctx context.Context, dir, script string, env map[string]
 	}
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = []string{"HOME=" + f.home, "BALLAST_PROGRAM=" + os.Args[0], "FORGE=" + f.server.URL, "NO_COLOR=1", "BALLAST_TRAFFIC=none", "BALLAST_FROM=" + f.server.URL + "/ballast.tar.gz"}
+	cmd.Env = []string{
+		"HOME=" + f.home,
+		"BALLAST_PROGRAM=" + os.Args[0],
+		"FORGE=" + f.server.URL,
+		"NO_COLOR=1",
+		"BALLAST_TRAFFIC=none",
+		"BALLAST_FROM=" + f.server.URL + "/ballast.tar.gz",
+	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
 	}
@@ -240,7 +247,7 @@ var (
 	oneComment    = regexp.MustCompile(`/issues/comments/(\d+)$`)
 )
 
-// gh answers what the workflows ask GitHub's program.
+// gh answers the calls of gh, GitHub's command line tool.
 func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	args := strings.Split(strings.TrimSuffix(string(body), "\x00"), "\x00")
@@ -271,8 +278,10 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 	list := []map[string]any{}
 	for i, run := range slices.Backward(f.runs) {
 		most, _ := strconv.Atoi(cmp.Or(o["limit"], "20"))
-		if run.name != o["workflow"] || len(list) == most || o["status"] == "success" && !run.ok ||
-			o["commit"] != "" && o["commit"] != run.commit || o["branch"] != "" && o["branch"] != run.ref {
+		allows := func(option, value string) bool { return o[option] == "" || o[option] == value }
+		matches := run.name == o["workflow"] && allows("commit", run.commit) && allows("branch", run.ref)
+		hasStatus := o["status"] != "success" || run.ok
+		if !matches || !hasStatus || len(list) == most {
 			continue
 		}
 		started := "2025-12-31T00:00:00Z"
@@ -371,7 +380,9 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 		answer(w, list)
 	})
 	handle("GET merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), false, 0, "") })
-	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), true, 0, r.FormValue("body")) })
+	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) {
+		f.comments(w, of(r), true, 0, r.FormValue("body"))
+	})
 	handle("PUT merge_requests/{number}/notes/{id}", func(w http.ResponseWriter, r *http.Request) {
 		id, _ := strconv.Atoi(r.PathValue("id"))
 		f.comments(w, of(r), false, id, r.FormValue("body"))

@@ -27,12 +27,13 @@ func TestHelpHasExamplesThatWork(t *testing.T) {
 	}
 }
 
-// A flag says what it does, beginning with a command, and its default at most once.
-func TestHelpFitsAndNamesDefaultsOnce(t *testing.T) {
+func TestHelpNamesDefaultsOnce(t *testing.T) {
 	for _, command := range newApp().Commands {
 		_, out, _ := ballast("help", command.Name)
 		for line := range strings.SplitSeq(out, "\n") {
-			if strings.Count(line, "default:") > 1 || strings.Contains(line, "(default: 0s)") || strings.Contains(line, "(default: )") || strings.Contains(line, "`") && strings.HasPrefix(line, "  -") {
+			emptyDefault := strings.Contains(line, "(default: 0s)") || strings.Contains(line, "(default: )")
+			rawPlaceholder := strings.HasPrefix(line, "  -") && strings.Contains(line, "`")
+			if strings.Count(line, "default:") > 1 || emptyDefault || rawPlaceholder {
 				t.Errorf("the help of %s says %q", command.Name, line)
 			}
 		}

@@ -11,10 +11,10 @@ import (
 )
 
 // history returns the command and result of each run, newest first.
-func (s *stopped) history() string {
+func (s *machine) history() string {
 	s.Helper()
 	out := s.ballast(exitDone, "history", "-json")
-	isOf(s.T, schemaOf(s.T, "history"), "history", out)
+	checkSchema(s.T, schemaOf(s.T, "history"), "history", out)
 	var d struct{ Runs []journal.Run }
 	if err := json.Unmarshal([]byte(out), &d); err != nil {
 		s.Fatal(err)
@@ -27,8 +27,8 @@ func (s *stopped) history() string {
 }
 
 func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
-	s := newStopped(t)
-	s.whileAtWork = func(int) {
+	s := newQuickstart(t)
+	s.beforeSignal = func(int) {
 		if got := s.history(); got != "apply running" {
 			t.Errorf("during the run: %s", got)
 		}
@@ -36,10 +36,10 @@ func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 			t.Errorf("no progress:\n%s", out)
 		}
 	}
-	s.signalled(os.Kill)
+	s.applyAndSignal(os.Kill)
 	s.ballast(exitDone, "cancel", "-auto-approve")
-	s.whileAtWork = nil
-	s.signalled(os.Interrupt)
+	s.beforeSignal = nil
+	s.applyAndSignal(os.Interrupt)
 	s.ballast(exitDone, "apply", "-resume", "-throttle", "none")
 	if got, want := s.history(), "apply -resume done, apply stopped, cancel cancelled, apply aborted"; got != want {
 		t.Errorf("got %s, want %s", got, want)

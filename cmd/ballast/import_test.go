@@ -14,17 +14,26 @@ import (
 	"ballast/state/sandbox"
 )
 
-// grown is a cluster with a history: 200 topics of all sizes, many placed by
+// irregularCluster is a cluster with a history: 200 topics of all sizes, many placed by
 // hand or by tools that know nothing of racks.
-func grown(brokers, racks, partitions int) *state.Snapshot {
+func irregularCluster(brokers, racks, partitions int) *state.Snapshot {
 	s := sandbox.Empty(brokers, racks)
 	random := rand.New(rand.NewSource(int64(racks)))
 	for i := range 200 {
-		t := state.Topic{Name: fmt.Sprintf("%s.topic-%03d", []string{"cart", "orders", "search"}[i%3], i), Config: map[string]state.ConfigValue{}}
+		t := state.Topic{
+			Name:   fmt.Sprintf("%s.topic-%03d", []string{"cart", "orders", "search"}[i%3], i),
+			Config: map[string]state.ConfigValue{},
+		}
 		factor := 1 + random.Intn(min(brokers, 4))
 		for p := range 1 + random.Intn(partitions) {
 			list := placedByHand(random, s, factor, p)
-			t.Partitions = append(t.Partitions, state.Partition{ID: int32(p), Replicas: list, ISR: list, Leader: list[random.Intn(len(list))], Size: state.KnownSize(random.Int63n(1e9))})
+			t.Partitions = append(t.Partitions, state.Partition{
+				ID:       int32(p),
+				Replicas: list,
+				ISR:      list,
+				Leader:   list[random.Intn(len(list))],
+				Size:     state.KnownSize(random.Int63n(1e9)),
+			})
 		}
 		overrides(random, t.Config, factor)
 		s.Topics = append(s.Topics, t)
@@ -32,7 +41,7 @@ func grown(brokers, racks, partitions int) *state.Snapshot {
 	return s
 }
 
-// placedByHand is a replica list: rack after rack, or anything.
+// placedByHand returns a replica list that is usually spread over racks, and sometimes random.
 func placedByHand(random *rand.Rand, s *state.Snapshot, factor, p int) []state.BrokerID {
 	order := random.Perm(len(s.Brokers))
 	if random.Intn(10) > 0 {
@@ -66,12 +75,11 @@ func overrides(random *rand.Rand, configs map[string]state.ConfigValue, factor i
 	}
 }
 
-// TestAnImportHasNoChanges: what import writes of 200 live topics is
-// laid out, and planned at once it changes nothing.
+// The import of 200 live topics is formatted, and its plan has no changes.
 func TestAnImportHasNoChanges(t *testing.T) {
 	t.Parallel()
 	for _, racks := range []int{3, 0} {
-		box := startChecked(t, sandbox.Options{Snapshot: grown(9, racks, 12), Speed: 1000})
+		box := startChecked(t, sandbox.Options{Snapshot: irregularCluster(9, racks, 12), Speed: 1000})
 		importsToNoChanges(t, box.Bootstrap())
 		importsToNoChanges(t, box.Bootstrap(), "-separator", ".")
 	}
@@ -88,7 +96,7 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 	t.Cleanup(func() { client.Close() })
 	var ask []state.NewTopic
 	var names []string
-	for _, topic := range grown(3, 3, 3).Topics {
+	for _, topic := range irregularCluster(3, 3, 3).Topics {
 		n := state.NewTopic{Name: topic.Name, Config: map[string]string{}}
 		for key, v := range topic.Config {
 			n.Config[key] = v.Value
@@ -111,7 +119,7 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "prod")
-	verb := func(args ...string) string {
+	mustRun := func(args ...string) string {
 		t.Helper()
 		code, out, errOut := ballast(append(args, dir)...)
 		if code != exitDone {
@@ -119,9 +127,9 @@ func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 		}
 		return out
 	}
-	verb(append([]string{"import", "-bootstrap", strings.Join(bootstrap, ",")}, flags...)...)
-	verb("fmt", "-check")
-	if plan := verb("plan", "-detailed-exitcode"); !strings.Contains(plan, "No changes. 200 topics match their declarations") {
+	mustRun(append([]string{"import", "-bootstrap", strings.Join(bootstrap, ",")}, flags...)...)
+	mustRun("fmt", "-check")
+	if plan := mustRun("plan", "-detailed-exitcode"); !strings.Contains(plan, "No changes. 200 topics match their declarations") {
 		t.Errorf("with %q:\n%s", flags, plan)
 	}
 }

@@ -37,11 +37,17 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	t.Cleanup(func() { client.Close() })
 	applyWith := func(wantExit int, blocks string, flags ...string) string {
 		t.Helper()
-		const common = inTheCluster + "apply { gate_settle = \"1s\" }\nunmanaged { replicas = \"drain\" }\n"
+		const common = kafkaJournalBlock + "apply { gate_settle = \"1s\" }\nunmanaged { replicas = \"drain\" }\n"
 		if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(common+blocks+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		code, out, errOut := ballast(append([]string{"apply", "-auto-approve", "-bootstrap", strings.Join(bootstrap, ","), dir}, flags...)...)
+		code, out, errOut := ballast(append([]string{
+			"apply",
+			"-auto-approve",
+			"-bootstrap",
+			strings.Join(bootstrap, ","),
+			dir,
+		}, flags...)...)
 		if code != wantExit {
 			t.Fatalf("with %s apply exits with %d:\n%s%s", blocks, code, out, errOut)
 		}

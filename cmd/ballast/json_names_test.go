@@ -20,9 +20,21 @@ import (
 
 var snakeCase = regexp.MustCompile(`^[a-z][a-z0-9]*(_[a-z0-9]+)*$`)
 
-// Whatever is printed as JSON has names of its own: none is a Go field's.
+// Every field of a JSON document has a tag, so no Go name becomes part of a format.
 func TestNamesInJSONAreSnakeCase(t *testing.T) {
-	for _, document := range []any{plans.Plan{}, planner.Explanation{}, drift.Report{}, statusDocument{}, historyDocument{}, check.Report{}, consumers.Document{}, allocation.Document{}, sizing.Report{}, apply.Event{}, apply.Result{}} {
+	for _, document := range []any{
+		plans.Plan{},
+		planner.Explanation{},
+		drift.Report{},
+		statusDocument{},
+		historyDocument{},
+		check.Report{},
+		consumers.Document{},
+		allocation.Document{},
+		sizing.Report{},
+		apply.Event{},
+		apply.Result{},
+	} {
 		typ := reflect.TypeOf(document)
 		namesAreSnakeCase(t, typ.String(), typ, map[reflect.Type]bool{})
 	}

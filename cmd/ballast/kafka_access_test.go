@@ -203,7 +203,7 @@ func (s *accessStory) connectsWithEachStore() {
 func (s *accessStory) connectsWithOAuth() {
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"access_token": %q}`, unsigned("me", time.Now().Add(time.Hour)))
+		fmt.Fprintf(w, `{"access_token": %q}`, unsignedToken("me", time.Now().Add(time.Hour)))
 	}))
 	defer endpoint.Close()
 	file := s.properties("JKS", "sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url="+endpoint.URL,
@@ -238,7 +238,7 @@ func (s *accessStory) importPlansEmpty() {
 // asApp returns an attempt of a new client of User:app.
 func (s *accessStory) asApp(try func(context.Context, *kgo.Client) error, options ...kgo.Opt) func() error {
 	return func() error {
-		login := oauth.Auth{Token: unsigned("app", time.Now().Add(time.Hour))}.AsMechanism()
+		login := oauth.Auth{Token: unsignedToken("app", time.Now().Add(time.Hour))}.AsMechanism()
 		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.SecureBootstrap()...), kgo.DialTLSConfig(s.tls), kgo.SASL(login),
 			kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))...)
 		if err != nil {

@@ -70,7 +70,10 @@ func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 			created := topicOnBroker1(fmt.Sprint("new-", i), after)
 			wanted = append(wanted, existing, created)
 			creations = append(creations, created)
-			alters = append(alters, state.AlterConfigs{Resource: state.ConfigResource{Type: state.TopicResource, Name: existing.Name}, Changes: changes})
+			alters = append(alters, state.AlterConfigs{
+				Resource: state.ConfigResource{Type: state.TopicResource, Name: existing.Name},
+				Changes:  changes,
+			})
 		}
 		theirs := client.Refusals(t.Context(), creations, alters)
 		refused += len(theirs)
@@ -160,7 +163,10 @@ func refusalOffline(snap *state.Snapshot, topic state.NewTopic) string {
 			return key + ": " + err.Error()
 		}
 	}
-	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: topic.Name, Partitions: 1, ReplicationFactor: 1, Config: topic.Config}}}
+	d := &config.Desired{
+		Apply:  config.DefaultApply(),
+		Topics: []config.Topic{{Name: topic.Name, Partitions: 1, ReplicationFactor: 1, Config: topic.Config}},
+	}
 	for _, diagnostic := range planner.Make(d, snap, planner.Options{}).Diagnostics {
 		if diagnostic.Severity == config.SeverityError {
 			return diagnostic.Summary

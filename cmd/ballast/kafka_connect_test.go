@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// unsigned returns a token that Kafka's test login accepts until it expires.
-func unsigned(user string, expires time.Time) string {
+// unsignedToken returns a token that Kafka's test login accepts until it expires.
+func unsignedToken(user string, expires time.Time) string {
 	part := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
-	return part(`{"alg":"none"}`) + "." + part(fmt.Sprintf(`{"sub":%q,"iat":%d,"exp":%d}`, user, time.Now().Add(-2*time.Hour).Unix(), expires.Unix())) + "."
+	return part(`{"alg":"none"}`) + "." + part(fmt.Sprintf(`{"sub":%q,"iat":%d,"exp":%d}`,
+		user, time.Now().Add(-2*time.Hour).Unix(), expires.Unix())) + "."
 }
 
 // TestConnectionErrorsSayWhatToAddOnRealKafka connects to the listeners of a real cluster in
@@ -20,8 +21,8 @@ func TestConnectionErrorsSayWhatToAddOnRealKafka(t *testing.T) {
 	s := newSecureStory(t, false)
 	stranger := newAuthority(t)
 	s.put("stranger.pem", string(stranger.pem))
-	s.put("valid.jwt", unsigned("me", time.Now().Add(time.Hour)))
-	s.put("expired.jwt", unsigned("me", time.Now().Add(-time.Hour)))
+	s.put("valid.jwt", unsignedToken("me", time.Now().Add(time.Hour)))
+	s.put("expired.jwt", unsignedToken("me", time.Now().Add(-time.Hour)))
 	const scram = `sasl { 
     mechanism = "SCRAM-SHA-512"
     username = "me"

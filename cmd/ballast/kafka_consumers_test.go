@@ -19,14 +19,16 @@ func TestConsumersOnRealKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
-	errs, err := client.CreateTopics(t.Context(), []state.NewTopic{{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}, {3}, {1}, {2}}}})
+	errs, err := client.CreateTopics(t.Context(), []state.NewTopic{
+		{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}, {3}, {1}, {2}}},
+	})
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
 	if err := live.AwaitTopics(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
 	}
-	g := &grouped{T: t, dir: t.TempDir()}
+	g := &groupTest{T: t, dir: t.TempDir()}
 	g.configure(live.Bootstrap())
 	if code, out := g.ballast("consumers", "-group", "billing"); code != exitError || !strings.Contains(out, "the group does not exist") {
 		t.Errorf("before anybody joins: exit %d, %s", code, out)
@@ -34,16 +36,15 @@ func TestConsumersOnRealKafka(t *testing.T) {
 	if s, err := client.Metadata(t.Context(), []string{"__consumer_offsets"}); err != nil || s.Topic("__consumer_offsets") != nil {
 		t.Errorf("to look for a group made the topic of groups: %v", err)
 	}
-	for group, assignor := range map[string]string{"billing": "range", "audit": coordinators} {
+	for group, assignor := range map[string]string{"billing": "range", "audit": serverSideAssignor} {
 		joinMembers(t, live.Bootstrap(), group, assignor, "orders", 2)
 	}
 	g.assignedByTheCoordinator()
-	g.comesAsForeseen()
+	g.checkPrediction()
 }
 
-// assignedByTheCoordinator: a group of KIP-848 is shown, and foreseen where an
-// assignor is asked for.
-func (g *grouped) assignedByTheCoordinator() {
+// assignedByTheCoordinator checks that a group of KIP-848 is shown, and predicted only with -assignor.
+func (g *groupTest) assignedByTheCoordinator() {
 	g.Helper()
 	for _, assignor := range []string{"", "sticky"} {
 		args := []string{"-json", "-group", "audit"}
@@ -56,7 +57,7 @@ func (g *grouped) assignedByTheCoordinator() {
 			g.Fatal(err, out)
 		}
 		got := d.Groups[0]
-		if got.Type != state.ConsumerGroup || got.Assignor != coordinators || got.Now == nil || got.Now.Partitions != 5 || (len(got.Forecasts) == 1) != (assignor != "") {
+		if got.Type != state.ConsumerGroup || got.Assignor != serverSideAssignor || got.Now == nil || got.Now.Partitions != 5 || (len(got.Forecasts) == 1) != (assignor != "") {
 			g.Errorf("-assignor %q: %s", assignor, out)
 		}
 	}

@@ -32,7 +32,7 @@ func TestAnotherMachineFinishesOnRealKafka(t *testing.T) {
 	s.movesAreInFlight()
 	cmd.Process.Kill()
 	cmd.Wait()
-	s.elsewhere()
+	s.switchMachine()
 	refused := s.ballast(exitError, "apply", "-auto-approve")
 	host, _ := os.Hostname()
 	if !strings.Contains(refused, "Another run holds the lock") || !strings.Contains(refused, " on "+host+" ") {
@@ -45,7 +45,7 @@ func TestAnotherMachineFinishesOnRealKafka(t *testing.T) {
 	}
 	again := s.ballast(exitDone, "apply", "-auto-approve", "-lock-timeout", "2m")
 	s.Logf("killed:\n%s\nrefused:\n%s\nand finished elsewhere:\n%s", out, refused, again)
-	s.settled()
+	s.checkNothingLeft()
 	for id, list := range s.describe("orders") {
 		if len(list) != 2 {
 			t.Errorf("orders-%d is on %v", id, list)
@@ -74,7 +74,7 @@ func (s *story) put(name, text string) {
 	}
 }
 
-// declares writes a configuration with so many copies of the topic orders.
+// declares writes a configuration with this replication factor for topic orders.
 func (s *story) declares(copies int) {
 	s.Helper()
 	s.put("main.hcl", secureCluster(s)+fmt.Sprintf(`topic "orders" {
@@ -103,8 +103,8 @@ apply {
 `, strings.Join(s.kafka.SecureBootstrap(), `", "`))
 }
 
-// elsewhere goes on in another directory, with the configuration alone.
-func (s *story) elsewhere() {
+// switchMachine continues in another directory that has only the configuration.
+func (s *story) switchMachine() {
 	s.Helper()
 	from := s.dir
 	s.dir = s.T.TempDir()

@@ -23,8 +23,14 @@ import (
 // cluster itself.
 func TestBrokersInMaintenanceOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
-	s := newStoryOn(t, realkafka.Options{Brokers: 4, Racks: 4, Config: map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"}})
-	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{{Name: "theirs", Assignments: [][]state.BrokerID{{1, 2, 3}, {2, 3, 4}, {3, 4, 1}, {4, 1, 2}}}})
+	s := newStoryOn(t, realkafka.Options{
+		Brokers: 4,
+		Racks:   4,
+		Config:  map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"},
+	})
+	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{
+		{Name: "theirs", Assignments: [][]state.BrokerID{{1, 2, 3}, {2, 3, 4}, {3, 4, 1}, {4, 1, 2}}},
+	})
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
@@ -81,7 +87,8 @@ func TestBrokersInMaintenanceOnRealKafka(t *testing.T) {
 // declare writes a configuration with one topic and more blocks.
 func (s *story) declare(inTopic, blocks string) {
 	s.Helper()
-	text := fmt.Sprintf("cluster \"real\" {\n  bootstrap = [\"%s\"]\n}\njournal {\n  backend = \"kafka\"\n}\n%s\ntopic \"orders\" {\n%s\n}\n", strings.Join(s.kafka.Bootstrap(), `", "`), blocks, inTopic)
+	text := fmt.Sprintf("cluster \"real\" {\n  bootstrap = [\"%s\"]\n}\njournal {\n  backend = \"kafka\"\n"+
+		"}\n%s\ntopic \"orders\" {\n%s\n}\n", strings.Join(s.kafka.Bootstrap(), `", "`), blocks, inTopic)
 	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(text), 0o644); err != nil {
 		s.Fatal(err)
 	}
@@ -102,7 +109,8 @@ func (s *story) cordoned(id state.BrokerID, want bool) {
 	})
 }
 
-// leads fails unless a broker leads so many partitions of each topic, or more.
+// leads checks that a broker leads at least so many partitions of orders. With 0, it must lead
+// no partition of any topic.
 func (s *story) leads(id state.BrokerID, least int) {
 	s.Helper()
 	now := s.metadata()
@@ -113,7 +121,7 @@ func (s *story) leads(id state.BrokerID, least int) {
 				n++
 			}
 		}
-		if least == 0 && n > 0 || topic.Name == "orders" && n < least {
+		if (least == 0 && n > 0) || (topic.Name == "orders" && n < least) {
 			s.Errorf("broker %d leads %d partitions of %s", id, n, topic.Name)
 		}
 	}
@@ -165,7 +173,11 @@ func produce(t *testing.T, bootstrap []string, topics ...string) (stop func() (n
 		defer client.Close()
 		for ctx.Err() == nil && failed == nil {
 			begin := time.Now()
-			failed = client.ProduceSync(context.Background(), &kgo.Record{Topic: topics[n%len(topics)], Key: fmt.Append(nil, n), Value: make([]byte, 100)}).FirstErr()
+			failed = client.ProduceSync(context.Background(), &kgo.Record{
+				Topic: topics[n%len(topics)],
+				Key:   fmt.Append(nil, n),
+				Value: make([]byte, 100),
+			}).FirstErr()
 			n, slowest = n+1, max(slowest, time.Since(begin))
 			time.Sleep(5 * time.Millisecond)
 		}

@@ -17,7 +17,11 @@ import (
 // leader rebalancing is off, so only `ballast elect` can bring the leaders back.
 func TestRollingRestartOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
-	cluster := realkafka.Start(t, realkafka.Options{Brokers: 4, Racks: 4, Config: map[string]string{"auto.leader.rebalance.enable": "false"}})
+	cluster := realkafka.Start(t, realkafka.Options{
+		Brokers: 4,
+		Racks:   4,
+		Config:  map[string]string{"auto.leader.rebalance.enable": "false"},
+	})
 	bootstrap := cluster.Bootstrap()
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})
 	if err != nil {

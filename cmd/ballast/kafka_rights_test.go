@@ -164,5 +164,5 @@ absent_topic "retired" {}
 		return cmd.ProcessState.ExitCode() == exitDone
 	})
 	s.ballast(exitDone, "drift")
-	s.settled()
+	s.checkNothingLeft()
 }

@@ -20,7 +20,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// story is a person with a configuration, the built program, and a real cluster.
+// story has a configuration, the built program, and a real cluster.
 type story struct {
 	*testing.T
 	kafka  *realkafka.Cluster
@@ -29,14 +29,14 @@ type story struct {
 	client *kafka.Client
 }
 
-// topics is the configuration; %s and %d are what the story edits.
-type topics struct {
+// storyConfig has the values of the configuration that the story edits.
+type storyConfig struct {
 	throttle                            string
 	ordersPartitions, ordersCopies      int
 	paymentsCopies, auditMinISR, drains int
 }
 
-func (c topics) hcl(bootstrap []string) string {
+func (c storyConfig) hcl(bootstrap []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster \"real\" {\n  bootstrap = [\"%s\"]\n}\n", strings.Join(bootstrap, `", "`))
 	fmt.Fprintf(&b, "apply {\n  throttle    = %q\n  gate_settle = \"2s\"\n}\n", c.throttle)
@@ -50,25 +50,25 @@ func (c topics) hcl(bootstrap []string) string {
 }
 
 // TestWholeStoryOnRealKafka edits a configuration again and again, as a team
-// does over a year, and carries it out on Apache Kafka.
+// does over a year, and applies it to Apache Kafka.
 func TestWholeStoryOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	s := newStory(t)
-	c := topics{throttle: "50MB/s", ordersPartitions: 4, ordersCopies: 2, paymentsCopies: 2, auditMinISR: 2}
+	c := storyConfig{throttle: "50MB/s", ordersPartitions: 4, ordersCopies: 2, paymentsCopies: 2, auditMinISR: 2}
 	s.change("three topics are created", c)
-	s.describes("orders", 4, 2)
-	s.describes("payments", 3, 2)
-	s.describes("audit", 2, 3)
+	s.checkShape("orders", 4, 2)
+	s.checkShape("payments", 3, 2)
+	s.checkShape("audit", 2, 3)
 	s.fill("orders", 4, 5_000_000)
 	s.fill("payments", 3, 5_000_000)
 
 	c.ordersCopies, c.throttle = 3, "100kB/s"
 	s.raisesUnderAThrottle(c)
-	s.describes("orders", 4, 3)
+	s.checkShape("orders", 4, 3)
 
 	c.ordersPartitions, c.throttle = 6, "50MB/s"
 	s.change("partitions are added", c)
-	s.describes("orders", 6, 3)
+	s.checkShape("orders", 6, 3)
 
 	c.drains = 6
 	s.change("broker 6 is drained", c)
@@ -88,7 +88,7 @@ func TestWholeStoryOnRealKafka(t *testing.T) {
 
 	c.paymentsCopies, c.throttle = 3, "1MB/s"
 	s.survivesAKill(c)
-	s.describes("payments", 3, 3)
+	s.checkShape("payments", 3, 3)
 
 	c.throttle = "50MB/s"
 	s.reviewedDeployedWatched(c)
@@ -111,7 +111,7 @@ func newStoryOn(t *testing.T, o realkafka.Options) *story {
 	return s
 }
 
-func (s *story) write(c topics) {
+func (s *story) write(c storyConfig) {
 	s.Helper()
 	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(c.hcl(s.kafka.Bootstrap())), 0o644); err != nil {
 		s.Fatal(err)
@@ -121,7 +121,8 @@ func (s *story) write(c topics) {
 func (s *story) command(args ...string) (*exec.Cmd, *bytes.Buffer) {
 	out := &bytes.Buffer{}
 	cmd := exec.Command(s.binary, append(args, s.dir)...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	return cmd, out
 }
 
@@ -135,18 +136,18 @@ func (s *story) ballast(wantExit int, args ...string) string {
 	return out.String()
 }
 
-// change edits the configuration, plans, applies, and sees the second plan empty.
-func (s *story) change(what string, c topics) {
+// change edits the configuration, plans, applies, and checks that the next plan is empty.
+func (s *story) change(what string, c storyConfig) {
 	s.Helper()
 	s.write(c)
 	plan := s.ballast(exitChanges, "plan", "-detailed-exitcode")
 	applied := s.ballast(exitDone, "apply", "-auto-approve")
-	s.settled()
+	s.checkNothingLeft()
 	s.Logf("%s:\n%s\n%s", what, plan, applied)
 }
 
-// settled says that nothing is left to do, and no throttle.
-func (s *story) settled() {
+// checkNothingLeft checks that no change and no throttle is left.
+func (s *story) checkNothingLeft() {
 	s.Helper()
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	if left := s.throttles(); left != "" {
@@ -154,8 +155,8 @@ func (s *story) settled() {
 	}
 }
 
-// throttles is what kafka-configs shows of replication throttles, of brokers
-// and topics at one time: a JVM may take longer to start than a move to end.
+// throttles returns the throttles that kafka-configs shows. It asks for brokers and topics
+// at the same time, because a JVM can take longer to start than a move takes.
 func (s *story) throttles() string {
 	s.Helper()
 	kinds := []string{"brokers", "topics"}
@@ -190,8 +191,8 @@ func (s *story) tool(class string, args ...string) string {
 
 var described = regexp.MustCompile(`Partition: (\d+)\s+Leader: (\S+)\s+Replicas: (\S+)\s+Isr: (\S+)`)
 
-// describe is what kafka-topics says of a topic's replicas; all are in sync,
-// and the first leads.
+// describe returns a topic's replicas as kafka-topics shows them. It checks that all are in
+// sync, and that the first one leads.
 func (s *story) describe(topic string) map[int][]int {
 	s.Helper()
 	rows := s.rows(topic)
@@ -227,9 +228,8 @@ func (s *story) rows(topic string) map[int]row {
 	return out
 }
 
-// describes compares what kafka-topics says with what is declared: so many
-// partitions, so many copies, one a rack.
-func (s *story) describes(topic string, partitions, copies int) {
+// checkShape checks the number of partitions and of replicas, with one replica per rack.
+func (s *story) checkShape(topic string, partitions, copies int) {
 	s.Helper()
 	rows := s.describe(topic)
 	if len(rows) != partitions {
@@ -255,9 +255,9 @@ func (s *story) fill(topic string, partitions int32, bytes int64) {
 	}
 }
 
-// raisesUnderAThrottle applies so slowly that kafka-configs has the time to
-// look, then stops, and goes on faster.
-func (s *story) raisesUnderAThrottle(c topics) {
+// raisesUnderAThrottle applies so slowly that kafka-configs can see the throttle.
+// Then it interrupts the run, and resumes it faster.
+func (s *story) raisesUnderAThrottle(c storyConfig) {
 	s.Helper()
 	s.write(c)
 	s.ballast(exitChanges, "plan", "-detailed-exitcode")
@@ -276,12 +276,12 @@ func (s *story) raisesUnderAThrottle(c topics) {
 		s.Fatalf("an interrupted apply exits with %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
 	resumed := s.ballast(exitDone, "apply", "-resume", "-throttle", "50MB/s")
-	s.settled()
+	s.checkNothingLeft()
 	s.Logf("raised under a throttle:\n%s\n%s", out, resumed)
 }
 
 // survivesAKill kills the program in a batch and runs it again.
-func (s *story) survivesAKill(c topics) {
+func (s *story) survivesAKill(c storyConfig) {
 	s.Helper()
 	s.write(c)
 	cmd, out := s.command("apply", "-auto-approve")
@@ -295,7 +295,7 @@ func (s *story) survivesAKill(c topics) {
 		s.Error("the killed run left no throttle: it was not killed in a batch")
 	}
 	again := s.ballast(exitDone, "apply", "-auto-approve")
-	s.settled()
+	s.checkNothingLeft()
 	s.Logf("killed:\n%s\nand run again:\n%s", out, again)
 }
 

@@ -19,7 +19,7 @@ import (
 // reviewedDeployedWatched is a team's day: a snapshot, a comment in a pull
 // request, the merge that deploys exactly that, a watch that finds nothing,
 // somebody who changes the cluster by hand, and the repair.
-func (s *story) reviewedDeployedWatched(c topics) {
+func (s *story) reviewedDeployedWatched(c storyConfig) {
 	s.Helper()
 	snapshot, plan := filepath.Join(s.dir, "prod.json"), filepath.Join(s.dir, "reviewed.plan")
 	s.ballast(exitDone, "snapshot", "-out", snapshot)
@@ -41,7 +41,10 @@ func (s *story) reviewedDeployedWatched(c topics) {
 	if err := json.Unmarshal([]byte(s.ballast(exitChanges, "drift", "-json", "-against", snapshot)), &report); err != nil {
 		s.Fatal(err)
 	}
-	for _, want := range []drift.Item{{Kind: drift.Config, Topic: "payments", Name: "retention.ms"}, {Kind: drift.Placement, Topic: "audit"}} {
+	for _, want := range []drift.Item{
+		{Kind: drift.Config, Topic: "payments", Name: "retention.ms"},
+		{Kind: drift.Placement, Topic: "audit"},
+	} {
 		if !slices.ContainsFunc(report.Durable, func(i drift.Item) bool {
 			return i.Kind == want.Kind && i.Topic == want.Topic && i.Name == want.Name && i.Origin == drift.FromCluster
 		}) {
@@ -50,15 +53,15 @@ func (s *story) reviewedDeployedWatched(c topics) {
 	}
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.ballast(exitDone, "drift")
-	s.settled()
-	s.describes("audit", 2, 3)
+	s.checkNothingLeft()
+	s.checkShape("audit", 2, 3)
 	if out := s.tool(realkafka.ConfigCommand, "--describe", "--entity-type", "topics", "--entity-name", "payments"); strings.Contains(out, "retention.ms=60000") {
 		s.Errorf("apply has not repaired what was altered by hand:\n%s", out)
 	}
 
 	s.movedByHand("audit", 0)
 	s.repairedWithKafkasTool()
-	s.describes("audit", 2, 3)
+	s.checkShape("audit", 2, 3)
 }
 
 // repairedWithKafkasTool gives the plan's moves to kafka-reassign-partitions,

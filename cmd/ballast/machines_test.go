@@ -14,7 +14,7 @@ import (
 )
 
 // declare adds a file to the configuration.
-func (s *stopped) declare(name, text string) {
+func (s *machine) declare(name, text string) {
 	s.Helper()
 	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o644); err != nil {
 		s.Fatal(err)
@@ -22,9 +22,9 @@ func (s *stopped) declare(name, text string) {
 }
 
 // another returns another machine, with a fresh checkout of the configuration.
-func (s *stopped) another() *stopped {
+func (s *machine) another() *machine {
 	s.Helper()
-	out := &stopped{T: s.T, dir: s.TempDir(), box: s.box}
+	out := &machine{T: s.T, dir: s.TempDir(), box: s.box}
 	files, err := filepath.Glob(filepath.Join(s.dir, "*.hcl"))
 	if err != nil || len(files) == 0 {
 		s.Fatal("no configuration:", err)
@@ -39,10 +39,10 @@ func (s *stopped) another() *stopped {
 	return out
 }
 
-const inTheCluster = "journal {\n  backend = \"kafka\"\n  topic   = \"runs\"\n}\n"
+const kafkaJournalBlock = "journal {\n  backend = \"kafka\"\n  topic   = \"runs\"\n}\n"
 
-// says checks that a text contains all words.
-func (s *stopped) says(text string, words ...string) {
+// checkContains checks that a text contains all words.
+func (s *machine) checkContains(text string, words ...string) {
 	s.Helper()
 	for _, want := range words {
 		if !strings.Contains(text, want) {
@@ -51,8 +51,8 @@ func (s *stopped) says(text string, words ...string) {
 	}
 }
 
-// submittedOnce checks that no move was submitted twice.
-func (s *stopped) submittedOnce() {
+// checkSubmittedOnce checks that no move was submitted twice.
+func (s *machine) checkSubmittedOnce() {
 	s.Helper()
 	times := map[state.TopicPartition]int{}
 	for _, r := range s.box.Writes() {
@@ -77,22 +77,22 @@ func (s *stopped) submittedOnce() {
 }
 
 func TestAnotherMachineFinishesAKilledRun(t *testing.T) {
-	a := newStopped(t)
-	a.declare("journal.hcl", inTheCluster)
-	a.signalled(syscall.SIGKILL)
+	a := newQuickstart(t)
+	a.declare("journal.hcl", kafkaJournalBlock)
+	a.applyAndSignal(syscall.SIGKILL)
 	if a.throttles() == 0 || a.moving() == 0 {
 		t.Error("it was not killed in a batch")
 	}
 	b := a.another()
 	host, _ := os.Hostname()
 	refused := b.ballast(exitError, "apply", "-auto-approve", "-throttle", fastThrottle)
-	b.says(refused, "Another run holds the lock", "apply by ", " on "+host, "since ", `the topic "runs"`, "expires within 15s", "-lock-timeout", "ballast apply -resume")
-	b.says(b.ballast(exitError, "cancel", "-auto-approve"), "Another run holds the lock")
+	b.checkContains(refused, "Another run holds the lock", "apply by ", " on "+host, "since ", `the topic "runs"`, "expires within 15s", "-lock-timeout", "ballast apply -resume")
+	b.checkContains(b.ballast(exitError, "cancel", "-auto-approve"), "Another run holds the lock")
 	done := b.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle, "-lock-timeout", "1m")
-	b.says(done, "Waiting for the lock of the topic \"runs\"")
-	b.isAsDeclared()
-	b.submittedOnce()
-	for _, m := range []*stopped{a, b} {
+	b.checkContains(done, "Waiting for the lock of the topic \"runs\"")
+	b.checkNothingLeft()
+	b.checkSubmittedOnce()
+	for _, m := range []*machine{a, b} {
 		if _, err := os.Stat(filepath.Join(m.dir, ".ballast")); err == nil {
 			t.Error("there is a journal beside the configuration too")
 		}
@@ -104,8 +104,8 @@ func TestAnotherMachineFinishesAKilledRun(t *testing.T) {
 
 // One machine starts a saved plan. The other one is locked out, sees its moves, and cancels them.
 func TestAllCommandsUseTheSharedJournal(t *testing.T) {
-	a := newStopped(t)
-	a.declare("journal.hcl", inTheCluster)
+	a := newQuickstart(t)
+	a.declare("journal.hcl", kafkaJournalBlock)
 	plan := filepath.Join(t.TempDir(), "reviewed.plan")
 	a.ballast(exitDone, "plan", "-out", plan)
 	cmd, out := a.command("apply", "-throttle", slowThrottle, "-config", a.dir, plan)
@@ -116,14 +116,14 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	}
 	a.awaitMoves()
 	b := a.another()
-	b.says(b.ballast(exitError, "apply", "-auto-approve"), "Another run holds the lock")
+	b.checkContains(b.ballast(exitError, "apply", "-auto-approve"), "Another run holds the lock")
 	bare, said := a.command("apply", plan) // without a configuration the plan knows its journal
 	bare.Args = bare.Args[:len(bare.Args)-1]
 	bare.Dir = t.TempDir()
 	if err := bare.Run(); err == nil {
 		t.Error("a second run of the plan was not kept out")
 	}
-	b.says(said.String(), "Another run holds the lock")
+	b.checkContains(said.String(), "Another run holds the lock")
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -134,30 +134,32 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(cmd.Dir, ".ballast")); left != nil {
 		t.Error("there is a journal where it ran")
 	}
-	b.says(b.ballast(exitDone, "status"), "An apply stopped before its end", " ballast\n")
-	b.says(b.ballast(exitDone, "plan", "-json"), `"ours":true`)
-	b.says(b.ballast(exitDone, "cancel", "-auto-approve"), "Cancelled ")
+	b.checkContains(b.ballast(exitDone, "status"), "An apply stopped before its end", " ballast\n")
+	b.checkContains(b.ballast(exitDone, "plan", "-json"), `"ours":true`)
+	b.checkContains(b.ballast(exitDone, "cancel", "-auto-approve"), "Cancelled ")
 	if b.moving() > 0 || b.throttles() > 0 {
 		t.Errorf("%d moves and %d throttles are left", b.moving(), b.throttles())
 	}
 }
 
-// newSmall has a cluster of three brokers with one topic,
+// newSmallCluster has a cluster of three brokers with one topic,
 // led by another replica than the preferred one.
-func newSmall(t *testing.T) *stopped {
+func newSmallCluster(t *testing.T) *machine {
 	t.Parallel()
 	snap := sandbox.Empty(3, 3)
 	list := []state.BrokerID{1, 2}
-	snap.Topics = []state.Topic{{Name: "orders", Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 2, Size: state.KnownSize(1000)}}}}
+	snap.Topics = []state.Topic{
+		{Name: "orders", Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 2, Size: state.KnownSize(1000)}}},
+	}
 	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1})
-	s := &stopped{T: t, dir: t.TempDir(), box: box}
+	s := &machine{T: t, dir: t.TempDir(), box: box}
 	s.declare("main.hcl", "topic \"orders\" {\n  partitions = 1\n}\n")
 	return s
 }
 
 func TestElectionsAreRecordedInTheCluster(t *testing.T) {
-	s := newSmall(t)
-	s.declare("journal.hcl", inTheCluster)
+	s := newSmallCluster(t)
+	s.declare("journal.hcl", kafkaJournalBlock)
 	s.ballast(exitDone, "elect", "-auto-approve")
 	snap := s.box.Snapshot()
 	if p := snap.Topic("orders").Partitions[0]; p.Leader != 1 || snap.Topic("runs") == nil {
@@ -171,8 +173,8 @@ func TestElectionsAreRecordedInTheCluster(t *testing.T) {
 // A runner without a terminal is warned of a local journal, unless the
 // configuration declares it.
 func TestUndeclaredLocalJournalsWarn(t *testing.T) {
-	s := newSmall(t)
-	s.says(s.ballast(exitDone, "apply", "-auto-approve"), "The journal is a local file", "backend = \"kafka\"")
+	s := newSmallCluster(t)
+	s.checkContains(s.ballast(exitDone, "apply", "-auto-approve"), "The journal is a local file", "backend = \"kafka\"")
 	for _, backend := range []string{"local", "kafka"} {
 		s.declare("journal.hcl", "journal {\n  backend = \""+backend+"\"\n}\n")
 		if out := s.ballast(exitDone, "apply", "-auto-approve"); strings.Contains(out, "The journal is a local file") {
@@ -185,19 +187,19 @@ func TestUndeclaredLocalJournalsWarn(t *testing.T) {
 }
 
 func TestPlansWarnOfAnUnreadableJournal(t *testing.T) {
-	s := newSmall(t)
+	s := newSmallCluster(t)
 	if err := os.Mkdir(filepath.Join(s.dir, ".ballast"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	s.declare(filepath.Join(".ballast", s.box.ClusterID()+".journal"), "hello\n")
 	unwrapped := strings.Join(strings.Fields(s.ballast(exitDone, "plan")), " ")
-	s.says(unwrapped, "Cannot read the journal", "line 1", "not a record")
-	s.says(s.ballast(exitError, "apply", "-auto-approve"), "not a record")
+	s.checkContains(unwrapped, "Cannot read the journal", "line 1", "not a record")
+	s.checkContains(s.ballast(exitError, "apply", "-auto-approve"), "not a record")
 }
 
 // Some managed services do not know the requests that move replicas.
 func TestClustersWithoutMovesGetEverythingElse(t *testing.T) {
-	s := newSmall(t)
+	s := newSmallCluster(t)
 	s.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
 	s.box.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Unknown: true})
 	s.declare("audit.hcl", "topic \"audit\" {\n  partitions = 2\n  replication_factor = 2\n}\n")
@@ -206,9 +208,10 @@ func TestClustersWithoutMovesGetEverythingElse(t *testing.T) {
 	if s.box.Snapshot().Topic("audit") == nil {
 		t.Error("there is no topic \"audit\"")
 	}
-	s.declare("main.hcl", "topic \"orders\" {\n  partitions         = 1\n  replication_factor = 3\n  config             = { \"segment.ms\" = \"1d\" }\n}\n")
+	s.declare("main.hcl", "topic \"orders\" {\n  partitions         = 1\n"+
+		"  replication_factor = 3\n  config             = { \"segment.ms\" = \"1d\" }\n}\n")
 	before := len(s.box.Writes())
-	s.says(s.ballast(exitError, "apply", "-auto-approve"), "requests that the brokers do not know", "AlterPartitionReassignments", "ListPartitionReassignments")
+	s.checkContains(s.ballast(exitError, "apply", "-auto-approve"), "requests that the brokers do not know", "AlterPartitionReassignments", "ListPartitionReassignments")
 	if after := len(s.box.Writes()); after != before {
 		t.Errorf("%d requests were written", after-before)
 	}

@@ -11,9 +11,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// TestManyTopicsNeedNoMoreRequestsThanFew tells the story of five hundred
-// declared topics that are as declared: nothing to do, and as many requests as
-// for fifty, give or take the brokers.
+// An empty plan for 500 topics needs as many requests as one for 50, within one per broker.
 func TestManyTopicsNeedNoMoreRequestsThanFew(t *testing.T) {
 	t.Parallel()
 	few, many := requestsOfEmptyPlan(t, 50), requestsOfEmptyPlan(t, 500)
@@ -68,7 +66,7 @@ topic "all" {
 }
 
 // manyTopics is a cluster of six brokers in three racks with n topics of three
-// partitions, one replica a rack.
+// partitions, one replica per rack.
 func manyTopics(n int) *state.Snapshot {
 	s := sandbox.Empty(brokersOfMany, 3)
 	id := func(i int) state.BrokerID { return s.Brokers[i%len(s.Brokers)].ID }

@@ -19,11 +19,11 @@ import (
 var clientAssignors = map[string]kgo.GroupBalancer{
 	"range": kgo.RangeBalancer(), "roundrobin": kgo.RoundRobinBalancer(),
 	"sticky": kgo.StickyBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer(),
-	coordinators: kgo.StickyBalancer(),
+	serverSideAssignor: kgo.StickyBalancer(),
 }
 
-// coordinators is the assignor of groups that the coordinator assigns (KIP-848).
-const coordinators = "uniform"
+// serverSideAssignor is the assignor of groups that the coordinator assigns (KIP-848).
+const serverSideAssignor = "uniform"
 
 // joinGroup lets members i1, i2, … join a group, and waits until all that
 // they subscribe to has a reader.
@@ -45,7 +45,7 @@ func joinMembers(t testing.TB, bootstrap []string, group, assignor, topics strin
 			kgo.ConsumeTopics(strings.Split(topics, ",")...), kgo.Balancers(clientAssignors[assignor]),
 			kgo.HeartbeatInterval(100 * time.Millisecond), kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(300 * time.Millisecond),
 		}
-		if assignor == coordinators {
+		if assignor == serverSideAssignor {
 			opts = append(opts, kgo.ServerSideBalancer())
 		}
 		m, err := kgo.NewClient(opts...)

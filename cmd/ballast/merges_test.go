@@ -213,7 +213,7 @@ func (d *day) awaitConfig(topic, key, value string) {
 	d.await(topic+" has its "+key, func(s *state.Snapshot) bool { return s.Topic(topic).Config[key].Value == value })
 }
 
-func (d *day) says(text string, words ...string) {
+func (d *day) checkContains(text string, words ...string) {
 	d.Helper()
 	for _, want := range words {
 		if !strings.Contains(text, want) {
@@ -239,20 +239,20 @@ func (d *day) play(fill func(topic string, partition int32, bytes int64) error) 
 	draining := func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() }
 	d.must(exitDone, job{name: "drift"})
 	drain := d.review(exitDone, "brokers.hcl", d.edited("brokers.hcl", `"6" {}`, `"6" { drain = true }`))
-	d.says(d.comment(drain), "### prod: drain broker 6, ")
+	d.checkContains(d.comment(drain), "### prod: drain broker 6, ")
 	d.mergeAndApply(drain)
 	d.await("the drain copies", draining)
-	d.says(d.must(exitDone, job{name: "drift"}), "No drift")
+	d.checkContains(d.must(exitDone, job{name: "drift"}), "No drift")
 
 	d.mergeTen()
 	if !draining(d.snapshot()) {
 		d.Fatal("the drain did not go on")
 	}
 	faster := d.review(exitDone, "cluster.hcl", labCluster("200MB/s"))
-	d.says(d.comment(faster), "### prod: change apply", `+  throttle = "200MB/s"`)
+	d.checkContains(d.comment(faster), "### prod: change apply", `+  throttle = "200MB/s"`)
 	d.merge(faster)
 	d.must(exitDone, job{name: "apply"}) // a refusal fails only one run
-	d.checkEvening()
+	d.checkFinalState()
 }
 
 // mergeTen has the three teams merge ten pull requests, all reviewed before the first merge.
@@ -283,14 +283,14 @@ func (d *day) mergeTen() {
 	d.mergeAndApply(larger, spread, ranking, tenth)
 	d.awaitTopics("search.ranking")
 	d.awaitConfig("orders.events", "max.message.bytes", "2000000")
-	d.says(d.interrupt(), `Not approved: topic "search.queries" would also lose records older than 1 day.`)
+	d.checkContains(d.interrupt(), `Not approved: topic "search.queries" would also lose records older than 1 day.`)
 	for _, refusal := range regexp.MustCompile(`Not approved: .*`).FindAllString(d.printed, -1) {
-		d.says(refusal, "search.queries")
+		d.checkContains(refusal, "search.queries")
 	}
 }
 
-// checkEvening checks the cluster after the drain.
-func (d *day) checkEvening() {
+// checkFinalState checks the cluster after the drain.
+func (d *day) checkFinalState() {
 	s := d.snapshot()
 	for i := range s.Topics {
 		if t := &s.Topics[i]; t.HasReplicasOn(6) || t.Config[state.FollowerList].Value != "" {
@@ -308,8 +308,8 @@ func (d *day) checkEvening() {
 			d.Errorf("the fix of %s was reverted to %s", topic, got)
 		}
 	}
-	d.says(d.must(exitChanges, job{name: "drift"}), "team payments", "3 lasting differences")
-	d.says(read(filepath.Join(d.home, "ballast-prod.prom")), `kind="config",team="payments",topic="payments.events"} 1`)
+	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "3 lasting differences")
+	d.checkContains(read(filepath.Join(d.home, "ballast-prod.prom")), `kind="config",team="payments",topic="payments.events"} 1`)
 }
 
 func startDay(t *testing.T, r runner) (*day, *sandbox.Sandbox) {
@@ -326,7 +326,8 @@ func TestADayOnGitHub(t *testing.T) {
 	d.play(box.Fill)
 	d.must(exitDone, job{name: "apply", scheduled: true})
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	for _, block := range regexp.MustCompile("(?s)```(?:text|diff)\n(.*?)```").FindAllStringSubmatch(read("../../docs/pull-requests.md"), -1) {
+	for _, block := range regexp.MustCompile("(?s)```(?:text|diff)\n"+
+		"(.*?)```").FindAllStringSubmatch(read("../../docs/pull-requests.md"), -1) {
 		if !strings.Contains(words(d.printed), words(block[1])) {
 			t.Errorf("docs/pull-requests.md shows what nobody sees:\n%s", block[1])
 		}
@@ -362,15 +363,15 @@ func TestOnlyReviewsBeforeTheMergeCount(t *testing.T) {
 	}
 	shorter := d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "7d", "1d"))
 	d.must(exitError, job{name: "review", request: shorter}) // it replaces its comment
-	d.says(d.comment(shorter), "deletes data", "allow_data_loss")
+	d.checkContains(d.comment(shorter), "deletes data", "allow_data_loss")
 
 	d.merge(d.review(exitDone, "teams/orders/audit.hcl", "topic \"orders.audit\" {}\n"))
 	d.runs[len(d.runs)-1].late = true
-	d.says(d.must(exitError, job{name: "apply"}), "has no reviewed plan", `Not approved: topic "orders.audit"`)
+	d.checkContains(d.must(exitError, job{name: "apply"}), "has no reviewed plan", `Not approved: topic "orders.audit"`)
 
 	d.merge(d.review(exitDone, "teams/search/clicks.hcl", "topic \"search.clicks\" {}\n"))
-	d.says(d.must(exitDone, job{name: "apply"}), "1 topic created", "left alone: 1 difference")
-	d.says(d.must(exitDone, job{name: "apply", targets: "topic.orders.audit"}), "1 topic created")
+	d.checkContains(d.must(exitDone, job{name: "apply"}), "1 topic created", "left alone: 1 difference")
+	d.checkContains(d.must(exitDone, job{name: "apply", targets: "topic.orders.audit"}), "1 topic created")
 }
 
 func TestTheExampleRepositoryIsValid(t *testing.T) {

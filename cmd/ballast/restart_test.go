@@ -111,5 +111,5 @@ func TestRollingRestart(t *testing.T) {
 	}
 	refusesToRestart(t, bootstrap, "Broker 6 (does not answer|is down)")
 	_, document, _ := ballast("check", "-json", "-without-rack", "r1", "-bootstrap", bootstrap[0])
-	isOf(t, schemaOf(t, "check"), "check", document)
+	checkSchema(t, schemaOf(t, "check"), "check", document)
 }

@@ -15,7 +15,7 @@ import (
 	"ballast/plans"
 )
 
-// schemaNode is what is looked at of a schema.
+// schemaNode is the part of a JSON schema that the test reads.
 type schemaNode struct {
 	Ref                  string `json:"$ref"`
 	Properties           map[string]*schemaNode
@@ -25,10 +25,16 @@ type schemaNode struct {
 	Defs                 map[string]*schemaNode `json:"$defs"`
 }
 
-// TestSchemasHaveEveryField holds the documents' types against the schemas, so
-// that no field is missing that no case happens to have.
+// TestSchemasHaveEveryField compares the Go types with the schemas. That also covers
+// fields that no example has.
 func TestSchemasHaveEveryField(t *testing.T) {
-	for name, document := range map[string]any{"plan": plans.Plan{}, "drift": drift.Report{}, "consumers": consumers.Document{}, "allocation": allocation.Document{}, "size": sizing.Report{}} {
+	for name, document := range map[string]any{
+		"plan":       plans.Plan{},
+		"drift":      drift.Report{},
+		"consumers":  consumers.Document{},
+		"allocation": allocation.Document{},
+		"size":       sizing.Report{},
+	} {
 		src, err := os.ReadFile("../../docs/" + name + ".schema.json")
 		if err != nil {
 			t.Fatal(err)
@@ -37,13 +43,13 @@ func TestSchemasHaveEveryField(t *testing.T) {
 		if err := json.Unmarshal(src, &root); err != nil {
 			t.Fatal(err)
 		}
-		fieldsIn(t, name, reflect.TypeOf(document), &root, &root)
+		checkFields(t, name, reflect.TypeOf(document), &root, &root)
 	}
 }
 
-// fieldsIn says that a type and its schema have the same fields, all the way
+// checkFields checks that a type and its schema have the same fields, all the way
 // down, and that a field which is always written is required.
-func fieldsIn(t *testing.T, at string, of reflect.Type, node, root *schemaNode) {
+func checkFields(t *testing.T, at string, of reflect.Type, node, root *schemaNode) {
 	t.Helper()
 	if name, ok := strings.CutPrefix(node.Ref, "#/$defs/"); ok {
 		node = root.Defs[name]
@@ -60,7 +66,7 @@ func fieldsIn(t *testing.T, at string, of reflect.Type, node, root *schemaNode) 
 			t.Errorf("%s: the schema does not say of what it is a list", at)
 			return
 		}
-		fieldsIn(t, at+"[]", of.Elem(), node.Items, root)
+		checkFields(t, at+"[]", of.Elem(), node.Items, root)
 	case reflect.Struct:
 		if string(node.AdditionalProperties) != "false" {
 			t.Errorf("%s: the schema takes any field", at)
@@ -79,7 +85,7 @@ func fieldsIn(t *testing.T, at string, of reflect.Type, node, root *schemaNode) 
 			if slices.Contains(node.Required, name) == strings.Contains(options, "omit") {
 				t.Errorf("%s.%s: the schema is wrong about whether it is always there", at, name)
 			}
-			fieldsIn(t, at+"."+name, field.Type, node.Properties[name], root)
+			checkFields(t, at+"."+name, field.Type, node.Properties[name], root)
 		}
 		for name := range node.Properties {
 			if !seen[name] {

@@ -34,8 +34,8 @@ func schemaOf(t *testing.T, name string) *jsonschema.Schema {
 	return s
 }
 
-// isOf says that a document is as its schema says.
-func isOf(t *testing.T, s *jsonschema.Schema, what, document string) {
+// checkSchema checks that a document matches its schema.
+func checkSchema(t *testing.T, s *jsonschema.Schema, what, document string) {
 	t.Helper()
 	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(document))
 	if err == nil {
@@ -47,7 +47,7 @@ func isOf(t *testing.T, s *jsonschema.Schema, what, document string) {
 }
 
 // TestDocumentsMatchTheirSchemas prints every document of each acceptance
-// case and example, and holds it against the schemas in docs.
+// case and example, and validates it against the schemas in docs.
 func TestDocumentsMatchTheirSchemas(t *testing.T) {
 	t.Parallel()
 	plans, drifts, snapshots := schemaOf(t, "plan"), schemaOf(t, "drift"), schemaOf(t, "snapshot")
@@ -58,12 +58,12 @@ func TestDocumentsMatchTheirSchemas(t *testing.T) {
 	}
 	for _, file := range append(files, more...) {
 		dir := filepath.Dir(file)
-		print := func(verb string) string {
-			_, out, _ := ballast(verb, "-json", "-snapshot", file, dir)
+		print := func(command string) string {
+			_, out, _ := ballast(command, "-json", "-snapshot", file, dir)
 			return out
 		}
-		isOf(t, plans, "plan of "+dir, print("plan"))
-		isOf(t, drifts, "drift of "+dir, print("drift"))
+		checkSchema(t, plans, "plan of "+dir, print("plan"))
+		checkSchema(t, drifts, "drift of "+dir, print("drift"))
 		snap, _, err := state.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestDocumentsMatchTheirSchemas(t *testing.T) {
 		if err := state.Encode(&b, snap); err != nil {
 			t.Fatal(err)
 		}
-		isOf(t, snapshots, "snapshot of "+dir, b.String())
+		checkSchema(t, snapshots, "snapshot of "+dir, b.String())
 	}
 }
 
@@ -82,13 +82,25 @@ func TestOutputMatchesItsSchema(t *testing.T) {
 	snapshot := "../../examples/quickstart/snapshot.json"
 	for _, line := range [][]string{
 		{"allocation", "allocate", "-partitions", "5", "-snapshot", snapshot},
-		{"allocation", "allocate", "-partitions", "12", "-topic", "payments", "-allocator", "classic", "-snapshot", snapshot, "../../examples/quickstart"},
+		{
+			"allocation",
+			"allocate",
+			"-partitions",
+			"12",
+			"-topic",
+			"payments",
+			"-allocator",
+			"classic",
+			"-snapshot",
+			snapshot,
+			"../../examples/quickstart",
+		},
 		{"allocation", "allocate", "-partitions", "2", "-replication-factor", "9", "-brokers", "3"},
 		{"size", "size", "-throughput", "30MB/s", "-topic", "payments", "-snapshot", snapshot, "-broker-network", "1GB/s"},
 		{"size", "size", "-throughput", "30MB/s", "-brokers", "2", "-consumers", "1"},
 	} {
 		_, out, _ := ballast(append([]string{line[1], "-json"}, line[2:]...)...)
-		isOf(t, schemaOf(t, line[0]), strings.Join(line[1:], " "), out)
+		checkSchema(t, schemaOf(t, line[0]), strings.Join(line[1:], " "), out)
 	}
 }
 

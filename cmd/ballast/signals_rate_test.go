@@ -12,7 +12,7 @@ import (
 // SIGUSR2 doubles the throttle of moves in flight, SIGUSR1 halves it; no move
 // is begun again.
 func TestSignalsChangeTheThrottle(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	partitions := s.box.Snapshot().Partitions
 	for tp := range partitions {
 		s.box.StallMove(tp.Topic, tp.Partition)
@@ -42,7 +42,7 @@ func TestSignalsChangeTheThrottle(t *testing.T) {
 }
 
 // rates is the sum of the followers' throttles.
-func (s *stopped) rates() (sum int64) {
+func (s *machine) rates() (sum int64) {
 	for _, b := range s.box.Snapshot().Brokers {
 		n, _ := strconv.ParseInt(b.Config["follower.replication.throttled.rate"].Value, 10, 64)
 		sum += n

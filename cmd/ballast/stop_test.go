@@ -24,19 +24,19 @@ const (
 	fastThrottle = "1GB/s"
 )
 
-// stopped is a machine with a configuration, from which ballast reaches an embedded cluster.
-type stopped struct {
+// machine is a machine with a configuration, from which ballast reaches an embedded cluster.
+type machine struct {
 	*testing.T
 	dir string
 	box *sandbox.Sandbox
 
-	whileAtWork func(pid int) // called before the signal, unless nil
+	beforeSignal func(pid int) // called before the signal, unless nil
 }
 
-// newStopped has the quickstart example. Its cluster runs in real time.
-func newStopped(t *testing.T) *stopped {
+// newQuickstart has the quickstart example. Its cluster runs in real time.
+func newQuickstart(t *testing.T) *machine {
 	t.Parallel()
-	s := &stopped{T: t, dir: t.TempDir()}
+	s := &machine{T: t, dir: t.TempDir()}
 	if err := os.CopyFS(s.dir, os.DirFS("../../examples/quickstart")); err != nil {
 		t.Fatal(err)
 	}
@@ -48,14 +48,15 @@ func newStopped(t *testing.T) *stopped {
 	return s
 }
 
-func (s *stopped) command(args ...string) (*exec.Cmd, *bytes.Buffer) {
+func (s *machine) command(args ...string) (*exec.Cmd, *bytes.Buffer) {
 	out := &bytes.Buffer{}
 	cmd := exec.Command(os.Args[0], append(args, "-bootstrap", strings.Join(s.box.Bootstrap(), ","), s.dir)...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	return cmd, out
 }
 
-func (s *stopped) ballast(wantExit int, args ...string) string {
+func (s *machine) ballast(wantExit int, args ...string) string {
 	s.Helper()
 	cmd, out := s.command(args...)
 	cmd.Run()
@@ -65,16 +66,16 @@ func (s *stopped) ballast(wantExit int, args ...string) string {
 	return out.String()
 }
 
-// signalled runs apply until moves are in flight, and sends it a signal.
-func (s *stopped) signalled(signal os.Signal) (exit int, out string) {
+// applyAndSignal runs apply until moves are in flight, and sends it a signal.
+func (s *machine) applyAndSignal(signal os.Signal) (exit int, out string) {
 	s.Helper()
 	cmd, buf := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}
 	s.awaitMoves()
-	if s.whileAtWork != nil {
-		s.whileAtWork(cmd.Process.Pid)
+	if s.beforeSignal != nil {
+		s.beforeSignal(cmd.Process.Pid)
 	}
 	if err := cmd.Process.Signal(signal); err != nil {
 		s.Fatal(err)
@@ -86,12 +87,12 @@ func (s *stopped) signalled(signal os.Signal) (exit int, out string) {
 	return cmd.ProcessState.ExitCode(), buf.String()
 }
 
-func (s *stopped) awaitMoves() {
+func (s *machine) awaitMoves() {
 	s.Helper()
 	wait.Until(s, "moves are in flight", func() bool { return s.moving() > 0 })
 }
 
-func (s *stopped) moving() (n int) {
+func (s *machine) moving() (n int) {
 	for _, t := range s.box.Snapshot().Topics {
 		for i := range t.Partitions {
 			if t.Partitions[i].InFlight() {
@@ -103,7 +104,7 @@ func (s *stopped) moving() (n int) {
 }
 
 // throttles counts the replication throttles that the cluster has.
-func (s *stopped) throttles() (n int) {
+func (s *machine) throttles() (n int) {
 	count := func(config map[string]state.ConfigValue) {
 		for name, v := range config {
 			if strings.Contains(name, "replication.throttled") && v.Source != state.SourceDefault {
@@ -121,8 +122,8 @@ func (s *stopped) throttles() (n int) {
 	return n
 }
 
-// isAsDeclared checks that nothing is left to do, in flight or throttled.
-func (s *stopped) isAsDeclared() {
+// checkNothingLeft checks that nothing is left to do, in flight or throttled.
+func (s *machine) checkNothingLeft() {
 	s.Helper()
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	if m, n := s.moving(), s.throttles(); m > 0 || n > 0 {
@@ -131,12 +132,18 @@ func (s *stopped) isAsDeclared() {
 }
 
 func TestInterruptedRunsCanBeResumed(t *testing.T) {
-	s := newStopped(t)
-	code, out := s.signalled(os.Interrupt)
+	s := newQuickstart(t)
+	code, out := s.applyAndSignal(os.Interrupt)
 	if code != exitPartWay {
 		t.Errorf("exit %d, want %d", code, exitPartWay)
 	}
-	for _, want := range []string{"Stopping. Moves in progress continue.", "Stopped: interrupted", "Moves that continue:", "ballast apply -resume", "ballast cancel"} {
+	for _, want := range []string{
+		"Stopping. Moves in progress continue.",
+		"Stopped: interrupted",
+		"Moves that continue:",
+		"ballast apply -resume",
+		"ballast cancel",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("it does not say %q:\n%s", want, out)
 		}
@@ -150,13 +157,13 @@ func TestInterruptedRunsCanBeResumed(t *testing.T) {
 	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before its end") || strings.Contains(status, "is running") {
 		t.Errorf("status says:\n%s", status)
 	}
-	s.typed(out, "To continue: ", "-throttle", fastThrottle)
-	s.isAsDeclared()
+	s.runSuggested(out, "To continue: ", "-throttle", fastThrottle)
+	s.checkNothingLeft()
 }
 
 // The commands that a saved plan prints work in a directory without a configuration.
 func TestSuggestedCommandsWorkWithoutAConfiguration(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	plan := filepath.Join(t.TempDir(), "a.plan")
 	s.ballast(exitDone, "plan", "-out", plan)
 	s.dir = t.TempDir()
@@ -168,14 +175,14 @@ func TestSuggestedCommandsWorkWithoutAConfiguration(t *testing.T) {
 	s.awaitMoves()
 	cmd.Process.Signal(os.Interrupt)
 	cmd.Wait()
-	s.typed(buf.String(), "To cancel the moves: ", "-auto-approve")
+	s.runSuggested(buf.String(), "To cancel the moves: ", "-auto-approve")
 	if s.moving() > 0 || s.throttles() > 0 {
 		t.Errorf("%d moves and %d throttles are left", s.moving(), s.throttles())
 	}
 }
 
-// typed runs the command that was printed after a label, with more flags.
-func (s *stopped) typed(out, label string, flags ...string) {
+// runSuggested runs the command that was printed after a label, with more flags.
+func (s *machine) runSuggested(out, label string, flags ...string) {
 	s.Helper()
 	_, after, _ := strings.Cut(out, label)
 	line, _, _ := strings.Cut(after, "\n")
@@ -195,11 +202,11 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 	t.Parallel()
 	for name, journal := range map[string]string{"in a file": "", "in the cluster": "journal {\n  backend = \"kafka\"\n}\n"} {
 		t.Run(name, func(t *testing.T) {
-			s := newStopped(t)
+			s := newQuickstart(t)
 			if err := os.WriteFile(filepath.Join(s.dir, "journal.hcl"), []byte(journal), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			s.whileAtWork = func(pid int) {
+			s.beforeSignal = func(pid int) {
 				host, _ := os.Hostname()
 				text := s.ballast(exitDone, "status")
 				for _, want := range []string{"An apply is running: apply", fmt.Sprintf("(process %d)", pid), "on " + host, "since "} {
@@ -211,7 +218,7 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 					t.Errorf("it offers to go on with a run that is alive:\n%s", text)
 				}
 			}
-			s.signalled(os.Interrupt)
+			s.applyAndSignal(os.Interrupt)
 			s.ballast(exitDone, "cancel", "-auto-approve")
 		})
 	}
@@ -219,7 +226,7 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 
 // Each run gets its interrupt a few requests later than the one before, until one writes.
 func TestInterruptsBeforeTheFirstWriteAreNamed(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	for nth := 1; len(s.box.Writes()) == 0; nth += 7 {
 		cmd, out := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
 		started := make(chan struct{})
@@ -244,8 +251,8 @@ func TestInterruptsBeforeTheFirstWriteAreNamed(t *testing.T) {
 }
 
 func TestInterruptedRunsCanBeCancelled(t *testing.T) {
-	s := newStopped(t)
-	s.signalled(os.Interrupt)
+	s := newQuickstart(t)
+	s.applyAndSignal(os.Interrupt)
 	out := s.ballast(exitDone, "cancel", "-auto-approve")
 	if !strings.Contains(out, "Cancelled 6 moves") || s.moving() > 0 || s.throttles() > 0 {
 		t.Errorf("%d moves and %d throttles are left:\n%s", s.moving(), s.throttles(), out)
@@ -254,22 +261,22 @@ func TestInterruptedRunsCanBeCancelled(t *testing.T) {
 }
 
 func TestKilledRunsFinishWithTheSameCommand(t *testing.T) {
-	s := newStopped(t)
-	s.signalled(syscall.SIGKILL)
+	s := newQuickstart(t)
+	s.applyAndSignal(syscall.SIGKILL)
 	if s.throttles() == 0 {
 		t.Error("it was not killed in a batch")
 	}
 	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle)
-	s.isAsDeclared()
+	s.checkNothingLeft()
 }
 
 func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	block := "journal {\n  backend = \"kafka\"\n}\n"
 	if err := os.WriteFile(filepath.Join(s.dir, "journal.hcl"), []byte(block), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if code, out := s.signalled(os.Interrupt); code != exitPartWay || strings.Contains(out, "The journal is a local file") {
+	if code, out := s.applyAndSignal(os.Interrupt); code != exitPartWay || strings.Contains(out, "The journal is a local file") {
 		t.Errorf("exit %d:\n%s", code, out)
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, ".ballast")); err == nil {
@@ -285,7 +292,7 @@ func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
 	}
 	file := filepath.Join(s.dir, "report.md")
 	s.ballast(exitDone, "apply", "-resume", "-throttle", "none", "-report", file)
-	s.isAsDeclared()
+	s.checkNothingLeft()
 	report, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(report), "Plan <code>sha256") || !strings.Contains(string(report), s.box.Snapshot().ClusterID) {
 		t.Errorf("the report of the resumed run does not say what plan it was, and of what cluster: %v\n%s", err, report)
@@ -295,31 +302,31 @@ func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
 // A journal's plan passes the same checks as a plan file, consent to data loss
 // among them.
 func TestResumedPlansAreChecked(t *testing.T) {
-	s := newStopped(t)
-	if exit, out := s.signalled(os.Interrupt); exit != exitPartWay {
+	s := newQuickstart(t)
+	if exit, out := s.applyAndSignal(os.Interrupt); exit != exitPartWay {
 		t.Fatalf("exit %d:\n%s", exit, out)
 	}
 	writes := len(s.box.Writes())
-	s.says(s.ballast(exitError, "apply", "-resume", "-expect-digest", "sha256:another"), "This is not the expected plan")
+	s.checkContains(s.ballast(exitError, "apply", "-resume", "-expect-digest", "sha256:another"), "This is not the expected plan")
 	if now := len(s.box.Writes()); now != writes {
 		t.Errorf("%d writes were sent", now-writes)
 	}
 	s.ballast(exitDone, "apply", "-resume", "-throttle", "none")
-	s.isAsDeclared()
+	s.checkNothingLeft()
 }
 
 // Write access to a journal is not enough to delete topics.
 func TestResumedPlansDeleteOnlyWhatTheConfigurationDeletes(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	file := filepath.Join(s.dir, "absent.hcl")
 	if err := os.WriteFile(file, []byte("absent_topic \"sessions\" {\n  max_bytes = \"1TB\"\n}\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if exit, out := s.signalled(os.Interrupt); exit != exitPartWay {
+	if exit, out := s.applyAndSignal(os.Interrupt); exit != exitPartWay {
 		t.Fatalf("exit %d:\n%s", exit, out)
 	}
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	s.says(s.ballast(exitError, "apply", "-resume"), `The journal's plan deletes topic "sessions", but the configuration does not`)
+	s.checkContains(s.ballast(exitError, "apply", "-resume"), `The journal's plan deletes topic "sessions", but the configuration does not`)
 }

@@ -42,7 +42,7 @@ func pty(t *testing.T) (ours, theirs *os.File) {
 	return ours, theirs
 }
 
-// onTerminal runs the program on a terminal and gives all that it showed.
+// onTerminal runs the program on a terminal and returns its output.
 func onTerminal(t *testing.T, env []string, args ...string) string {
 	t.Helper()
 	ours, theirs := pty(t)
@@ -64,17 +64,17 @@ func onTerminal(t *testing.T, env []string, args ...string) string {
 }
 
 func TestTerminalsShowColoursAndABar(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	bootstrap := strings.Join(s.box.Bootstrap(), ",")
 	plan := onTerminal(t, []string{"NO_COLOR="}, "plan", "-bootstrap", bootstrap, s.dir)
 	if !strings.Contains(plan, "\x1b[32m+6\x1b[0m") {
 		t.Errorf("a replica that is added is not green:\n%s", plan)
 	}
-	sober := onTerminal(t, []string{"NO_COLOR=1"}, "plan", "-bootstrap", bootstrap, s.dir)
-	if strings.Contains(sober, "\x1b") {
-		t.Errorf("NO_COLOR is not honoured:\n%q", sober)
+	colourless := onTerminal(t, []string{"NO_COLOR=1"}, "plan", "-bootstrap", bootstrap, s.dir)
+	if strings.Contains(colourless, "\x1b") {
+		t.Errorf("NO_COLOR is not honoured:\n%q", colourless)
 	}
-	for line := range strings.SplitSeq(sober, "\r\n") {
+	for line := range strings.SplitSeq(colourless, "\r\n") {
 		if len([]rune(line)) > 80 {
 			t.Errorf("a line of %d columns on 80: %s", len([]rune(line)), line)
 		}
@@ -89,7 +89,7 @@ func TestTerminalsShowColoursAndABar(t *testing.T) {
 }
 
 func TestAnInterruptAtThePromptWritesNothing(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	ours, theirs := pty(t)
 	cmd, _ := s.command("apply")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = theirs, theirs, theirs

@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// What is not known of a build is absent: without a commit nothing is said of
-// changes to it.
+// Without a commit, the field "modified" is left out, too.
 func TestVersionLeavesOutUnknownFields(t *testing.T) {
 	recorded := []debug.BuildSetting{{Key: "vcs.revision", Value: "b"}, {Key: "vcs.modified", Value: "true"}}
 	for name, c := range map[string]struct {

@@ -13,7 +13,7 @@ import (
 
 // Events are lines of JSON, and the last one is the result.
 func TestEventsAsLinesOfJSON(t *testing.T) {
-	s := newStopped(t)
+	s := newQuickstart(t)
 	cmd, out := s.command("apply", "-auto-approve", "-log-format", "json", "-throttle", "none")
 	events := &strings.Builder{}
 	cmd.Stderr = events
@@ -52,8 +52,8 @@ func TestEventsAsLinesOfJSON(t *testing.T) {
 // Moves in flight are watched, with rate and time left from the second report
 // on, until an interrupt.
 func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
-	s := newStopped(t)
-	s.signalled(os.Interrupt) // leaves moves in flight
+	s := newQuickstart(t)
+	s.applyAndSignal(os.Interrupt) // leaves moves in flight
 	cmd := exec.Command(os.Args[0], "status", "-watch", "-every", "2s", "-json", "-bootstrap", strings.Join(s.box.Bootstrap(), ","), s.dir)
 	pipe, err := cmd.StdoutPipe()
 	if err == nil {
@@ -69,7 +69,7 @@ func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		isOf(t, schema, "a report", line)
+		checkSchema(t, schema, "a report", line)
 		var doc struct {
 			Unfinished bool
 			Holder     *apply.Holder
@@ -84,7 +84,7 @@ func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 		// A throttle lets bytes through in bursts: between two reads there may be none.
 		for _, m := range doc.Moves {
 			for _, c := range m.Copies {
-				rated = rated || i > 0 && c.Rate != nil && c.Left != nil
+				rated = rated || (i > 0 && c.Rate != nil && c.Left != nil)
 			}
 		}
 	}

@@ -286,7 +286,10 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 // The other tests install a release file.
 func TestWorkflowsBuildFromSource(t *testing.T) {
 	t.Parallel()
-	f := newForge(t, nil, map[string]string{"go.mod": "module ballast\n", "cmd/ballast/main.go": "package main\n\nfunc main() { println(\"built\") }\n"})
+	f := newForge(t, nil, map[string]string{
+		"go.mod":              "module ballast\n",
+		"cmd/ballast/main.go": "package main\n\nfunc main() { println(\"built\") }\n",
+	})
 	f.git("tag", "v1")
 	for name, script := range map[string]string{
 		"GitLab": strings.Join(readTemplate(t)[".ballast"].BeforeScript, "\n"),
@@ -341,7 +344,12 @@ func TestCronWatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	metrics := filepath.Join(kept, "ballast.prom")
-	env := map[string]string{"BALLAST_BOOTSTRAP": strings.Join(box.Bootstrap(), ","), "BALLAST_CONFIGURATION": dir, "BALLAST_STATE": kept, "BALLAST_METRICS_FILE": metrics}
+	env := map[string]string{
+		"BALLAST_BOOTSTRAP":     strings.Join(box.Bootstrap(), ","),
+		"BALLAST_CONFIGURATION": dir,
+		"BALLAST_STATE":         kept,
+		"BALLAST_METRICS_FILE":  metrics,
+	}
 	run := func(want int, script string) string {
 		t.Helper()
 		out, code := f.shell(dir, script, env)

@@ -18,7 +18,7 @@ func parts(topic string, numbers ...int32) (out []state.TopicPartition) {
 	return out
 }
 
-func TestPartitionsAreToldInRuns(t *testing.T) {
+func TestPartitionsAreShownAsRanges(t *testing.T) {
 	for want, list := range map[string][]state.TopicPartition{
 		"-":                nil,
 		"orders 0-2,5":     parts("orders", 0, 1, 2, 5),
@@ -32,7 +32,7 @@ func TestPartitionsAreToldInRuns(t *testing.T) {
 	}
 }
 
-func TestMembersAreCalledByWhatTellsThemApart(t *testing.T) {
+func TestMemberNamesAreShortened(t *testing.T) {
 	const uuid = "-01234567-89ab-cdef-0123-456789abcdef"
 	g := &consumers.Group{Members: []state.GroupMember{
 		{ID: "app" + uuid}, {ID: "x" + uuid, InstanceID: "one"}, {ID: "short"},
@@ -50,7 +50,7 @@ func TestMembersAreCalledByWhatTellsThemApart(t *testing.T) {
 	}
 }
 
-// Whatever names say, a terminal and a comment show them and do nothing with them.
+// No name can act as a control sequence or as markup.
 func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 	const evil = "\x1b[31m<b>@all|\n```"
 	g := consumers.Group{Group: evil, Type: evil, State: evil, Assignor: evil, Now: &consumer.Spread{}, Members: []state.GroupMember{{ID: evil, ClientID: evil}},

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestADocumentActsOnNoTerminal(t *testing.T) {
+func TestControlCharactersInDocumentsAreEscaped(t *testing.T) {
 	for _, text := range []string{"plain", "größe 日本", "a\x1b[31mb", "a\u202eb", "a\x7f\u0085b", "a\U000e0001b", ""} {
 		src, err := json.Marshal(text)
 		if err != nil {

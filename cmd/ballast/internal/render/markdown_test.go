@@ -65,7 +65,7 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 	}
 }
 
-// A comment has one screen before its details, and what is grave is on it.
+// A comment has one screen before its details, with the most severe notices.
 func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	p := grown(3000)
 	long := strings.Repeat("<\u202e|", 30_000)

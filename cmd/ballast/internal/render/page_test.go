@@ -168,7 +168,7 @@ func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 	}
 }
 
-// A live cluster is drawn with what its moves still bring.
+// The picture of a live cluster includes the result of its moves.
 func TestStatusShowsWhereMovesLead(t *testing.T) {
 	size, done := int64(100), int64(40)
 	d := &apply.Report{ClusterID: "c", Brokers: []apply.BrokerStatus{
