@@ -3,7 +3,7 @@ cluster "prod" {
 }
 
 # The existing partitions are mostly on brokers 1, 3 and 5. Kafka ignores this when it
-# adds partitions. ballast places the new ones on the other brokers.
+# adds partitions. ballast places most new replicas on the other brokers.
 topic "clicks" {
   partitions          = 12
   replication_factor  = 3
