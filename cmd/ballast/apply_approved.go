@@ -154,8 +154,8 @@ func (r *applyRun) leftOut(wrote bool) error {
 		}
 	}
 	if len(d.Postponed) > 0 {
-		lines = append(lines, "Postponed: "+phrase.List("%s", d.Postponed)+". "+
-			"They do not fit into one plan with the others. Run this command again.")
+		lines = append(lines, "Postponed: "+phrase.List("%s", d.Postponed)+
+			". They do not fit into one plan with the others. Run this command again.")
 	}
 	if len(d.Refused) == 0 {
 		return fail("Some approved changes need another run", "%s", lines[0])
@@ -164,7 +164,7 @@ func (r *applyRun) leftOut(wrote bool) error {
 		lines = append(lines, "Nothing was written.")
 	}
 	first := slices.Min(slices.Collect(maps.Keys(d.Refused)))
-	return fail("Some changes ask for more than was approved", "%s\n"+
-		"They count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
+	return fail("Some changes ask for more than was approved",
+		"%s\nThey count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
 		strings.Join(lines, "\n"), r.suggest(r.c, "apply", "-target", string(first)))
 }

@@ -178,8 +178,8 @@ func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 				", because a move continues or a broker is down. Run `ballast cancel` again afterwards.")
 		}
 		if n := len(r.Others); n > 0 {
-			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+". "+
-				"To cancel them, too: ballast cancel -all")
+			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+
+				". To cancel them, too: ballast cancel -all")
 		}
 		if n := len(r.Unordered); n > 0 {
 			t.wrapped("", english.Plural(n, "partition can have", "partitions can have")+
