@@ -63,6 +63,9 @@ func confirmCancel(c *cli.Context, ws *workspace) error {
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
+		if c.Duration("lock-timeout") > 0 {
+			return confirm(c, "No move is in progress. Cancel those that start while this command waits for the lock?")
+		}
 		return nil
 	}
 	memory, err := readJournal(c.Context, ws.journal)
