@@ -235,3 +235,20 @@ func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 		}
 	}
 }
+
+func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
+	short := plans.Assignment{Partition: 7, Before: list(1), After: list(1, 2, 3)}
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "orders", Action: plans.Update, Assignments: []plans.Assignment{short}}}}
+	r := Make("ballast test", p, unhealthy(), &config.Desired{})
+	if !r.Drifted || !strings.Contains(r.Durable[0].Detail, "partition 7") {
+		t.Errorf("got %+v", r.Durable)
+	}
+
+	// The same state occurs near the end of a run that raises the replication factor.
+	raise := p.Changes[0]
+	raise.ReplicationFactor = &plans.BeforeAfter{Before: 1, After: 3}
+	r.ExcuseWorkOf(&plans.Plan{Changes: []plans.Change{raise}})
+	if r.Drifted {
+		t.Errorf("the work of a running apply is drift: %+v", r.Durable)
+	}
+}

@@ -50,7 +50,8 @@ func partitionDifferences(c *plans.Change) (items []Item) {
 	var misplaced, misordered []plans.Assignment
 	for _, a := range c.Assignments {
 		switch {
-		case len(a.Before) != len(a.After): // reported as Partitions or ReplicationFactor
+		case len(a.Before) == 0: // reported as Partitions
+		case len(a.Before) != len(a.After) && c.ReplicationFactor != nil: // reported for the whole topic
 		case slices.Equal(a.Before, a.After): // an election is reported as Leader
 		case servesOnlyBalance(c.Topic, &a):
 		case state.SameSet(a.Before, a.After):

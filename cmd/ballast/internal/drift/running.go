@@ -16,6 +16,9 @@ func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 	}
 	for _, item := range work.Durable {
 		planned[item.changeKey()] = true
+		if item.Kind == ReplicationFactor { // once most partitions have it, the rest are reported as Placement
+			planned[Item{Kind: Placement, Topic: item.Topic}.changeKey()] = true
+		}
 	}
 	durable := []Item{}
 	for _, item := range r.Durable {
