@@ -82,7 +82,7 @@ func warnBrokersWithoutLeaders(c *cluster, topics []*topic, p *plans.Plan, r *re
 	for _, at := range alive {
 		b := &c.brokers[at]
 		load := p.Brokers[at].After
-		shouldLead := !b.drains && !b.noLeaders
+		shouldLead := !b.drains && !b.closed && b.acceptsLeaders()
 		if shouldLead && load.Leaders == 0 && load.Replicas >= share {
 			idle = append(idle, b.ID)
 		}

@@ -16,7 +16,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	online := func(id state.BrokerID) bool { return topo.broker(id).Alive && !slices.Contains(p.Offline, id) }
 	canLead := func(id state.BrokerID) bool {
 		inSyncAfterMove := slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) || !slices.Contains(p.Replicas, id)
-		return online(id) && !topo.broker(id).noLeaders && inSyncAfterMove
+		return online(id) && topo.broker(id).acceptsLeaders() && inSyncAfterMove
 	}
 	first := topo.broker(topo.firstAlive(list))
 	onFailedDisk := first.Alive && !online(first.ID) && !slices.Equal(list, p.Target())

@@ -20,7 +20,7 @@ func placementBrokers(c *cluster, topics []*topic) []placement.Broker {
 			Rack:         b.rackIndex,
 			Alive:        b.Alive,
 			Drains:       b.drains || b.closed,
-			NoLeaders:    b.noLeaders || b.noNewLeaders,
+			NoLeaders:    !b.acceptsLeaders(),
 			KeepsLeaders: b.noNewLeaders,
 			Weight:       b.weight,
 			Disk:         disks[i],

@@ -11,6 +11,7 @@ import (
 	"ballast/config"
 	"ballast/planner"
 	"ballast/plans"
+	"ballast/state"
 )
 
 func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
@@ -94,5 +95,14 @@ func TestAPartialPlanThatDependsOnNothingSaysOnlyThatItIsOne(t *testing.T) {
 	p := planner.Make(d, cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2))), planner.Options{Targets: []string{"topic.alpha"}})
 	if got := diagnostic(t, p, "partial_plan").Detail; strings.Contains(got, "\n") {
 		t.Errorf("it says more:\n%s", got)
+	}
+}
+
+func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
+	d := loaded(t, "broker \"1\" { leaders = false }\nbroker \"2\" { leaders = false }\n")
+	s := cluster(3, 0, topic("a", slices.Repeat([][]state.BrokerID{on(1, 2, 3)}, 6)...))
+	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
+	if a := change(t, p, "a").Assignments[0]; a.LeaderAfter != 3 || len(p.Diagnostics) > 0 {
+		t.Errorf("broker %d leads, with %v", a.LeaderAfter, codes(p))
 	}
 }

@@ -113,6 +113,9 @@ func (b *broker) declare(d *config.Broker) {
 	}
 }
 
+// acceptsLeaders reports whether no block, in or outside of the scope, has leaders = false for the broker.
+func (b *broker) acceptsLeaders() bool { return !b.noLeaders && !b.noNewLeaders }
+
 // broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
 func (t *topology) broker(id state.BrokerID) *broker {
 	if i, ok := t.indexOf[id]; ok {
