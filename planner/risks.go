@@ -21,6 +21,7 @@ var riskRules = []func(c *cluster, t *topic, add addRisk){
 	riskUncleanElection,
 	riskMessageSize,
 	riskRedundancy,
+	riskShortPins,
 	riskRackDiversity,
 	riskMayNotComplete,
 	riskNoSource,
@@ -143,6 +144,16 @@ func riskRedundancy(_ *cluster, t *topic, add addRisk) {
 		more = " If a broker is lost, all of its partitions are lost, too."
 	}
 	add("redundancy_lowered", "The replication factor is lowered from %d to %d.%s", rf.Before, rf.After, more)
+}
+
+// riskShortPins warns of pins that remove replicas. riskRedundancy covers a change of the whole topic.
+func riskShortPins(_ *cluster, t *topic, add addRisk) {
+	shrinks := func(a *plans.Assignment) bool {
+		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
+	}
+	if which := countPartitions(t, shrinks); which != "" && t.change.ReplicationFactor == nil {
+		add("redundancy_lowered", "%s will be pinned to fewer replicas than now.", which)
+	}
 }
 
 // countPartitions counts the existing partitions of a change for which a condition holds, for

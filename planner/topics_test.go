@@ -438,3 +438,14 @@ func TestAHugeTopicWithoutADeclaredFactorIsPlanned(t *testing.T) {
 	noErrors(t, p)
 	unchanged(t, p, "t")
 }
+
+func TestAPinThatRemovesReplicasIsChecked(t *testing.T) {
+	s := cluster(3, 0, with(topic("a", on(1, 2, 3), on(2, 3, 1)), "min.insync.replicas", "2"))
+	pinned := want("a", 2, 0, "min.insync.replicas", "2")
+	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2)}
+	if got := riskCodes(change(t, planOf(desired(pinned), s), "a")); got != "redundancy_lowered" {
+		t.Errorf("the risks of two replicas: %q", got)
+	}
+	pinned.Replicas.Pin[0] = on(1)
+	diagnostic(t, planOf(desired(pinned), s), "rf_below_min_isr")
+}

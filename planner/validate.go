@@ -39,6 +39,7 @@ func validate(c *cluster, topics []*topic, refused map[string]string, r *report)
 			checkRefusal(t, refused[t.name])
 			checkMinISR(c, t)
 			checkPins(c, t)
+			checkPinnedMinISR(c, t)
 			checkRacks(c, t)
 		}
 	}
@@ -219,6 +220,25 @@ func checkPins(c *cluster, t *topic) {
 		t.reject("pin_not_eligible", at,
 			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.unusable(t.want, c.broker(b))),
 			"Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class.")
+	}
+}
+
+// checkPinnedMinISR is checkMinISR for pins that remove replicas. Without a declared replication
+// factor, a pin can have any length.
+func checkPinnedMinISR(c *cluster, t *topic) {
+	if !t.planned() || len(t.want.Replicas.Pin) == 0 {
+		return
+	}
+	minISR := c.configs.declaredMinISR(t)
+	for _, p := range t.livePartitions() {
+		pin, isPinned := t.want.Replicas.Pin[p.ID]
+		if isPinned && len(pin) < len(p.Target()) && len(pin) < minISR {
+			t.reject("rf_below_min_isr", t.source("replicas.pin"),
+				fmt.Sprintf("Partition %s would have %s, but min.insync.replicas is %d",
+					partitionName(t.name, p.ID), phrase.Count(len(pin), "replica"), minISR),
+				"Pin it to more brokers, or lower min_insync_replicas.")
+			return
+		}
 	}
 }
 
