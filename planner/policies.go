@@ -37,10 +37,17 @@ func Judge(d *config.Desired, p *plans.Plan, s *state.Snapshot) []config.Diagnos
 	for i := range p.Steps {
 		replayed.apply(&p.Steps[i]) // a problem only means that the step is already done
 	}
+	// Make exempts undeclared topics. A plan from elsewhere gets no exemption, since d may have
+	// nothing but policies.
+	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topic
 	for i := range p.Changes {
-		name := p.Changes[i].Topic
-		topics = append(topics, &topic{name: name, live: c.snapshot.Topic(name), want: d.Topic(name), change: &p.Changes[i]})
+		change := &p.Changes[i]
+		want := d.Topic(change.Topic)
+		isExempt := isOwnPlan && want == nil && change.Action == plans.Update
+		if !isExempt {
+			topics = append(topics, &topic{name: change.Topic, live: s.Topic(change.Topic), want: want, change: change})
+		}
 	}
 	return evaluatePolicies(c, topics, p, replayed.snapshot())
 }

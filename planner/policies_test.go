@@ -223,3 +223,19 @@ policy "of the plan" {
 		t.Errorf("%+v", said)
 	}
 }
+
+func TestASavedPlanPassesThePoliciesThatItWasMadeWith(t *testing.T) {
+	const policy = "policy \"three\" {\n condition = topic.replication_factor >= 3\n error_message = \"too few\"\n}\n"
+	d := loaded(t, policy+"unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }\n")
+	s := cluster(3, 0, topic("undeclared", on(1)))
+	p := planOf(d, s)
+	noErrors(t, p)
+	if got := planner.Judge(d, p, s); len(got) > 0 {
+		t.Errorf("with its own configuration: %+v", got)
+	}
+	other := loaded(t, policy)
+	p.Config.Digest = other.Digest // forged
+	if len(planner.Judge(other, p, s)) == 0 {
+		t.Error("it passes a configuration that does not ask for it")
+	}
+}
