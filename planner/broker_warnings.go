@@ -7,27 +7,36 @@ import (
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/state"
 )
 
 // warnIncompleteDrains warns of draining brokers that will not be empty, and says how to move the
 // topics that stay.
 func warnIncompleteDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	for _, b := range c.config.Brokers {
+		if !b.Drain {
+			continue
+		}
+		usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 		var stay, failed []string
+		var anyUndeclared bool
 		for _, t := range topics {
-			if !b.Drain || t.planned() || t.isDeleted() || !t.live.HasReplicasOn(b.ID) {
+			if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
 				continue
 			}
 			stay = append(stay, t.name)
-			if len(t.errors) > 0 || t.role == roleBroken {
+			switch {
+			case len(t.errors) > 0 || t.role == roleBroken:
 				failed = append(failed, t.name)
+			case t.role == roleUnmanaged || t.role == roleLeavesDead:
+				anyUndeclared = true
 			}
 		}
 		if len(stay) == 0 {
 			continue
 		}
 		detail := fmt.Sprintf("The broker is draining, but this plan does not move these topics away: %s.", phrase.List("%q", stay))
-		if len(stay) > len(failed) {
+		if anyUndeclared {
 			detail += " Declare them, or set unmanaged { replicas = \"drain\" }."
 		}
 		if len(failed) > 0 {

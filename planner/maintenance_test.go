@@ -230,3 +230,12 @@ func TestALowerReplicationFactorRemovesDeadReplicasFirst(t *testing.T) {
 		t.Errorf("unknown ends on %v: the dead replica whose rack is not known is the one too many", after["unknown"])
 	}
 }
+
+func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
+	s := cluster(4, 0, topic("a", on(1, 2), on(2, 4)))
+	s.Brokers[3].Alive = false
+	p := planOf(maintain(drain(desired(), 1), config.Broker{ID: 4, Dead: true}), s)
+	if d := diagnostic(t, p, "drain_incomplete"); !strings.Contains(d.Detail, "Declare them") {
+		t.Error(d.Detail)
+	}
+}
