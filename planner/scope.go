@@ -53,7 +53,8 @@ func Changed(base, head *config.Desired, s *state.Snapshot) []plans.Address {
 	movesOtherTopics := base.Unmanaged.Replicas != head.Unmanaged.Replicas ||
 		!slices.Equal(base.Unmanaged.Exclude, head.Unmanaged.Exclude)
 	for _, b := range head.Brokers {
-		if movesOtherTopics && b.Drain {
+		drains := b.Drain || slices.ContainsFunc(b.LogDirs, func(dir config.LogDir) bool { return dir.Drain })
+		if movesOtherTopics && drains {
 			changed = append(changed, plans.BrokerAddress(b.ID))
 		}
 	}

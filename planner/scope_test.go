@@ -106,3 +106,11 @@ func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
 		t.Errorf("broker %d leads, with %v", a.LeaderAfter, codes(p))
 	}
 }
+
+func TestAChangeOfUnmanagedTouchesTheDrainOfALogDir(t *testing.T) {
+	const base = "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n"
+	got := planner.Changed(loaded(t, base), loaded(t, base+`unmanaged { replicas = "drain" }`), cluster(3, 0))
+	if fmt.Sprint(got) != "[broker.1]" {
+		t.Errorf("got %v", got)
+	}
+}
