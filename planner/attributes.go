@@ -86,15 +86,24 @@ func defaultValues(d *config.Desired) map[string][]string {
 
 // DefaultInEffect reports whether most existing topics that inherit a value from defaults
 // already match their declarations. The value "" stands for an attribute that is not set.
-// drift has the requests of a plan for all topics.
-func DefaultInEffect(d *config.Desired, drift plans.Requests, attribute, value string) bool {
+// drift is a plan for all topics. A topic with errors does not match.
+func DefaultInEffect(d *config.Desired, drift *plans.Plan, attribute, value string) bool {
+	requests := drift.Requests()
+	hasErrors := map[string]bool{}
+	for _, diagnostic := range drift.Diagnostics {
+		if diagnostic.Severity == config.SeverityError {
+			hasErrors[diagnostic.Topic] = true
+		}
+	}
 	var matching, differing int
 	for i := range d.Topics {
 		want := &d.Topics[i]
 		defaults, _ := d.DefaultsOf(want.Name)
 		inherits := want.Lines[attribute] == defaults.Lines[attribute] && attributes(d, want)[attribute] == value
-		switch request := drift[plans.TopicAddress(want.Name)]; {
+		switch request := requests[plans.TopicAddress(want.Name)]; {
 		case !inherits:
+		case hasErrors[want.Name]:
+			differing++
 		case request == nil || request.Topic == nil:
 			matching++
 		case request.Topic.Action == plans.Update:

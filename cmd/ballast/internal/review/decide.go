@@ -143,7 +143,7 @@ func (m *Merge) approved(open []journal.Approval) *plans.Approved {
 	approved.DefaultInEffect = func(attribute, value string) bool {
 		key := setting{attribute: attribute, value: value}
 		if _, ok := inEffect[key]; !ok {
-			inEffect[key] = planner.DefaultInEffect(m.Desired, m.Drift.Requests(), attribute, value)
+			inEffect[key] = planner.DefaultInEffect(m.Desired, m.Drift, attribute, value)
 		}
 		return inEffect[key]
 	}

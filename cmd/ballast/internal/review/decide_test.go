@@ -234,3 +234,11 @@ func TestADefaultIsInEffectIfExistingTopicsHaveIt(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicWithErrorsDoesNotPutADefaultInEffect(t *testing.T) {
+	desired := load(t, "defaults { replication_factor = 1 }\n"+`topic "a" { partitions = 1 }`).Desired
+	drift := &plans.Plan{Diagnostics: []config.Diagnostic{{Severity: config.SeverityError, Code: "rf_below_min_isr", Topic: "a"}}}
+	if (&Merge{Desired: desired, Drift: drift}).approved(nil).DefaultInEffect("replication_factor", "1") {
+		t.Error("the default needs no review")
+	}
+}
