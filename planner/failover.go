@@ -47,9 +47,10 @@ const maxNamedOffline = 5
 func countLosses(c *cluster, s *state.Snapshot, losses []plans.Loss, domainOf func(broker int16) int16) {
 	inSyncByDomain := map[int16]int{}
 	for _, t := range s.Topics {
-		needed := max(1, c.configs.minISR(t.Config))
+		minISR := max(1, c.configs.minISR(t.Config))
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
+			needed := s.RequiredISR(p, minISR)
 			clear(inSyncByDomain)
 			inSync := c.alive(p.ISR)
 			for _, id := range inSync {

@@ -1,7 +1,10 @@
 package planner_test
 
 import (
+	"strings"
 	"testing"
+
+	"ballast/state"
 )
 
 // Broker 1 leads partitions 0 and 1, and broker 2 comes next in both lists.
@@ -29,5 +32,20 @@ func TestAPlanNamesTheWorstBrokerAndRack(t *testing.T) {
 	// Racks a and b have brokers 1, 3 and 2, 4.
 	if l := p.Takeover.RackLoss; l.Rack != "a" || l.Offline != 3 || l.BelowMinISR != 1 {
 		t.Errorf("%+v", l)
+	}
+}
+
+func TestAMinISRAboveTheReplicationFactorIsCapped(t *testing.T) {
+	s := cluster(2, 0, topic("a", on(1, 2)))
+	s.Topics[0].Config[state.MinISRConfig] = state.ConfigValue{Value: "3", Source: state.SourceCluster}
+	for _, capped := range []bool{true, false} {
+		s.MinISRCapped = &capped
+		p := planOf(desired(want("a", 1, 2, "flush.ms", "5")), s)
+		if losesWrites := p.Takeover.BrokerLoss.BelowMinISR > 0; losesWrites != capped {
+			t.Errorf("capped %t: %+v", capped, p.Takeover.BrokerLoss)
+		}
+		if risk := change(t, p, "a").Risks[0].Message; strings.Contains(risk, "if one broker is down") != capped {
+			t.Errorf("capped %t: %s", capped, risk)
+		}
 	}
 }

@@ -75,6 +75,10 @@ func riskMinISR(c *cluster, t *topic, add addRisk) {
 	rf := t.factor()
 	touched := t.change.Changed(state.MinISRConfig) != nil || t.change.ReplicationFactor != nil
 	switch {
+	case after > rf && c.snapshot.MinISRCapped != nil && *c.snapshot.MinISRCapped:
+		add("rf_below_min_isr",
+			"min.insync.replicas is %d, but partitions have %s: if one broker is down, producers with acks=all will fail.",
+			after, phrase.Count(rf, "replica"))
 	case after > rf:
 		add("rf_below_min_isr",
 			"min.insync.replicas is %d, but partitions have %s: producers with acks=all will fail.",
