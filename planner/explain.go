@@ -69,11 +69,25 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	validate(c, topics, o.Refused, r)
 	place(c, topics, r)
 	changes(c, topics)
-	i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == name && t.rules != nil && int(partition) < len(t.after) })
-	if i < 0 {
-		return nil, fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", name, partition)
+	t := &topic{}
+	if i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == name }); i >= 0 {
+		t = topics[i]
 	}
-	return explainPartition(c, topics, topics[i], partition), nil
+	switch {
+	case t.rules != nil && int(partition) < len(t.after):
+		return explainPartition(c, topics, t, partition), nil
+	case len(t.errors) > 0:
+		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
+	case t.isDeleted() && t.live != nil:
+		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
+	case t.role == roleJournal:
+		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only if one of its brokers drains", name)
+	case t.role == roleBroken:
+		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
+	case t.outOfScope:
+		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
+	}
+	return nil, fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", name, partition)
 }
 
 func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *Explanation {
@@ -147,13 +161,13 @@ func rulesOf(c *cluster, t *topic, partition int32) []string {
 	p := &t.rules.Partitions[partition]
 	switch {
 	case t.role == roleUnmanaged && !t.outOfScope:
-		return []string{"the topic is not declared, so it stays as it is"}
+		return []string{"the topic is not declared, so its replicas do not move"}
 	case !t.planned():
-		return []string{"the topic stays as it is"}
+		return []string{"the topic's replicas do not move"}
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case p.Frozen && !p.Movable:
-		return []string{"it stays as it is, because the rack of a broker that is down is unknown or none of its brokers drains"}
+		return []string{"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk"}
 	}
 	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
@@ -218,7 +232,7 @@ func ruleAgainst(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *
 		return "is not in the pin"
 	}
 	if p.Frozen && !p.Movable {
-		return "the partition stays as it is"
+		return "the partition does not move"
 	}
 	if why := c.unusable(t.want, other); why != "" {
 		return "is " + why

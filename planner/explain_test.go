@@ -179,3 +179,14 @@ func TestAnUndeclaredTopicThatDrainsIsExplainedByItsOwnBounds(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainSaysWhyATopicIsNotPlaced(t *testing.T) {
+	d := desired(want("new", 1, 0))
+	d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 100}}
+	for name, reason := range map[string]string{"new": "no replication factor", "old": "deletes", "other": "exists neither"} {
+		_, err := planner.Explain(d, cluster(1, 0, topic("old", on(1))), planner.Options{}, name, 0)
+		if err == nil || !strings.Contains(err.Error(), reason) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
