@@ -252,3 +252,17 @@ func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
 		t.Errorf("the work of a running apply is drift: %+v", r.Durable)
 	}
 }
+
+func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
+	for want, c := range map[string]plans.ConfigChange{
+		`k is "1", declared "2"`:                                {After: new("2"), AfterSource: state.SourceTopic},
+		`k is "1" only by inheritance, declared as an override`: {After: new("1"), AfterSource: state.SourceTopic, Pins: true},
+		`k is set to "1", but not declared`:                     {After: new("1"), AfterSource: state.SourceDefault},
+	} {
+		c.Name = "k"
+		c.Before = new("1")
+		if got := describeConfig(c); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

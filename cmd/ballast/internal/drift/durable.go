@@ -41,6 +41,12 @@ func topicDifferences(c *plans.Change) (items []Item) {
 }
 
 func describeConfig(c plans.ConfigChange) string {
+	switch {
+	case c.Pins:
+		return fmt.Sprintf("%s is %s only by inheritance, declared as an override", c.Name, state.QuoteValue(c.Before))
+	case c.AfterSource != state.SourceTopic:
+		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, state.QuoteValue(c.Before))
+	}
 	return fmt.Sprintf("%s is %s, declared %s", c.Name, state.QuoteValue(c.Before), state.QuoteValue(c.After))
 }
 
