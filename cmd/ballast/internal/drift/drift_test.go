@@ -266,3 +266,12 @@ func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDrainOfALogDirComesFromTheDeclaration(t *testing.T) {
+	p := &plans.Plan{LogDirMoves: []plans.LogDirMove{{Broker: 1, From: "/a", To: "/b", Cause: plans.BrokerAddress(1)}}}
+	r := Make("ballast test", p, unhealthy(), &config.Desired{})
+	r.CompareWithState("earlier.json", p, p)
+	if got := r.Durable[0].Origin; got != FromDeclaration {
+		t.Errorf("got %q", got)
+	}
+}

@@ -28,7 +28,7 @@ type setting struct {
 	name      string // of the config
 	partition int32
 	acl       state.ACL      // of kind ACLMissing: whether it exists
-	broker    state.BrokerID // of a cordon
+	broker    state.BrokerID // of kind Cordon or LogDirMove
 }
 
 // change has the value of a setting before and after a plan.
@@ -127,8 +127,8 @@ func (i *Item) settings() []setting {
 	switch i.Kind {
 	case Missing, Present:
 		return []setting{{kind: Missing, topic: i.Topic}}
-	case Cordon:
-		return []setting{{kind: Cordon, broker: *i.Broker}}
+	case Cordon, LogDirMove:
+		return []setting{{kind: i.Kind, broker: *i.Broker}}
 	case ACLMissing, ACLSurplus:
 		return []setting{{kind: ACLMissing, acl: i.acl}}
 	case Placement, Order:
@@ -151,6 +151,11 @@ func changesOf(p *plans.Plan) map[setting]change {
 	}
 	for _, acl := range revocations {
 		all[setting{kind: ACLMissing, acl: acl}] = turnedOff
+	}
+	for _, move := range p.LogDirMoves {
+		if move.Cause != plans.BalanceAddress {
+			all[setting{kind: LogDirMove, broker: move.Broker}] = turnedOn
+		}
 	}
 	for _, b := range p.Brokers {
 		if b.Cordons != nil {
