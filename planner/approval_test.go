@@ -377,3 +377,12 @@ func TestAllowRemoteNeedsItsOwnApproval(t *testing.T) {
 		t.Error("allow_remote was added after the review, and passes")
 	}
 }
+
+func TestAForgedPlanWithoutBrokersIsUndeclared(t *testing.T) {
+	d := desired(want("a", 1, 1))
+	p := planOf(d, cluster(1, 0))
+	p.Bound.Brokers = nil
+	if got := planner.Undeclared(d, p); !strings.Contains(got, "uses broker 1") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -119,14 +119,18 @@ func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
 	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}
+	for _, id := range added {
+		if b := c.broker(id); !b.registered || b.drains || !c.allows(t.want, b) {
+			return fmt.Sprintf("uses broker %d for", id)
+		}
+	}
 	inRackBefore := c.countRacks(c.indexes(a.Before))
 	inRackAfter := c.countRacks(c.indexes(a.After))
 	for _, id := range added {
 		b := c.broker(id)
-		isAllowed := b.registered && !b.drains && c.allows(t.want, b)
 		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
 		rackLimit := max(mostInRack(t.want, b.Rack), int(inRackBefore[b.rackIndex]))
-		if !isAllowed || int(inRackAfter[b.rackIndex]) > rackLimit {
+		if int(inRackAfter[b.rackIndex]) > rackLimit {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
