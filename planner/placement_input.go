@@ -84,8 +84,8 @@ func newTopicInput(c *cluster, t *topic, balance *placement.Balance) *topicInput
 	}
 	if in.rules.Spread == placement.SpreadPerRack {
 		in.rules.PerRack = make([]int16, len(c.racks))
-		for rack, n := range in.want.Replicas.PerRack {
-			in.rules.PerRack[c.rackIndex(rack)] = int16(n)
+		for i, rack := range c.racks {
+			in.rules.PerRack[i] = int16(in.want.Replicas.PerRack[rack])
 		}
 	}
 	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {

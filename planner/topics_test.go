@@ -449,3 +449,13 @@ func TestAPinThatRemovesReplicasIsChecked(t *testing.T) {
 	pinned.Replicas.Pin[0] = on(1)
 	diagnostic(t, planOf(desired(pinned), s), "rf_below_min_isr")
 }
+
+func TestPerRackWithAnEmptyNameDoesNotPanic(t *testing.T) {
+	for _, replicas := range []int{0, 1} {
+		a := want("a", 1, 1+replicas)
+		a.Replicas.PerRack = map[string]int{"": replicas, "a": 1}
+		if p := planOf(drain(desired(a), 3), cluster(3, 3)); p.Errored != (replicas > 0) {
+			t.Errorf("%d replicas without a rack: %v", replicas, codes(p))
+		}
+	}
+}
