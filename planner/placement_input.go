@@ -103,7 +103,9 @@ func (in *topicInput) partition(id int) placement.Partition {
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
-		if awaitsBroker || in.topic.awaitsRack {
+		// Only a plan that has the topic in scope can change its number of replicas.
+		awaitsScope := pinned && in.rules.Passive && len(pin) != len(live[id].Target())
+		if awaitsBroker || awaitsScope || in.topic.awaitsRack {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
 			return p

@@ -114,3 +114,11 @@ func TestAChangeOfUnmanagedTouchesTheDrainOfALogDir(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestADrainDoesNotRemoveReplicasForAPinOutsideOfItsScope(t *testing.T) {
+	a := want("a", 1, 1)
+	a.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
+	p := planner.Make(drain(desired(a), 1), cluster(4, 0, topic("a", on(1, 2, 3))), planner.Options{Scope: plans.Only("broker.1")})
+	unchanged(t, p, "a")
+	diagnostic(t, p, "drain_incomplete")
+}
