@@ -19,7 +19,6 @@ func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 func drifted() *plans.Plan {
 	return &plans.Plan{
 		Cluster: plans.Cluster{ID: "abc", Name: "lab", TakenAt: "2026-01-02T00:00:00Z"},
-		Summary: plans.Summary{TopicsUnmanaged: 3},
 		Changes: []plans.Change{
 			{Topic: "gone", Action: plans.Create, Assignments: []plans.Assignment{{After: list(1)}}},
 			{Topic: "old", Action: plans.Delete},
@@ -72,7 +71,7 @@ func TestReport(t *testing.T) {
 	if diff := cmp.Diff([]Kind{DeadBroker, Offline, UnderMinISR, UnderReplicated, InFlight, Leader}, kinds(r.Transient)); diff != "" {
 		t.Error(diff)
 	}
-	if !r.Drifted || r.Unmanaged != 3 {
+	if !r.Drifted || r.Unmanaged != 1 { // "orders" is undeclared, although the plan changes it
 		t.Errorf("drifted %v, unmanaged %d", r.Drifted, r.Unmanaged)
 	}
 	if want := []Broker{{ID: 1, Rack: "r1", Alive: true, Replicas: 4, Leaders: 3, Bytes: 10}, {ID: 2, Replicas: 4, Bytes: 10}}; !cmp.Equal(want, r.Brokers) {

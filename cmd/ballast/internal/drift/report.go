@@ -107,7 +107,6 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		Durable:   []Item{},
 		Transient: []Item{},
 		Leftovers: []Item{},
-		Unmanaged: p.Summary.TopicsUnmanaged,
 		Brokers:   []Broker{},
 	}
 	r.Durable = append(r.Durable, removedBy(p)...)
@@ -123,6 +122,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Transient = append(r.Transient, healthProblems(s)...)
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
+		r.Unmanaged = countUndeclared(s, d)
 		r.Brokers = loads(s, d)
 		r.addLogDirs(p, s, d)
 	}

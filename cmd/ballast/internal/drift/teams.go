@@ -32,3 +32,13 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 }
+
+// countUndeclared counts the topics without a block, including those that are expected.
+func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {
+	for _, t := range s.Topics {
+		if !d.Mentions(t.Name) {
+			n++
+		}
+	}
+	return n
+}
