@@ -68,7 +68,7 @@ func (n nameList) checkRack(c *cluster, t *topic, rack string, r *report) {
 		t.awaitsRack = true
 		r.warn("rack_down", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
-			listRacks(c.topology, rack)+" Brokers with an unknown rack are down, so the topic's replicas stay where they are. "+
+			listRacks(c.topology, rack)+" Brokers with an unknown rack are down, so the topic's replicas do not move. "+
 				"To move them, declare these racks in broker blocks.")
 	default:
 		t.reject("no_such_rack", n.source,

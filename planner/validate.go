@@ -162,7 +162,7 @@ func checkConfigsReadable(c *cluster, t *topic, r *report) {
 			summary += ": " + why
 		}
 		if len(keys) == 0 {
-			r.warn("config_unreadable", t.name, t.want.Source, summary, "It can have undeclared configs, which stay as they are.")
+			r.warn("config_unreadable", t.name, t.want.Source, summary, "It can have undeclared configs, which the plan does not change.")
 		} else {
 			t.reject("config_unreadable", t.source("config."+keys[0]),
 				summary,

@@ -20,6 +20,9 @@ func imbalance(p *plans.Plan) []Item {
 	if request == nil {
 		return nil
 	}
-	detail := "the load is uneven; `ballast apply -target balance` would copy " + phrase.Bytes(request.Bytes)
-	return []Item{{Kind: Unbalanced, Detail: detail}}
+	work := "copy " + phrase.Bytes(request.Bytes)
+	if request.Copies == 0 && request.Bytes == 0 {
+		work = "move leaders"
+	}
+	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would " + work}}
 }
