@@ -16,7 +16,8 @@ func (b *broker) isDown() bool { return !b.Alive && !b.drains }
 // broker that is down, and the topic needs no new replicas until it is back.
 func canAwaitRack(topo *topology, t *topic) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == usualFactor(t.live)
-	return keepsCounts && slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.isDown() && b.Rack == "" })
+	needsRebuild := slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.dead && t.live.HasReplicasOn(b.ID) })
+	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.isDown() && b.Rack == "" })
 }
 
 // pinWaits reports whether a partition is on the brokers of its pin, and one of them is down.

@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// maxViolations is how many violations of its own safety check a plan shows.
+// maxViolations is how many violations of the safety check a plan shows.
 const maxViolations = 5
 
 // violation is a failure of that check.
