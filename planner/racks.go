@@ -66,14 +66,20 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 		return nil
 	}
 	var racks int16
-	for _, brokers := range topo.countRacks(eligible) {
+	eligibleIn := topo.countRacks(eligible)
+	for _, brokers := range eligibleIn {
 		racks += min(brokers, 1)
+	}
+	// A rack that is down must not raise the limit of the others, or its restart would start moves.
+	mostRacks := racks
+	if len(p.Replicas) == int(p.RF) {
+		mostRacks += int16(len(topo.where(func(b *broker) bool { return b.isDown() && eligibleIn[b.rackIndex] == 0 })))
 	}
 	var bounds []placement.Bound
 	for _, replicas := range evenestSpread(topo, p, eligible) {
 		bounds = append(bounds, placement.Bound{
 			Lo: min(replicas, p.RF/racks),
-			Hi: max(replicas, (p.RF+racks-1)/racks), // rounded up
+			Hi: max(replicas, (p.RF+mostRacks-1)/mostRacks), // rounded up
 		})
 	}
 	return bounds
