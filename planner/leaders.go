@@ -30,7 +30,11 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	if i <= 0 {
 		return list
 	}
-	return append([]state.BrokerID{list[i]}, state.Without(list, list[i:i+1])...)
+	// Kafka fails over in the order of the list, so brokers with leaders = false go last.
+	leader := list[i : i+1]
+	followers := state.Without(list, leader)
+	last := slices.DeleteFunc(slices.Clone(followers), func(id state.BrokerID) bool { return topo.broker(id).acceptsLeaders() })
+	return slices.Concat(leader, state.Without(followers, last), last)
 }
 
 // needsElection reports whether a partition that keeps its list needs a preferred leader election.

@@ -239,3 +239,11 @@ func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
 		t.Error(d.Detail)
 	}
 }
+
+// Kafka elects the next replica of the list if the leader fails.
+func TestABrokerWithoutLeadersIsTheLastToTakeOver(t *testing.T) {
+	p := planOf(maintain(desired(), config.Broker{ID: 1, NoLeaders: true}), cluster(3, 0, topic("a", on(1, 2, 3))))
+	if got := change(t, p, "a").Assignments[0].After; !slices.Equal(got, on(2, 3, 1)) {
+		t.Errorf("got %v", got)
+	}
+}
