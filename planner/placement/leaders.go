@@ -1,5 +1,7 @@
 package placement
 
+import "slices"
+
 // chooseLeaders chooses each partition's preferred leader among its replicas. That copies nothing.
 //
 // Only replicas with the best leader rank can lead. If the present leader is one of them, it
@@ -100,8 +102,19 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 
 // canKeepLeading reports whether a present leader can stay, if the best replica has bestRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
+	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToNoLeaders(p) {
+		return false
+	}
 	rank := l.rankFor(p, b)
 	return rank <= bestRank || (p.topic.Passive && rank != noLeadersRank)
+}
+
+// failsOverToNoLeaders reports whether a broker that must give up its leaders stands in for a
+// preferred leader that is down. Only a live preferred leader can be elected in its place.
+func (l *leaderChooser) failsOverToNoLeaders(p *partition) bool {
+	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
+	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
+	return mustNotLead(p.Leader) || mustNotLead(l.firstAlive(staying, none))
 }
 
 // costToLead returns what it costs that b leads a partition. Reordering the list costs more
