@@ -65,6 +65,13 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 	if len(eligible) == 0 || len(topo.rackless(eligible)) > 0 {
 		return nil
 	}
+	if mustKeepRacks(topo, p, eligible) {
+		var exact []placement.Bound
+		for _, replicas := range evenestSpread(topo, p, eligible) {
+			exact = append(exact, placement.Bound{Lo: replicas, Hi: replicas})
+		}
+		return exact
+	}
 	var racks int16
 	eligibleIn := topo.countRacks(eligible)
 	for _, brokers := range eligibleIn {
@@ -83,6 +90,14 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 		})
 	}
 	return bounds
+}
+
+// mustKeepRacks reports whether a partition needs no other replicas, and has one in an unknown rack.
+// A move to another rack could then put two replicas into the same one.
+func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
+	mustLeave := func(at int16) bool { return !topo.brokers[at].isDown() && !slices.Contains(eligible, at) }
+	isComplete := len(p.Replicas) == int(p.RF) && len(p.Lost) == 0 && !slices.ContainsFunc(p.Replicas, mustLeave)
+	return isComplete && len(topo.rackless(p.Replicas)) > 0
 }
 
 // evenestSpread returns a partition's replicas by rack if all stay that can, new ones go
