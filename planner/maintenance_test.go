@@ -47,7 +47,8 @@ func inSync(s *state.Snapshot) *state.Snapshot {
 // with broker 0 only if no other replica can lead it.
 func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, healthy := drawCluster(t), rapid.Bool().Draw(t, "healthy")
+		s := withOnlyReplicasOnDisks(drawCluster(t))
+		healthy := rapid.Bool().Draw(t, "healthy")
 		if healthy {
 			s = inSync(s)
 		}
