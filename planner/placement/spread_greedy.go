@@ -26,7 +26,10 @@ func (s *spreader) moveGreedily() (moved bool) {
 		s.move(best.slot, best.to)
 		moved = true
 		for g := range moves {
-			if s.affects(from, g) || s.affects(best.to, g) {
+			// The rules can now forbid the move of another replica of the same partition.
+			slot := moves[g].slot
+			isForbidden := slot != none && !s.canGive(g, s.brokerOf[slot], slot)
+			if s.affects(from, g) || s.affects(best.to, g) || isForbidden {
 				moves[g].stale = true
 			}
 		}
