@@ -104,9 +104,17 @@ func (f *failover) addOpen(i int32) {
 	}
 }
 
-// candidates returns the followers that can take a partition over.
+// candidates returns the followers that should take a partition over: of those that are online,
+// the ones with the best leader rank.
 func (f *failover) candidates(p *partition) []int16 {
-	return slices.DeleteFunc(slices.Clone(p.brokers), func(b int16) bool { return b == p.leader || !f.Brokers[b].Alive })
+	online := slices.DeleteFunc(slices.Clone(p.brokers), func(b int16) bool {
+		return b == p.leader || !f.Brokers[b].Alive || has(p.Offline, b)
+	})
+	bestRank := int16(anyRank)
+	for _, b := range online {
+		bestRank = min(bestRank, f.leaderRank(p.topic, b))
+	}
+	return slices.DeleteFunc(online, func(b int16) bool { return f.leaderRank(p.topic, b) > bestRank })
 }
 
 // updateCosts sets what a broker's last leader and one more cost.

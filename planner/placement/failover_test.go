@@ -1,6 +1,9 @@
 package placement
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // mostLeaders returns the most partitions that a broker leads once any one other
 // broker has failed.
@@ -69,6 +72,31 @@ func TestAnyBrokersLeadersSpreadOverAllOthers(t *testing.T) {
 			t.Errorf("%s: one leads %d after a failure, want at most %d", c.name, got, c.most)
 		} else {
 			t.Logf("%s: %d", c.name, got)
+		}
+	}
+}
+
+// A broker that should not lead has the fewest leaders, so counts alone would choose it.
+func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
+	const unsuitable = 2
+	for name, change := range map[string]func(*Problem){
+		"leaders = false": func(p *Problem) { p.Brokers[unsuitable].NoLeaders = true },
+		"not preferred": func(p *Problem) {
+			p.Topics[0].LeaderRank = []int16{0, 0, 1}
+			p.Topics[0].LeaderRanks = 1
+		},
+		"failed disk": func(p *Problem) {
+			failed := []int16{unsuitable}
+			for i := range p.Topics[0].Partitions {
+				p.Topics[0].Partitions[i] = Partition{RF: 3, Replicas: []int16{0, unsuitable}, OutOfISR: failed, Offline: failed}
+			}
+		},
+	} {
+		p := created(3, 0, 1, 6)
+		change(p)
+		lists := Solve(p).Topics[0].Replicas
+		if slices.ContainsFunc(lists, func(list []int16) bool { return list[2] != unsuitable }) {
+			t.Errorf("%s: broker %d is not last in %v", name, unsuitable, lists)
 		}
 	}
 }
