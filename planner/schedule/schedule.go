@@ -227,7 +227,8 @@ func (w *Window) estimateSeconds(m *Move) float64 {
 	}
 	for _, b := range m.To {
 		received := w.in[b].bytes + m.size()
-		seconds = max(seconds, float64(received)/deliveredRate(w.Rate))
+		throttle := RateOf(w.share(b), w.Rate)
+		seconds = max(seconds, float64(received)/deliveredRate(throttle))
 	}
 	return seconds
 }

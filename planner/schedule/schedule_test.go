@@ -147,3 +147,15 @@ func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
 		t.Errorf("%.0f s, the busiest broker needs %.0f", p.Seconds, least)
 	}
 }
+
+// At the full rate, the copy takes 25 s. At a quarter of it, 100 s.
+func TestADeadlineCountsTheReceiversShareOfTheThrottle(t *testing.T) {
+	for seconds, want := range map[float64]int{99: 0, 101: 1} {
+		w := NewWindow(limits, []int64{-1, -1})
+		w.Shares = []float64{1, 0.25}
+		w.Seconds = seconds
+		if got := len(w.Start([]*Move{copyOf(gb, 0, 1)})); got != want {
+			t.Errorf("with %g s left, %d moves start, want %d", seconds, got, want)
+		}
+	}
+}
