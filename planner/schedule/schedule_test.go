@@ -159,3 +159,15 @@ func TestADeadlineCountsTheReceiversShareOfTheThrottle(t *testing.T) {
 		}
 	}
 }
+
+// Two brokers swap partitions that fit only after many small ones have left the first.
+func TestSmallMovesMakeRoomInALargePlan(t *testing.T) {
+	between := func(from, to int32, bytes int64, n int) []*Move {
+		return slices.Repeat([]*Move{{Bytes: bytes, Source: from, From: []int32{from}, To: []int32{to}}}, n)
+	}
+	moves := slices.Concat(between(0, 1, 20*gb, 10), between(1, 0, 20*gb, 10), between(0, 1, 10*gb/maxExactMoves, maxExactMoves))
+	disk := Broker{Free: 15 * gb, Frees: true}
+	if blocked := Simulate(moves, limits, []Broker{disk, disk}).Blocked; len(blocked) > 0 {
+		t.Errorf("%d moves are blocked", len(blocked))
+	}
+}

@@ -38,6 +38,8 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 			s.advance()
 		case s.leaderChanges > 0:
 			s.Seconds = s.intervalEnd
+		case s.lookahead < waiting:
+			s.lookahead = 2*s.lookahead + 1 // a smaller move further back can fit, and make room
 		default:
 			s.Blocked = slices.Concat(s.queues...)
 			slices.Sort(s.Blocked)
