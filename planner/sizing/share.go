@@ -72,7 +72,7 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 		inRack := min(capacity(brokers, rack, level, p), maxPerRack)
 		rackLevel := lowestLevel(p, func(level int64) bool { return capacity(brokers, rack, level, p) >= inRack })
 		for _, b := range rack {
-			replicas := min(rackLevel*weight(brokers[b]), p)
+			replicas := replicasAt(brokers[b], rackLevel, p)
 			leaders := min(replicas, ceilDiv(p*weight(brokers[b]), totalWeight))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
@@ -82,16 +82,26 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 
 func weight(b Broker) int64 { return int64(max(1, b.Weight)) }
 
-// capacity returns how many replicas fit on the brokers of a rack, if each takes
-// level replicas per unit of weight.
+// levelScale is the level of one replica per unit of weight. Levels need fractions, since a
+// weight can be far larger than the number of partitions.
+const levelScale = 1 << 16
+
+// replicasAt returns a broker's replicas at a level. It rounds to the nearest number, as package
+// placement does (the Sainte-Laguë method).
+func replicasAt(b Broker, level, partitions int64) int64 {
+	return min((level*weight(b)+levelScale/2)/levelScale, partitions)
+}
+
+// capacity returns how many replicas the brokers of a rack hold at a level.
 func capacity(brokers []Broker, rack []int, level, partitions int64) (sum int64) {
 	for _, b := range rack {
-		sum += min(level*weight(brokers[b]), partitions)
+		sum += replicasAt(brokers[b], level, partitions)
 	}
 	return sum
 }
 
-// lowestLevel returns the lowest level that is enough, or the highest.
-func lowestLevel(highest int64, isEnough func(int64) bool) int64 {
-	return int64(sort.Search(int(highest), func(l int) bool { return isEnough(int64(l)) }))
+// lowestLevel returns the lowest level that is enough. If none is, it returns one at which each
+// broker holds all partitions.
+func lowestLevel(partitions int64, isEnough func(level int64) bool) int64 {
+	return int64(sort.Search(int(partitions*levelScale), func(level int) bool { return isEnough(int64(level)) }))
 }

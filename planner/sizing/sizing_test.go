@@ -244,3 +244,16 @@ func TestInvalidInputIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestSharesDependOnlyOnTheRatioOfWeights(t *testing.T) {
+	for _, weights := range [][]int{{1, 1, 2}, {100, 100, 200}, {100, 101, 200}} {
+		list := brokers(3, 0)
+		for i := range list {
+			list[i].Weight = weights[i]
+		}
+		shares, _ := spread(list, asOneRack(list), 12, 1)
+		if shares[0].replicas != 3 || shares[1].replicas != 3 || shares[2].replicas != 6 {
+			t.Errorf("weights %v: %+v, want 3, 3 and 6 replicas", weights, shares)
+		}
+	}
+}
