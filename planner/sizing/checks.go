@@ -79,11 +79,11 @@ func (w workload) disk(b *Broker, s share) *Measure {
 	return &Measure{Value: roundUp(needed), Limit: free + b.Held/dirs}
 }
 
-// smallestLogDir returns the free space of the fullest log dir that is online, and
-// the number of log dirs.
+// smallestLogDir returns the free space of the fullest log dir that accepts replicas, and
+// the number of such log dirs.
 func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
 	for _, d := range list {
-		if d.Offline {
+		if !d.AcceptsReplicas() {
 			continue
 		}
 		if !d.Usable.Known {

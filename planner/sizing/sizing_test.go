@@ -257,3 +257,13 @@ func TestSharesDependOnlyOnTheRatioOfWeights(t *testing.T) {
 		}
 	}
 }
+
+func TestACordonedLogDirHasNoSpaceForTheTopic(t *testing.T) {
+	in := exampleInput(nil)
+	for i := range in.Brokers {
+		in.Brokers[i].LogDirs = []state.LogDir{{Usable: state.KnownSize(200e9)}, {Usable: state.KnownSize(200e9), Cordoned: true}}
+	}
+	if c := mustMake(t, in).of("disk"); c.Verdict != Broken {
+		t.Errorf("12 replicas of 19 GB fit into 200 GB: %+v", c.Dead)
+	}
+}
