@@ -169,3 +169,29 @@ func TestOnePlacementIsShownIfTheOtherFails(t *testing.T) {
 		t.Errorf("Kafka knows no draining: %+v %+v", d.Kafka, d.Ballast)
 	}
 }
+
+// threeBrokers asks for six partitions with one replica on brokers without racks.
+func threeBrokers() Request {
+	return Request{
+		Desired:   &config.Desired{Apply: config.DefaultApply()},
+		Snapshot:  &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}, {ID: 2, Alive: true}}},
+		Topic:     config.Topic{Name: "t", Partitions: 6, ReplicationFactor: 1},
+		Allocator: Striped,
+	}
+}
+
+func TestKafkaSkipsACordonedBroker(t *testing.T) {
+	r := threeBrokers()
+	r.Snapshot.Brokers[0].Cordoned = true
+	if got := Make(r).Brokers[0].Kafka.Replicas; got != 0 {
+		t.Errorf("it gets %d replicas", got)
+	}
+}
+
+func TestKafkaDoesNotKnowTheDeclaredRackOfALiveBroker(t *testing.T) {
+	r := threeBrokers()
+	r.Desired.Brokers = []config.Broker{{ID: 0, Rack: "a", Weight: 1}, {ID: 1, Rack: "b", Weight: 1}, {ID: 2, Rack: "b", Weight: 1}}
+	if got := Make(r).Brokers[0].Kafka.Replicas; got != 2 {
+		t.Errorf("it gets %d replicas, want 2", got)
+	}
+}

@@ -17,17 +17,17 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 	var random func(draw int) (replicas, error)
 	if r.Allocator == Striped {
 		d.Seed = &r.Seed
-		added, err = striped(d, r.Seed)
-		random = func(draw int) (replicas, error) { return striped(d, r.Seed+int64(draw)) }
+		added, err = striped(r, d, r.Seed)
+		random = func(draw int) (replicas, error) { return striped(r, d, r.Seed+int64(draw)) }
 	} else {
-		d.Start = cmp.Or(r.Start, firstLeader(r, d))
+		d.Start = cmp.Or(r.Start, firstLeader(r))
 		d.Shift = cmp.Or(r.Shift, d.Start)
-		added, err = classic(d, *d.Start, *d.Shift)
+		added, err = classic(r, d, *d.Start, *d.Shift)
 		if existing == nil { // nothing is random about an existing topic
 			random = func(draw int) (replicas, error) {
-				n := len(alive(d))
+				n := len(alive(r))
 				source := rand.New(rand.NewPCG(0, uint64(draw)))
-				return classic(d, source.IntN(n), source.IntN(n))
+				return classic(r, d, source.IntN(n), source.IntN(n))
 			}
 		}
 	}
@@ -58,30 +58,36 @@ func sumUpDraws(brokers []Broker, existing replicas, n int, random func(draw int
 // firstLeader returns the start index for an existing topic: that of the first broker
 // whose id is at least that of partition 0's preferred leader
 // (AdminZkClient.addPartitions). For a new topic, Kafka chooses it at random.
-func firstLeader(r *Request, d *Document) *int {
+func firstLeader(r *Request) *int {
 	at := 0
 	if live := r.live(); live != nil && len(live.Partitions[0].Replicas) > 0 {
-		at = max(0, slices.IndexFunc(alive(d), func(b state.Broker) bool { return b.ID >= live.Partitions[0].Replicas[0] }))
+		at = max(0, slices.IndexFunc(alive(r), func(b state.Broker) bool { return b.ID >= live.Partitions[0].Replicas[0] }))
 	}
 	return &at
 }
 
-// registered returns all brokers for the striped allocator, which counts dead ones as fenced.
-func registered(d *Document) (out []state.Broker) {
-	for _, b := range d.Brokers {
-		out = append(out, state.Broker{ID: b.ID, Rack: b.Rack, Alive: b.Alive})
+// registered returns the brokers as Kafka's controller sees them. It skips cordoned ones (KIP-1066),
+// and dead ones are fenced. A declared rack counts only if a dead broker cannot report its own.
+func registered(r *Request) (out []state.Broker) {
+	for _, b := range r.Snapshot.Brokers {
+		if !b.Alive && b.Rack == "" {
+			b.Rack = r.Desired.DeclaredBroker(b.ID).Rack
+		}
+		if !b.Cordoned {
+			out = append(out, b)
+		}
 	}
 	return out
 }
 
 // alive returns the brokers that the classic allocator uses.
-func alive(d *Document) []state.Broker {
-	return slices.DeleteFunc(registered(d), func(b state.Broker) bool { return !b.Alive })
+func alive(r *Request) []state.Broker {
+	return slices.DeleteFunc(registered(r), func(b state.Broker) bool { return !b.Alive })
 }
 
-func classic(d *Document, start, shift int) (replicas, error) {
+func classic(r *Request, d *Document, start, shift int) (replicas, error) {
 	return kafkaplacer.Classic{
-		Brokers:    alive(d),
+		Brokers:    alive(r),
 		Partitions: d.Partitions - d.Existing,
 		RF:         d.RF,
 		Start:      start,
@@ -90,6 +96,6 @@ func classic(d *Document, start, shift int) (replicas, error) {
 	}.Place()
 }
 
-func striped(d *Document, seed int64) (replicas, error) {
-	return kafkaplacer.Striped{Brokers: registered(d), Partitions: d.Partitions - d.Existing, RF: d.RF, Seed: seed}.Place()
+func striped(r *Request, d *Document, seed int64) (replicas, error) {
+	return kafkaplacer.Striped{Brokers: registered(r), Partitions: d.Partitions - d.Existing, RF: d.RF, Seed: seed}.Place()
 }

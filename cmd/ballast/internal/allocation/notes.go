@@ -67,7 +67,8 @@ func brokerNotes(brokers []Broker, allocator Allocator) (notes []string) {
 			`Declare them: broker "%d" { rack = "…" }`, phrase.List("%d", rackUnknown), rackUnknown[0]))
 	}
 	if draining := ids(func(b Broker) bool { return b.Drain }); len(draining) > 0 {
-		notes = append(notes, fmt.Sprintf("Draining brokers: %s. Kafka uses them, ballast does not.", phrase.List("%d", draining)))
+		notes = append(notes, fmt.Sprintf("Draining brokers: %s. Kafka uses them unless they are cordoned. ballast does not use them.",
+			phrase.List("%d", draining)))
 	}
 	if slices.ContainsFunc(brokers, func(b Broker) bool { return b.Eligible && b.Weight != 1 }) {
 		notes = append(notes, "Brokers have weights. Kafka ignores them, ballast does not.")
