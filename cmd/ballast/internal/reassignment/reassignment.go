@@ -3,6 +3,7 @@
 package reassignment
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -78,15 +79,42 @@ func (d Document) Encode(w io.Writer) error {
 // Decode reads a document and checks it like Kafka.
 func Decode(r io.Reader) (Document, error) {
 	var d Document
-	dec := json.NewDecoder(r)
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return d, err
+	}
+	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&d); err != nil {
 		return d, fmt.Errorf("this is not the JSON of kafka-reassign-partitions: %w", err)
 	}
-	if dec.More() {
+	if _, err := dec.Token(); err != io.EOF {
 		return d, errors.New("there is more text after the document")
 	}
+	if err := checkNumbersPresent(text); err != nil {
+		return d, err
+	}
 	return d, d.check()
+}
+
+// checkNumbersPresent refuses numbers that are missing or null. A Document would have them as
+// partition 0 or broker 0.
+func checkNumbersPresent(text []byte) error {
+	var d struct {
+		Partitions []struct {
+			Partition *int32
+			Replicas  []*state.BrokerID
+		}
+	}
+	if err := json.Unmarshal(text, &d); err != nil {
+		return err
+	}
+	for i, p := range d.Partitions {
+		if p.Partition == nil || slices.Contains(p.Replicas, nil) {
+			return fmt.Errorf(`partitions[%d]: "partition" and each of "replicas" must be a number`, i)
+		}
+	}
+	return nil
 }
 
 func (d Document) check() error {

@@ -39,3 +39,11 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestAMissingNumberIsNotZero(t *testing.T) {
+	for _, partition := range []string{`{"topic":"a","replicas":[1]}`, `{"topic":"a","partition":0,"replicas":[1,null]}`} {
+		if d, err := Decode(strings.NewReader(`{"version":1,"partitions":[` + partition + `]}`)); err == nil {
+			t.Errorf("%s is read as %+v", partition, d.Partitions)
+		}
+	}
+}
