@@ -89,7 +89,9 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	spread := *out.Now
 	for _, a := range assignors {
 		if why := unpredictable(a, g, r.After); why != "" {
-			out.Notes = append(out.Notes, why)
+			if !slices.Contains(out.Notes, why) {
+				out.Notes = append(out.Notes, why)
+			}
 			continue
 		}
 		f := consumer.Predict(a, g, r.After)

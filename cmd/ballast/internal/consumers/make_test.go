@@ -120,3 +120,10 @@ func TestMissingSubscribedTopicsAreReported(t *testing.T) {
 		t.Errorf("%+v", g)
 	}
 }
+
+func TestANoteForAllAssignorsIsShownOnce(t *testing.T) {
+	g := group(func(g *state.Group) { g.Members[0].Pattern = "t.*" })
+	if notes := describeGroup(g, nil, consumer.Assignors...).Notes; len(notes) != 1 {
+		t.Errorf("%q", notes)
+	}
+}
