@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,6 +16,7 @@ import (
 // move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
+	position   int // in the plan
 	topic      *topic
 	assignment *plans.Assignment
 }
@@ -45,11 +47,16 @@ func scheduledMoves(topo *topology, topics []*topic) []*move {
 		for i := range t.assignments() {
 			a := &t.change.Assignments[i]
 			if len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
-				out = append(out, newMove(topo, t, a))
+				m := newMove(topo, t, a)
+				m.position = len(out)
+				out = append(out, m)
 			}
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *move) int { return schedule.Compare(&a.Move, &b.Move) })
+	// A stable sort gives the same order, but is slower for a large plan.
+	slices.SortFunc(out, func(a, b *move) int {
+		return cmp.Or(schedule.Compare(&a.Move, &b.Move), cmp.Compare(a.position, b.position))
+	})
 	return out
 }
 

@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -77,13 +78,28 @@ func code(name string) raw {
 func Visible(w io.Writer) io.Writer { return &visible{w: w} }
 
 type visible struct {
-	w    io.Writer
-	rest []byte // the beginning of a character
+	w      io.Writer
+	rest   []byte // the beginning of a character
+	buffer []byte // reused for each chunk
 }
 
-func (v *visible) Write(p []byte) (int, error) {
-	text := append(v.rest, p...)
-	out := make([]byte, 0, len(text))
+// Write escapes p in chunks, so that a large plan is never copied as a whole.
+func (v *visible) Write(p []byte) (written int, err error) {
+	for chunk := range slices.Chunk(p, 64<<10) {
+		if err := v.writeChunk(chunk); err != nil {
+			return written, err
+		}
+		written += len(chunk)
+	}
+	return written, nil
+}
+
+func (v *visible) writeChunk(p []byte) error {
+	text := p
+	if len(v.rest) > 0 {
+		text = append(v.rest, p...)
+	}
+	out := v.buffer[:0]
 	for utf8.FullRune(text) {
 		if text[0] >= ' ' && text[0] <= '~' { // most of a document, which can have 100 MB
 			out = append(out, text[0])
@@ -100,9 +116,8 @@ func (v *visible) Write(p []byte) (int, error) {
 		}
 		text = text[n:]
 	}
-	v.rest = text
-	if _, err := v.w.Write(out); err != nil {
-		return 0, err
-	}
-	return len(p), nil
+	v.rest = slices.Clone(text)
+	v.buffer = out
+	_, err := v.w.Write(out)
+	return err
 }
