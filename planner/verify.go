@@ -84,8 +84,9 @@ func (s isrSizes) meetsMinISR(partition int) bool {
 func (r *replay) isrSizes(topic string) (sizes isrSizes) {
 	if t := r.topic(topic); t != nil {
 		sizes.minISR = max(1, r.configs.minISR(t.Config))
+		sizes.byPartition = make([]int, len(t.Partitions))
 		for i := range t.Partitions {
-			sizes.byPartition = append(sizes.byPartition, len(r.topology.alive(t.Partitions[i].ISR)))
+			sizes.byPartition[i] = len(r.topology.alive(t.Partitions[i].ISR))
 		}
 	}
 	return sizes

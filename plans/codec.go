@@ -18,14 +18,11 @@ const MaxDocument = 4 << 30
 // Encode writes the plan document: one line of JSON, the same bytes for the
 // same plan, with the checksum over all that it says.
 func Encode(w io.Writer, p *Plan) error {
-	body, err := unsealed(p)
+	checksum, err := writeUnsealed(w, p)
 	if err != nil {
 		return fmt.Errorf("the plan cannot be written: %w", err)
 	}
-	if _, err := w.Write(body); err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(w, "%q}\n", checksum(body))
+	_, err = fmt.Fprintf(w, "%q}\n", checksum)
 	return err
 }
 
@@ -81,28 +78,48 @@ func checkSeal(p *Plan) error {
 	if err := checkChanges(p.Changes); err != nil {
 		return err
 	}
-	body, err := unsealed(p)
+	checksum, err := writeUnsealed(io.Discard, p)
 	if err != nil {
 		return err
 	}
 	followsFromChanges := p.Digest == Digest(p) && reflect.DeepEqual(p.Steps, Order(p))
-	if checksum(body) != p.Checksum || !followsFromChanges {
+	if checksum != p.Checksum || !followsFromChanges {
 		return errors.New("the plan was edited, or made by another version of ballast")
 	}
 	return nil
 }
 
-// unsealed returns the document up to its checksum, which is the last field.
-func unsealed(p *Plan) ([]byte, error) {
+// writeUnsealed writes the document up to the value of its last field, and returns that value:
+// the checksum of what it wrote. It makes no copy of the document, which can have 100 MB.
+func writeUnsealed(w io.Writer, p *Plan) (checksum string, err error) {
+	const emptyEnd = `""}` + "\n"
 	doc := *p
 	doc.Checksum = ""
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
+	hash := sha256.New()
+	enc := json.NewEncoder(&tailDropper{w: io.MultiWriter(w, hash), n: len(emptyEnd)})
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(&doc); err != nil {
-		return nil, err
+		return "", err
 	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte(`""}`+"\n")), nil
+	return "sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
+}
+
+// tailDropper passes on all but the last n bytes of a stream.
+type tailDropper struct {
+	w    io.Writer
+	n    int
+	tail []byte
+}
+
+func (d *tailDropper) Write(p []byte) (int, error) {
+	text := p
+	if len(d.tail) > 0 {
+		text = append(d.tail, p...)
+	}
+	end := max(0, len(text)-d.n)
+	d.tail = slices.Clone(text[end:])
+	_, err := d.w.Write(text[:end])
+	return len(p), err
 }
 
 // Digest returns "sha256:…" over the cluster id and the changes, so that the same decision
@@ -131,11 +148,6 @@ func Digest(p *Plan) string {
 		_ = enc.Encode([]any{c.Grantee, c.Grants, c.Revocations})
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
-}
-
-func checksum(body []byte) string {
-	sum := sha256.Sum256(body)
-	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
 // decisionOf returns a copy of a change without the fields that only inform a reader.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"time"
@@ -171,6 +172,11 @@ func (m *planning) explain(c *cli.Context) error {
 
 // writePlan writes the document of a plan.
 func writePlan(w io.Writer, p *plans.Plan) error {
+	// The encoder's buffer would come on top of the planner's garbage, at the peak of memory.
+	const manyCopies = 100_000
+	if p.Optimality.ReplicaCopies.Planned > manyCopies {
+		debug.FreeOSMemory()
+	}
 	return plans.Encode(render.Visible(w), p)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -20,9 +21,17 @@ type planning struct {
 	plan      *plans.Plan
 	options   planner.Options
 	snapshot  *state.Snapshot // nil if nothing could be read
+	saved     savedSnapshot
 
 	beforeRead    func() error  // runs between connecting to a cluster and reading it; can be nil
 	trafficWindow time.Duration // used if the balance needs traffic and -traffic is not given
+}
+
+// savedSnapshot is the result of reading the file of -snapshot.
+type savedSnapshot struct {
+	snapshot *state.Snapshot
+	warnings []config.Diagnostic
+	err      error
 }
 
 // makePlan loads the configuration, reads a snapshot or the cluster, and plans. It
@@ -37,9 +46,16 @@ func makePlan(c *cli.Context, dir string) *planning {
 	return m
 }
 
-// newPlanning is the first part of makePlan: it loads the configuration.
+// newPlanning is the first part of makePlan: it loads the configuration, and the file of
+// -snapshot at the same time. For thousands of topics, both take about as long.
 func newPlanning(c *cli.Context, dir string) *planning {
-	m := &planning{workspace: workspace{dir: dir, loaded: load(c, dir)}, trafficWindow: defaultTrafficWindow}
+	m := &planning{workspace: workspace{dir: dir}, trafficWindow: defaultTrafficWindow}
+	var reading sync.WaitGroup
+	if file := c.String("snapshot"); file != "" {
+		reading.Go(func() { m.saved.snapshot, m.saved.warnings, m.saved.err = readSnapshot(file) })
+	}
+	m.loaded = load(c, dir)
+	reading.Wait()
 	m.options = planner.Options{
 		Tool:              toolName(),
 		WarnOfUnchanged:   c.Command.Name == "drift",
@@ -89,22 +105,22 @@ func (m *planning) read(c *cli.Context) (*state.Snapshot, error) {
 	if err != nil {
 		return nil, withCode("traffic_invalid", err)
 	}
-	if file := c.String("snapshot"); file != "" {
-		return m.readSaved(file, c.Duration("max-snapshot-age"), traffic)
+	if c.String("snapshot") != "" {
+		return m.readSaved(c.Duration("max-snapshot-age"), traffic)
 	}
 	return m.readLive(c, traffic)
 }
 
-// readSaved reads a snapshot file. A maxAge of 0 allows any age.
-func (m *planning) readSaved(file string, maxAge time.Duration, t *trafficMeter) (*state.Snapshot, error) {
-	snap, warnings, err := readSnapshot(file)
-	if err != nil {
-		return nil, withCode("snapshot_unreadable", err)
+// readSaved checks and returns the snapshot of -snapshot. A maxAge of 0 allows any age.
+func (m *planning) readSaved(maxAge time.Duration, t *trafficMeter) (*state.Snapshot, error) {
+	if m.saved.err != nil {
+		return nil, withCode("snapshot_unreadable", m.saved.err)
 	}
+	snap := m.saved.snapshot
 	if err := checkSnapshotAge(snap, maxAge); err != nil {
 		return nil, err
 	}
-	m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, warnings...)
+	m.options.ConfigDiagnostics = append(m.options.ConfigDiagnostics, m.saved.warnings...)
 	return snap, withCode("traffic_invalid", t.measureSaved(snap))
 }
 

@@ -173,12 +173,12 @@ func (w *Window) fits(m *Move) bool {
 // isSmall reports whether the brokers of a move can finish it within a round, together with
 // their other small copies.
 func (w *Window) isSmall(m *Move) bool {
-	if m.Bytes < 0 {
-		return false
-	}
 	perRound := w.fullRate()
 	if w.PollSeconds > 1 {
 		perRound *= w.PollSeconds
+	}
+	if m.Bytes < 0 || m.Bytes > int64(perRound) {
+		return false
 	}
 	for _, b := range m.To {
 		if w.in[b].smallBytes+m.Bytes > int64(perRound) {

@@ -64,6 +64,9 @@ type simulator struct {
 	lookahead int     // how many moves of each queue are considered, see maxExactMoves
 	minStep   float64 // in seconds, see maxExactMoves
 
+	candidates []*Move // of this round
+	indexes    []int   // of the candidates in moves
+
 	// By broker.
 	brokers       []Broker
 	in, out       []link
@@ -133,10 +136,10 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 // startMoves starts the moves that fit now, and returns their number.
 func (s *simulator) startMoves() int {
 	s.refreshWindow()
-	indexes, candidates := s.nextMoves()
-	chosen := s.window.Start(candidates)
+	s.findCandidates()
+	chosen := s.window.Start(s.candidates)
 	if len(chosen) == 0 {
-		for _, m := range candidates {
+		for _, m := range s.candidates {
 			if b := s.window.brokerWithoutSpace(m); b != None {
 				s.Tight[b] = true
 			}
@@ -145,8 +148,8 @@ func (s *simulator) startMoves() int {
 	}
 	s.Requests++
 	for _, i := range chosen {
-		s.start(candidates[i])
-		s.started[indexes[i]] = true
+		s.start(s.candidates[i])
+		s.started[s.indexes[i]] = true
 	}
 	s.dequeueStarted()
 	return len(chosen)
@@ -169,18 +172,17 @@ func (s *simulator) refreshWindow() {
 // front returns the moves of a queue that are considered.
 func (s *simulator) front(queue []int) []int { return queue[:min(s.lookahead, len(queue))] }
 
-// nextMoves returns the moves at the front of all queues, in their order.
-func (s *simulator) nextMoves() (indexes []int, moves []*Move) {
-	indexes = make([]int, 0, min(len(s.moves), s.lookahead*len(s.queues)))
+// findCandidates collects the moves at the front of all queues, in their order.
+func (s *simulator) findCandidates() {
+	s.indexes = s.indexes[:0]
 	for _, queue := range s.queues {
-		indexes = append(indexes, s.front(queue)...)
+		s.indexes = append(s.indexes, s.front(queue)...)
 	}
-	slices.Sort(indexes)
-	moves = make([]*Move, len(indexes))
-	for i, index := range indexes {
-		moves[i] = s.moves[index]
+	slices.Sort(s.indexes)
+	s.candidates = s.candidates[:0]
+	for _, i := range s.indexes {
+		s.candidates = append(s.candidates, s.moves[i])
 	}
-	return indexes, moves
 }
 
 // dequeueStarted removes started moves from the queues. It shifts only the front of a queue,
