@@ -83,6 +83,16 @@ type visible struct {
 	buffer []byte // reused for each chunk
 }
 
+// printableASCII returns how many bytes at the start of a text are printable ASCII.
+func printableASCII(text []byte) int {
+	for i, b := range text {
+		if b < ' ' || b > '~' {
+			return i
+		}
+	}
+	return len(text)
+}
+
 // Write escapes p in chunks, so that a large plan is never copied as a whole.
 func (v *visible) Write(p []byte) (written int, err error) {
 	for chunk := range slices.Chunk(p, 64<<10) {
@@ -101,9 +111,9 @@ func (v *visible) writeChunk(p []byte) error {
 	}
 	out := v.buffer[:0]
 	for utf8.FullRune(text) {
-		if text[0] >= ' ' && text[0] <= '~' { // most of a document, which can have 100 MB
-			out = append(out, text[0])
-			text = text[1:]
+		if n := printableASCII(text); n > 0 { // most of a document, which can have 100 MB
+			out = append(out, text[:n]...)
+			text = text[n:]
 			continue
 		}
 		r, n := utf8.DecodeRune(text)
