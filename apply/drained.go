@@ -5,15 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"ballast/plans"
 	"ballast/state"
 )
 
 // reportDrained says which drained brokers are safe to stop, by their log dirs.
 func reportDrained(r *run) {
-	var drained []state.BrokerID
+	var drained []plans.Broker
 	for _, b := range r.plan.Brokers {
 		if b.Drains && len(r.plan.Steps) > 0 {
-			drained = append(drained, b.ID)
+			drained = append(drained, b)
 		}
 	}
 	if len(drained) == 0 {
@@ -26,22 +27,25 @@ func reportDrained(r *run) {
 	}
 	voters := mapSlice(quorum, func(v state.Voter) state.BrokerID { return v.ID })
 	deadline := r.Clock.Now().Add(removalTimeout)
-	for _, id := range drained {
+	for _, planned := range drained {
+		id := planned.ID
 		broker := []state.BrokerID{id}
 		if slices.Contains(voters, id) {
 			message := fmt.Sprintf("Broker %d votes in the metadata quorum, with %v. "+
 				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller", id, state.Without(voters, broker))
 			r.emit(Event{Kind: EventWarning, Brokers: broker, Message: message})
 		}
-		r.emit(Event{Kind: EventDrained, Brokers: broker, Message: awaitEmpty(r, id, deadline)})
+		r.emit(Event{Kind: EventDrained, Brokers: broker, Message: awaitEmpty(r, planned, deadline)})
 	}
 }
 
-// awaitEmpty waits until nothing is left on a drained broker, and describes its last state.
-func awaitEmpty(r *run, id state.BrokerID, deadline time.Time) string {
+// awaitEmpty waits until a drained broker has only the replicas that the plan leaves on it,
+// usually none. It describes the last state.
+func awaitEmpty(r *run, planned plans.Broker, deadline time.Time) string {
 	for {
-		message, empty := describeDrained(r, id)
-		if empty || !r.Clock.Now().Before(deadline) {
+		message, empty := describeDrained(r, planned.ID)
+		restStays := planned.After.Replicas > 0 && len(r.view.partitionsOn(planned.ID)) == planned.After.Replicas
+		if empty || restStays || !r.Clock.Now().Before(deadline) {
 			return message
 		}
 		if err := r.sleep(r.poll.every(500*time.Millisecond, 1)); err != nil {
