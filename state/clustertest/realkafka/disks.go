@@ -28,7 +28,8 @@ func mountDisks(t testing.TB, dir string, o Options) {
 			if err := os.MkdirAll(path, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			if out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d", size), "tmpfs", path).CombinedOutput(); err != nil {
+			mount := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d", size), "tmpfs", path)
+			if out, err := mount.CombinedOutput(); err != nil {
 				t.Skipf("NOT TESTED ON A REAL CLUSTER: cannot mount small file systems as log dirs: %v: %s", err, out)
 			}
 			t.Cleanup(func() {

@@ -39,7 +39,8 @@ func TieredStorage(t testing.TB) map[string]string {
 	if err := os.WriteFile(source, []byte(emptyStorage), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", filepath.Join(jars, "*"), source).CombinedOutput(); err != nil {
+	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", filepath.Join(jars, "*"), source)
+	if out, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
 	return map[string]string{
