@@ -38,7 +38,8 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 	read := debugLog(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(3, 3))
-		s.Order(sandbox.Fault{Key: logDirsKey, NoAnswer: true, Times: 1})
+		// This request is sent alone, so no other is lost with its connection.
+		s.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), NoAnswer: true, Times: 1})
 		c := dial(t, options)
 		_, err := c.Snapshot(t.Context())
 		must(t, err)
