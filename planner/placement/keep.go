@@ -123,6 +123,11 @@ func (k *keeper) bestFirst(p *partition) []presentReplica {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b presentReplica) int {
+		if p.topic.mustBeEven && len(p.Replicas) > len(p.brokers) {
+			// Dropped replicas decide which partitions the spread has to copy. If other topics had
+			// a say, these could differ between the review and the apply.
+			return cmp.Compare(a.health, b.health)
+		}
 		return cmp.Or(cmp.Compare(a.health, b.health), cmp.Compare(k.present[a.broker], k.present[b.broker]))
 	})
 	return out
