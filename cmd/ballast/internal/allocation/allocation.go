@@ -109,6 +109,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	desired.Topics = []config.Topic{t}
 	desired.Absent = nil
 	desired.Policies = nil
+	desired.Principals = nil
 	desired.Broken = nil
 	desired.Balance = nil
 	desired.Unmanaged = config.Unmanaged{}

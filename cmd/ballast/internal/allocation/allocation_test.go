@@ -195,3 +195,12 @@ func TestKafkaDoesNotKnowTheDeclaredRackOfALiveBroker(t *testing.T) {
 		t.Errorf("it gets %d replicas, want 2", got)
 	}
 }
+
+func TestErrorsOfACLsDoNotPreventAPlacement(t *testing.T) {
+	r := threeBrokers()
+	r.Desired.Principals = []config.Principal{{Name: "User:app"}}
+	r.Snapshot.Access = &state.Access{Authorizer: true, Unreadable: "not authorized"}
+	if d := Make(r); d.Ballast == nil {
+		t.Errorf("%+v", d.Diagnostics)
+	}
+}
