@@ -15,7 +15,11 @@ func Solve(in *Problem) *Solution {
 	nextLeaders := m.chooseNextLeaders()
 	for i := range m.topics {
 		t := &m.topics[i]
-		out.Topics[i] = TopicSolution{Infeasible: t.infeasible, NoRoom: m.brokersWithoutRoom(t), Replicas: make([][]int16, len(t.partitions))}
+		out.Topics[i] = TopicSolution{
+			Replicas:   make([][]int16, len(t.partitions)),
+			Infeasible: t.infeasible,
+			NoRoom:     m.brokersWithoutRoom(t),
+		}
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
