@@ -54,6 +54,17 @@ func reorderArgs(app *cli.App, args []string) []string {
 	return slices.Concat(ordered, []string{"--"}, arguments)
 }
 
+// requireCommandFirst refuses a line such as `ballast -- plan`. The cli library accepts it, but
+// reorderArgs and givenFlags do not.
+func requireCommandFirst(args []string) cli.BeforeFunc {
+	return func(c *cli.Context) error {
+		if c.NArg() > 0 && c.Args().First() != args[1] {
+			return fail(strconv.Quote(args[1])+" comes before the command", "Usage: ballast COMMAND [flags] [DIR]")
+		}
+		return nil
+	}
+}
+
 func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 	for _, f := range command.Flags {
 		if slices.Contains(f.Names(), name) {

@@ -78,6 +78,7 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	app.Reader = in
 	app.Writer = out
 	app.ErrWriter = errOut
+	app.Before = requireCommandFirst(args)
 	if err := startDebugLog(errOut); err != nil {
 		return printError(app, err)
 	}
