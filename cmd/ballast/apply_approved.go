@@ -27,9 +27,9 @@ import (
 // since the small changes of the same run wait for it.
 const mergeTrafficWindow = 15 * time.Second
 
-// usesApprovals reports whether -approved is set. An empty environment variable is not.
+// usesApprovals reports whether -approved is set.
 func usesApprovals(c *cli.Context) bool {
-	return strings.Join(c.StringSlice("approved"), "") != ""
+	return len(c.StringSlice("approved")) > 0
 }
 
 // planApproved plans what the files of -approved approve and earlier runs have left open.

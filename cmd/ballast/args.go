@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"iter"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -111,8 +112,32 @@ func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 				return fail("-"+name+" is empty", "Nothing was written. Give the flag a value, or leave it out.")
 			}
 		}
+		if err := checkSafeguardVariables(c); err != nil {
+			return err
+		}
 		return action(c)
 	}
+}
+
+// safeguards are the flags without which a command changes more, or checks less.
+var safeguards = []string{
+	"approved", "base", "config", "expect-digest", "max-duration", "max-snapshot-age",
+	"sandbox", "target", "throttle", "without-broker",
+}
+
+// checkSafeguardVariables refuses an empty environment variable of a safeguard, which would
+// count as not set. CI systems set a variable to "" if its source is missing.
+func checkSafeguardVariables(c *cli.Context) error {
+	for _, flag := range safeguards {
+		if findFlag(c.Command, flag) == nil || given(c, flag) {
+			continue
+		}
+		variable := envVarsOf(flag)[0]
+		if value, isSet := os.LookupEnv(variable); isSet && len(splitList(value)) == 0 {
+			return fail(variable+" is empty", "Nothing was written. Give the variable a value, or unset it.")
+		}
+	}
+	return nil
 }
 
 // unknownCommand reports that the command of the first argument does not exist.
