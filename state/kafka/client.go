@@ -137,9 +137,9 @@ func (c *Client) findCluster(ctx context.Context) error {
 // keepVerifiedSeeds drops the bootstrap addresses that could lead to another cluster. franz-go
 // sends requests to all of them in turn, and most responses have no cluster id to check.
 func (c *Client) keepVerifiedSeeds(answered string) error {
-	if !slices.Contains(c.addresses, answered) {
-		c.addresses = slices.Insert(c.addresses, 0, answered)
-	}
+	// kafka-go's groups use the first address that accepts a connection, even if it never answers.
+	others := slices.DeleteFunc(c.addresses, func(address string) bool { return address == answered })
+	c.addresses = append([]string{answered}, others...)
 	unverified := func(address string) bool { return !slices.Contains(c.addresses, address) }
 	if !slices.ContainsFunc(c.opts.Bootstrap, unverified) {
 		return nil

@@ -151,3 +151,13 @@ func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Broker 1 comes first in the metadata and accepts connections.
+func TestALockIsTakenWhileAnotherBrokerDoesNotAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(6, 3))
+		options.Bootstrap = options.Bootstrap[1:2]
+		s.Order(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Brokers: []state.BrokerID{1}, NoRequest: true})
+		take(t, openLog(t, dial(t, options)))
+	})
+}
