@@ -61,6 +61,10 @@ type Unread struct {
 	Reason string `json:"reason"`
 }
 
+// UnreadLock is the Unread.What of the journal's lock. With it, an apply can be running although
+// the report has no Holder.
+const UnreadLock = "lock"
+
 // MoveStatus is a move in flight.
 type MoveStatus struct {
 	state.TopicPartition
@@ -161,7 +165,10 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	rep.Unfinished = recorded.Unfinished()
 	rep.Note = recorded.Note
 	if rep.Unfinished {
-		holder, _ := j.HeldBy(ctx) // a holder that cannot be read is not named
+		holder, err := j.HeldBy(ctx)
+		if err != nil {
+			rep.Unread = append(rep.Unread, Unread{What: UnreadLock, Reason: err.Error()})
+		}
 		rep.Holder = (*Holder)(holder)
 	}
 	if rep.Holder == nil {

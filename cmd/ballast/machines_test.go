@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -117,6 +118,9 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	a.awaitMoves()
 	b := a.another()
 	b.checkContains(b.ballast(exitError, "apply", "-auto-approve"), "Another run holds the lock")
+	undo := a.box.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code})
+	b.checkContains(b.ballast(exitDone, "status"), "may still be running", "Cannot read the journal's lock")
+	undo()
 	bare, said := a.command("apply", plan) // without a configuration the plan knows its journal
 	bare.Args = bare.Args[:len(bare.Args)-1]
 	bare.Dir = t.TempDir()

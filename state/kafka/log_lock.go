@@ -40,7 +40,11 @@ func readClaim(userData []byte) (c claim) {
 	return c
 }
 
-// Holder returns who has the lock, as given to Lock, and whether anybody has it.
+// errHolderUnknown says that the group's coordinator answers, but cannot name the holder now.
+var errHolderUnknown = errors.New("the holder of the lock is unknown for now")
+
+// Holder returns who has the lock, as given to Lock, and whether anybody has it. It returns an
+// error if that is unknown.
 func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	if !l.client.mayHaveGroups(ctx) {
 		return nil, false, nil
@@ -52,16 +56,23 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", explainFailure(ctx, err)))
 	}
 	for _, g := range r.Groups {
-		if isDenied(fromKafkaGo(g.Error)) {
+		err := fromKafkaGo(g.Error)
+		if isDenied(err) {
 			return nil, false, fmt.Errorf("reading the lock of topic %q: needs Read on the group %q", l.opts.Topic, l.opts.Topic)
+		}
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return nil, false, fmt.Errorf("%w: %w", errHolderUnknown, err)
 		}
 		for _, m := range g.Members {
 			if len(m.MemberAssignments.Topics) > 0 {
 				return readClaim(m.MemberMetadata.UserData).Holder, true, nil
 			}
 		}
+		if len(g.Members) > 0 {
+			return nil, false, fmt.Errorf("%w: its group is rebalancing", errHolderUnknown)
+		}
 	}
-	return nil, false, nil // a coordinator that is not ready yet answers when we join
+	return nil, false, nil
 }
 
 // takeLock joins the group, and returns the lock with our member id. It returns a
@@ -69,7 +80,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 // rebalance.
 func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, error) {
 	who, held, err := l.Holder(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, errHolderUnknown) { // joining the group finds it out
 		return nil, "", err
 	}
 	if held {

@@ -161,3 +161,20 @@ func TestALockIsTakenWhileAnotherBrokerDoesNotAnswer(t *testing.T) {
 		take(t, openLog(t, dial(t, options)))
 	})
 }
+
+func TestAnUnknownHolderIsNotAFreeLock(t *testing.T) {
+	s := start(t, nil)
+	l := openLog(t, connect(t, s))
+	take(t, l)
+	rebalancing := func(r kmsg.Response) { r.(*kmsg.DescribeGroupsResponse).Groups[0].Members[0].MemberAssignment = nil }
+	for name, fault := range map[string]sandbox.Fault{
+		"loading":     {Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code},
+		"rebalancing": {Key: kmsg.DescribeGroups.Int16(), Rewrite: rebalancing},
+	} {
+		undo := s.Order(fault)
+		if _, held, err := l.Holder(t.Context()); !held && err == nil {
+			t.Errorf("%s: nobody holds the lock", name)
+		}
+		undo()
+	}
+}

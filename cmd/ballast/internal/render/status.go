@@ -97,7 +97,10 @@ func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(config.SeverityWarning, summary, detail...))
 	}
-	if d.Unfinished && d.Holder == nil {
+	holderIsUnknown := slices.ContainsFunc(d.Unread, func(u apply.Unread) bool { return u.What == apply.UnreadLock })
+	if holderIsUnknown {
+		warn("An apply has not finished, and may still be running")
+	} else if d.Unfinished && d.Holder == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
 		stopped := newNotice(config.SeverityWarning, summary, "To continue: ballast apply -resume", "To cancel its moves: ballast cancel")
 		stopped.Code = codeUnfinished
@@ -261,6 +264,7 @@ var unreadWords = map[string]string{
 	"fenced_brokers": "the fenced brokers",
 	"plan":           "the plan of the unfinished apply",
 	"elr":            "the eligible leader replicas",
+	"lock":           "the journal's lock",
 }
 
 // Unread names a part of a cluster that could not be read.
