@@ -42,7 +42,7 @@ func (r *applyRun) checkPlan() error {
 	if want := r.c.String("expect-digest"); want != "" && want != p.Digest {
 		return fail("This is not the expected plan",
 			"Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s",
-			p.Digest, config.Safe(want), r.suggest(r.c, "plan"))
+			p.Digest, config.Safe(want), r.suggest(r.c, "plan", targetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
 }

@@ -84,8 +84,6 @@ func (r *applyRun) planAgain(file string) string {
 	if r.plan.Review != nil {
 		flags = append(flags, "-base", "BASE_DIR")
 	}
-	for _, target := range r.plan.Targets {
-		flags = append(flags, "-target", target)
-	}
+	flags = append(flags, targetFlags(r.plan.Targets)...)
 	return r.suggest(r.c, "plan", append(flags, "-out", file)...)
 }

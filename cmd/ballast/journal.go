@@ -69,9 +69,11 @@ func (ws *workspace) setJournal(log journal.Log) {
 
 // localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
 func (ws *workspace) localJournalAdvice(c *cli.Context) string {
-	flags := []string{"-local-journal", ws.dir}
-	for _, target := range targets(c) {
-		flags = append(flags, "-target", target)
+	flags := append([]string{"-local-journal", ws.dir}, targetFlags(targets(c))...)
+	for _, limit := range []string{"expect-digest", "throttle", "max-duration"} {
+		if value := c.String(limit); value != "" {
+			flags = append(flags, "-"+limit, value)
+		}
 	}
 	// Confirmation is skipped only if the suggested command does the same as this one.
 	plansTheSame := c.Command.Name == "apply" && pathArgument(c) == ws.dir && !c.Bool("resume") && !usesApprovals(c)

@@ -76,6 +76,10 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	if out := applyWith(exitError, dead); !strings.Contains(out, "ballast apply -local-journal "+dir) || !strings.Contains(out, "locks nobody out") {
 		t.Error(out)
 	}
+	limits := []string{"-throttle", "1MB/s", "-max-duration", "1h0m0s"}
+	if out := applyWith(exitError, dead, limits...); !strings.Contains(out, strings.Join(limits, " ")+" -auto-approve") {
+		t.Error("the advice drops the limits of the run:", out)
+	}
 	applyWith(exitDone, dead, "-local-journal", dir)
 	awaitInSync(1, 2, 5)
 	applyWith(exitDone, dead+"topic \"after\" {\n partitions = 1\n replication_factor = 3\n}")

@@ -60,6 +60,14 @@ func (ws *workspace) inheritedFlags(c *cli.Context, command string) (words []str
 	return words
 }
 
+// targetFlags returns a -target flag for each address.
+func targetFlags(addresses []string) (words []string) {
+	for _, address := range addresses {
+		words = append(words, "-target", address)
+	}
+	return words
+}
+
 // bareCommand matches a command without arguments, at the end of a line or before a backtick.
 var bareCommand = regexp.MustCompile("(?m)ballast (apply|cancel|elect|plan|status)((?: -[a-z]+)*)(`|$)")
 
