@@ -10,15 +10,15 @@ import (
 	"ballast/state"
 )
 
-// warnIncompleteDrains warns of draining brokers that will not be empty, and says how to move the
-// topics that stay.
+// warnIncompleteDrains warns of draining and dead brokers that will not be empty, and says how to
+// move the topics that stay.
 func warnIncompleteDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	for _, b := range c.config.Brokers {
-		if !b.Drain {
+		if !c.broker(b.ID).drains {
 			continue
 		}
 		usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
-		var stay, failed []string
+		var stay, failed, outside []string
 		var anyUndeclared bool
 		for _, t := range topics {
 			if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
@@ -29,18 +29,24 @@ func warnIncompleteDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report)
 			case len(t.errors) > 0 || t.role == roleBroken:
 				failed = append(failed, t.name)
 			case t.role == roleUnmanaged || t.role == roleLeavesDead:
-				anyUndeclared = true
+				anyUndeclared = b.Drain // they leave a dead broker anyway, if they can
+			case t.outOfScope:
+				outside = append(outside, t.name)
 			}
 		}
 		if len(stay) == 0 {
 			continue
 		}
-		detail := fmt.Sprintf("The broker is draining, but this plan does not move these topics away: %s.", phrase.List("%q", stay))
+		detail := fmt.Sprintf("This plan does not move these topics away from it: %s.", phrase.List("%q", stay))
 		if anyUndeclared {
 			detail += " Declare them, or set unmanaged { replicas = \"drain\" }."
 		}
 		if len(failed) > 0 {
 			detail += fmt.Sprintf(" Fix the errors of %s.", phrase.List("%q", failed))
+		}
+		if len(outside) > 0 {
+			detail += fmt.Sprintf(" A plan that also covers %s may move more: add -target %s.",
+				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
 		r.warn("drain_incomplete", "", b.Source, fmt.Sprintf("Broker %d will not be empty", b.ID), detail)
 	}

@@ -115,6 +115,19 @@ func TestAChangeOfUnmanagedTouchesTheDrainOfALogDir(t *testing.T) {
 	}
 }
 
+func TestAPlanWarnsIfAPinOutsideOfItsScopeKeepsADeadReplica(t *testing.T) {
+	a := want("a", 1, 3)
+	a.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 3, 4)}
+	s := cluster(4, 0, topic("a", on(2, 1)))
+	s.Broker(1).Alive = false
+	s.Topic("a").Partitions[0].ISR = on(2)
+	d := maintain(desired(a), config.Broker{ID: 1, Dead: true})
+	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
+	if got := diagnostic(t, p, "drain_incomplete").Detail; !strings.Contains(got, "-target topic.a") {
+		t.Error(got)
+	}
+}
+
 func TestADrainDoesNotRemoveReplicasForAPinOutsideOfItsScope(t *testing.T) {
 	a := want("a", 1, 1)
 	a.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
