@@ -263,6 +263,17 @@ func TestImportIsSplitAndChosenByName(t *testing.T) {
 	}
 }
 
+// removeConflicts removes combinations of overrides that no topic can have, because Kafka refuses them.
+func removeConflicts(overrides map[string]string) {
+	lookup := func(key string) (string, bool) {
+		value, ok := overrides[key]
+		return value, ok
+	}
+	for _, conflict := range state.ConfigConflicts(lookup, false) {
+		delete(overrides, conflict.Key)
+	}
+}
+
 // TestImportChangesNothing: whatever a cluster looks like, what is generated
 // leaves each topic as it is.
 func TestImportChangesNothing(t *testing.T) {
@@ -281,9 +292,7 @@ func TestImportChangesNothing(t *testing.T) {
 			for range rapid.IntRange(0, 4).Draw(t, "overrides") {
 				config[rapid.SampledFrom(keys).Draw(t, "key")] = rapid.SampledFrom(values).Draw(t, "value")
 			}
-			if config["min.compaction.lag.ms"] != "" {
-				delete(config, "max.compaction.lag.ms") // below the other Kafka would not have taken it
-			}
+			removeConflicts(config)
 			var partitions [][]state.BrokerID
 			size := rapid.IntRange(1, 4).Draw(t, "factor")
 			for range rapid.IntRange(1, 3).Draw(t, "partitions") {
