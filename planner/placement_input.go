@@ -114,6 +114,8 @@ func (in *topicInput) partition(id int) placement.Partition {
 		if pinned {
 			pin = withAllowedLeader(topo, &live[id], pin)
 		}
+	} else if pinned {
+		pin = withAllowedLeader(topo, &state.Partition{Leader: state.NoLeader}, pin)
 	}
 	if pinned {
 		p.Pin = topo.indexes(pin)
