@@ -17,8 +17,7 @@ import (
 // maintain declares a broker with leaders = false, or with dead = true.
 func maintain(d *config.Desired, b config.Broker) *config.Desired {
 	b.Weight, b.Source = 1, config.Source{File: "main.hcl", Line: 1}
-	d.Brokers = slices.DeleteFunc(slices.Clone(d.Brokers), func(old config.Broker) bool { return old.ID == b.ID })
-	d.Brokers = append(d.Brokers, b)
+	setBlock(d, b)
 	return d
 }
 

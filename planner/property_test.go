@@ -72,6 +72,12 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 	})
 }
 
+func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		noProofFailed(t, planOf(drawEverything(t)))
+	})
+}
+
 func TestThePlanDoesNotDependOnTheOrderOfTheSnapshot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)

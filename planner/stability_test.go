@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// drawApplied draws any rules, and a healthy cluster on which they have been applied.
-func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
+// drawHealthyCluster draws a cluster whose brokers are all alive and in sync.
+func drawHealthyCluster(t *rapid.T, maxPartitions int) *state.Snapshot {
 	s := cluster(rapid.IntRange(3, 8).Draw(t, "brokers"), 0)
 	racks := rapid.IntRange(0, 4).Draw(t, "racks")
 	for i := range s.Brokers {
@@ -22,13 +22,19 @@ func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
 		}
 	}
 	for _, name := range []string{"t0", "t1", "t2"} {
-		lists := make([][]state.BrokerID, rapid.IntRange(1, 12).Draw(t, "partitions"))
+		lists := make([][]state.BrokerID, rapid.IntRange(1, maxPartitions).Draw(t, "partitions"))
 		rf := rapid.IntRange(1, 3).Draw(t, "rf")
 		for i := range lists {
 			lists[i] = rapid.Permutation(brokerIDs(s)).Draw(t, "replicas")[:rf]
 		}
 		s.Topics = append(s.Topics, topic(name, lists...))
 	}
+	return s
+}
+
+// drawApplied draws any rules, and a healthy cluster on which they have been applied.
+func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
+	s := drawHealthyCluster(t, 12)
 	d := drawDesired(t, s)
 	p := planOf(d, s)
 	for _, problem := range p.Diagnostics {

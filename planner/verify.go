@@ -120,7 +120,49 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
 	}
+	for i := range end.Partitions {
+		p := &end.Partitions[i]
+		if why := brokenLeaderRule(c.topology, t, p); why != "" {
+			return fmt.Sprintf("partition %d ends on %v with leader %d, %s", i, p.Replicas, p.Leader, why)
+		}
+	}
 	return ""
+}
+
+// brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or
+// "". A wrong leader counts only if another replica could lead.
+func brokenLeaderRule(topo *topology, t *topic, end *state.Partition) string {
+	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
+		return "which has leaders = false"
+	}
+	if !t.planned() || !t.rules.LeaderRequired {
+		return ""
+	}
+	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
+		return ""
+	}
+	if !hasPreferredPlace(topo, t.rules, end.Replicas) {
+		return "but has no replica where leaders are required"
+	}
+	isIneligible := func(id state.BrokerID) bool { return !slices.Contains(t.rules.Eligible, topo.indexOf[id]) }
+	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
+	if !hasPreferredPlace(topo, t.rules, end.Replicas[:1]) && hasPreferredPlace(topo, t.rules, candidates) {
+		return "but its preferred leader is not where leaders are required"
+	}
+	return ""
+}
+
+// electable returns the replicas that can lead a partition after the plan. The replay assumes that
+// lagging replicas catch up, but a plan need not count on that.
+func electable(topo *topology, t *topic, end *state.Partition) []state.BrokerID {
+	var lagging []state.BrokerID
+	if live := t.livePartitions(); int(end.ID) < len(live) {
+		p := &live[end.ID]
+		lagging = slices.Concat(p.Offline, state.Without(p.Replicas, slices.Concat(p.ISR, p.Adding)))
+	}
+	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool {
+		return slices.Contains(lagging, id) || !topo.broker(id).acceptsLeaders()
+	})
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can

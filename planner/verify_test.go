@@ -130,3 +130,25 @@ func TestAPlanThatBreaksTheRackRuleIsNotSafe(t *testing.T) {
 		t.Errorf("it passes: %+v", found.list)
 	}
 }
+
+func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
+	for problem, replicas := range map[string][]state.BrokerID{
+		"has leaders = false":                                {0, 1},
+		"has no replica where leaders are required":          {2, 0},
+		"preferred leader is not where leaders are required": {2, 1},
+	} {
+		s := &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}, {ID: 2, Alive: true}}}
+		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
+		d.Brokers = []config.Broker{{ID: 0, NoLeaders: true}}
+		d.Topics[0].Leaders = config.Leaders{Brokers: []state.BrokerID{1}, Required: true}
+		c := newCluster(d, s)
+		topics := selectTopics(d, s)
+		place(c, topics, &report{})
+		topics[0].after[0] = replicas // as if placement had a bug
+		found := &report{}
+		verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
+		if !strings.Contains(fmt.Sprint(found.list), problem) {
+			t.Errorf("%v: got %+v, want %q", replicas, found.list, problem)
+		}
+	}
+}

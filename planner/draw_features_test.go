@@ -1,0 +1,111 @@
+package planner_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"pgregory.net/rapid"
+
+	"ballast/config"
+	"ballast/state"
+)
+
+// The cases in testdata/rapid are sequences of draws, and lose their meaning if a generator draws in
+// another order. So further features are drawn here, on top of drawCluster and drawDesired.
+
+// drawEverything draws a cluster and a configuration that also have log dirs, cordons, dead brokers,
+// brokers without leaders, any pins, required leaders, a balance block and ACLs.
+func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {
+	s := drawCluster(t)
+	if rapid.Bool().Draw(t, "healthy") {
+		s = drawHealthyCluster(t, 3)
+	}
+	d := drawDesired(t, s)
+	if sometimes(t, "disks") {
+		drawDisks(t, s, d)
+	}
+	for i := range s.Brokers {
+		drawMaintenance(t, &s.Brokers[i], d)
+	}
+	for i := range d.Topics {
+		drawPlaces(t, s, &d.Topics[i])
+	}
+	if sometimes(t, "balance") {
+		balanced(d)
+	}
+	if sometimes(t, "ACLs") {
+		drawAccess(t, s, d)
+	}
+	logInput(t, d, s)
+	return d, s
+}
+
+func sometimes(t *rapid.T, label string) bool { return rapid.IntRange(0, 3).Draw(t, label) == 3 }
+
+func drawMaintenance(t *rapid.T, b *state.Broker, d *config.Desired) {
+	block := d.DeclaredBroker(b.ID)
+	block.NoLeaders = sometimes(t, "no leaders")
+	block.Dead = !b.Alive && rapid.Bool().Draw(t, "dead for good")
+	if b.Alive && sometimes(t, "supports cordons") {
+		b.Config = map[string]state.ConfigValue{state.CordonConfig: {}}
+		block.Undrain = !block.Drain && sometimes(t, "undrain")
+		if rapid.Bool().Draw(t, "cordoned") {
+			b.Cordoned = true
+			b.Config[state.CordonConfig] = state.ConfigValue{Value: "*"}
+			for i := range b.LogDirs {
+				b.LogDirs[i].Cordoned = true
+			}
+		}
+	}
+	setBlock(d, block)
+}
+
+// drawPlaces draws rules that name brokers. A pin can name one that does not exist.
+func drawPlaces(t *rapid.T, s *state.Snapshot, topic *config.Topic) {
+	someOf := func(ids []state.BrokerID) []state.BrokerID {
+		return rapid.Permutation(ids).Draw(t, "brokers")[:rapid.IntRange(1, min(3, len(ids))).Draw(t, "how many")]
+	}
+	if sometimes(t, "pin") {
+		topic.Replicas.Pin = map[int32][]state.BrokerID{0: someOf(append(brokerIDs(s), 99))}
+	}
+	if sometimes(t, "leader brokers") {
+		topic.Leaders.Brokers = someOf(brokerIDs(s))
+		topic.Leaders.Required = rapid.Bool().Draw(t, "required")
+	}
+}
+
+// drawAccess declares principals that each need a grant and a revocation.
+func drawAccess(t *rapid.T, s *state.Snapshot, d *config.Desired) {
+	reads := func(principal, topic string) state.ACL {
+		resource := state.Resource{Kind: state.OnTopic, Name: topic}
+		return state.ACL{Principal: principal, Resource: resource, Operation: state.OpRead, Host: state.Wildcard}
+	}
+	s.Access = &state.Access{Authorizer: true}
+	for i := range rapid.IntRange(1, 2).Draw(t, "principals") {
+		name := fmt.Sprintf("User:app%d", i)
+		s.Access.ACLs = append(s.Access.ACLs, reads(name, "t0"))
+		d.Principals = append(d.Principals, config.Principal{Name: name, ACLs: []state.ACL{reads(name, "t1")}})
+	}
+}
+
+// setBlock adds or replaces the block of a broker.
+func setBlock(d *config.Desired, block config.Broker) {
+	d.Brokers = slices.DeleteFunc(slices.Clone(d.Brokers), func(old config.Broker) bool { return old.ID == block.ID })
+	d.Brokers = append(d.Brokers, block)
+	slices.SortFunc(d.Brokers, func(a, b config.Broker) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// logInput shows a failing case, which is hard to see in its draws.
+func logInput(t *rapid.T, d *config.Desired, s *state.Snapshot) {
+	for _, b := range s.Brokers {
+		t.Logf("broker %d: rack %q, alive %t, cordoned %t, %v, %+v", b.ID, b.Rack, b.Alive, b.Cordoned, b.LogDirs, d.DeclaredBroker(b.ID))
+	}
+	for name, p := range s.Partitions {
+		t.Logf("%s: %v +%v -%v, leader %d, ISR %v, offline %v", name, p.Replicas, p.Adding, p.Removing, p.Leader, p.ISR, p.Offline)
+	}
+	for _, want := range d.Topics {
+		t.Logf("topic %s: %d x %d, %+v, %+v", want.Name, want.Partitions, want.ReplicationFactor, want.Replicas, want.Leaders)
+	}
+	t.Logf("absent %v, unmanaged %q, balance %v", d.Absent, d.Unmanaged.Replicas, d.Balance)
+}
