@@ -85,6 +85,17 @@ var brokerWarnings = []struct {
 		detail: "No other broker has an in-sync replica, or this plan does not change the topic: %s. " +
 			"They are unavailable while the broker is down.",
 	}, {
+		code:  "pin_outside_scope",
+		about: func(b *broker) bool { return b.drains || len(b.logDirBlocks) > 0 },
+		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
+			if t.role != rolePassive || t.want.Replicas.Pin[int32(p)] == nil {
+				return false
+			}
+			return slices.Contains(t.after[p], b.ID) && (b.drains || b.evicts(&t.live.Partitions[p]))
+		},
+		summary: "Broker %d keeps %s with a pin outside of the scope",
+		detail:  "This plan cannot follow the pins of %s. To move them, add their topics with -target.",
+	}, {
 		code:  "broker_cordoned",
 		about: func(b *broker) bool { return b.Cordoned && !b.drains && !b.closed },
 		stays: func(_ *cluster, t *topic, p int, b *broker) bool {

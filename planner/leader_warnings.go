@@ -63,6 +63,28 @@ func warnLeaderPlaces(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	}
 }
 
+// warnRequiredLeadersLost warns of partitions outside of the scope that lose their last replica where
+// leaders are required. Keeping one there can take further moves, which only the topic itself can start.
+func warnRequiredLeadersLost(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
+	for _, t := range topics {
+		if t.role != rolePassive || !t.want.Leaders.Required || t.rules.LeaderRank == nil {
+			continue
+		}
+		var names []string
+		for _, a := range t.assignments() {
+			if hasPreferredPlace(c.topology, t.rules, a.Before) && !hasPreferredPlace(c.topology, t.rules, a.After) {
+				names = append(names, partitionName(t.name, a.Partition))
+			}
+		}
+		if len(names) > 0 {
+			r.warn("leaders_no_replica", t.name, t.source("leaders.required"),
+				fmt.Sprintf("Topic %q: %s will have no replica where leaders are required", t.name, phrase.Count(len(names), "partition")),
+				fmt.Sprintf("Leaders must be %s, but this plan moves %s away. To enforce the rule, add -target %s.",
+					preferredPlaces(&t.want.Leaders), phrase.List("%s", names), plans.TopicAddress(t.name)))
+		}
+	}
+}
+
 // warnBrokersWithoutLeaders warns of brokers that could lead their share but lead nothing. That happens to
 // new brokers, and after leaders = false is removed.
 func warnBrokersWithoutLeaders(c *cluster, topics []*topic, p *plans.Plan, r *report) {

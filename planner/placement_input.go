@@ -103,8 +103,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
-		// Only a plan that has the topic in scope can change its number of replicas.
-		awaitsScope := pinned && in.rules.Passive && len(pin) != len(live[id].Target())
+		awaitsScope := pinned && in.rules.Passive && !in.onlyEvacuates(&live[id], pin)
 		if awaitsBroker || awaitsScope || in.topic.awaitsRack {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
@@ -132,6 +131,17 @@ func (in *topicInput) partition(id int) placement.Partition {
 		p.Bounds = in.relaxedRackBounds(&p)
 	}
 	return p
+}
+
+// onlyEvacuates reports whether following a pin does no more than to replace replicas that must leave
+// their brokers. Anything else needs a plan that has the topic in scope, and so validates the pin.
+func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID) bool {
+	before := live.Target()
+	canStay := func(id state.BrokerID) bool { return !in.mustLeave(live, id) }
+	isUnknown := func(id state.BrokerID) bool { return !in.cluster.broker(id).registered }
+	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
+	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)
+	return len(pin) == len(before) && keepsLeader && keepsOthers && !slices.ContainsFunc(state.Without(pin, before), isUnknown)
 }
 
 // declaresRacks reports whether the plan follows a declared rule that moves replicas between racks.
@@ -164,7 +174,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	}
 	blocked := !pinned && slices.ContainsFunc(p.Replicas, in.blocksChanges)
 	if in.rules.Passive {
-		p.Frozen = len(p.Lost) == 0 && !slices.ContainsFunc(p.Replicas, in.mustLeave)
+		p.Frozen = !slices.ContainsFunc(replicas, func(id state.BrokerID) bool { return in.mustLeave(live, id) })
 	} else {
 		p.Frozen = blocked
 	}
@@ -197,10 +207,13 @@ func (in *topicInput) blocksChanges(at int16) bool {
 	return !b.drains && (cordoned || (needsRacks && rackUnknown))
 }
 
-// mustLeave reports whether a passive topic must leave a broker.
-func (in *topicInput) mustLeave(at int16) bool {
-	b := &in.cluster.brokers[at]
-	return b.dead || (b.drains && in.topic.role != roleLeavesDead)
+// mustLeave reports whether a partition of a passive topic must leave a broker.
+func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
+	b := in.cluster.broker(id)
+	if in.topic.role == roleLeavesDead {
+		return b.dead || b.replacesFailed(live)
+	}
+	return b.drains || b.evicts(live)
 }
 
 // staysOn reports whether a replica stays on a broker that is not eligible, because the
@@ -215,7 +228,7 @@ func (in *topicInput) staysOn(b *broker) bool {
 // relaxedRackBounds returns the bounds of the topic's rack rule, widened to include a
 // partition's present replicas. So the spread can only get better, and costs no copy.
 func (in *topicInput) relaxedRackBounds(p *placement.Partition) []placement.Bound {
-	bounds := in.rules.RackBounds(p.RF, in.eligibleIn)[:len(in.cluster.racks)]
+	bounds := in.rules.RackBounds(p.RF, in.eligibleIn) // the last is for brokers without a rack
 	present := in.cluster.countRacks(p.Replicas)
 	for rack := range bounds {
 		bounds[rack].Lo = min(bounds[rack].Lo, present[rack])

@@ -40,7 +40,7 @@ func rackRule(c *cluster, want *config.Topic) (rule placement.Spread, rackless [
 // racks do not matter.
 func rackBounds(topo *topology, t *topic, p *placement.Partition, rf int) []placement.Bound {
 	if p.Bounds != nil || t.rules.Spread == placement.SpreadNone {
-		return p.Bounds
+		return p.Bounds[:min(len(p.Bounds), len(topo.racks))]
 	}
 	return t.rules.RackBounds(int16(rf), t.eligibleIn)[:len(topo.racks)]
 }
@@ -78,9 +78,11 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 		racks += min(brokers, 1)
 	}
 	// A rack that is down must not raise the limit of the others, or its restart would start moves.
+	// The same holds for one whose drain is outside of the scope.
 	mostRacks := racks
 	if len(p.Replicas) == int(p.RF) {
-		mostRacks += int16(len(topo.where(func(b *broker) bool { return b.isDown() && eligibleIn[b.rackIndex] == 0 })))
+		inAbsentRack := func(b *broker) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }
+		mostRacks += int16(len(topo.where(inAbsentRack)))
 	}
 	var bounds []placement.Bound
 	for _, replicas := range evenestSpread(topo, p, eligible) {
@@ -95,19 +97,22 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 // mustKeepRacks reports whether a partition needs no other replicas, and has one in an unknown rack.
 // A move to another rack could then put two replicas into the same one.
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
-	mustLeave := func(at int16) bool { return !topo.brokers[at].isDown() && !slices.Contains(eligible, at) }
-	isComplete := len(p.Replicas) == int(p.RF) && len(p.Lost) == 0 && !slices.ContainsFunc(p.Replicas, mustLeave)
+	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
+	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
 	return isComplete && len(topo.rackless(p.Replicas)) > 0
+}
+
+// canStayOn reports whether a partition can keep its replica on a broker.
+func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int16) bool {
+	isExempt := topo.brokers[at].isDown() || slices.Contains(p.Stays, at)
+	return (isExempt || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
 }
 
 // evenestSpread returns a partition's replicas by rack if all stay that can, new ones go
 // to the racks with the fewest, and surplus ones leave the racks with the most.
 func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
-	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool {
-		b := &topo.brokers[at]
-		return b.drains || (b.Alive && !slices.Contains(eligible, at))
-	})
-	unused := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(staying, at) })
+	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool { return !canStayOn(topo, p, eligible, at) })
+	unused := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(p.Replicas, at) })
 	inRack := topo.countRacks(staying)
 	for n := len(staying); n > int(p.RF); n-- {
 		inRack[slices.Index(inRack, slices.Max(inRack))]--

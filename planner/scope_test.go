@@ -6,35 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"ballast/config"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
 )
-
-func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := drawCluster(t)
-		d := drawDesired(t, s)
-		addresses := slices.DeleteFunc(planner.Changed(desired(), d, s), func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) })
-		p := planner.Make(d, s, planner.Options{Scope: plans.Only(addresses...)})
-		for address := range p.Requests() {
-			if !p.Scope.Has(address) {
-				t.Fatalf("the plan for %v changes %s: %+v", addresses, address, p.Changes)
-			}
-		}
-		for _, diagnostic := range p.Diagnostics {
-			if diagnostic.Code == "internal_proof" || (len(addresses) == 0 && p.Errored) {
-				t.Fatalf("the plan for %v: %v", addresses, codes(p))
-			}
-		}
-		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-			t.Fatalf("the plan for %v cannot be resumed: it %s", addresses, what)
-		}
-	})
-}
 
 func TestWhatAChangeTouches(t *testing.T) {
 	const common = "balance {}\nbroker \"1\" { drain = true }\ntopic \"a\" {}\ntopic \"b\" { partitions = 2 }\n"
@@ -134,4 +110,33 @@ func TestADrainDoesNotRemoveReplicasForAPinOutsideOfItsScope(t *testing.T) {
 	p := planner.Make(drain(desired(a), 1), cluster(4, 0, topic("a", on(1, 2, 3))), planner.Options{Scope: plans.Only("broker.1")})
 	unchanged(t, p, "a")
 	diagnostic(t, p, "drain_incomplete")
+}
+
+func TestADrainFollowsAPinOutsideOfItsScopeOnlyToReplaceItsBroker(t *testing.T) {
+	drainWith := func(pin []state.BrokerID) *plans.Plan {
+		a := want("a", 1, 3)
+		a.Replicas.Pin = map[int32][]state.BrokerID{0: pin}
+		return planner.Make(drain(desired(a), 3), cluster(6, 0, topic("a", on(2, 3, 4))), planner.Options{Scope: plans.Only("broker.3")})
+	}
+	if got := change(t, drainWith(on(2, 6, 4)), "a").Assignments[0].After; !slices.Equal(got, on(2, 6, 4)) {
+		t.Errorf("it moves to %v", got)
+	}
+	for name, pin := range map[string][]state.BrokerID{
+		"another replica moves":   on(2, 5, 6),
+		"another broker leads":    on(4, 6, 2),
+		"a broker does not exist": on(2, 99, 4),
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := drainWith(pin)
+			unchanged(t, p, "a")
+			diagnostic(t, p, "pin_outside_scope")
+		})
+	}
+}
+
+func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
+	a := want("a", 1, 2)
+	a.Leaders = config.Leaders{Brokers: on(1), Required: true}
+	p := planner.Make(drain(desired(a), 1), cluster(3, 0, topic("a", on(1, 2))), planner.Options{Scope: plans.Only("broker.1")})
+	diagnostic(t, p, "leaders_no_replica")
 }

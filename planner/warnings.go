@@ -23,6 +23,7 @@ var warningRules = []func(c *cluster, topics []*topic, p *plans.Plan, r *report)
 	warnLostPartitions,
 	warnLeaderNotPreferred,
 	warnLeaderPlaces,
+	warnRequiredLeadersLost,
 	warnUnread,
 	warnUnknownSizes,
 	warnUnevenBytes,

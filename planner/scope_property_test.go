@@ -1,0 +1,162 @@
+package planner_test
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"ballast/config"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// scoped is the input of a plan with a scope. Its checks judge the plan by this input alone, not by
+// the causes that the plan states.
+type scoped struct {
+	*rapid.T
+	desired  *config.Desired
+	snapshot *state.Snapshot
+	scope    plans.Scope
+}
+
+func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d, s := drawEverything(t)
+		isLeftOut := func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) }
+		addresses := slices.DeleteFunc(planner.Changed(desired(), d, s), isLeftOut)
+		in := scoped{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
+		t.Logf("scope: %v", addresses)
+		p := planner.Make(d, s, planner.Options{Scope: in.scope})
+		noProofFailed(t, p)
+		for _, c := range p.Changes {
+			in.checkChange(c)
+		}
+		for _, m := range p.LogDirMoves {
+			if !in.blockInScope(m.Broker).LogDirs.At(m.From).Drain && !in.balances(m.Topic) {
+				t.Fatalf("nothing in scope causes %+v", m)
+			}
+		}
+		for _, step := range p.Steps {
+			onlyMoves := slices.Contains([]plans.Kind{plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
+			if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) && !onlyMoves {
+				t.Fatalf("a step is outside of the scope: %+v", step)
+			}
+		}
+		for address := range p.Requests() { // also those of ACLs and cordons
+			if !in.scope.Has(address) {
+				t.Fatalf("the plan changes %s: %+v", address, p.Changes)
+			}
+		}
+		if len(addresses) == 0 && (p.Errored || len(p.Steps) > 0) {
+			t.Fatalf("an empty scope gives %s and %v", kinds(p), codes(p))
+		}
+		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
+			t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
+		}
+	})
+}
+
+func (in scoped) checkChange(c plans.Change) {
+	for _, a := range c.Assignments {
+		for _, id := range state.Without(a.After, a.Before) {
+			if in.desired.DeclaredBroker(id).Drain {
+				in.Fatalf("%s: draining broker %d gets a replica: %+v", c.Topic, id, a)
+			}
+		}
+	}
+	if in.scope.Has(plans.TopicAddress(c.Topic)) {
+		return
+	}
+	if c.Action != plans.Update || c.Partitions != nil || c.ReplicationFactor != nil || len(c.Config) > 0 {
+		in.Fatalf("a topic outside of the scope changes: %+v", c)
+	}
+	for _, a := range c.Assignments {
+		live := &in.snapshot.Topic(c.Topic).Partitions[a.Partition]
+		switch {
+		case len(a.After) != len(live.Target()):
+			in.Fatalf("%s gets another number of replicas: %+v", c.Topic, a)
+		case in.balances(c.Topic) && !live.InFlight():
+		case !in.causesRemovals(live, a.After):
+			in.Fatalf("%s loses a replica without a cause: %+v", c.Topic, a)
+		case !in.causesLeader(live, a.After):
+			in.Fatalf("%s gets another leader without a cause: %+v", c.Topic, a)
+		}
+	}
+}
+
+// balances reports whether the balance block is in scope and can move a topic.
+func (in scoped) balances(topic string) bool {
+	isPlaced := in.desired.Topic(topic) != nil || in.desired.Unmanaged.Replicas == config.UnmanagedPlace
+	return in.scope.Has(plans.BalanceAddress) && isPlaced
+}
+
+// causesRemovals reports whether blocks in scope empty all places that a partition leaves. If it moves
+// anyway, it also leaves cordoned brokers, because Kafka refuses new lists that name one.
+func (in scoped) causesRemovals(live *state.Partition, after []state.BrokerID) bool {
+	removed := state.Without(live.Target(), after)
+	isEmptied := func(id state.BrokerID) bool {
+		block := in.blockInScope(id)
+		onFailedDisk := slices.Contains(live.Offline, id) && block.HasDeadPart()
+		return block.Drain || block.Dead || onFailedDisk || block.LogDirs.At(live.LogDirs.On(id)).Drain
+	}
+	movesAnyway := slices.ContainsFunc(removed, isEmptied)
+	for _, id := range removed {
+		b := in.snapshot.Broker(id)
+		leavesCordon := movesAnyway && b != nil && b.Cordoned
+		if !isEmptied(id) && !leavesCordon {
+			return false
+		}
+	}
+	return true
+}
+
+// causesLeader reports whether the scope explains the preferred leader of a partition that changes.
+func (in scoped) causesLeader(live *state.Partition, after []state.BrokerID) bool {
+	before := live.Target()
+	if in.blockInScope(live.Leader).NoLeaders {
+		return true
+	}
+	moves := !state.SameSet(before, after)
+	for _, id := range before { // in the order in which they take over
+		if in.blockInScope(id).NoLeaders {
+			return true
+		}
+		if b := in.snapshot.Broker(id); b != nil && b.Alive && !slices.Contains(live.Offline, id) {
+			return moves && (id != before[0] || id == after[0] || !slices.Contains(after, id))
+		}
+	}
+	return moves
+}
+
+// blockInScope returns the block of a broker, or an empty one if it is outside of the scope.
+func (in scoped) blockInScope(id state.BrokerID) config.Broker {
+	if !in.scope.Has(plans.BrokerAddress(id)) {
+		return config.Broker{ID: id}
+	}
+	return in.desired.DeclaredBroker(id)
+}
+
+// Topics that are as declared do not change for a broker block that still awaits its approval.
+func TestABrokerOutsideOfTheScopeChangesNoTopicInScope(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d, s := drawApplied(t)
+		block := d.DeclaredBroker(rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker"))
+		if block.Drain {
+			return
+		}
+		block.Drain = rapid.Bool().Draw(t, "drain")
+		block.NoLeaders = !block.Drain
+		setBlock(d, block)
+		logInput(t, d, s)
+		scope := plans.Only(slices.DeleteFunc(planner.Changed(desired(), d, s), func(a plans.Address) bool {
+			return a == plans.BrokerAddress(block.ID)
+		})...)
+		p := planner.Make(d, s, planner.Options{Scope: scope})
+		noProofFailed(t, p)
+		if len(p.Changes) > 0 {
+			t.Fatalf("%+v causes %+v", block, p.Changes)
+		}
+	})
+}
