@@ -64,10 +64,10 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 		for _, topic := range after(p, s).Topics {
 			for _, part := range topic.Partitions {
 				was := s.Topic(topic.Name)
-				heir := func(b state.BrokerID) bool {
+				canLead := func(b state.BrokerID) bool {
 					return b != 0 && slices.Contains(part.Replicas, b) && slices.Contains(was.Partitions[part.ID].ISR, b)
 				}
-				if was != nil && int(part.ID) < len(was.Partitions) && part.Leader == 0 && slices.ContainsFunc(part.ISR, heir) {
+				if was != nil && int(part.ID) < len(was.Partitions) && part.Leader == 0 && slices.ContainsFunc(part.ISR, canLead) {
 					t.Fatalf("broker 0 leads %s-%d on %v", topic.Name, part.ID, part.Replicas)
 				}
 			}
