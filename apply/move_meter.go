@@ -27,12 +27,12 @@ type meter struct {
 
 // copyProgress is how far the copies of a move are.
 type copyProgress struct {
-	remaining schedule.Move // the copies that are not in sync yet
-	whole     schedule.Move // all of them
-	arrived   int64         // bytes of all copies
-	onDisk    int64         // the same, by the log dirs alone
-	joined    int           // the most copies that were seen in sync
-	advanced  time.Time     // when bytes last arrived or a replica joined; zero before the start
+	remaining schedule.Move            // the copies that are not in sync yet
+	whole     schedule.Move            // all of them
+	arrived   int64                    // bytes of all copies
+	onDisk    map[state.BrokerID]int64 // bytes of each copy, by the log dirs
+	joined    []state.BrokerID         // receivers that were seen in sync
+	advanced  time.Time                // when bytes last arrived or a replica joined; zero before the start
 
 	backlog       sample // bytes left to copy, taken once per stall_timeout
 	backlogStreak int    // how often in a row the backlog has not shrunk
@@ -75,6 +75,7 @@ func newMeter(r *run, moves []*move) *meter {
 		m.brokers = append(m.brokers, b.ID)
 	}
 	for _, mv := range moves {
+		mv.onDisk = map[state.BrokerID]int64{}
 		if p := r.view.Partition(mv.partition()); p != nil && p.Size.Known {
 			m.sizes[mv.partition()] = p.Size.Bytes
 		}
@@ -200,28 +201,38 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	}
 	c.Live = len(m.view.online(p, mv.sources))
 	c.Urgent = len(m.view.online(p, mv.move.After)) > c.Live
+	previousSize := mv.whole.Bytes
 	mv.whole = c
 	c.To = m.indices(state.Without(mv.receivers, p.ISR))
 	mv.remaining = c
 
-	var arrived, onDisk int64
+	mv.arrived = 0
 	for _, id := range mv.receivers {
 		copied := m.disks.logs[replica{mv.partition(), id}].bytes
-		onDisk += copied
-		if slices.Contains(p.ISR, id) {
-			arrived += max(c.Bytes, 0) + 1 // to join is progress, too
+		inSync := slices.Contains(p.ISR, id)
+		if mv.status == submitted && mv.hasAdvanced(id, copied, inSync, previousSize) {
+			mv.advanced = m.measured
+		}
+		mv.onDisk[id] = copied
+		if inSync {
+			mv.joined = union(mv.joined, id)
+			mv.arrived += max(c.Bytes, 0) + 1 // to join is progress, too
 		} else {
-			arrived += copied
+			mv.arrived += copied
 		}
 	}
-	// A replica joins only once, even if a broker with old metadata shows it out of sync again.
-	joined := len(mv.whole.To) - len(mv.remaining.To)
-	if mv.status == submitted && (onDisk > mv.onDisk || joined > mv.joined) {
-		mv.advanced = m.measured
+}
+
+// hasAdvanced reports whether the copy on a broker is closer to its end than at the last
+// reading, when the partition had previousSize bytes.
+func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool, previousSize int64) bool {
+	hasGrown := copied > c.onDisk[id]
+	if !slices.Contains(c.joined, id) {
+		return hasGrown || inSync
 	}
-	mv.arrived = arrived
-	mv.onDisk = onDisk
-	mv.joined = max(mv.joined, joined)
+	// A finished copy grows with every new record, and old metadata can show it out of sync.
+	// It only counts again if it has really fallen behind.
+	return hasGrown && !inSync && copied < previousSize
 }
 
 const stallGate = "stall"

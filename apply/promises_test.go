@@ -306,6 +306,26 @@ func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	l.mustApply(limited(0, wanted("orders", 1, 3)))
 }
 
+// The replica on broker 3 joins the ISR, and then keeps growing with every record.
+func TestProducersDoNotHideAStall(t *testing.T) {
+	t.Parallel()
+	for _, stale := range [][]state.BrokerID{nil, {2, 4}} {
+		l := newLab(t, stored("orders", 50*mb, list(1)))
+		l.must(l.Traffic("orders", 0, 10_000))
+		l.once(copying, func() {
+			l.must(l.StopBroker(5))
+			for _, id := range stale {
+				l.must(l.CutOff(id, 0))
+			}
+		})
+		d := limited(5*mb, pinned("orders", list(1, 3, 5)))
+		d.Apply.StallTimeout = 25
+		if res := l.stopped(l.plan(d)); res.Elapsed > 90 {
+			t.Errorf("with old metadata on %v, the run ended after %.0f s\n%s", stale, res.Elapsed, l.story())
+		}
+	}
+}
+
 func TestOldMetadataDoesNotHideAStall(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1)))
