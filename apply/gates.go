@@ -12,7 +12,7 @@ import (
 // to wait, and what an operator can do. Each kind of step asks its gates in its method gate.
 // This file has the gates that depend on the health of the cluster.
 
-// noBroker is the broker of a hold that is about none.
+// noBroker marks a hold that concerns no particular broker.
 const noBroker state.BrokerID = -1
 
 // Advice that several gates give.
@@ -98,7 +98,7 @@ func (h *health) targetsGate(brokers []state.BrokerID) *Hold {
 	return nil
 }
 
-// newPartitionsGate keeps a partition from beginning with a replica too few.
+// newPartitionsGate waits until every broker of the new partitions is up.
 func (h *health) newPartitionsGate(partitions []plans.Move) *Hold {
 	return h.targetsGate(slices.Concat(replicaLists(partitions)...))
 }

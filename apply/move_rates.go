@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// rates chooses the rates of throttles, in bytes per second. A broker that is copied from
-// gets the limit. A broker that copies gets its share of it, so that all end together. What
+// rates chooses the rates of throttles, in bytes per second. Senders get the limit.
+// Receivers get a share of it, so that all finish together. The rate at which
 // producers write to the moving partitions is added to both.
 type rates struct {
 	window   *window

@@ -29,7 +29,7 @@ type side struct {
 	brokers []state.BrokerID
 }
 
-// topicsAhead is for how many topics lists are written at once. Brokers have to confirm a
+// topicsAhead is how many topics get their lists in one batch. Brokers have to confirm a
 // list before a copy starts, which takes as long for many topics as for one.
 const topicsAhead = 200
 

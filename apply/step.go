@@ -72,7 +72,7 @@ func newKinds(r *run) []stepKind {
 // kindInfo has the constants of a kind of step.
 type kindInfo struct {
 	kind plans.Kind
-	apis []state.API // that it needs, if not all clusters have them
+	apis []state.API // required APIs that some clusters lack
 
 	noun        string    // before a task's subject: "creation of"
 	started     string    // if tasks take long: "Moving"

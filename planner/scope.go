@@ -70,7 +70,7 @@ func sameJSON(a, b any) bool {
 	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
 }
 
-// sharesDiffer reports whether a broker block is new, or a broker gets another share of the
+// sharesDiffer reports whether a broker block is new, or a broker gets a different share of the
 // load.
 func sharesDiffer(base, head []config.Broker) bool {
 	blocks := map[state.BrokerID]config.Broker{}

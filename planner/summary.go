@@ -38,8 +38,8 @@ func optimality(c *cluster, changes []plans.Change, s *plans.Summary, solution *
 		}
 	}
 	return plans.Optimality{
-		ReplicaCopies: plans.Against{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, solution.CopiesBound)},
-		LeaderMoves:   plans.Against{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, leaders)},
+		ReplicaCopies: plans.BoundedCount{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, solution.CopiesBound)},
+		LeaderMoves:   plans.BoundedCount{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, leaders)},
 	}
 }
 

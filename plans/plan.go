@@ -85,12 +85,12 @@ type Summary struct {
 
 // Optimality compares the work of the plan with the least that any plan needs.
 type Optimality struct {
-	ReplicaCopies Against `json:"replica_copies"`
-	LeaderMoves   Against `json:"leader_moves"`
+	ReplicaCopies BoundedCount `json:"replica_copies"`
+	LeaderMoves   BoundedCount `json:"leader_moves"`
 }
 
-// Against is a planned number and a lower bound of it.
-type Against struct {
+// BoundedCount is a planned number and a lower bound of it.
+type BoundedCount struct {
 	Planned    int `json:"planned"`
 	LowerBound int `json:"lower_bound"`
 }

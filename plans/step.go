@@ -42,7 +42,7 @@ type Step struct {
 	// step waits for a move that is in flight already.
 	Moves       []Move `json:"moves,omitempty"`
 	Throttle    int64  `json:"throttle_bytes_per_second,omitempty"`
-	Bytes       int64  `json:"bytes,omitempty"`        // that it copies, of known sizes
+	Bytes       int64  `json:"bytes,omitempty"`        // to copy, excluding unknown sizes
 	Seconds     int64  `json:"seconds,omitempty"`      // that its copies take if nothing else is copied
 	MaxBytes    *int64 `json:"max_bytes,omitempty"`    // of delete_topic
 	AllowRemote bool   `json:"allow_remote,omitempty"` // of delete_topic

@@ -5,7 +5,7 @@ package state
 func (s *Snapshot) CapsMinISR() bool { return s.MinISRCapped == nil || *s.MinISRCapped }
 
 // RequiredISR returns how many replicas of a partition must be in sync for acks=all writes,
-// given its topic's min.insync.replicas. Since Kafka 3.7 that is no more than it has,
+// given its topic's min.insync.replicas. Since Kafka 3.7, it is capped at the number of replicas,
 // including those that a move adds (Partition.effectiveMinIsr, KIP-966).
 func (s *Snapshot) RequiredISR(p *Partition, minISR int) int {
 	if !s.CapsMinISR() {

@@ -6,7 +6,7 @@ import (
 	"ballast/plans"
 )
 
-// Approval says how far one address of one reviewed plan is. It can only limit what that
+// Approval records the progress of one address in a reviewed plan. It can only limit what that
 // plan approves: a run that is not given the plan does nothing for it.
 type Approval struct {
 	Review  string        `json:"review"` // identifies the reviewed plan
@@ -25,7 +25,7 @@ const (
 	ApprovalRefused ApprovalState = "refused"
 )
 
-// keptReviews is for how many reviewed plans a journal keeps the approvals.
+// keptReviews is how many reviewed plans the journal remembers.
 const keptReviews = 500
 
 // WithUpdates returns a list of approvals with newer versions of some, and new ones at its end.

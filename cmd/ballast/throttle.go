@@ -20,7 +20,7 @@ func throttleCommand() *cli.Command {
 			"unfinished apply (resume or cancel it first), and those that a move in progress needs.\n\n" +
 			"Examples:\n" +
 			"  ballast throttle show prod\n" +
-			"  ballast throttle clear prod\task for each throttle",
+			"  ballast throttle clear prod\tconfirm each removal",
 		Flags: writeFlags(),
 		Before: func(c *cli.Context) error {
 			action := c.Args().First()

@@ -7,7 +7,7 @@ import (
 
 // The search is a penalty method. A gauge outside of its band pays a penalty: about the square of
 // the distance, times a multiplier. A step is taken if it saves more in penalties than it costs.
-// Multipliers start so low that only leader changes pay, and rise for each gauge that stays
+// Multipliers start so low that only leader changes are worthwhile, and rise for each gauge that stays
 // outside. So moves follow in the order of their gain per byte. Costs count from the cluster as
 // it is: undoing a step refunds it, and sending a copy elsewhere is free.
 

@@ -112,7 +112,8 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 	return best
 }
 
-// score rates a broker for a partition's next replica. Lower is better, the first part first.
+// score rates a broker for a partition's next replica. Scores compare lexicographically,
+// and lower is better.
 func (f *filler) score(p *partition, b int16) [3]int64 {
 	grade := int64(f.pressureWith(p, b, atPeak))
 	if f.byFreeSpace {

@@ -19,7 +19,7 @@ const minRate = 1_000_000
 
 // Shares returns by broker the fraction of the throttle that it needs for receiving, so that all
 // brokers finish together. A broker that receives half as many bytes as the busiest one needs
-// about half the rate. No share is below 1/perBroker, so that perBroker receivers together can
+// about half the rate. Shares have a floor of about 1/perBroker, so that perBroker receivers together can
 // use the whole rate of their sender.
 func Shares(moves []*Move, brokers, perBroker int) []float64 {
 	received, busiest := traffic(moves, brokers)

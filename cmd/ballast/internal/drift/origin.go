@@ -52,7 +52,7 @@ const notSet = "-"
 
 // CompareWithState sets the origin of all lasting differences since an earlier
 // snapshot. Planned is the plan from that snapshot to today's configuration, present
-// is today's plan. Settings that the first one changes were declared differently, or not
+// is today's plan. Settings that planned changes were declared differently, or not
 // at all, at that time.
 func (r *Report) CompareWithState(file string, present, planned *plans.Plan) {
 	now := changesOf(present)

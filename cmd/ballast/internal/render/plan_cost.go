@@ -48,7 +48,7 @@ func facts(p *plans.Plan) (out []fact) {
 }
 
 // lowerBoundWords compares a number with the fewest that any plan needs, if known.
-func lowerBoundWords(a plans.Against) string {
+func lowerBoundWords(a plans.BoundedCount) string {
 	switch {
 	case a.LowerBound == a.Planned:
 		return ", the fewest possible"

@@ -29,7 +29,7 @@ func sample() *plans.Plan {
 	return &plans.Plan{
 		Cluster:    plans.Cluster{ID: "abc", Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
 		Summary:    plans.Summary{TopicsCreate: 1, TopicsUpdate: 2, TopicsDelete: 1, ReplicasAdded: 1, ReplicasRemoved: 1, LeadersMoved: 1, ConfigsChanged: 2, BytesToCopy: 1_200_000_000},
-		Optimality: plans.Optimality{ReplicaCopies: plans.Against{Planned: 1, LowerBound: 1}},
+		Optimality: plans.Optimality{ReplicaCopies: plans.BoundedCount{Planned: 1, LowerBound: 1}},
 		Changes: []plans.Change{
 			{
 				Topic: "audit", Action: plans.Create, Source: &config.Source{File: "topics.hcl", Line: 12},

@@ -34,7 +34,7 @@ func Text(w io.Writer, p *plans.Plan, o Options) error {
 		for destructive < len(list) && deletesData(list[destructive]) {
 			destructive++
 		}
-		if !o.Quiet && len(list)+len(p.Access) > 0 {
+		if !o.Quiet && !p.Empty() {
 			t.line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.blank()
 		}
