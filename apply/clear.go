@@ -85,7 +85,7 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 		s.emit(Event{
 			Kind: EventSkipped,
 			Message: fmt.Sprintf("Kept %s of an unfinished apply. "+
-				"To restore the values from before: ballast apply -resume, or ballast cancel", phrase.Count(kept, "throttle")),
+				"To restore the values from before, run `ballast apply -resume` or `ballast cancel`", phrase.Count(kept, "throttle")),
 		})
 	}
 	return chosen, nil

@@ -67,7 +67,7 @@ func Load(dir string, o Options) *Loaded {
 	}
 	if len(names) == 0 {
 		l.add(errorAt("no_configuration", "No configuration in "+quote(dir),
-			"The directory has no *.hcl files. Create a first one with: ballast init", hcl.Range{}))
+			"It has no *.hcl files. Add your configuration's DIR to the command, or start one: ballast init", hcl.Range{}))
 		return &Loaded{Diagnostics: l.diagnostics}
 	}
 	var files []*file

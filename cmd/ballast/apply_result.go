@@ -44,7 +44,7 @@ func (r *applyRun) endRefused(reason error) error {
 // printResult prints how the run ended.
 func (r *applyRun) printResult(result apply.Result) error {
 	c := r.c
-	if err := render.Result(c.App.Writer, result, r.textOptions(c)); err != nil {
+	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
 		return err
 	}
 	if r.rehearsal != nil {
@@ -56,7 +56,7 @@ func (r *applyRun) printResult(result apply.Result) error {
 // writeReport writes the file of -report.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return reportOutput.write(r.c, r.c.String("report"), func(w io.Writer) error {
-		return render.Report(w, r.plan, result, failed, r.textOptions(r.c))
+		return render.Report(w, r.plan, result, failed, textOptions(r.c))
 	})
 }
 

@@ -45,7 +45,7 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.CancelResult(c.App.Writer, result, ws.textOptions(c)))
+	return afterWrites(c, result.Exit, render.CancelResult(c.App.Writer, result, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.

@@ -87,8 +87,11 @@ func printError(app *cli.App, err error) int {
 	if f, ok := errors.AsType[*failure](err); ok && f.loaded != nil {
 		loaded = f.loaded
 	}
+	d := diagnosticOf(err, "")
+	d.Summary = completeCommands(app, d.Summary)
+	d.Detail = completeCommands(app, d.Detail)
 	// Lines are not wrapped: they can have commands to copy.
-	loaded.Print(app.ErrWriter, []config.Diagnostic{diagnosticOf(err, "")}, config.PrintOptions{Color: usesColor(app.ErrWriter)})
+	loaded.Print(app.ErrWriter, []config.Diagnostic{d}, config.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
 }
 

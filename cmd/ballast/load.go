@@ -20,7 +20,9 @@ import (
 
 // load reads the configuration in a directory, with the variables of the flags.
 func load(c *cli.Context, dir string) *config.Loaded {
-	return config.Load(dir, loadOptions(c))
+	loaded := config.Load(dir, loadOptions(c))
+	rememberOrigin(c, dir, loaded)
+	return loaded
 }
 
 func loadOptions(c *cli.Context) config.Options {
@@ -60,7 +62,9 @@ func loadOptional(c *cli.Context, dir string) (*config.Loaded, error) {
 	if _, err := os.ReadDir(dir); err != nil && !createsDir {
 		return nil, fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
 	}
-	return noConfiguration(), nil
+	loaded := noConfiguration()
+	rememberOrigin(c, dir, loaded)
+	return loaded, nil
 }
 
 func hasConfiguration(dir string) bool {

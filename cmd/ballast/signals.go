@@ -23,7 +23,6 @@ func interrupted() error { return fail("Interrupted", "Nothing was written.") }
 func runInterruptibly[T any](
 	c *cli.Context, ws *workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {
-	o.CompleteCommands = ws.textOptions(c).CompleteCommands
 	events := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
 		Cluster:     ws.Client,
@@ -54,9 +53,6 @@ func runInterruptibly[T any](
 		}
 	}()
 	result, err = do(ctx, env)
-	if refusal, ok := errors.AsType[*apply.Refusal](err); ok {
-		refusal.Next = ws.completeCommands(c, refusal.Next)
-	}
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)

@@ -113,7 +113,7 @@ func printStatus(c *cli.Context, ws *workspace, r *apply.Report) error {
 	r.UseDeclaredDisks(ws.loaded.Desired)
 	switch formatOf(c) {
 	case formatText:
-		return render.Status(c.App.Writer, r, ws.textOptions(c))
+		return render.Status(c.App.Writer, r, textOptions(c))
 	case formatHTML:
 		return render.StatusHTML(c.App.Writer, toolName(), r)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 )
 
@@ -68,23 +67,38 @@ func targetFlags(addresses []string) (words []string) {
 	return words
 }
 
-// bareCommand matches a command without arguments, at the end of a line or before a backtick.
-var bareCommand = regexp.MustCompile("(?m)ballast (apply|cancel|elect|plan|status)((?: -[a-z]+)*)(`|$)")
+// bareCommand matches a command without a directory, at the end of a line or before a backtick.
+var bareCommand = regexp.MustCompile(
+	"(?m)ballast (apply|cancel|drift|elect|plan|status|throttle)((?: show| clear| -target balance| -[a-z]+)*)(`|$)")
 
-// completeCommands adds the inherited flags and the directory to the commands in advice. Packages
-// apply and render write such advice, but know nothing of the command line.
-func (ws *workspace) completeCommands(c *cli.Context, advice string) string {
-	return bareCommand.ReplaceAllStringFunc(advice, func(command string) string {
-		parts := bareCommand.FindStringSubmatch(command)
-		return ws.suggest(c, parts[1], strings.Fields(parts[2])...) + parts[3]
-	})
+// origin is the command line and the configuration that suggested commands repeat.
+type origin struct {
+	workspace
+	c *cli.Context
 }
 
-// textOptions returns the options for a document that suggests commands.
-func (ws *workspace) textOptions(c *cli.Context) render.Options {
-	o := textOptions(c)
-	o.CompleteCommands = func(advice string) string { return ws.completeCommands(c, advice) }
-	return o
+// originKey is the key of the origin in the metadata of the app.
+const originKey = "origin"
+
+// rememberOrigin notes the first configuration that a command loads. Later ones are for comparison.
+func rememberOrigin(c *cli.Context, dir string, loaded *config.Loaded) {
+	if c.App.Metadata[originKey] == nil {
+		c.App.Metadata[originKey] = &origin{workspace: workspace{dir: dir, loaded: loaded}, c: c}
+	}
+}
+
+// completeCommands adds the inherited flags and the directory to the commands in advice. Other
+// packages write such advice, but know nothing of the command line. Until a configuration is
+// loaded, the advice stays as it is.
+func completeCommands(app *cli.App, advice string) string {
+	from, ok := app.Metadata[originKey].(*origin)
+	if !ok {
+		return advice
+	}
+	return bareCommand.ReplaceAllStringFunc(advice, func(command string) string {
+		parts := bareCommand.FindStringSubmatch(command)
+		return from.suggest(from.c, parts[1], strings.Fields(parts[2])...) + parts[3]
+	})
 }
 
 // simpleWord matches words that a shell does not change.

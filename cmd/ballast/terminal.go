@@ -40,7 +40,13 @@ func usesColor(stream any) bool {
 func textOptions(c *cli.Context) render.Options { return streamOptions(c, c.App.Writer) }
 
 func streamOptions(c *cli.Context, stream io.Writer) render.Options {
-	return render.Options{Width: terminalWidth(stream), Color: usesColor(stream), Full: c.Bool("full"), Quiet: c.Bool("quiet")}
+	return render.Options{
+		Width:            terminalWidth(stream),
+		Color:            usesColor(stream),
+		Full:             c.Bool("full"),
+		Quiet:            c.Bool("quiet"),
+		CompleteCommands: func(advice string) string { return completeCommands(c.App, advice) },
+	}
 }
 
 // diagnosticOptions returns the options for diagnostics on standard error.

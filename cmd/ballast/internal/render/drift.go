@@ -32,7 +32,7 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 	if len(items) == 0 {
 		return
 	}
-	t.line("%s:", title)
+	t.line("%s:", t.complete(title))
 	n := t.shownCount(len(items), foldTopics)
 	for _, item := range items[:n] {
 		name := raw("")
@@ -42,7 +42,7 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 		if item.Topic != "" {
 			name = t.paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
-		t.line("  %s%s%s", name, item.Detail, originWords[item.Origin])
+		t.line("  %s%s%s", name, t.complete(item.Detail), originWords[item.Origin])
 	}
 	t.folded("  ", len(items)-n, "item")
 	t.blank()
@@ -50,7 +50,7 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 
 var leftoverTitles = map[drift.Kind]string{
 	drift.Cordon:    "Leftover cordons (for a whole broker, declare drain = false)",
-	drift.Throttle:  "Leftover throttles (to remove them: ballast throttle clear)",
+	drift.Throttle:  "Leftover throttles (to remove them, run `ballast throttle clear`)",
 	drift.LowMinISR: "Undeclared topics with a low min ISR (declare them, or delete the config with kafka-configs)",
 }
 

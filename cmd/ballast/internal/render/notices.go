@@ -145,12 +145,8 @@ func (t *text) notice(d config.Diagnostic) {
 		colour = red
 	}
 	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
-	if d.Code == codeUnfinished {
-		for line := range strings.SplitSeq(d.Detail, "\n") {
-			t.advice("  ", line)
-		}
-	} else if d.Detail != "" {
-		t.wrapped("  ", d.Detail)
+	if d.Detail != "" {
+		t.wrapped("  ", t.complete(d.Detail))
 	}
 	t.blank()
 }

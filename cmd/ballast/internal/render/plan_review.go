@@ -86,7 +86,7 @@ func outsideWords(p *plans.Plan) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". See ballast drift."
+	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: ballast drift"
 }
 
 // review writes what comes before the changes of a pull request.

@@ -56,7 +56,7 @@ func Text(w io.Writer, p *plans.Plan, o Options) error {
 			t.facts(facts(p))
 		}
 		if words := outsideWords(p); words != "" {
-			t.wrapped("", words)
+			t.advice("", words)
 		}
 		style := bold
 		if p.Errored {

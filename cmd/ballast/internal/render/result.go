@@ -128,7 +128,7 @@ func (t *text) undone(title string, items []apply.Left, shown map[string]bool) {
 	for _, l := range items[:n] {
 		line := t.undoneWords(l)
 		if l.Why != "" && !shown[l.Why] {
-			line += ": " + l.Why
+			line += ": " + t.complete(l.Why)
 		}
 		t.wrapped("    - ", line)
 	}
@@ -175,7 +175,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o Options) error {
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
 		if n := len(r.Throttles); n > 0 {
 			t.wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
-				", because a move continues or a broker is down. Run `ballast cancel` again afterwards.")
+				t.complete(", because a move continues or a broker is down. Run `ballast cancel` again afterwards."))
 		}
 		if n := len(r.Others); n > 0 {
 			t.advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+
@@ -197,7 +197,7 @@ func ElectResult(w io.Writer, r apply.ElectResult, o Options) error {
 		t.line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
 		t.undone("Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
-			t.wrapped("", "Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again.")
+			t.wrapped("", t.complete("Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again."))
 		}
 		t.reason(r.Reason)
 	})
@@ -228,7 +228,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o Options)
 			code(p.Digest), escapeMarkdown(p.Cluster.Name), escapeMarkdown(p.Cluster.ID), escapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
-		result.WriteString(config.Safe(failed.Error()) + "\n\n")
+		result.WriteString(config.Safe(o.complete(failed.Error())) + "\n\n")
 	}
 	if failed == nil || r.Exit != apply.ExitRefused {
 		if err := Result(&result, r, Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {

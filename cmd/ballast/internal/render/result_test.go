@@ -26,3 +26,13 @@ func TestCommandsToCopyAreNotWrapped(t *testing.T) {
 		t.Errorf("%v\n%s", err, &b)
 	}
 }
+
+func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
+	const command = "ballast cancel -bootstrap kafka-1:9092 -var copies=2 prod"
+	complete := strings.NewReplacer("ballast cancel", command).Replace
+	var b strings.Builder
+	err := Status(&b, &apply.Report{Unfinished: true, HeldMinISR: []string{"orders"}}, Options{Width: 40, CompleteCommands: complete})
+	if err != nil || strings.Count(b.String(), command) != 2 {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}

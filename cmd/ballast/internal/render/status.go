@@ -89,9 +89,6 @@ func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 	return out
 }
 
-// codeUnfinished marks the notice of an apply that has stopped. Its detail is a list of commands.
-const codeUnfinished = "unfinished_apply"
-
 // journalNotices warns of what an apply has left unfinished.
 func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 	warn := func(summary string, detail ...string) {
@@ -102,9 +99,7 @@ func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
-		stopped := newNotice(config.SeverityWarning, summary, "To continue: ballast apply -resume", "To cancel its moves: ballast cancel")
-		stopped.Code = codeUnfinished
-		out = append(out, stopped)
+		warn(summary, "To continue: ballast apply -resume", "To cancel its moves: ballast cancel")
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",

@@ -3,6 +3,7 @@ package render
 import (
 	"bufio"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -150,7 +151,16 @@ func (t *text) folded(indent string, n int, noun string) {
 	}
 }
 
-// wrap breaks text at spaces into lines of at most width columns.
+// suggestedCommand matches a command in backticks, or from a colon to the end of the line.
+var suggestedCommand = regexp.MustCompile("`ballast [^`\n]*`|: ballast (apply|cancel|plan|status|throttle)\\b.*")
+
+// wrap breaks escaped text at spaces into lines of at most width columns. A suggested command
+// stays on one line, so that it can be copied.
 func wrap(text string, width int) []string {
-	return strings.Split(wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1))), "\n")
+	const keptSpace = "\x00" // escaped text has no control characters
+	text = suggestedCommand.ReplaceAllStringFunc(text, func(command string) string {
+		return strings.ReplaceAll(command, " ", keptSpace)
+	})
+	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
+	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
 }
