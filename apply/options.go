@@ -28,6 +28,7 @@ type Options struct {
 	Env
 	Plan        *plans.Plan        // nil with Resume: the journal holds it
 	Approvals   []journal.Approval // that the plan carries out or closes, for the journal
+	LeftOut     []plans.Address    // that were refused or postponed, for the history
 	Resume      bool               // continue with the journal's plan
 	Settings    *config.Apply      // with Resume: the limits that hold instead of the plan's; nil: the plan's
 	Principal   string             // for the command that grants a missing right: "User:NAME", quoted for a shell

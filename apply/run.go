@@ -174,7 +174,7 @@ func (r *run) recordStart(o Options) error {
 	}
 	return r.begin(&journal.Begin{
 		Plan:      plan,
-		Outline:   journal.OutlineOf(r.plan),
+		Outline:   journal.OutlineOf(r.plan, o.LeftOut...),
 		Throttle:  o.Throttle,
 		Baseline:  baseline(r.initial),
 		Approvals: o.Approvals,

@@ -40,11 +40,12 @@ type Result string
 
 // The results.
 const (
-	Done      Result = "done"
-	Stopped   Result = "stopped" // part of the plan is left
-	Cancelled Result = "cancelled"
-	Aborted   Result = "aborted" // it recorded no end: it was killed, or lost its journal
-	Running   Result = "running"
+	Done       Result = "done"
+	Incomplete Result = "incomplete" // the plan was applied, but -approved has left changes out of it
+	Stopped    Result = "stopped"    // part of the plan is left
+	Cancelled  Result = "cancelled"
+	Aborted    Result = "aborted" // it recorded no end: it was killed, or lost its journal
+	Running    Result = "running"
 )
 
 // Outline is what the history keeps of a plan.
@@ -53,12 +54,20 @@ type Outline struct {
 	Summary      plans.Summary   `json:"summary"`
 	Addresses    []plans.Address `json:"addresses"` // the first that it changes, sorted
 	AddressCount int             `json:"address_count"`
+	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first that -approved has refused or postponed, sorted
 }
 
-// OutlineOf returns the outline of a plan.
-func OutlineOf(p *plans.Plan) *Outline {
+// OutlineOf returns the outline of a plan, with the addresses that were left out of it.
+func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	all := state.NotNil(slices.Sorted(maps.Keys(p.Requests())))
-	return &Outline{Digest: p.Digest, Summary: p.Summary, Addresses: all[:min(len(all), maxAddresses)], AddressCount: len(all)}
+	leftOut = slices.Sorted(slices.Values(leftOut))
+	return &Outline{
+		Digest:       p.Digest,
+		Summary:      p.Summary,
+		Addresses:    all[:min(len(all), maxAddresses)],
+		AddressCount: len(all),
+		LeftOut:      leftOut[:min(len(leftOut), maxAddresses)],
+	}
 }
 
 // NoteCancelled is the note of the end record that cancel writes.
@@ -119,9 +128,13 @@ func (h *history) end(r Record) {
 		run.Reason = fmt.Sprintf("%.*s", maxReason, r.Note)
 		return
 	}
-	run.Result = Done
-	if r.Note == NoteCancelled {
+	switch {
+	case r.Note == NoteCancelled:
 		run.Result = Cancelled
+	case len(run.Plan.LeftOut) > 0:
+		run.Result = Incomplete
+	default:
+		run.Result = Done
 	}
 	h.plan = nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -209,6 +211,7 @@ func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, 
 	if r.decision != nil {
 		o.Began = r.began
 		o.Approvals = r.decision.Approvals
+		o.LeftOut = slices.AppendSeq(slices.Clone(r.decision.Postponed), maps.Keys(r.decision.Refused))
 		o.Throttle = r.decision.Throttle
 	}
 	if r.plan == nil {

@@ -129,8 +129,11 @@ func (r *applyRun) checkApproval() error {
 	switch {
 	case r.plan.Empty():
 		return nil
-	case r.decision != nil:
+	case r.decision != nil && len(r.decision.Refused) == 0:
 		fmt.Fprintln(r.c.App.ErrWriter, "This plan stays within what was approved.")
+		return nil
+	case r.decision != nil:
+		fmt.Fprintln(r.c.App.ErrWriter, "Some changes need another review. This plan has only the approved ones.")
 		for _, address := range slices.Sorted(maps.Keys(r.decision.Refused)) { // the run can take hours
 			fmt.Fprintf(r.c.App.ErrWriter, "Left out: %s.\n", config.Safe(r.decision.Refused[address][0]))
 		}

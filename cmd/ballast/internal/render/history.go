@@ -21,11 +21,12 @@ func History(w io.Writer, journalName string, runs []journal.Run, o Options) err
 }
 
 var resultColours = map[journal.Result]style{
-	journal.Done:      green,
-	journal.Running:   bold,
-	journal.Cancelled: yellow,
-	journal.Stopped:   red,
-	journal.Aborted:   red,
+	journal.Done:       green,
+	journal.Running:    bold,
+	journal.Incomplete: yellow,
+	journal.Cancelled:  yellow,
+	journal.Stopped:    red,
+	journal.Aborted:    red,
 }
 
 // hashTail matches a hash, and captures the beginning by which people know it.
@@ -40,6 +41,9 @@ func (t *text) run(r journal.Run) {
 	t.line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.paint(resultColours[r.Result], result))
 	if r.Reason != "" {
 		t.wrapped("  reason:  ", r.Reason)
+	}
+	if len(r.Plan.LeftOut) > 0 {
+		t.wrapped("  without: ", phrase.List("%s", r.Plan.LeftOut)+" (not approved, or postponed)")
 	}
 	source := "plan " + r.Plan.Digest
 	if r.Commit != "" {
