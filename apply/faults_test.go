@@ -150,6 +150,9 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 			if len(res.Failed) == 0 || res.Failed[0].Topic != c.topic || !strings.Contains(res.Failed[0].Why, strings.TrimPrefix(c.why, "it already exists, but ")) {
 				t.Errorf("want %q: %+v\n%s", c.why, res.Failed, l.story())
 			}
+			if !res.Outdated {
+				t.Error("the result does not ask for a new plan")
+			}
 			for _, x := range slices.Concat(res.Failed, res.Left, res.Deferred) {
 				if x.Topic != c.topic {
 					t.Errorf("topic %s is left, too: %+v", x.Topic, x)

@@ -157,7 +157,7 @@ func (l *loop) updateStatus(t *task, f finding) {
 		t.waitFor(clusterHold("unknown", noBroker, "Check that the brokers answer.", "%s", f.why), now)
 	case stageConflict:
 		if t.mismatchLasts(now) {
-			l.fail(t, f.why)
+			l.failOutdated(t, f.why)
 		}
 	case stageNotStarted:
 		switch {
@@ -165,7 +165,7 @@ func (l *loop) updateStatus(t *task, f finding) {
 			t.mismatchSince = time.Time{}
 		case !t.mismatchLasts(now): // its request may not show yet
 		case t.accepted:
-			l.fail(t, t.kind.info().whyReverted)
+			l.failOutdated(t, t.kind.info().whyReverted)
 		default:
 			l.retry(t, errors.New("its request got no answer"))
 		}
@@ -195,6 +195,12 @@ func (l *loop) fail(t *task, why string) {
 			other.fail("")
 		}
 	}
+}
+
+// failOutdated gives up on a task because somebody else has changed the cluster.
+func (l *loop) failOutdated(t *task, why string) {
+	t.outdated = true
+	l.fail(t, why)
 }
 
 // retry schedules another request after one without effect, until gate_timeout has passed.
@@ -315,7 +321,7 @@ func (l *loop) send(kind stepKind, tasks []*task) error {
 			transient = err
 			l.retry(t, err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			l.fail(t, topicMissing.why)
+			l.failOutdated(t, topicMissing.why)
 		default:
 			l.fail(t, err.Error())
 		}
@@ -356,8 +362,8 @@ func (l *loop) checkDeadlines() error {
 	next := filter(l.tasks, func(t *task) bool { return t.active() && !t.blocked })
 	mayFinish := func(t *task) bool { return !t.tooLong || t.hold != nil }
 	if !slices.ContainsFunc(next, mayFinish) {
-		return fmt.Errorf("%s of -max-duration %s are over, and the %s would not finish in time",
-			round(l.elapsed()), l.maxDuration, describeSome(next))
+		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
+			describeSome(next), l.maxDuration, round(max(l.maxDuration-l.elapsed(), 0)))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *task) bool { return t.status == submitted && !t.postponed }) {
 		l.busy = l.view.at

@@ -59,6 +59,7 @@ type Result struct {
 	Counts  plans.Summary `json:"counts"`          // what this plan's runs have carried out
 	Already plans.Summary `json:"already"`         // what was as planned before
 	Elapsed float64       `json:"elapsed_seconds"` // that this plan's runs have worked
+	Earlier float64       `json:"-"`               // the seconds of Elapsed before this run
 	Wrote   bool          `json:"-"`               // this run has sent a write to the cluster
 	Moves   MoveCounts    `json:"moves"`
 	Plan    *plans.Plan   `json:"-"` // with Resume the journal's
@@ -77,6 +78,9 @@ type Result struct {
 	HeldMinISR  []HeldMinISR                `json:"held_min_isr,omitempty"`  // holds that stay
 	CanResume   bool                        `json:"can_resume,omitempty"`    // `apply -resume` continues
 	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` undoes what is in flight
+
+	Outdated    bool `json:"-"` // a part has failed because somebody else has changed the cluster
+	JournalLost bool `json:"-"` // the journal or its lock was lost, so another run can be at work
 }
 
 // HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
@@ -86,7 +90,7 @@ type HeldMinISR struct {
 	Undo  string `json:"undo"`          // the command that restores it by hand
 }
 
-// MoveCounts are the moves of existing partitions in a plan.
+// MoveCounts are the moves of existing partitions in a plan, and those taken over from earlier runs.
 type MoveCounts struct {
 	All  int `json:"all"`
 	Done int `json:"done"`

@@ -25,7 +25,7 @@ func conclude(l *loop, stop error) Result {
 		}
 		stop = cmp.Or(stop, l.approvals.update(), l.settings.releaseAll(l.wantedSettings()))
 	}
-	res := Result{Plan: l.plan, Wrote: l.wrote}
+	res := Result{Plan: l.plan, Wrote: l.wrote, Moves: countMoves(l.tasks)}
 	res.count(l.view, l.tasks)
 	res.listUnfinished(l, stop != nil)
 	res.Throttles, res.HeldMinISR = l.settings.remaining()
@@ -44,6 +44,7 @@ func conclude(l *loop, stop error) Result {
 		}
 	}
 	res.Elapsed = (l.elapsed() + l.journalState.Spent).Seconds()
+	res.Earlier = l.journalState.Spent.Seconds()
 	if res.Reason = res.reason(stop); res.Reason == "" {
 		l.emit(Event{Kind: EventDone, Message: "The cluster matches the plan"})
 		return res
@@ -56,6 +57,7 @@ func conclude(l *loop, stop error) Result {
 			res.Reason += "; " + err.Error()
 		}
 	}
+	res.JournalLost = l.journalLost
 	l.emit(Event{Kind: EventStopped, Holds: res.Holds, Message: res.Reason})
 	return res
 }
@@ -94,6 +96,7 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		case t.step == nil, t.status == succeeded:
 		case t.failure != "":
 			res.Failed = append(res.Failed, t.left())
+			res.Outdated = res.Outdated || t.outdated
 		case t.unmetNeed != nil && t.unmetNeed.move != nil && t.move != nil: // its partition is named already
 		case t.postponed, t.unmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.left())
@@ -181,16 +184,23 @@ func (res *Result) count(v *view, tasks []*task) {
 	}
 }
 
-func (res *Result) countTask(t *task) {
-	isMove := t.dirMove != nil || (t.move != nil && !slices.Equal(t.move.Before, t.move.After))
-	if isMove {
-		res.Moves.All++
+// countMoves counts the same moves as the progress events.
+func countMoves(tasks []*task) (moves MoveCounts) {
+	for _, t := range tasks {
+		if kind := t.kind.info().kind; kind != plans.Reassign && kind != plans.MoveLogDir {
+			continue
+		}
+		moves.All++
+		if t.status == succeeded {
+			moves.Done++
+		}
 	}
+	return moves
+}
+
+func (res *Result) countTask(t *task) {
 	if t.status != succeeded {
 		return
-	}
-	if isMove {
-		res.Moves.Done++
 	}
 	if t.ours {
 		if res.Applied == nil {

@@ -97,3 +97,15 @@ func TestMaxDurationLimitsTheWaitForTheLock(t *testing.T) {
 		t.Errorf("it waited for %s", waited)
 	}
 }
+
+func TestTheResultCountsMovesThatWereTakenOver(t *testing.T) {
+	t.Parallel()
+	l, d := slow(t)
+	l.interrupted(l.plan(d))
+	res := l.done(l.plan(d))
+	for _, e := range l.events {
+		if e.Progress != nil && e.Progress.Moves != res.Moves.Done {
+			t.Fatalf("the progress has %d moves, the result %+v", e.Progress.Moves, res.Moves)
+		}
+	}
+}

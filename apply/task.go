@@ -24,6 +24,7 @@ type task struct {
 	ours     bool   // a run of this plan has sent its request
 	accepted bool   // and Kafka has accepted it
 	failure  string // why it failed; "" if it failed with another task
+	outdated bool   // it failed because the cluster is no longer as the plan assumes
 
 	asAssumed     bool      // the last check found the cluster as the plan assumes
 	mismatchSince time.Time // since when the cluster shows something unexpected

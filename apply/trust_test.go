@@ -132,7 +132,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	first := l.shared()
 	l.run = func(o *apply.Options) { o.Journal = first }
 	l.once(func(e apply.Event) bool { return e.Kind == apply.EventSubmitted }, func() { l.Order(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
-	if res := l.stopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume {
+	if res := l.stopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
 		t.Fatalf("%s\n%s", res.Reason, l.story())
 	}
 	l.must(first.Close())

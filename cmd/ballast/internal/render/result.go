@@ -24,7 +24,7 @@ func Result(w io.Writer, r apply.Result, o Options) error {
 		case r.Exit != apply.ExitDone:
 			t.stopped(r)
 		case len(done) > 0:
-			t.paragraph(green, "Done in "+elapsed(r.Elapsed)+": "+strings.Join(done, ", ")+".")
+			t.paragraph(green, "Done in "+runTime(r)+": "+strings.Join(done, ", ")+".")
 		case len(r.Applied) > 0:
 			t.paragraph(green, "Done.")
 		default:
@@ -34,6 +34,14 @@ func Result(w io.Writer, r apply.Result, o Options) error {
 			t.wrapped("", "Already as planned: "+already+".")
 		}
 	})
+}
+
+// runTime says how long the runs of a plan have worked.
+func runTime(r apply.Result) string {
+	if r.Earlier < 1 {
+		return elapsed(r.Elapsed)
+	}
+	return elapsed(r.Elapsed) + " (" + elapsed(r.Earlier) + " of it in earlier runs)"
 }
 
 // countWords says what was done, or "" if that is nothing.
@@ -57,7 +65,7 @@ func countWords(s plans.Summary) string {
 func (t *text) stopped(r apply.Result) {
 	t.paragraph(red, "Stopped: "+r.Reason)
 	if done := countWords(r.Counts); done != "" {
-		t.wrapped("  ", "Done so far, in "+elapsed(r.Elapsed)+": "+done+".")
+		t.wrapped("  ", "Done so far, in "+runTime(r)+": "+done+".")
 	}
 	if r.Moves.All > 0 {
 		t.line("  %d of %s finished.", r.Moves.Done, phrase.Count(r.Moves.All, "move"))
@@ -92,10 +100,22 @@ func (t *text) stopped(r apply.Result) {
 	t.undone("Not started", r.Left, shown)
 	t.undone("Postponed", r.Deferred, shown)
 	t.undone("Failed", r.Failed, shown)
+	t.nextCommands(r)
+}
+
+// nextCommands writes what to type after a run has stopped.
+func (t *text) nextCommands(r apply.Result) {
 	if r.CanResume || r.CanCancel {
 		t.blank()
 	}
-	if r.CanResume {
+	switch {
+	case !r.CanResume:
+	case r.JournalLost:
+		t.advice("", "To check the lock:   ballast status")
+		t.advice("", "If nobody has it:    ballast apply -resume")
+	case r.Outdated:
+		t.advice("", "To plan again:       ballast plan")
+	default:
 		t.advice("", "To continue:         ballast apply -resume")
 	}
 	if r.CanCancel {

@@ -36,3 +36,19 @@ func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 		t.Errorf("%v\n%s", err, &b)
 	}
 }
+
+func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
+	for want, r := range map[string]apply.Result{
+		"ballast apply -resume":         {},
+		"ballast plan":                  {Outdated: true},
+		"ballast status":                {JournalLost: true},
+		"5m (4m of it in earlier runs)": {Elapsed: 300, Earlier: 240, Counts: plans.Summary{TopicsUpdate: 1}},
+	} {
+		r.Exit = apply.ExitStopped
+		r.CanResume = true
+		var b strings.Builder
+		if err := Result(&b, r, Options{}); err != nil || !strings.Contains(b.String(), want) {
+			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
+		}
+	}
+}
