@@ -73,7 +73,7 @@ func CheckPlan(p *plans.Plan) error {
 	if p.Errored {
 		next := "Nothing was written. Correct the errors first."
 		if len(p.Changes) > 0 {
-			next = "Nothing was written. Correct the errors, or leave out their topics with -target 'topic.NAME'."
+			next = "Nothing was written. Correct the errors, or select only other topics with -target 'topic.NAME'."
 		}
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}

@@ -37,20 +37,19 @@ func reportSent(r *run, info kindInfo, tasks []*task, transient error) {
 
 // reportDone reports the tasks of a kind that have succeeded.
 func reportDone(r *run, info kindInfo, ended []*task) {
-	var ours, already []*task
+	ours := map[string][]*task{}
+	already := map[string][]*task{}
 	for _, t := range ended {
+		verb := doneVerb(info, t)
 		switch {
 		case t.status != succeeded, t.step == nil:
 		case t.ours:
-			ours = append(ours, t)
+			ours[verb] = append(ours[verb], t)
 		case len(t.step.Needs) == 0: // otherwise the step before has done it on its way
-			already = append(already, t)
+			already[verb] = append(already[verb], t)
 		}
 	}
 	emit := func(kind EventKind, words string, tasks []*task) {
-		if len(tasks) == 0 {
-			return
-		}
 		e := Event{
 			Kind:       kind,
 			Step:       tasks[0].step.ID,
@@ -70,8 +69,20 @@ func reportDone(r *run, info kindInfo, ended []*task) {
 		}
 		r.emit(e)
 	}
-	emit(cmp.Or(info.doneEvent, EventStepDone), info.done, ours)
-	emit(EventAlready, "Already "+strings.ToLower(info.done[:1])+info.done[1:], already)
+	for _, verb := range slices.Sorted(maps.Keys(ours)) {
+		emit(cmp.Or(info.doneEvent, EventStepDone), verb, ours[verb])
+	}
+	for _, verb := range slices.Sorted(maps.Keys(already)) {
+		emit(EventAlready, "Already "+strings.ToLower(verb[:1])+verb[1:], already[verb])
+	}
+}
+
+// doneVerb says what a task has done, such as "Created".
+func doneVerb(info kindInfo, t *task) string {
+	if t.step != nil && t.step.Cordon != nil && !*t.step.Cordon {
+		return "Uncordoned"
+	}
+	return info.done
 }
 
 // reportPostponed reports tasks that have waited too long, once per reason.

@@ -133,7 +133,7 @@ func (s *session) resume(o *Options) (err error) {
 	if !s.journalState.Unfinished() {
 		return &Refusal{
 			Code:    "nothing_to_resume",
-			Summary: "Nothing to resume: the last apply has finished",
+			Summary: "Nothing to resume: the last apply has finished or was cancelled",
 			Items:   where,
 			Next:    "To see what is left: ballast plan",
 		}
@@ -190,7 +190,8 @@ func (r *run) startMessage() string {
 	}
 	s := fmt.Sprintf("Applying %s to cluster %s", what, r.plan.Cluster.ID)
 	if n := len(r.health.wasOffline) + len(r.health.wasUnderMin); n > 0 {
-		s += fmt.Sprintf(". %s already unhealthy, so apply does not wait for them", english.Plural(n, "partition is", "partitions are"))
+		s += fmt.Sprintf(". %s already unhealthy, so apply does not wait for %s",
+			english.Plural(n, "partition is", "partitions are"), english.PluralWord(n, "it", "them"))
 	}
 	return s
 }

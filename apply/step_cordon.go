@@ -24,7 +24,7 @@ func (*cordon) info() kindInfo {
 	return kindInfo{
 		kind:        plans.Cordon,
 		noun:        "cordon of",
-		done:        "Changed the cordon of",
+		done:        "Cordoned",
 		whyReverted: "somebody has changed its cordon back",
 	}
 }

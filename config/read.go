@@ -46,7 +46,7 @@ func (l *loader) single(name string) *block {
 	b := l.open(all[0], l.ctx)
 	for _, extra := range all[1:] {
 		b.fail("duplicate_block", "Duplicate "+name+" block",
-			fmt.Sprintf("Only one is possible. The first is at %s.", place(b.at)), extra.DefRange)
+			fmt.Sprintf("Only one is possible. Merge it into the first, at %s.", place(b.at)), extra.DefRange)
 	}
 	return b
 }

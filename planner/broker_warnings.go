@@ -68,7 +68,7 @@ var brokerWarnings = []struct {
 			return t.planned() && slices.Contains(t.after[p], b.ID)
 		},
 		summary: "Broker %d is down and keeps replicas of %s",
-		detail:  "It may come back with them: %s. To rebuild them on other brokers, set drain = true for the broker.",
+		detail:  "Affected: %s. Start the broker. If it never comes back, declare dead = true for it to rebuild its replicas.",
 	}, {
 		code:  "rack_unknown",
 		about: func(b *broker) bool { return b.isDown() && b.Rack == "" },
@@ -76,14 +76,14 @@ var brokerWarnings = []struct {
 			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
 		},
 		summary: "Broker %d is down and its rack is unknown, so ballast cannot move %s",
-		detail:  "They have a replica on it: %s. Declare the broker's rack, or drain it.",
+		detail:  "It has a replica of %s. Declare the broker's rack, or dead = true if it never comes back.",
 	}, {
 		code:    "leaders_stay",
 		about:   func(b *broker) bool { return b.Alive && b.noLeaders },
 		stays:   func(c *cluster, t *topic, p int, b *broker) bool { return c.firstAlive(t.after[p]) == b.ID },
 		summary: "Broker %d will still lead %s",
 		detail: "No other broker has an in-sync replica, or this plan does not change the topic: %s. " +
-			"They are unavailable while the broker is down.",
+			"Such partitions are unavailable while the broker is down.",
 	}, {
 		code:  "pin_outside_scope",
 		about: func(b *broker) bool { return b.drains || len(b.logDirBlocks) > 0 },
@@ -94,7 +94,7 @@ var brokerWarnings = []struct {
 			return slices.Contains(t.after[p], b.ID) && (b.drains || b.evicts(&t.live.Partitions[p]))
 		},
 		summary: "Broker %d keeps %s with a pin outside of the scope",
-		detail:  "This plan cannot follow the pins of %s. To move them, add their topics with -target.",
+		detail:  "This plan cannot follow the pins of %s. To move such a partition, add its topic with -target.",
 	}, {
 		code:  "broker_cordoned",
 		about: func(b *broker) bool { return b.Cordoned && !b.drains && !b.closed },
@@ -102,7 +102,7 @@ var brokerWarnings = []struct {
 			return t.planned() && p < len(t.livePartitions()) && slices.Contains(t.live.Partitions[p].Replicas, b.ID)
 		},
 		summary: "Broker %d is cordoned, so ballast cannot change %s",
-		detail: "They have a replica on it: %s. To move them away, declare drain = true for the broker. " +
+		detail: "It has a replica of %s. To empty the broker, declare drain = true for it. " +
 			"To remove the cordon, declare drain = false.",
 	},
 }
@@ -133,7 +133,7 @@ func warnLostPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 		if len(names) > 0 {
 			r.warn("partitions_lost", "", config.Source{},
 				fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(names), "partition"), phrase.List("%s", names)),
-				"No live broker has an in-sync replica, so they stay unavailable unless a dead one comes back. "+advice)
+				"No live broker has an in-sync replica, so the data stays unavailable unless a dead one comes back. "+advice)
 		}
 	}
 	var ordinary []string
@@ -151,5 +151,5 @@ func warnLostPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 			ordinary = append(ordinary, names...)
 		}
 	}
-	warn(ordinary, "To continue without their data, delete the topic and create it again.")
+	warn(ordinary, "To continue without the data, delete the topic and create it again.")
 }

@@ -118,6 +118,6 @@ func warnBrokersWithoutLeaders(c *cluster, topics []*topic, p *plans.Plan, r *re
 	}
 	r.warn("leaders_away", "", config.Source{},
 		title,
-		"None of their replicas is a preferred leader, so `ballast elect` does not change that. "+
-			"To give them leaders, declare leaders { balance = \"topic\" } for topics or in defaults.")
+		"No replica there is a preferred leader, so `ballast elect` does not change that. "+
+			"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.")
 }

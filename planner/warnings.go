@@ -112,7 +112,7 @@ func warnUnknownSizes(_ *cluster, topics []*topic, _ *plans.Plan, r *report) {
 	}
 	if copied > 0 {
 		r.warn("sizes_unknown", "", config.Source{}, fmt.Sprintf("The size of %s to copy is unknown", phrase.Count(copied, "partition")),
-			"Estimates and disk space checks do not include them.")
+			"Estimates and disk space checks do not include unknown sizes.")
 	}
 }
 
@@ -171,7 +171,8 @@ func warnExistingThrottles(c *cluster, _ []*topic, p *plans.Plan, r *report) {
 	if len(found) > 0 {
 		r.warn("throttles_present", "", config.Source{},
 			"Replication throttles are already set",
-			phrase.List("%s", found)+". Apply replaces them while it copies, and restores them afterwards. "+
+			phrase.List("%s", found)+". Apply replaces them while it copies. "+
+				"Afterwards it removes those that an earlier apply has left, and restores the others. "+
 				"With throttle = \"none\" they stay, and the estimate counts with them. "+
 				"`ballast throttle clear` removes what is left over.")
 	}

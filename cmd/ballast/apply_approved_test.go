@@ -234,7 +234,7 @@ func TestAnApprovedBalanceCopiesOnlyItsReviewedBytes(t *testing.T) {
 	r := newReviews(t)
 	head := topicA + topicB + `balance { by = ["replicas"] }`
 	approved := r.review(topicA+topicB, head)
-	r.ballast(exitDone, "### lab: add balance, balance the cluster, 2.0 MB", "show", "-format", "markdown", strings.TrimPrefix(approved, "-approved="))
+	r.ballast(exitDone, "### lab: add the balance block, balance the cluster, 2.0 MB", "show", "-format", "markdown", strings.TrimPrefix(approved, "-approved="))
 	r.ok(r.box.Fill("a", 0, 500_000))
 	r.ok(r.box.Fill("b", 0, 500_000))
 	r.apply(exitDone, "1 replica copied (1.5 MB)", head, approved)

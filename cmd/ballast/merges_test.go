@@ -249,7 +249,7 @@ func (d *day) play(fill func(topic string, partition int32, bytes int64) error) 
 		d.Fatal("the drain did not go on")
 	}
 	faster := d.review(exitDone, "cluster.hcl", labCluster("200MB/s"))
-	d.checkContains(d.comment(faster), "### prod: change apply", `+  throttle = "200MB/s"`)
+	d.checkContains(d.comment(faster), "### prod: change the apply block", `+  throttle = "200MB/s"`)
 	d.merge(faster)
 	d.must(exitDone, job{name: "apply"}) // a refusal fails only one run
 	d.checkFinalState()

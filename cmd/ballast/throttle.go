@@ -62,7 +62,9 @@ func showThrottles(c *cli.Context, ws *workspace) error {
 
 // clearThrottles removes the throttles that the user chooses.
 func clearThrottles(c *cli.Context, ws *workspace) error {
-	removed, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) ([]apply.ThrottleStatus, error) {
+	o := eventOptions(c)
+	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
+	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]apply.ThrottleStatus, error) {
 		return apply.ClearThrottles(ctx, env, func(t apply.ThrottleStatus) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil
@@ -73,8 +75,6 @@ func clearThrottles(c *cli.Context, ws *workspace) error {
 	if err != nil && len(removed) == 0 {
 		return err
 	}
-	if err == nil {
-		_, err = fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
-	}
-	return afterWrites(c, apply.ExitDone, err)
+	_, printErr := fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
+	return afterWrites(c, apply.ExitDone, err, printErr)
 }

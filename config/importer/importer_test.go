@@ -95,8 +95,8 @@ topic "b" {
   }
 }
 
-# min.insync.replicas is ignored: it is 5, above the replication factor.
-# segment.bytes is ignored: Kafka 4.3.0 does not have it, or not with this value.
+# ballast does not manage min.insync.replicas: it is 5, above the replication factor.
+# ballast does not manage segment.bytes: Kafka 4.3.0 does not have it, or not with this value.
 topic "c" {
   partitions = 1
   config = {
@@ -106,7 +106,7 @@ topic "c" {
 }
 
 # Its partitions have 2 to 3 replicas. Set replication_factor to change that.
-# vendor.note is ignored: Kafka 4.3.0 does not have it, or not with this value.
+# ballast does not manage vendor.note: Kafka 4.3.0 does not have it, or not with this value.
 topic "d" {
   partitions         = 2
   replication_factor = null

@@ -62,10 +62,10 @@ func (t *topic) readConfig(overrides map[string]string, replicas int) {
 		switch value := overrides[key]; {
 		case config.IsForeignKey(key, nil):
 		case !config.IsClean(key, value):
-			t.note("%s is ignored: Kafka %s does not have it, or not with this value.", key, config.KafkaVersion)
+			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.", key, config.KafkaVersion)
 			t.ignored = append(t.ignored, key)
 		case key == state.MinISRConfig && config.IntValue(value) > replicas:
-			t.note("min.insync.replicas is ignored: it is %d, above the replication factor.", config.IntValue(value))
+			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.", config.IntValue(value))
 			t.ignored = append(t.ignored, key)
 		default:
 			t.config[key] = value

@@ -34,17 +34,17 @@ var partitionWords = []struct {
 		code:   Lagging,
 		one:    "partition has a replica out of sync",
 		many:   "partitions have replicas out of sync",
-		detail: "To wait until they catch up, add -wait 10m. `ballast status` shows failed disks.",
+		detail: "To wait until the replicas catch up, add -wait 10m. `ballast status` shows failed disks.",
 	}, {
 		code:   Unknown,
 		one:    "partition has an unknown min.insync.replicas",
 		many:   "partitions have an unknown min.insync.replicas",
-		detail: "ballast needs DescribeConfigs on their topics.",
+		detail: "ballast needs DescribeConfigs on each topic.",
 	}, {
 		code:   CannotSurvive,
 		one:    "partition can never survive this stop",
 		many:   "partitions can never survive this stop",
-		detail: "They have too few replicas on other brokers. Add replicas, or accept their outage: -accept TOPIC",
+		detail: "Other brokers have too few replicas. Add replicas, or accept the outage: -accept TOPIC",
 	}, {
 		code: Accepted,
 		one:  "accepted partition will be offline or refuse acks=all writes",

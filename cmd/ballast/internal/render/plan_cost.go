@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -21,6 +22,9 @@ type fact struct{ Label, Text string }
 // facts returns the lines below a plan: its steps, its cost, and its effect on failover.
 func facts(p *plans.Plan) (out []fact) {
 	if len(p.Steps) == 0 {
+		if len(negligibleMeasures(p.Balance)) > 0 {
+			return []fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
+		}
 		return nil
 	}
 	add := func(label, text string) { out = append(out, fact{Label: label, Text: text}) }
@@ -78,9 +82,18 @@ func stepsWords(steps []plans.Step) string {
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
 		}
-		parts = append(parts, stepVerbs[list[0].Kind]+" "+things)
+		verb := stepVerbs[list[0].Kind]
+		if list[0].Kind == plans.Reassign && !slices.ContainsFunc(list, startsMove) {
+			verb = "finish moving"
+		}
+		parts = append(parts, verb+" "+things)
 	}
 	return strings.Join(parts, ", ")
+}
+
+// startsMove reports whether a step has a move that is not in progress yet.
+func startsMove(s plans.Step) bool {
+	return slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.Before, m.After) })
 }
 
 // subjectOf returns what a step changes, such as "broker" and "4".
@@ -175,5 +188,23 @@ func balanceWords(b *plans.Balance) string {
 		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
-	return fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
+	words := fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
+	if names := negligibleMeasures(b); len(names) > 0 {
+		words += ". The remaining amounts are too small to balance: " + strings.Join(names, ", ")
+	}
+	return words
+}
+
+// negligibleMeasures names the measures that stay beyond the tolerance only because the absolute
+// differences are small. The balance can be nil.
+func negligibleMeasures(b *plans.Balance) (names []string) {
+	if b == nil {
+		return nil
+	}
+	for _, m := range b.Measures {
+		if m.AfterPercent > b.TolerancePercent && m.Obstacle == "" {
+			names = append(names, m.Measure.Words())
+		}
+	}
+	return names
 }

@@ -24,7 +24,7 @@ func changedBlocks(p *plans.Plan) []config.BlockChange {
 	return p.Review.Blocks
 }
 
-// blockWords names changes of blocks: `change apply, remove policy "naming"`.
+// blockWords names changes of blocks: `change the apply block, remove policy "naming"`.
 func blockWords(blocks []config.BlockChange) string {
 	var words []string
 	for _, b := range blocks {
@@ -35,7 +35,11 @@ func blockWords(blocks []config.BlockChange) string {
 		case b.After == "":
 			verb = "remove "
 		}
-		words = append(words, verb+shorten(b.Block, 40))
+		name := shorten(b.Block, 40)
+		if hasLabel := strings.Contains(b.Block, " "); !hasLabel {
+			name = "the " + name + " block"
+		}
+		words = append(words, verb+name)
 	}
 	return phrase.List("%s", words)
 }

@@ -50,6 +50,8 @@ func Summary(p *plans.Plan) string {
 		line = "Plan: nothing could be planned."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
+	case len(p.Steps) > 0 && len(p.InFlight) > 0:
+		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0:
 		line = "No changes."
 	}

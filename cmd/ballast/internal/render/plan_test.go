@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,7 +63,7 @@ func sample() *plans.Plan {
 		},
 		Steps: []plans.Step{
 			{ID: 1, Kind: plans.CreateTopic, Topic: "audit"},
-			{ID: 2, Kind: plans.Reassign, Bytes: 12e8, Moves: make([]plans.Move, 2)},
+			{ID: 2, Kind: plans.Reassign, Bytes: 12e8, Moves: slices.Repeat([]plans.Move{{After: []state.BrokerID{5}}}, 2)},
 			{ID: 3, Kind: plans.SetConfig, Topic: "orders"},
 			{ID: 4, Kind: plans.SetConfig, Topic: "users"},
 			{ID: 5, Kind: plans.DeleteTopic, Topic: "old"},
@@ -253,7 +254,7 @@ func TestLongValuesShowWhatDiffers(t *testing.T) {
 
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 	got := draw(t, sample(), Options{Width: 60})
-	if !strings.Contains(got, "too narrow for: peak, sends") || strings.Contains(got, "too narrow for: data") {
+	if !strings.Contains(got, "hidden columns: peak, sends") || strings.Contains(got, "hidden columns: data") {
 		t.Errorf("got:\n%s", got)
 	}
 }
@@ -278,6 +279,28 @@ func TestUnknownSizesAreNotCalledZeroBytes(t *testing.T) {
 			if !strings.Contains(got, w) {
 				t.Errorf("%q is missing:\n%s", w, got)
 			}
+		}
+	}
+}
+
+func TestAPlanWithoutChangesSaysWhy(t *testing.T) {
+	tiny := &plans.Plan{Balance: &plans.Balance{
+		TolerancePercent: 10,
+		Measures:         []plans.MeasureBalance{{Measure: plans.DiskUse, BeforePercent: 83, AfterPercent: 83}},
+	}}
+	target := []state.BrokerID{2}
+	moving := &plans.Plan{
+		InFlight: []plans.InFlight{{}},
+		Steps:    []plans.Step{{Kind: plans.Reassign, Topic: "orders", Moves: []plans.Move{{Before: target, After: target}}}},
+	}
+	for want, p := range map[string]*plans.Plan{
+		"too small to balance: disk":              tiny,
+		"finish moving 1 partition":               moving,
+		"No changes beyond the moves in progress": moving,
+	} {
+		var b strings.Builder
+		if err := Text(&b, p, Options{Width: 200}); err != nil || !strings.Contains(b.String(), want) {
+			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
 		}
 	}
 }

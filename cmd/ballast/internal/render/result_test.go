@@ -52,3 +52,14 @@ func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusExplainsACopyWithoutARate(t *testing.T) {
+	for _, alive := range []bool{true, false} {
+		move := apply.MoveStatus{Copies: []apply.CopyStatus{{Alive: alive, Rate: new(0.0)}}}
+		var b strings.Builder
+		err := Status(&b, &apply.Report{Moves: []apply.MoveStatus{move}}, Options{})
+		if err != nil || strings.Contains(b.String(), "in bursts") != alive {
+			t.Errorf("alive = %v: %v\n%s", alive, err, &b)
+		}
+	}
+}

@@ -81,9 +81,10 @@ func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 			out = append(out, newNotice(severity, summary, o.list(partitionNames(list))))
 		}
 	}
+	const atMinISR = "at min.insync.replicas: one more failure stops acks=all writes"
 	add(config.SeverityError, d.Offline, "has no leader", "have no leader")
 	add(config.SeverityError, d.UnderMinISR, "is below min.insync.replicas", "are below min.insync.replicas")
-	add(config.SeverityWarning, d.AtMinISR, "is one failure from min.insync.replicas", "are one failure from min.insync.replicas")
+	add(config.SeverityWarning, d.AtMinISR, "is "+atMinISR, "are "+atMinISR)
 	add(config.SeverityWarning, d.UnderReplicated, "is under-replicated", "are under-replicated")
 	add(config.SeverityWarning, d.NotPreferred, "is not led by its preferred leader", "are not led by their preferred leaders")
 	return out
@@ -218,7 +219,17 @@ func (t *text) moves(moves []apply.MoveStatus) {
 	}
 	t.table("  ", rows)
 	t.folded("  ", len(moves)-n, "move")
+	if slices.ContainsFunc(moves[:n], hasIdleCopy) {
+		t.wrapped("  ", "Throttled copies advance in bursts, so 0 B/s for some seconds is normal. To follow them, add -watch.")
+	}
 	t.blank()
+}
+
+// hasIdleCopy reports whether an unfinished copy to a live broker got no bytes between two readings.
+func hasIdleCopy(m apply.MoveStatus) bool {
+	return slices.ContainsFunc(m.Copies, func(c apply.CopyStatus) bool {
+		return c.Alive && !c.InSync && c.Rate != nil && *c.Rate == 0
+	})
 }
 
 func copied(c apply.CopyStatus) string {
