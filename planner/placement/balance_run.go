@@ -226,6 +226,9 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	if start.clearlyUneven && !b.isBeyondLimits(0) {
 		return true
 	}
+	if !b.isCloserToLimits(start) {
+		return false
+	}
 	excess := b.excess()
 	totalGain := start.excess.sum() - excess.sum()
 	for _, m := range b.Balance.Measures {
@@ -247,6 +250,21 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		}
 	}
 	return false
+}
+
+// isCloserToLimits reports whether the brokers exceed their limits by less in total than at start.
+// Bands depend on which measures are triggered, so by them alone, two placements can each look
+// better than the other. Plans would then move the same replicas back and forth.
+func (b *balancer) isCloserToLimits(start checkpoint) bool {
+	var gain float64
+	for _, m := range b.Balance.Measures {
+		for _, broker := range b.usable {
+			g := &b.gauges[broker][m]
+			before := g.limit.outside(start.gauges[broker][m].load)
+			gain += importance[m] * (before - g.limit.outside(g.load)) * g.perShare
+		}
+	}
+	return gain > roundingError
 }
 
 // checkpoint is a placement that the search can return to.
