@@ -24,7 +24,7 @@ func (m *model) chooseNextLeaders() []int16 {
 		case m.Brokers[p.leader].Alive:
 			led[p.leader] = append(led[p.leader], int32(i))
 		default:
-			next[i] = p.Leader // it has already taken over
+			next[i] = m.actingLeader(p)
 		}
 	}
 	// The failures of two brokers are independent, so each processor takes some brokers.
@@ -40,6 +40,19 @@ func (m *model) chooseNextLeaders() []int16 {
 	}
 	all.Wait()
 	return next
+}
+
+// actingLeader returns the broker that should lead while the preferred leader is down, or none.
+func (m *model) actingLeader(p *partition) int16 {
+	if has(p.brokers, p.Leader) {
+		return p.Leader // it has already taken over
+	}
+	for _, b := range p.orderedReplicas(none) {
+		if m.Brokers[b].Alive && !m.Brokers[b].NoLeaders {
+			return b
+		}
+	}
+	return none
 }
 
 // failover plans the failure of one broker after the other. It is a network whose units are
