@@ -84,10 +84,28 @@ func changeOf(c *cluster, t *topic) *plans.Change {
 	if len(t.after) != existing {
 		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.after)}
 	}
-	if was := usualFactor(t.live); was != t.factor() && t.hasSettings() {
-		out.ReplicationFactor = &plans.BeforeAfter{Before: was, After: t.factor()}
+	if t.hasSettings() {
+		out.ReplicationFactor = factorChange(t)
 	}
 	return out
+}
+
+// factorChange returns how the replication factor of an existing topic changes, or nil. Partitions
+// that are pinned to another number of brokers never get that factor, so they do not count.
+func factorChange(t *topic) *plans.BeforeAfter {
+	factor := t.want.ReplicationFactor
+	affected := *t.live
+	if len(t.want.Replicas.Pin) > 0 {
+		affected.Partitions = slices.DeleteFunc(slices.Clone(affected.Partitions), func(p state.Partition) bool {
+			pin, pinned := t.want.Replicas.Pin[p.ID]
+			return pinned && len(pin) != factor
+		})
+	}
+	was := usualFactor(&affected)
+	if factor == 0 || was == 0 || was == factor {
+		return nil
+	}
+	return &plans.BeforeAfter{Before: was, After: factor}
 }
 
 // newAssignment returns how a partition changes, if it does: its list, or only its leader.
