@@ -41,7 +41,7 @@ func drawPlan(t *rapid.T) (*config.Desired, *state.Snapshot, *plans.Plan) {
 
 func TestAnApprovedPlanStaysApprovedWhileItIsApplied(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := ended(drawCluster(t))
+		s := ended(withOnlyReplicasOnDisks(drawCluster(t)))
 		d := drawDesired(t, s)
 		approved := planner.Make(d, s, planner.Options{})
 		for i := 0; ; i++ {
@@ -66,18 +66,35 @@ func TestOnlyPlacementMayDiffer(t *testing.T) {
 		s := drawCluster(t)
 		d := drawDesired(t, s)
 		d.Unmanaged.Replicas = config.UnmanagedKeep
+		for i := range s.Brokers {
+			s.Brokers[i].LogDirs = nil // on a full disk, another placement can make room for a copy that needs a review
+		}
 		approved := planner.Make(d, s, planner.Options{})
 		later := *s
 		later.Topics = append(slices.Clone(s.Topics), state.Topic{Name: "zz", Config: map[string]state.ConfigValue{}})
 		for i := range rapid.IntRange(1, 9).Draw(t, "partitions of another topic") {
 			p := drawPartition(t, s, int32(i))
 			p.Adding, p.Removing = nil, nil
+			if s.Broker(p.Replicas[0]) == nil { // the topic adds load, not a broker that is down
+				p.Replicas = on(0)
+				p.ISR = on(0)
+				p.Leader = 0
+			}
 			later.Topics[len(s.Topics)].Partitions = append(later.Topics[len(s.Topics)].Partitions, p)
 		}
 		now := planner.Make(d, &later, planner.Options{})
-		if texts := refused(now, approved); len(texts) > 0 && !now.Errored {
+		texts := slices.DeleteFunc(refused(now, approved), func(text string) bool { return losesIgnoredRack(d, text) })
+		if len(texts) > 0 && !now.Errored {
 			t.Fatal(strings.Join(texts, "\n"))
 		}
+	})
+}
+
+// losesIgnoredRack reports whether a refusal is about fewer racks for a topic with rack_spread = "none".
+// Other brokers can mean that, and it rightly needs a review.
+func losesIgnoredRack(d *config.Desired, refusal string) bool {
+	return strings.Contains(refusal, "will span fewer racks") && slices.ContainsFunc(d.Topics, func(t config.Topic) bool {
+		return t.Replicas.RackSpread == config.SpreadNone && strings.HasPrefix(refusal, plans.TopicAddress(t.Name).Words())
 	})
 }
 
