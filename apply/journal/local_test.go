@@ -198,11 +198,25 @@ func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 	}
 }
 
+// withRightChecksums does what a forger would. Otherwise no changed record would be parsed.
+func withRightChecksums(text []byte) []byte {
+	text = bytes.Clone(text)
+	for line := range bytes.SplitSeq(text, []byte("\n")) {
+		if len(line) >= headerBytes {
+			copy(line, header(append([]byte("{"), line[headerBytes:]...)))
+		}
+	}
+	return text
+}
+
 func FuzzRecords(f *testing.F) {
 	_, text := written(f)
-	f.Add(text)
-	f.Add(text[:len(text)-7])
-	f.Fuzz(func(t *testing.T, text []byte) {
+	f.Add(text, true)
+	f.Add(text[:len(text)-7], false)
+	f.Fuzz(func(t *testing.T, text []byte, forged bool) {
+		if forged {
+			text = withRightChecksums(text)
+		}
 		j := open(t, t.TempDir(), "c1")
 		must(t, os.MkdirAll(filepath.Dir(j.Name()), 0o755))
 		must(t, os.WriteFile(j.Name(), text, 0o644))

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +21,8 @@ const childGOGC = "400"
 
 func TestMain(m *testing.M) {
 	const isBallast = "BALLAST_TEST_IS_MAIN" // processes that tests start are ballast itself
-	if os.Getenv(isBallast) != "" {
+	isFuzzWorker := slices.Contains(os.Args, "-test.fuzzworker")
+	if os.Getenv(isBallast) != "" && !isFuzzWorker {
 		checkedMain()
 		return
 	}
