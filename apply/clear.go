@@ -15,7 +15,8 @@ import (
 // ClearThrottles removes replication throttles that are left over from other tools or
 // a lost journal. It refuses while a move is in flight that needs one of them, because
 // the copy would then run at full speed. It calls choose for each throttle that can be removed.
-// The default of all brokers is passed once, as a broker without a name.
+// The default of all brokers is passed once, as a broker without a name. It returns the
+// throttles that it has removed, also with an error.
 func ClearThrottles(ctx context.Context, e Env, choose func(ThrottleStatus) (bool, error)) ([]ThrottleStatus, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.end()
@@ -43,11 +44,11 @@ func ClearThrottles(ctx context.Context, e Env, choose func(ThrottleStatus) (boo
 			return nil, err
 		}
 	}
-	err = removeThrottles(newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
+	removed, err := removeThrottles(newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
 	if err == nil && !s.journalState.Unfinished() {
 		err = s.record(journal.Record{Kind: journal.KindEnd, Note: "throttles cleared"})
 	}
-	return chosen, err
+	return filter(chosen, func(t ThrottleStatus) bool { return slices.Contains(removed, t.key()) }), err
 }
 
 func (t *ThrottleStatus) key() temporary.Key {
@@ -136,22 +137,23 @@ func checkUnused(throttles []ThrottleStatus, v *view) error {
 		"Wait for the moves (`ballast status` shows them), or cancel them: ballast cancel -all")
 }
 
-// removeThrottles removes throttles, unless they have changed since they were chosen.
-func removeThrottles(s *settings, chosen []ThrottleStatus) error {
+// removeThrottles removes throttles, unless they have changed since they were chosen. It
+// returns those whose removal Kafka has accepted.
+func removeThrottles(s *settings, chosen []ThrottleStatus) ([]temporary.Key, error) {
 	records := mapSlice(chosen, func(t ThrottleStatus) temporary.Setting {
 		return temporary.Setting{Key: t.key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })
 	shown, err := s.readConfigs(keysOf(records), nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	records = filter(records, func(r temporary.Setting) bool {
 		return temporary.Release(r, shown[r.Key].Observed, 0) == temporary.Restore
 	})
 	errs, err := s.alter(journal.OpRestore, records, priorValue)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var removed []temporary.Setting
 	for i, record := range records {
@@ -161,7 +163,8 @@ func removeThrottles(s *settings, chosen []ThrottleStatus) error {
 	}
 	s.reportRestored(removed)
 	if left := len(chosen) - len(removed); left > 0 {
-		return fmt.Errorf("%s could not be removed. To see what is left: ballast throttle show", phrase.Count(left, "throttle"))
+		return keysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast throttle show",
+			phrase.Count(left, "throttle"))
 	}
-	return s.forget(keysOf(removed))
+	return keysOf(removed), s.forget(keysOf(removed))
 }

@@ -318,3 +318,14 @@ func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 		}
 	})
 }
+
+func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
+	l := newLab(t, with(stored("orders", mb, list(1)), state.LeaderList, "*"))
+	l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+	l.journal(func(j *journal.Journal) {
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		if err == nil || len(removed) > 0 {
+			t.Errorf("removed %v, with the error %v", removed, err)
+		}
+	})
+}
