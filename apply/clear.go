@@ -71,7 +71,7 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 		case t.Ours && rep.Unfinished:
 			kept++
 		case t.Source == state.SourceStatic:
-			s.emit(Event{Kind: EventSkipped, Message: fmt.Sprintf("Kept %s, because it is in the broker's server.properties", t.key())})
+			s.warn("Kept %s, because it is in the broker's server.properties", t.key())
 		default:
 			yes, err := choose(t)
 			if err != nil {
@@ -83,11 +83,8 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 		}
 	}
 	if kept > 0 {
-		s.emit(Event{
-			Kind: EventSkipped,
-			Message: fmt.Sprintf("Kept %s of an unfinished apply. "+
-				"To restore the values from before, run `ballast apply -resume` or `ballast cancel`", phrase.Count(kept, "throttle")),
-		})
+		s.warn("Kept %s of an unfinished apply. To restore the values from before, run `ballast apply -resume` or `ballast cancel`",
+			phrase.Count(kept, "throttle"))
 	}
 	return chosen, nil
 }

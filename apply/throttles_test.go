@@ -329,3 +329,15 @@ func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
 		}
 	})
 }
+
+func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
+	l := newLab(t, stored("orders", 100*mb, list(1)))
+	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l.journal(func(j *journal.Journal) {
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		l.must(err)
+		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(apply.EventWarning), "\n"), "of an unfinished apply") {
+			t.Errorf("removed %v\n%s", removed, l.story())
+		}
+	})
+}
