@@ -7,8 +7,8 @@ import (
 	"ballast/state"
 )
 
-// confirmedByOthers returns the items whose topics two brokers now show at least as healthy
-// as the view does. The others wait for a later round. Items without a topic always pass.
+// confirmedByOthers returns the items whose topics have the same ISRs on two brokers as in
+// the view, or full ones. The others wait for a later round. Items without a topic always pass.
 //
 // It comes right before a write. Gates decide on the view, which is one broker's answer from
 // the start of the round. That broker can have lost its controller, and a slow request can
@@ -22,7 +22,7 @@ func confirmedByOthers[T any](s *session, items []T, topicOf func(T) string) []T
 	answers := s.Cluster.MetadataFromTwo(s.readCtx, s.view.liveBrokers(), topics)
 	unconfirmed := map[string]bool{}
 	for _, name := range topics {
-		contradicts := func(answer *state.Snapshot) bool { return lostInSyncReplica(s.view.Topic(name), answer.Topic(name)) }
+		contradicts := func(answer *state.Snapshot) bool { return contradictsISRs(s.view.Topic(name), answer.Topic(name)) }
 		if len(answers) == 0 || slices.ContainsFunc(answers, contradicts) {
 			unconfirmed[name] = true
 			slog.Debug("two brokers do not confirm the ISRs", "topic", name, "answers", len(answers))
@@ -31,17 +31,17 @@ func confirmedByOthers[T any](s *session, items []T, topicOf func(T) string) []T
 	return filter(items, func(item T) bool { return !unconfirmed[topicOf(item)] })
 }
 
-// lostInSyncReplica reports whether a replica that was in sync is out of sync now. It also
-// returns true if the answer lacks the topic or a partition.
-func lostInSyncReplica(was, now *state.Topic) bool {
-	if now == nil || len(now.Partitions) < len(was.Partitions) {
+// contradictsISRs reports whether an answer has an ISR that is neither full nor as in the view.
+// A larger one counts, too: gates do not protect a partition that seems to refuse writes already.
+// It also returns true if the answer lacks the topic or a partition.
+func contradictsISRs(viewed, answer *state.Topic) bool {
+	if answer == nil || len(answer.Partitions) < len(viewed.Partitions) {
 		return true
 	}
-	for i, p := range was.Partitions {
-		for _, id := range outOfSync(&now.Partitions[i]) {
-			if slices.Contains(p.ISR, id) {
-				return true
-			}
+	for i := range viewed.Partitions {
+		p := &answer.Partitions[i]
+		if len(outOfSync(p)) > 0 && !state.SameSet(p.ISR, viewed.Partitions[i].ISR) {
+			return true
 		}
 	}
 	return false

@@ -338,7 +338,9 @@ func (l *loop) postpone() {
 			continue
 		}
 		overdue := t.hold.lasting || l.view.at.Sub(t.heldSince) >= l.limits.GateTimeout.Duration()
-		if overdue && !t.postponed {
+		// Only the first time counts, or a gate that opens and closes would keep the run going.
+		if overdue && !t.postponed && !slices.Contains(t.postponedBy, t.hold.key()) {
+			t.postponedBy = append(t.postponedBy, t.hold.key())
 			postponed = append(postponed, t)
 			l.changed = l.view.at
 		}

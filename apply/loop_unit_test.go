@@ -2,12 +2,14 @@ package apply
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/plans"
+	"ballast/state"
 )
 
 // stepOf returns a step of a kind that is about orders-0 on brokers 1 and 2.
@@ -268,4 +270,38 @@ func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	f.must(l.start())
 	expect(t, "last change after an idle round", l.changed, changed)
 	expect(t, "the gate of a blocked task", gateOf(l.tasks[0].hold), "open")
+}
+
+func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
+	f := newFixture(t, "1")
+	l := f.loopOf()
+	flapping := &task{kind: &reassign{}}
+	l.tasks = []*task{flapping}
+	for range 3 {
+		flapping.waitFor(&Hold{lasting: true}, f.view.at)
+		l.postpone()
+		flapping.waitFor(nil, f.view.at)
+		f.advance(30 * time.Minute)
+	}
+	expectText(t, "the end", l.checkDeadlines(), "could not start")
+	expect(t, "reports", strings.Count(f.said(EventDeferred), "Postponed"), 1)
+}
+
+func TestWhichAnswersContradictTheView(t *testing.T) {
+	for name, c := range map[string]struct {
+		view, answer string
+		contradicts  bool
+	}{
+		"the same":                 {"1,2 isr=1", "1,2 isr=1", false},
+		"all have caught up":       {"1,2 isr=1", "1,2", false},
+		"a move has begun":         {"1,2", "1,2,3 isr=1,2", false},
+		"one has fallen behind":    {"1,2", "1,2 isr=1", true},
+		"only some have caught up": {"1,2,3 isr=1", "1,2,3 isr=1,2", true},
+		"a new replica has failed": {"1,2", "1,2,3,4 isr=1,2,3", true},
+	} {
+		topic := func(text string) *state.Topic {
+			return &state.Topic{Partitions: []state.Partition{parsePartition(text)}}
+		}
+		expect(t, name, contradictsISRs(topic(c.view), topic(c.answer)), c.contradicts)
+	}
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -38,10 +39,7 @@ func conclude(l *loop, stop error) Result {
 		res.HeldMinISR = nil
 	}
 	if res.reason(stop) == "" {
-		reportDrained(l.run)
-		if l.journalState.Begin != nil && !l.journalState.Complete() {
-			stop = l.recordEnd()
-		}
+		stop = endPlan(l)
 	}
 	res.Elapsed = (l.elapsed() + l.journalState.Spent).Seconds()
 	res.Earlier = l.journalState.Spent.Seconds()
@@ -60,6 +58,23 @@ func conclude(l *loop, stop error) Result {
 	res.JournalLost = l.journalLost
 	l.emit(Event{Kind: EventStopped, Holds: res.Holds, Message: res.Reason})
 	return res
+}
+
+// endPlan reports drained brokers, and records that the plan is done.
+func endPlan(l *loop) error {
+	wanted := l.wantedSettings()
+	reportDrained(l.run)
+	// That can take seconds, in which a broker can return with its throttle.
+	if err := l.settings.releaseAll(wanted); err != nil {
+		return err
+	}
+	if left := l.settings.unused(wanted); len(left) > 0 {
+		return fmt.Errorf("%s could not be restored", phrase.List("%s", keysOf(left)))
+	}
+	if l.journalState.Begin == nil || l.journalState.Complete() {
+		return nil
+	}
+	return l.recordEnd()
 }
 
 // left describes a task that was not carried out.

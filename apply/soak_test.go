@@ -348,3 +348,16 @@ func (s *soak) anotherToolWrites() func() {
 	}
 	return func() {}
 }
+
+// These seeds have found faults that need several things to go wrong at once.
+func TestSoakRegressions(t *testing.T) {
+	t.Parallel()
+	for name, seed := range map[string]uint64{
+		"old metadata shows a repaired partition as unwritable": 62372,
+		"a broker returns while a drain is confirmed":           67007,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })
+		})
+	}
+}

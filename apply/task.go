@@ -32,13 +32,14 @@ type task struct {
 	firstTry      time.Time
 	nextTry       time.Time
 
-	blocked   bool  // it waits for another task
-	unmetNeed *task // a task that it needs, and that has failed or was postponed
-	hold      *Hold // the gate that it waits for
-	heldSince time.Time
-	postponed bool // the run no longer waits for the gate. The task still starts if that opens
-	tooLong   bool // it would not end within -max-duration
-	unrelated bool // an earlier run began it, and this run has other targets
+	blocked     bool  // it waits for another task
+	unmetNeed   *task // a task that it needs, and that has failed or was postponed
+	hold        *Hold // the gate that it waits for
+	heldSince   time.Time
+	postponed   bool     // the run no longer waits for the gate. The task still starts if that opens
+	postponedBy []string // the keys of all holds that have postponed it
+	tooLong     bool     // it would not end within -max-duration
+	unrelated   bool     // an earlier run began it, and this run has other targets
 }
 
 // status is the state of a task.
