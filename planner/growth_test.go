@@ -38,6 +38,17 @@ func TestGrowthWhosePartitionZeroWaitsForARackIsAnError(t *testing.T) {
 	unchanged(t, p, "orders")
 }
 
+func TestGrowthWhosePartitionZeroIsOnAFailedDiskSaysSo(t *testing.T) {
+	s := cluster(6, 3, topic("orders", on(1), on(3)))
+	first := &s.Topics[0].Partitions[0]
+	first.Leader = state.NoLeader
+	first.Offline = on(1)
+	p := planOf(desired(want("orders", 3, 2)), s)
+	if e := diagnostic(t, p, "growth_factor"); !strings.Contains(e.Detail, "it has no replica to copy from") {
+		t.Errorf("%+v", e)
+	}
+}
+
 func TestMinISRAboveAPartitionThatWaitsForARackIsAnError(t *testing.T) {
 	s := cluster(6, 3, topic("orders", on(1, 2), on(3, 4)))
 	s.Brokers[1].Alive = false

@@ -2,11 +2,13 @@ package planner
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
+	"ballast/state"
 )
 
 // checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
@@ -24,20 +26,19 @@ func checkPlacement(topo *topology, t *topic) bool {
 			return false
 		}
 	}
-	return t.live == nil || checkNewPartitions(t)
+	return t.live == nil || checkNewPartitions(topo, t)
 }
 
 // checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
 // It reports whether they are acceptable.
-func checkNewPartitions(t *topic) bool {
+func checkNewPartitions(topo *topology, t *topic) bool {
 	for i := len(t.live.Partitions); i < len(t.after); i++ {
 		if len(t.after[i]) == len(t.after[0]) {
 			continue
 		}
 		fix := "Declare replication_factor and pins with that many replicas."
 		if t.rules.Partitions[0].Frozen {
-			fix = "Partition 0 cannot move because the rack of a broker that is down is unknown. " +
-				"Start the broker, or declare its rack with broker \"ID\" { rack = … }."
+			fix = "Partition 0 cannot move because " + whyFrozen(topo, t, 0)
 		}
 		t.reject("growth_factor", t.source("partitions"),
 			fmt.Sprintf("Cannot add partitions to topic %q: partition %d would have %s, but partition 0 has %d",
@@ -46,6 +47,22 @@ func checkNewPartitions(t *topic) bool {
 		return false
 	}
 	return true
+}
+
+// whyFrozen says why rules cannot change the replicas of a live partition, and what to do.
+func whyFrozen(topo *topology, t *topic, partition int32) string {
+	p := &t.live.Partitions[partition]
+	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
+	hasUnknownRack := func(id state.BrokerID) bool { return !topo.broker(id).Alive && topo.broker(id).Rack == "" }
+	switch {
+	case isLost(topo, p), awaitsFailedDisk(topo, p):
+		return "it has no replica to copy from. Start its brokers, or repair their disks."
+	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
+		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`
+	case slices.ContainsFunc(p.Target(), isCordoned):
+		return "one of its brokers is cordoned. Drain that broker, or lift the cordon."
+	}
+	return "it is pinned. Give its pin as many replicas as the new partitions."
 }
 
 // infeasibleRules describes each rule that placement can fail to meet.
