@@ -33,9 +33,10 @@ func confirmedByOthers[T any](s *session, items []T, topicOf func(T) string) []T
 
 // contradictsISRs reports whether an answer has an ISR that is neither full nor as in the view.
 // A larger one counts, too: gates do not protect a partition that seems to refuse writes already.
-// It also returns true if the answer lacks the topic or a partition.
+// It also returns true if the two differ in the topic's id or in its number of partitions, since
+// gates have not seen a partition that the view lacks.
 func contradictsISRs(viewed, answer *state.Topic) bool {
-	if answer == nil || len(answer.Partitions) < len(viewed.Partitions) {
+	if answer == nil || haveDifferentIDs(viewed, answer) || len(answer.Partitions) != len(viewed.Partitions) {
 		return true
 	}
 	for i := range viewed.Partitions {

@@ -305,3 +305,17 @@ func TestWhichAnswersContradictTheView(t *testing.T) {
 		expect(t, name, contradictsISRs(topic(c.view), topic(c.answer)), c.contradicts)
 	}
 }
+
+func TestNoWriteReliesOnAnOutdatedViewOfItsTopic(t *testing.T) {
+	for name, change := range map[string]func(*fixture){
+		"it has grown":         func(f *fixture) { f.setPartitions("1,2", "3,4 isr=3") },
+		"it was created again": func(f *fixture) { f.orders.ID = "second" },
+	} {
+		newer := newFixture(t, "1,2")
+		change(newer)
+		f := newFixture(t, "1,2")
+		f.stub.live = newer.stub.live
+		confirmed := confirmedByOthers(f.session, []string{"orders"}, func(topic string) string { return topic })
+		expect(t, name, len(confirmed), 0)
+	}
+}

@@ -218,5 +218,8 @@ func (r *run) isRecreated(t *state.Topic) bool {
 		return c.TopicID != t.ID
 	}
 	was := r.initial.Topic(t.Name)
-	return was != nil && was.ID != "" && t.ID != "" && was.ID != t.ID
+	return was != nil && haveDifferentIDs(was, t)
 }
+
+// haveDifferentIDs reports whether both topics have an id, and not the same.
+func haveDifferentIDs(a, b *state.Topic) bool { return a.ID != "" && b.ID != "" && a.ID != b.ID }

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
@@ -75,6 +76,7 @@ func (s *settings) releaseAll(wanted wantedSettings) error {
 		if err := s.release(s.unused(wanted)); err != nil {
 			return err
 		}
+		s.markReturnedBrokers()
 		if len(s.unused(wanted)) == 0 || s.Clock.Now().Sub(began) >= restoreTimeout {
 			return nil
 		}
@@ -85,6 +87,29 @@ func (s *settings) releaseAll(wanted wantedSettings) error {
 			if err := s.observe(restoreTimeout); err != nil {
 				return err
 			}
+		}
+	}
+}
+
+// markReturnedBrokers corrects the view if it shows a broker with a throttle as down, although
+// it is back. The view can come from a broker that has lost its controller. So can any other
+// metadata, which is why the broker itself has to answer, too.
+func (s *settings) markReturnedBrokers() {
+	down := map[state.BrokerID]temporary.Key{}
+	for key, record := range s.journalState.Settings {
+		if id, _ := key.Broker(); !s.reachable(record) {
+			down[id] = key
+		}
+	}
+	if len(down) == 0 {
+		return
+	}
+	answers := s.Cluster.MetadataFromTwo(s.readCtx, s.view.liveBrokers(), []string{})
+	for id, key := range down {
+		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
+		if slices.ContainsFunc(answers, showsAlive) {
+			_, errs := s.Cluster.ConfigsFrom(s.readCtx, id, []state.ConfigResource{key.Resource()}, []string{key.Name})
+			s.view.alive[id] = errs[0] == nil
 		}
 	}
 }

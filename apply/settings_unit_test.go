@@ -230,7 +230,8 @@ func TestThrottlesAreRestoredOnLiveBrokers(t *testing.T) {
 	f.leftBehind(leaderRate, "5")
 	f.leftBehind(temporary.BrokerKey(2, state.LeaderRate), "5")
 	f.leftBehind(temporary.TopicKey("deleted", state.LeaderList), "0:1")
-	f.view.alive[2] = false
+	f.view.Broker(2).Alive = false
+	f.advance(0)
 	f.stub.effect = func() { clear(f.view.Broker(1).Config) }
 	f.must(f.settings.releaseAll(nil))
 	expect(t, "restored", len(f.settings.restored), 1)
@@ -286,4 +287,18 @@ func TestTheGateOfAHoldOpensOnceTheValueShows(t *testing.T) {
 	expect(t, "gate", gateOf(f.settings.gate("late", ordersMinISR, 1)), "open")
 	_, holds := f.settings.remaining()
 	expect(t, "why it cannot be restored", holds[0].Why, "")
+}
+
+// The view shows broker 1 as down, and other brokers show it as alive.
+func TestABrokerThatAnswersDoesNotKeepItsThrottle(t *testing.T) {
+	for silent, records := range map[string]int{"": 0, "1": 1} {
+		f := newFixture(t, "1,2")
+		f.leftBehind(leaderRate, "5")
+		f.view.alive[1] = false
+		f.stub.silent = parseBrokers(silent)
+		f.stub.effect = func() { clear(f.view.Broker(1).Config) }
+		f.must(f.settings.releaseAll(nil))
+		expect(t, "records, with silent brokers "+silent, len(f.journalState.Settings), records)
+		expect(t, "left on live brokers", len(f.settings.unused(nil)), 0)
+	}
 }
