@@ -250,14 +250,19 @@ func (d *disks) choose(id state.BrokerID, planned string, size int64) *logDir {
 	return slices.MaxFunc(open, bySpace)
 }
 
-// plannedDirs returns the log dirs that the plan has for the new replicas of a partition.
-func (d *disks) plannedDirs(tp state.TopicPartition) state.ReplicaDirs {
+// assignment returns what the plan has for a partition, or the zero value.
+func (d *disks) assignment(tp state.TopicPartition) plans.Assignment {
 	if c := d.changes[tp.Topic]; c != nil {
 		if a := c.Assignment(tp.Partition); a != nil {
-			return a.LogDirs
+			return *a
 		}
 	}
-	return nil
+	return plans.Assignment{}
+}
+
+// plannedDirs returns the log dirs that the plan has for the new replicas of a partition.
+func (d *disks) plannedDirs(tp state.TopicPartition) state.ReplicaDirs {
+	return d.assignment(tp).LogDirs
 }
 
 // assignLogDirs tells brokers the log dirs of replicas, and returns the partitions for which that failed.

@@ -280,3 +280,50 @@ func TestADrainAndItsEndKeepSomebodyElsesCordon(t *testing.T) {
 		}
 	}
 }
+
+// Only a plan that has warned of unknown sizes lets a copy start without a check of the disks.
+func TestNoCopyStartsIfAllBrokersStopReportingTheirLogDirs(t *testing.T) {
+	l := newLab(t, stored("orders", 10*mb, list(1)))
+	d := limited(5*mb, pinned("orders", list(2)))
+	withSizes := l.plan(d)
+	l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	l.stopped(withSizes)
+	l.expectMessage("broker 2 does not report its free space")
+	l.done(l.plan(d))
+}
+
+func TestACopyThatCannotBeMeasuredIsNotSaidToStandStill(t *testing.T) {
+	l := newLab(t, stored("orders", 900*mb, list(1)))
+	d := limited(5*mb, pinned("orders", list(2)))
+	d.Apply.StallTimeout = 30
+	l.once(copying, func() {
+		l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.KafkaStorageError.Code})
+	})
+	l.stopped(l.plan(d))
+	l.expectMessage("broker 2 does not report the progress of its copies")
+}
+
+// Broker 3 has joined the ISR when the disk of broker 5 fails. No cancel can save that disk.
+func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
+	for stopped, want := range map[state.BrokerID]string{
+		2: "Cannot cancel the move of orders-0",
+		6: "Cancelled 1 move: orders-0",
+	} {
+		l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"))
+		d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"))
+		d.Apply.StallTimeout = 600
+		l.once(copying, func() {
+			l.must(l.StopBroker(5))
+			l.after(5*time.Minute, func() {
+				l.must(l.StopBroker(stopped))
+				l.must(l.RestartBroker(5))
+				l.must(l.FailLogDir(5, "/var/lib/kafka/broker-5"))
+			})
+		})
+		l.stopped(l.plan(d))
+		l.expectMessage("of broker 5 has failed")
+		if n := strings.Count(l.story(), want); n != 1 {
+			t.Errorf("%q is said %d times\n%s", want, n, l.story())
+		}
+	}
+}

@@ -175,6 +175,16 @@ func limited(rate int64, topics ...config.Topic) *config.Desired {
 
 func (l *lab) plan(d *config.Desired) *plans.Plan {
 	l.Helper()
+	p := l.tryPlan(d)
+	if p.Errored {
+		l.Fatalf("%+v", p.Diagnostics)
+	}
+	return p
+}
+
+// tryPlan also returns a plan with errors.
+func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
+	l.Helper()
 	snap, err := l.client.Snapshot(l.Context())
 	l.must(err)
 	var ours map[state.TopicPartition]plans.Move
@@ -183,14 +193,10 @@ func (l *lab) plan(d *config.Desired) *plans.Plan {
 		l.must(err)
 		ours = journal.Replay(records).Moves
 	})
-	p := planner.Make(d, snap, planner.Options{Tool: "test", Ours: func(topic string, partition int32) bool {
+	return planner.Make(d, snap, planner.Options{Tool: "test", Ours: func(topic string, partition int32) bool {
 		_, ok := ours[state.TopicPartition{Topic: topic, Partition: partition}]
 		return ok
 	}})
-	if p.Errored {
-		l.Fatalf("%+v", p.Diagnostics)
-	}
-	return p
 }
 
 // journal opens the journal for as long as something needs it.

@@ -256,11 +256,15 @@ func (m *meter) stall(mv *move, p *state.Partition) *Hold {
 	}
 	const advice = "Check the logs of its brokers. If producers write more than the throttle allows, raise the throttle."
 	h := hold(stallGate, mv.partition(), noBroker, advice, "its copy does not catch up with the leader")
+	silent := filter(p.Adding, func(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() })
 	switch down := state.Without(p.Adding, m.view.live(p.Adding)); {
 	case len(down) > 0:
 		h = clusterHold(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
 	case p.Leader == state.NoLeader:
 		h = hold(stallGate, mv.partition(), noBroker, "Start a broker that has its data.", "it has no leader to copy from")
+	case len(silent) > 0:
+		h = clusterHold(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+			"broker %d does not report the progress of its copies", silent[0])
 	case standsStill:
 		h.Why = fmt.Sprintf("its copy has made no progress for %s", round(now.Sub(mv.advanced)))
 	}

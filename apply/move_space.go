@@ -83,7 +83,7 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 	planned := g.plannedDirs(m.partition())
 	for _, id := range m.receivers {
 		switch dir := g.choose(id, planned.On(id), size); {
-		case len(g.dirs) == 0: // the cluster refuses the request altogether, and the plan has warned of that
+		case g.plannedUnchecked(m):
 		case len(g.dirs[id]) == 0, !g.meter.unresponsive[id].IsZero():
 			return nil, clusterHold("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
 		case !sized:
@@ -99,6 +99,12 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 		}
 	}
 	return targets, nil
+}
+
+// plannedUnchecked reports whether no broker reports its log dirs, and the plan has warned that
+// it cannot check the space for a move. If the plan knew the size, its reviewer relies on the check.
+func (g *spaceGuard) plannedUnchecked(m *move) bool {
+	return len(g.dirs) == 0 && g.assignment(m.partition()).Bytes == nil
 }
 
 // gate returns why a move has no room now, or nil.
@@ -133,7 +139,7 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 }
 
 // check looks at each new reading of the log dirs. It redirects copies that are in the wrong
-// one, and returns the moves that must be cancelled, with the reason. The rate is the throttle
+// one, and returns the moves that would fill a disk, with the reason. The rate is the throttle
 // in bytes per second, or 0.
 func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
@@ -148,7 +154,7 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	reasons := map[*move]string{}
 	for _, r := range ours {
 		why := g.whyCopyUnsafe(r, rate)
-		if why == "" {
+		if why == "" || g.claims[r].dir.Offline { // no cancel saves a failed disk
 			continue
 		}
 		m := g.inFlight[r]
@@ -157,13 +163,24 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 			g.release(replica{r.TopicPartition, id}) // the copies after it may fit now
 		}
 	}
-	for _, r := range copies {
+	for _, r := range filter(copies, func(r replica) bool { return !g.startedByBallast(g.inFlight[r].task) }) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.claims[r].dir] {
 			g.warned[g.claims[r].dir] = true
 			g.warn("Another tool is moving %s, and %s. Free space, or stop apply and run: ballast cancel -all", r.TopicPartition, why)
 		}
 	}
 	return reasons, nil
+}
+
+// failedTarget returns a failed log dir that a move is copying into, or nil.
+func (g *spaceGuard) failedTarget(m *move) *logDir {
+	for _, id := range m.receivers {
+		r := replica{m.partition(), id}
+		if c := g.claims[r]; c != nil && c.dir.Offline && g.inFlight[r] == m {
+			return c.dir
+		}
+	}
+	return nil
 }
 
 // cancelOrder returns the plan's copies in flight, in the order in which they make way for

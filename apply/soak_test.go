@@ -135,7 +135,11 @@ func (s *soak) play(faults []fault) {
 // the leaders of moves that were in flight.
 func (s *soak) converge() {
 	for range 3 {
-		plan := s.plan(s.desired)
+		plan := s.tryPlan(s.desired)
+		if plan.Errored {
+			s.note("the plan has errors: %+v", plan.Diagnostics)
+			break
+		}
 		steps, _ := json.Marshal(plan.Steps)
 		s.note("plan: %s", steps)
 		if res, err := s.try(plan); err != nil {
@@ -355,6 +359,7 @@ func TestSoakRegressions(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"old metadata shows a repaired partition as unwritable": 62372,
 		"a broker returns while a drain is confirmed":           67007,
+		"no broker reports its log dirs to a resumed run":       82345,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -32,8 +33,9 @@ type reassign struct {
 type move struct {
 	*task
 	copyProgress
-	receivers []state.BrokerID // brokers that get a replica
-	sources   []state.BrokerID // brokers that they can copy from
+	receivers    []state.BrokerID // brokers that get a replica
+	sources      []state.BrokerID // brokers that they can copy from
+	targetFailed bool             // a failed log dir of its receivers has been reported
 }
 
 func (*reassign) info() kindInfo {
@@ -218,7 +220,7 @@ func (k *reassign) temporary(wanted wantedSettings) {
 	k.writes.temporary(wanted, k.moves)
 }
 
-// cancelUnsafe cancels the moves that would fill a disk, or else those that have stalled. It
+// cancelUnsafe cancels the moves that would fill a disk, or else those that are stuck. It
 // reports whether there were any.
 func (k *reassign) cancelUnsafe() (bool, error) {
 	reasons, err := k.space.check(k.throttles.limit)
@@ -226,7 +228,7 @@ func (k *reassign) cancelUnsafe() (bool, error) {
 		return false, err
 	}
 	if len(reasons) == 0 {
-		return k.cancelStalled()
+		return k.cancelStuck()
 	}
 	unsafe := filter(k.moves, func(m *move) bool { return reasons[m] != "" })
 	for _, m := range unsafe {
@@ -239,24 +241,36 @@ func (k *reassign) cancelUnsafe() (bool, error) {
 	return true, k.cancel(unsafe, func(m *move) string { return reasons[m] })
 }
 
-// cancelStalled cancels the moves that make no progress, if on_failed_gate says so. It
-// reports whether there were any.
-func (k *reassign) cancelStalled() (bool, error) {
-	if k.limits.OnFailedGate != config.CancelOnFailedGate {
+// cancelStuck cancels the moves into a failed log dir. If on_failed_gate says so, it also cancels
+// those that make no progress. It keeps those that producers need, and reports whether it has
+// cancelled any.
+func (k *reassign) cancelStuck() (bool, error) {
+	var stuck []*move
+	reasons := map[*move]string{}
+	for _, m := range filter(k.moves, func(m *move) bool { return k.startedByBallast(m.task) }) {
+		switch dir := k.space.failedTarget(m); {
+		case dir != nil && !m.targetFailed:
+			m.targetFailed = true
+			reasons[m] = fmt.Sprintf("%s has failed", dir)
+			k.warn("The %s cannot finish: %s", m.task, reasons[m])
+		case m.stalled() && !m.postponed && k.limits.OnFailedGate == config.CancelOnFailedGate:
+			reasons[m] = m.hold.Why
+		default:
+			continue
+		}
+		stuck = append(stuck, m)
+	}
+	if len(stuck) == 0 {
 		return false, nil
 	}
-	stalled := filter(k.moves, func(m *move) bool { return m.stalled() && !m.postponed && k.startedByBallast(m.task) })
-	if len(stalled) == 0 {
-		return false, nil
-	}
-	safe, refused, err := k.safeToCancel(mapSlice(stalled, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
+	safe, refused, err := k.safeToCancel(mapSlice(stuck, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
 	if err != nil {
 		return false, err
 	}
 	k.warnNotCancelled(refused)
 	isSafe := setOf(mapSlice(safe, plans.Move.Key))
-	stalled = filter(stalled, func(m *move) bool { return isSafe[m.partition()] })
-	return len(stalled) > 0, k.cancel(stalled, func(m *move) string { return m.hold.Why })
+	stuck = filter(stuck, func(m *move) bool { return isSafe[m.partition()] })
+	return len(stuck) > 0, k.cancel(stuck, func(m *move) string { return reasons[m] })
 }
 
 // cancel cancels moves of ballast's that are in flight, and fails their tasks.
