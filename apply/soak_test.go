@@ -360,6 +360,7 @@ func TestSoakRegressions(t *testing.T) {
 		"old metadata shows a repaired partition as unwritable": 62372,
 		"a broker returns while a drain is confirmed":           67007,
 		"no broker reports its log dirs to a resumed run":       82345,
+		"a drained partition has never accepted writes":         110097,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -40,13 +40,14 @@ func (v Violation) String() string {
 type Checker struct {
 	Sandbox *sandbox.Sandbox
 
-	report    func(Violation)
-	reported  map[Promise]bool
-	runs      []*Run                        // that have begun and not ended
-	moving    map[state.TopicPartition]bool // moves in flight that a run submitted
-	temporary temporarySettings
-	copies    copyMeter
-	progress  time.Time // when a copy or a step last got closer to its end
+	report     func(Violation)
+	reported   map[Promise]bool
+	runs       []*Run                        // that have begun and not ended
+	moving     map[state.TopicPartition]bool // moves in flight that a run submitted
+	unwritable map[state.TopicPartition]bool // before their last move, even with all replicas in sync
+	temporary  temporarySettings
+	copies     copyMeter
+	progress   time.Time // when a copy or a step last got closer to its end
 
 	livenessChanged time.Time // when a broker last stopped or started
 	runStopped      time.Time // when a run last ended partway
@@ -59,10 +60,11 @@ const inTransit = 2 * time.Second
 // promise, from any goroutine, and must not call the sandbox. The caller closes the sandbox.
 func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 	c := &Checker{
-		report:    report,
-		reported:  map[Promise]bool{},
-		moving:    map[state.TopicPartition]bool{},
-		temporary: temporarySettings{},
+		report:     report,
+		reported:   map[Promise]bool{},
+		moving:     map[state.TopicPartition]bool{},
+		unwritable: map[state.TopicPartition]bool{},
+		temporary:  temporarySettings{},
 	}
 	o.Observer = c
 	var err error
@@ -97,6 +99,9 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		ofStoppedRun := run.approved.IsZero() && v.Now().Sub(c.runStopped) < inTransit
 		if ofStoppedRun && isThrottle(w.setting.key) && c.temporary.isRestore(writes[i]) {
 			continue // that run did not wait for the answer to its last request
+		}
+		if r, _ := v.Replication(w.TopicPartition); w.kind == reassign && !r.InFlight {
+			c.unwritable[w.TopicPartition] = !acceptsWritesWithoutFaults(r)
 		}
 		run.lastWrite = &writes[i]
 		c.verify(v, Shown, run.checkShown(v, writes[i]))
@@ -152,7 +157,9 @@ func (c *Checker) Tick(v sandbox.View) func() {
 		copied := map[throttle]int64{}
 		for tp, was := range before {
 			now, _ := v.Replication(tp)
-			if addedReplicaFailed := len(now.Copying) > len(was.Copying); !addedReplicaFailed {
+			addedReplicaFailed := len(now.Copying) > len(was.Copying)
+			stillUnwritable := c.unwritable[tp] && !acceptsWrites(was)
+			if !addedReplicaFailed && !stillUnwritable {
 				c.verify(v, Writable, checkWithoutFaults(tp, was, now))
 			}
 			addCopied(copied, was, now)
