@@ -137,6 +137,11 @@ func (s *soak) converge() {
 	for range 3 {
 		plan := s.tryPlan(s.desired)
 		if plan.Errored {
+			for _, d := range plan.Diagnostics {
+				if d.Severity == config.SeverityError && d.Code != "growth_factor" { // a lost disk explains only that one
+					s.Errorf("%+v", d)
+				}
+			}
 			s.note("the plan has errors: %+v", plan.Diagnostics)
 			break
 		}
