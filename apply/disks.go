@@ -37,7 +37,7 @@ type logDir struct {
 type replicaLog struct {
 	dir         *logDir
 	bytes       int64
-	future      *logDir // where it is moving to, or nil
+	future      *logDir // the target of its move, or nil
 	futureBytes int64
 }
 
@@ -265,7 +265,7 @@ func (d *disks) plannedDirs(tp state.TopicPartition) state.ReplicaDirs {
 	return d.assignment(tp).LogDirs
 }
 
-// assignLogDirs tells brokers the log dirs of replicas, and returns the partitions for which that failed.
+// assignLogDirs sets the log dirs of replicas, and returns the partitions for which that failed.
 func (d *disks) assignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := d.alterLogDirs(journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}

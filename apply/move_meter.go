@@ -147,6 +147,9 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 	}
 }
 
+// isUnresponsive reports whether the last request for a broker's log dirs has failed.
+func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
+
 // measureTraffic measures what producers write to the partitions in flight, as -traffic does.
 func (m *meter) measureTraffic() {
 	due := filter(m.moves, func(mv *move) bool {
@@ -256,7 +259,7 @@ func (m *meter) stall(mv *move, p *state.Partition) *Hold {
 	}
 	const advice = "Check the logs of its brokers. If producers write more than the throttle allows, raise the throttle."
 	h := hold(stallGate, mv.partition(), noBroker, advice, "its copy does not catch up with the leader")
-	silent := filter(p.Adding, func(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() })
+	silent := filter(p.Adding, m.isUnresponsive)
 	switch down := state.Without(p.Adding, m.view.live(p.Adding)); {
 	case len(down) > 0:
 		h = clusterHold(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])

@@ -84,7 +84,7 @@ func (g *spaceGuard) targets(m *move) ([]*logDir, *Hold) {
 	for _, id := range m.receivers {
 		switch dir := g.choose(id, planned.On(id), size); {
 		case g.plannedUnchecked(m):
-		case len(g.dirs[id]) == 0, !g.meter.unresponsive[id].IsZero():
+		case len(g.dirs[id]) == 0, g.meter.isUnresponsive(id):
 			return nil, clusterHold("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
 		case !sized:
 			return nil, hold("unknown", m.partition(), g.view.leader(m.partition()), "Check that it answers.",
@@ -113,7 +113,7 @@ func (g *spaceGuard) gate(m *move) *Hold {
 	return h
 }
 
-// reserve claims space for moves that are about to start, and tells the brokers the log dirs. It
+// reserve claims space for moves that are about to start, and assigns their log dirs. It
 // returns the moves for which both worked.
 func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	var fitting []*move
@@ -227,7 +227,7 @@ func (g *spaceGuard) whyCopyUnsafe(r replica, rate int64) string {
 }
 
 // redirect redirects copies that are not in their chosen log dir: a broker forgets the choice when
-// it restarts. The copy of an earlier run stays where it is, if it can.
+// it restarts. The copy of an earlier run stays in its log dir, if it can.
 func (g *spaceGuard) redirect(copies []replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {

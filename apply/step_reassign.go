@@ -181,7 +181,7 @@ func (k *reassign) spaceGate(m *move) *Hold {
 // place. It asks for the settings of the others, which then start in a later round.
 func (k *reassign) admit(ready []*task) ([]*task, error) {
 	if cancelled, err := k.cancelUnsafe(); cancelled || err != nil {
-		return nil, err // the gates have to see the cluster as it is after the cancel
+		return nil, err // the gates have to see the result of the cancel
 	}
 	k.throttles.update()
 	isReady := setOf(ready)
@@ -238,7 +238,7 @@ func (k *reassign) cancelUnsafe() (bool, error) {
 				m.partition(), m.sources)
 		}
 	}
-	return true, k.cancel(unsafe, func(m *move) string { return reasons[m] })
+	return true, k.cancel(unsafe, reasons)
 }
 
 // cancelStuck cancels the moves into a failed log dir. If on_failed_gate says so, it also cancels
@@ -270,16 +270,16 @@ func (k *reassign) cancelStuck() (bool, error) {
 	k.warnNotCancelled(refused)
 	isSafe := setOf(mapSlice(safe, plans.Move.Key))
 	stuck = filter(stuck, func(m *move) bool { return isSafe[m.partition()] })
-	return len(stuck) > 0, k.cancel(stuck, func(m *move) string { return reasons[m] })
+	return len(stuck) > 0, k.cancel(stuck, reasons)
 }
 
 // cancel cancels moves of ballast's that are in flight, and fails their tasks.
-func (k *reassign) cancel(moves []*move, why func(*move) string) error {
+func (k *reassign) cancel(moves []*move, reasons map[*move]string) error {
 	cancelled, refused, err := k.cancelMoves(mapSlice(moves, func(m *move) plans.Move { return k.journalState.Moves[m.partition()] }))
 	isCancelled := setOf(mapSlice(cancelled, plans.Move.Key))
 	for _, m := range moves {
 		if isCancelled[m.partition()] {
-			m.fail(why(m) + ", so its move was cancelled")
+			m.fail(reasons[m] + ", so its move was cancelled")
 		}
 	}
 	k.warnNotCancelled(refused)

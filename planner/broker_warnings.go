@@ -71,7 +71,7 @@ var brokerWarnings = []struct {
 		detail:  "Affected: %s. Start the broker. If it never comes back, declare dead = true for it to rebuild its replicas.",
 	}, {
 		code:  "rack_unknown",
-		about: func(b *broker) bool { return b.isDown() && b.Rack == "" },
+		about: func(b *broker) bool { return b.hasUnknownRack() && !b.drains },
 		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
 			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
 		},

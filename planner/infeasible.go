@@ -53,7 +53,7 @@ func checkNewPartitions(topo *topology, t *topic) bool {
 func whyFrozen(topo *topology, t *topic, partition int32) string {
 	p := &t.live.Partitions[partition]
 	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
-	hasUnknownRack := func(id state.BrokerID) bool { return !topo.broker(id).Alive && topo.broker(id).Rack == "" }
+	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."

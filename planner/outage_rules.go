@@ -12,12 +12,15 @@ import (
 // isDown reports whether a broker does not run, and is expected back.
 func (b *broker) isDown() bool { return !b.Alive && !b.drains }
 
+// hasUnknownRack reports whether a broker does not run, and neither Kafka nor the configuration has its rack.
+func (b *broker) hasUnknownRack() bool { return !b.Alive && b.Rack == "" }
+
 // canAwaitRack reports whether a rack that the cluster does not show can be that of a
 // broker that is down, and the topic needs no new replicas until it is back.
 func canAwaitRack(topo *topology, t *topic) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == usualFactor(t.live)
 	needsRebuild := slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.dead && t.live.HasReplicasOn(b.ID) })
-	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.isDown() && b.Rack == "" })
+	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, func(b broker) bool { return b.hasUnknownRack() && !b.drains })
 }
 
 // pinWaits reports whether a partition is on the brokers of its pin, and one of them is down.

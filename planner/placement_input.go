@@ -201,10 +201,9 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.Spread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
-	rackUnknown := !b.Alive && b.Rack == ""
 	canLeave := b.closed && in.topic.hasSettings() // see leaveCordons
 	cordoned := b.Cordoned && !canLeave
-	return !b.drains && (cordoned || (needsRacks && rackUnknown))
+	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
 }
 
 // mustLeave reports whether a partition of a passive topic must leave a broker.

@@ -130,7 +130,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 }
 
 // writer returns the run that holds the lock: the one that was approved last. Without an
-// approved run it returns any, and nil if there is none.
+// approved run it returns any, and without runs nil.
 func (c *Checker) writer() *Run {
 	var writer *Run
 	for _, r := range c.runs {
