@@ -192,9 +192,10 @@ func (res *Result) count(v *view, tasks []*task) {
 		}
 		c.Config = make([]plans.ConfigChange, topic.configs) // only their number counts
 		c.Assignments = completedAssignments(v, &c)
-		sum.Add(&c)
+		updated := sum.TopicsUpdate
+		sum.Add(c.Edits())
 		if topic.unfinished {
-			sum.TopicsUpdate--
+			sum.TopicsUpdate = updated
 		}
 	}
 }
@@ -217,14 +218,32 @@ func (res *Result) countTask(t *task) {
 	if t.status != succeeded {
 		return
 	}
+	sum := &res.Already
 	if t.ours {
+		sum = &res.Counts
 		if res.Applied == nil {
 			res.Applied = map[plans.Kind]int{}
 		}
 		res.Applied[t.step.Kind]++
 	}
+	countOutsideTopics(sum, t.step)
 	if t.ours && t.step.Cordon != nil {
 		res.Cordoned = append(res.Cordoned, *t.step.Broker)
+	}
+}
+
+// countOutsideTopics counts a finished task of a step that is not part of a topic's change.
+func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
+	switch s.Kind {
+	case plans.Grant:
+		sum.ACLsGranted += len(s.ACLs)
+	case plans.Revoke:
+		sum.ACLsRevoked += len(s.ACLs)
+	case plans.Cordon:
+		sum.CordonsChanged++
+	case plans.MoveLogDir:
+		sum.LogDirMoves++
+	default:
 	}
 }
 

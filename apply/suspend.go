@@ -47,7 +47,7 @@ func (r *run) suspendedPlans(approved bool) []journal.Suspended {
 
 // leavesWorkOf reports whether another plan changes something outside of this run's scope.
 func (r *run) leavesWorkOf(other *plans.Plan) bool {
-	for address := range other.Requests() {
+	for address := range other.Work() {
 		if !r.plan.Scope.Has(address) {
 			return true
 		}

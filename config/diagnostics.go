@@ -26,8 +26,11 @@ type Diagnostic struct {
 	Summary  string   `json:"summary"`         // one line: what is wrong
 	Detail   string   `json:"detail"`          // why, and what to do
 	Topic    string   `json:"topic,omitempty"` // Kafka name
-	File     string   `json:"file,omitempty"`
-	Line     int      `json:"line,omitempty"`
+	// Address is what the diagnostic is about, such as "topic.orders" or "broker.4". It is "" for
+	// the whole configuration or cluster.
+	Address string `json:"address,omitempty"`
+	File    string `json:"file,omitempty"`
+	Line    int    `json:"line,omitempty"`
 
 	at         hcl.Range        // the part of the line to mark, if known
 	expression hcl.Expression   // its variables are shown with their values; can be nil
@@ -64,6 +67,9 @@ func newDiagnostic(severity Severity, code, summary, detail string, at hcl.Range
 // about sets the topic, by its Kafka name.
 func (d Diagnostic) about(topic string) Diagnostic {
 	d.Topic = topic
+	if topic != "" {
+		d.Address = "topic." + topic
+	}
 	return d
 }
 

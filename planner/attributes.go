@@ -88,7 +88,7 @@ func defaultValues(d *config.Desired) map[string][]string {
 // already match their declarations. The value "" stands for an attribute that is not set.
 // drift is a plan for all topics. A topic with errors does not match.
 func DefaultInEffect(d *config.Desired, drift *plans.Plan, attribute, value string) bool {
-	requests := drift.Requests()
+	all := drift.Work()
 	hasErrors := map[string]bool{}
 	for _, diagnostic := range drift.Diagnostics {
 		if diagnostic.Severity == config.SeverityError {
@@ -100,13 +100,13 @@ func DefaultInEffect(d *config.Desired, drift *plans.Plan, attribute, value stri
 		want := &d.Topics[i]
 		defaults, _ := d.DefaultsOf(want.Name)
 		inherits := want.Lines[attribute] == defaults.Lines[attribute] && attributes(d, want)[attribute] == value
-		switch request := requests[plans.TopicAddress(want.Name)]; {
+		switch work := all[plans.TopicAddress(want.Name)]; {
 		case !inherits:
 		case hasErrors[want.Name]:
 			differing++
-		case request == nil || request.Topic == nil:
+		case work == nil || work.Change == nil:
 			matching++
-		case request.Topic.Action == plans.Update:
+		case work.Change.Action == plans.Update:
 			differing++
 		}
 	}

@@ -42,7 +42,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Steps = plans.Order(p)
 	after := verify(c, topics, p.Steps, r)
 
-	p.Summary = summarize(topics)
+	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = brokerTable(c, after)
 	p.Takeover = takeover(c, after)

@@ -161,7 +161,7 @@ func policyChange(t *topic) config.PolicyChange {
 		return out
 	}
 	var s plans.Summary
-	s.Add(t.change)
+	s.Add(t.change.Edits())
 	out.Action = string(t.change.Action)
 	out.Bytes = s.BytesToCopy
 	out.PartitionsAdded = s.PartitionsAdded

@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/plans"
 )
 
 // report collects errors and warnings. Their topic is "" if they are not about one topic, and their
@@ -22,7 +23,11 @@ func (r *report) warn(code, topic string, at config.Source, summary, detail stri
 }
 
 func diagnostic(severity config.Severity, code, topic string, at config.Source, summary, detail string) config.Diagnostic {
-	return config.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail}
+	d := config.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail}
+	if topic != "" {
+		d.Address = string(plans.TopicAddress(topic))
+	}
+	return d
 }
 
 // supersedes reports whether a warning of package config about a config key is redundant, because

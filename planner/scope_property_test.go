@@ -44,7 +44,7 @@ func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
 				t.Fatalf("a step is outside of the scope: %+v", step)
 			}
 		}
-		for address := range p.Requests() { // also those of ACLs and cordons
+		for address := range p.Work() { // also those of ACLs and cordons
 			if !in.scope.Has(address) {
 				t.Fatalf("the plan changes %s: %+v", address, p.Changes)
 			}

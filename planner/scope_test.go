@@ -39,7 +39,7 @@ func TestEachCopyIsChargedToItsFirstCause(t *testing.T) {
 	d := drain(desired(want("a", 1, 3)), 1)
 	s := cluster(4, 0, topic("a", on(1, 2)))
 	for _, scope := range []plans.Scope{plans.Only("topic.a"), plans.Only("broker.1"), plans.Only("broker.1", "topic.a")} {
-		requests := planner.Make(d, s, planner.Options{Scope: scope}).Requests()
+		requests := planner.Make(d, s, planner.Options{Scope: scope}).Work()
 		for _, address := range scope.Addresses {
 			if r := requests[address]; r == nil || r.Copies != 1 || r.Bytes != 100 {
 				t.Errorf("within %v, %s asks for %+v", scope.Addresses, address, r)

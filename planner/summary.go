@@ -10,12 +10,11 @@ import (
 )
 
 // summarize counts what changes, and the topics that do not.
-func summarize(topics []*topic) (s plans.Summary) {
+func summarize(p *plans.Plan, topics []*topic) (s plans.Summary) {
+	s.Add(p.Edits())
 	for _, t := range topics {
 		switch {
-		case t.change != nil:
-			s.Add(t.change)
-		case t.outOfScope:
+		case t.change != nil, t.outOfScope:
 		case t.role == roleDeclared:
 			if len(t.errors) == 0 {
 				s.TopicsUnchanged++

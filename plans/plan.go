@@ -1,8 +1,6 @@
 package plans
 
 import (
-	"slices"
-
 	"ballast/config"
 	"ballast/state"
 )
@@ -47,12 +45,6 @@ type Plan struct {
 	Checksum    string              `json:"checksum"` // over the whole document, see codec.go
 }
 
-// Empty reports whether the plan changes nothing.
-func (p *Plan) Empty() bool {
-	changesCordon := slices.ContainsFunc(p.Brokers, func(b Broker) bool { return b.Cordons != nil })
-	return len(p.Changes) == 0 && len(p.LogDirMoves) == 0 && len(p.Access) == 0 && !changesCordon
-}
-
 // Cluster is the cluster that the plan was made from.
 type Cluster struct {
 	ID      string `json:"id"`
@@ -66,21 +58,6 @@ type ConfigRef struct {
 	Files  []string `json:"files"`
 	// Defaults has the values of the defaults blocks, by attribute: "config.retention.ms".
 	Defaults map[string][]string `json:"defaults,omitempty"`
-}
-
-// Summary counts the changes.
-type Summary struct {
-	TopicsCreate    int   `json:"topics_create"`
-	TopicsUpdate    int   `json:"topics_update"`
-	TopicsDelete    int   `json:"topics_delete"`
-	TopicsUnchanged int   `json:"topics_unchanged"`
-	TopicsUnmanaged int   `json:"topics_unmanaged"`
-	PartitionsAdded int   `json:"partitions_added"` // of existing topics
-	ReplicasAdded   int   `json:"replicas_added"`   // copies, of existing partitions
-	ReplicasRemoved int   `json:"replicas_removed"` // of existing partitions of topics that stay
-	LeadersMoved    int   `json:"leaders_moved"`    // of existing partitions
-	ConfigsChanged  int   `json:"configs_changed"`  // keys of existing topics
-	BytesToCopy     int64 `json:"bytes_to_copy"`
 }
 
 // Optimality compares the work of the plan with the least that any plan needs.
@@ -173,36 +150,6 @@ type Bound struct {
 type BoundBroker struct {
 	ID   state.BrokerID `json:"id"`
 	Rack string         `json:"rack,omitempty"`
-}
-
-// Add counts a change.
-func (s *Summary) Add(c *Change) {
-	switch c.Action {
-	case Create:
-		s.TopicsCreate++
-		return
-	case Delete:
-		s.TopicsDelete++
-		return
-	case Update:
-	}
-	s.TopicsUpdate++
-	s.ConfigsChanged += len(c.Config)
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
-		if len(a.Before) == 0 {
-			s.PartitionsAdded++
-			continue
-		}
-		s.ReplicasAdded += len(state.Without(a.After, a.Before))
-		s.ReplicasRemoved += len(state.Without(a.Before, a.After))
-		if a.LeaderBefore != a.After[0] {
-			s.LeadersMoved++
-		}
-		if a.Bytes != nil {
-			s.BytesToCopy += *a.Bytes
-		}
-	}
 }
 
 // Drains returns the addresses of the brokers that the plan empties.

@@ -59,7 +59,7 @@ type Outline struct {
 
 // OutlineOf returns the outline of a plan, with the addresses that were left out of it.
 func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
-	all := state.NotNil(slices.Sorted(maps.Keys(p.Requests())))
+	all := state.NotNil(slices.Sorted(maps.Keys(p.Work())))
 	leftOut = slices.Sorted(slices.Values(leftOut))
 	return &Outline{
 		Digest:       p.Digest,

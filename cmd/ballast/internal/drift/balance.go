@@ -16,13 +16,13 @@ func servesOnlyBalance(topic string, a *plans.Assignment) bool {
 
 // imbalance returns an item if a plan does something for the balance.
 func imbalance(p *plans.Plan) []Item {
-	request := p.Requests()[plans.BalanceAddress]
-	if request == nil {
+	work := p.Work()[plans.BalanceAddress]
+	if work == nil {
 		return nil
 	}
-	work := "copy " + phrase.Bytes(request.Bytes)
-	if request.Copies == 0 && request.Bytes == 0 {
-		work = "move leaders"
+	does := "copy " + phrase.Bytes(work.Bytes)
+	if work.Copies == 0 && work.Bytes == 0 {
+		does = "move leaders"
 	}
-	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would " + work}}
+	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would " + does}}
 }

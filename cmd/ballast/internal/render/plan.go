@@ -54,7 +54,7 @@ var symbols = map[plans.Action]struct {
 // configs.
 func kindOf(c plans.Change) string {
 	var n plans.Summary
-	n.Add(&c)
+	n.Add(c.Edits())
 	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasAdded > 0, n.ReplicasRemoved > 0, n.LeadersMoved > 0)
 }
 
@@ -71,7 +71,7 @@ func topicNames(changes []plans.Change) []string {
 func changeWords(alike ...plans.Change) string {
 	var n plans.Summary
 	for i := range alike {
-		n.Add(&alike[i])
+		n.Add(alike[i].Edits())
 	}
 	if n.ReplicasAdded > 0 {
 		n.ReplicasRemoved = 0 // each copy replaces a replica

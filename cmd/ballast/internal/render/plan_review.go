@@ -141,14 +141,14 @@ func title(p *plans.Plan) string {
 func causeWords(p *plans.Plan) []string {
 	type cause struct{ verb, noun, name string }
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
-	requests := p.Requests()
+	work := p.Work()
 	drains := p.Drains()
 	var words []string
 	var causes []cause
-	for _, address := range slices.Sorted(maps.Keys(requests)) {
+	for _, address := range slices.Sorted(maps.Keys(work)) {
 		noun, name, _ := strings.Cut(string(address), ".")
 		grantee, isAccess := address.Grantee()
-		switch change := requests[address].Topic; {
+		switch change := work[address].Change; {
 		case address == plans.BalanceAddress:
 			words = append(words, "balance the cluster")
 		case change != nil:

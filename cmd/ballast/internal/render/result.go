@@ -19,12 +19,12 @@ import (
 // what continues, and what to type next.
 func Result(w io.Writer, r apply.Result, o Options) error {
 	return write(w, o, func(t *text) {
-		done := nonEmpty(countWords(r.Counts), countIfAny("%s moved between log dirs", r.Applied[plans.MoveLogDir], "replica"))
+		done := countWords(r.Counts)
 		switch {
 		case r.Exit != apply.ExitDone:
 			t.stopped(r)
-		case len(done) > 0:
-			t.paragraph(green, "Done in "+runTime(r)+": "+strings.Join(done, ", ")+".")
+		case done != "":
+			t.paragraph(green, "Done in "+runTime(r)+": "+done+".")
 		case len(r.Applied) > 0:
 			t.paragraph(green, "Done.")
 		default:
@@ -59,6 +59,10 @@ func countWords(s plans.Summary) string {
 		countIfAny("%s added", s.PartitionsAdded, "partition"),
 		countIfAny("%s moved", s.LeadersMoved, "leader"),
 		countIfAny("%s changed", s.ConfigsChanged, "config"),
+		countIfAny("%s moved between log dirs", s.LogDirMoves, "replica"),
+		countIfAny("%s changed", s.CordonsChanged, "cordon"),
+		countIfAny("%s granted", s.ACLsGranted, "ACL"),
+		countIfAny("%s revoked", s.ACLsRevoked, "ACL"),
 	), ", ")
 }
 

@@ -1,0 +1,255 @@
+package plans
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/state"
+)
+
+// Key names one value of a cluster, such as topic.orders, config, retention.ms.
+type Key struct {
+	Address Address `json:"address"`
+	Field   Field   `json:"field"`
+	Item    string  `json:"item,omitempty"` // "" if the field has only one value
+}
+
+// Field is a kind of value at an address.
+type Field string
+
+// The fields.
+const (
+	FieldExists            Field = "exists"             // of a topic: Absent or Present
+	FieldPartitions        Field = "partitions"         // of a topic: their number
+	FieldReplicationFactor Field = "replication_factor" // of a topic
+	FieldConfig            Field = "config"             // of a topic; the item is the name, and the value is the effective one
+	FieldReplicas          Field = "replicas"           // of a topic; the item is a partition, and the value a list such as "1,2,3"
+	FieldLeaders           Field = "leaders"            // of a topic; the item is a partition, and the value a broker
+	FieldCordon            Field = "cordon"             // of a broker: Absent or Present
+	FieldLogDir            Field = "log_dir"            // of a broker; the item is a replica such as "orders-0", and the value a path
+	FieldACL               Field = "acl"                // of a principal; the item is the rule, and the value Absent or Present
+)
+
+// Values of edits that are not numbers, lists or configs.
+const (
+	Absent  = "absent"
+	Present = "present"
+	Unknown = "unknown" // a config whose value the cluster does not show
+)
+
+// TopicKey returns the key of a value of a topic.
+func TopicKey(topic string, field Field, item string) Key {
+	return Key{Address: TopicAddress(topic), Field: field, Item: item}
+}
+
+// ACLKey returns the key of an ACL. Its address has no team, so the key stays the same if the
+// declaration moves to another folder.
+func ACLKey(acl state.ACL) Key {
+	return Key{Address: AccessAddress(config.Grantee{Principal: acl.Principal}), Field: FieldACL, Item: acl.String()}
+}
+
+// Compare orders keys by address, field and item.
+func (k Key) Compare(other Key) int {
+	return cmp.Or(cmp.Compare(k.Address, other.Address), cmp.Compare(k.Field, other.Field), cmp.Compare(k.Item, other.Item))
+}
+
+// Edit is one value that a plan changes.
+type Edit struct {
+	Key
+	Before, After string
+	// Causes are the declarations that ask for the edit. There is at least one. A scope must have
+	// them all. The first Copies of them are each charged with one copy.
+	Causes   []Address
+	Copies   int        // replicas that are copied, to another broker or another log dir
+	CopySize state.Size // of each copy
+
+	// These point to the parts of the plan that the edit comes from. The others are nil.
+	Change     *Change       // for all fields of a topic
+	Config     *ConfigChange // for FieldConfig
+	Assignment *Assignment   // for FieldReplicas and FieldLeaders
+	Broker     *Broker       // for FieldCordon
+	LogDirMove *LogDirMove   // for FieldLogDir
+	Access     *AccessChange // for FieldACL
+	ACL        *state.ACL    // for FieldACL
+}
+
+// Bytes returns what the edit copies, or 0 if the size is unknown.
+func (e *Edit) Bytes() int64 { return int64(e.Copies) * e.CopySize.Bytes }
+
+// Topic returns the topic that the edit changes or moves, or "".
+func (e *Edit) Topic() string {
+	switch {
+	case e.Change != nil:
+		return e.Change.Topic
+	case e.LogDirMove != nil:
+		return e.LogDirMove.Topic
+	}
+	return ""
+}
+
+// Edits returns everything that the plan changes: topics in the order of Changes, then moves
+// between log dirs, cordons and ACLs. Reassignments that the plan only waits for are not edits.
+//
+// Scopes, summaries, policies and drift read edits, so a new kind of change must be added here.
+func (p *Plan) Edits() iter.Seq[Edit] {
+	return func(yield func(Edit) bool) {
+		for i := range p.Changes {
+			if !p.Changes[i].edits(yield) {
+				return
+			}
+		}
+		for i := range p.LogDirMoves {
+			if !yield(p.LogDirMoves[i].edit()) {
+				return
+			}
+		}
+		for i := range p.Brokers {
+			if b := &p.Brokers[i]; b.Cordons != nil && !yield(b.cordonEdit()) {
+				return
+			}
+		}
+		for i := range p.Access {
+			if !p.Access[i].edits(yield) {
+				return
+			}
+		}
+	}
+}
+
+// Empty reports whether the plan changes nothing.
+func (p *Plan) Empty() bool {
+	for range p.Edits() {
+		return false
+	}
+	return true
+}
+
+// Edits returns the edits of one topic. A deletion is a single edit. A new topic has an edit for
+// each of its values, after that of its existence.
+func (c *Change) Edits() iter.Seq[Edit] {
+	return func(yield func(Edit) bool) { c.edits(yield) }
+}
+
+// edits yields the edits of a topic, and reports whether the caller wants more.
+func (c *Change) edits(yield func(Edit) bool) bool {
+	address := TopicAddress(c.Topic)
+	own := Edit{Key: Key{Address: address}, Causes: []Address{address}, Change: c}
+	if c.Action == Delete {
+		return yield(own.of(FieldExists, "", Present, Absent))
+	}
+	if c.Action == Create && !yield(own.of(FieldExists, "", Absent, Present)) {
+		return false
+	}
+	if n := c.Partitions; n != nil && !yield(own.of(FieldPartitions, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+		return false
+	}
+	if n := c.ReplicationFactor; n != nil && !yield(own.of(FieldReplicationFactor, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+		return false
+	}
+	for i := range c.Config {
+		if !yield(own.ofConfig(&c.Config[i])) {
+			return false
+		}
+	}
+	for i := range c.Assignments {
+		if !c.Assignments[i].edits(own, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// of returns a copy of the edit for one value of its address.
+func (e Edit) of(field Field, item, before, after string) Edit {
+	e.Field, e.Item, e.Before, e.After = field, item, before, after
+	return e
+}
+
+func (e Edit) ofConfig(k *ConfigChange) Edit {
+	e = e.of(FieldConfig, k.Name, Unknown, Unknown)
+	e.Config = k
+	if e.Change.Action == Create {
+		e.Before = Absent
+	} else if k.Before != nil {
+		e.Before = *k.Before
+	}
+	if k.After != nil {
+		e.After = *k.After
+	}
+	return e
+}
+
+// edits yields the new replica list and the new leader of a partition, as copies of the topic's edit e.
+func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
+	partition := strconv.Itoa(int(a.Partition))
+	e.Assignment = a
+	if len(a.Causes) > 0 || a.Copies() > 1 {
+		e.Causes = a.ChargedTo(e.Change.Topic)
+	}
+	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
+		e.Causes = append(e.Causes, e.Address) // only the topic's own declaration takes replicas away
+	}
+	onlyElects := slices.Equal(a.Before, a.After)
+	if !onlyElects {
+		move := e.of(FieldReplicas, partition, brokersText(a.Before), brokersText(a.After))
+		move.Copies, move.CopySize = a.Copies(), a.CopySize()
+		if !yield(move) {
+			return false
+		}
+	}
+	if len(a.Before) == 0 || (a.LeaderBefore == a.After[0] && !onlyElects) {
+		return true
+	}
+	leader := Absent
+	if a.LeaderBefore != state.NoLeader {
+		leader = strconv.Itoa(int(a.LeaderBefore))
+	}
+	return yield(e.of(FieldLeaders, partition, leader, brokersText(a.After[:1])))
+}
+
+// brokersText returns "1,2,3", or Absent for an empty list.
+func brokersText(ids []state.BrokerID) string {
+	if len(ids) == 0 {
+		return Absent
+	}
+	text := make([]byte, 0, 32)
+	for _, id := range ids {
+		text = append(strconv.AppendInt(text, int64(id), 10), ',')
+	}
+	return string(text[:len(text)-1])
+}
+
+func (m *LogDirMove) edit() Edit {
+	key := Key{Address: BrokerAddress(m.Broker), Field: FieldLogDir, Item: m.TopicPartition.String()}
+	e := Edit{Key: key, Before: m.From, After: m.To, Causes: []Address{m.Cause}, LogDirMove: m}
+	if !m.InFlight {
+		e.Copies, e.CopySize = 1, m.Size()
+	}
+	return e
+}
+
+func (b *Broker) cordonEdit() Edit {
+	address := BrokerAddress(b.ID)
+	e := Edit{Key: Key{Address: address}, Causes: []Address{address}, Broker: b}
+	if *b.Cordons {
+		return e.of(FieldCordon, "", Absent, Present)
+	}
+	return e.of(FieldCordon, "", Present, Absent)
+}
+
+// edits yields the revocations, then the grants.
+func (c *AccessChange) edits(yield func(Edit) bool) bool {
+	causes := []Address{AccessAddress(c.Grantee)}
+	each := func(acls []state.ACL, before, after string) bool {
+		for i := range acls {
+			if !yield(Edit{Key: ACLKey(acls[i]), Before: before, After: after, Causes: causes, Access: c, ACL: &acls[i]}) {
+				return false
+			}
+		}
+		return true
+	}
+	return each(c.Revocations, Present, Absent) && each(c.Grants, Absent, Present)
+}
