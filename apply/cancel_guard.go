@@ -57,7 +57,7 @@ func (v *view) cancelStopsWrites(m plans.Move, p *state.Partition, minISR int) b
 	case minISR == 0:
 		return len(after.ISR) < len(after.Replicas)
 	}
-	return v.writable(p, minISR) && !v.writable(after, minISR)
+	return v.Writable(p, minISR) && !v.Writable(after, minISR)
 }
 
 // afterCancel returns a partition with only the replicas from before its move.

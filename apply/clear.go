@@ -10,6 +10,7 @@ import (
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 // ClearThrottles removes replication throttles that are left over from other tools or
@@ -17,13 +18,13 @@ import (
 // the copy would then run at full speed. It calls choose for each throttle that can be removed.
 // The default of all brokers is passed once, as a broker without a name. It returns the
 // throttles that it has removed, also with an error.
-func ClearThrottles(ctx context.Context, e Env, choose func(ThrottleStatus) (bool, error)) ([]ThrottleStatus, error) {
+func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.end()
 	if err != nil {
 		return nil, err
 	}
-	rep, err := Status(ctx, e, nil)
+	rep, err := status.Read(ctx, status.Source{Cluster: s.Cluster, Journal: s.Journal, Now: s.Clock.Now}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -48,30 +49,26 @@ func ClearThrottles(ctx context.Context, e Env, choose func(ThrottleStatus) (boo
 	if err == nil && !s.journalState.Unfinished() {
 		err = s.record(journal.Record{Kind: journal.KindEnd, Note: "throttles cleared"})
 	}
-	return filter(chosen, func(t ThrottleStatus) bool { return slices.Contains(removed, t.key()) }), err
-}
-
-func (t *ThrottleStatus) key() temporary.Key {
-	return temporary.Key{Type: t.Resource.Type, Of: t.Resource.Name, Name: t.Name}
+	return filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
 }
 
 // chooseThrottles asks about each throttle that can be removed, and says why others stay.
-func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool, error)) ([]ThrottleStatus, error) {
-	var chosen []ThrottleStatus
+func (s *session) chooseThrottles(rep *status.Report, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
+	var chosen []status.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
 	for _, t := range rep.Throttles {
 		if t.Source == state.SourceCluster {
 			t.Resource.Name = "" // each broker shows it; it is one value
 		}
-		seen := asked[t.key()]
-		asked[t.key()] = true
+		seen := asked[t.Key()]
+		asked[t.Key()] = true
 		switch {
 		case seen:
 		case t.Ours && rep.Unfinished:
 			kept++
 		case t.Source == state.SourceStatic:
-			s.warn("Kept %s, because it is in the broker's server.properties", t.key())
+			s.warn("Kept %s, because it is in the broker's server.properties", t.Key())
 		default:
 			yes, err := choose(t)
 			if err != nil {
@@ -91,8 +88,8 @@ func (s *session) chooseThrottles(rep *Report, choose func(ThrottleStatus) (bool
 
 // checkUnused returns a *Refusal if a move in flight needs one of some throttles, or if that
 // is unknown.
-func checkUnused(throttles []ThrottleStatus, v *view) error {
-	removes := setOf(mapSlice(throttles, func(t ThrottleStatus) temporary.Key { return t.key() }))
+func checkUnused(throttles []status.Throttle, v *view) error {
+	removes := setOf(mapSlice(throttles, func(t status.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
@@ -136,9 +133,9 @@ func checkUnused(throttles []ThrottleStatus, v *view) error {
 
 // removeThrottles removes throttles, unless they have changed since they were chosen. It
 // returns those whose removal Kafka has accepted.
-func removeThrottles(s *settings, chosen []ThrottleStatus) ([]temporary.Key, error) {
-	records := mapSlice(chosen, func(t ThrottleStatus) temporary.Setting {
-		return temporary.Setting{Key: t.key(), Prior: t.Prior, Ours: []string{t.Value}}
+func removeThrottles(s *settings, chosen []status.Throttle) ([]temporary.Key, error) {
+	records := mapSlice(chosen, func(t status.Throttle) temporary.Setting {
+		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })
 	shown, err := s.readConfigs(keysOf(records), nil)

@@ -91,7 +91,7 @@ func TestADeclaredMinISRReplacesAHold(t *testing.T) {
 		config   plans.StepConfig
 		stage    stage
 		wanted   string
-		end      status
+		end      taskStatus
 		replaced bool
 	}{
 		"the held value":  {plans.StepConfig{Name: state.MinISRConfig, After: new("1")}, stageCompleted, "keep", succeeded, true},

@@ -41,7 +41,7 @@ func contradictsISRs(viewed, answer *state.Topic) bool {
 	}
 	for i := range viewed.Partitions {
 		p := &answer.Partitions[i]
-		if len(outOfSync(p)) > 0 && !state.SameSet(p.ISR, viewed.Partitions[i].ISR) {
+		if len(p.OutOfSync()) > 0 && !state.SameSet(p.ISR, viewed.Partitions[i].ISR) {
 			return true
 		}
 	}

@@ -27,5 +27,5 @@
 //	session.go    the lock, and writes with their records; read.go and view.go: reads
 //	result.go     how a run ended; report.go and drained.go: events
 //
-// cancel.go, elect.go, clear.go and status.go have the other commands.
+// cancel.go, elect.go and clear.go have the other commands.
 package apply

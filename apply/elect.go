@@ -66,7 +66,7 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 func electionSteps(v *view, wanted func(topic string) bool) []plans.Step {
 	var out []plans.Step
 	for tp, p := range v.Partitions {
-		if !needsElection(p) || !wanted(tp.Topic) {
+		if !p.NeedsElection() || !wanted(tp.Topic) {
 			continue
 		}
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
@@ -76,11 +76,4 @@ func electionSteps(v *view, wanted func(topic string) bool) []plans.Step {
 		s.Moves = append(s.Moves, plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: p.Replicas, After: p.Replicas})
 	}
 	return out
-}
-
-// needsElection reports whether a partition is not moving, and is led by a replica other than
-// its preferred leader.
-func needsElection(p *state.Partition) bool {
-	stable := p.Leader != state.NoLeader && !p.InFlight()
-	return stable && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
 }

@@ -33,7 +33,7 @@ type health struct {
 func newHealth(v *view, before journal.Baseline, limits config.Apply) *health {
 	h := &health{
 		limits:        limits,
-		minISR:        minISROf(v),
+		minISR:        v.MinISRs(),
 		wasDead:       setOf(before.Dead),
 		wasOffline:    setOf(before.Offline),
 		wasUnderMin:   setOf(before.UnderMinISR),
@@ -48,17 +48,6 @@ func newHealth(v *view, before journal.Baseline, limits config.Apply) *health {
 	return h
 }
 
-// minISROf returns min.insync.replicas of the topics whose configs a view has.
-func minISROf(v *view) map[string]int {
-	out := map[string]int{}
-	for _, t := range v.Topics {
-		if n, known := t.MinISR(); known {
-			out[t.Name] = n
-		}
-	}
-	return out
-}
-
 // baseline returns what is unhealthy now.
 func baseline(v *view) (b journal.Baseline) {
 	for _, broker := range v.Brokers {
@@ -66,7 +55,7 @@ func baseline(v *view) (b journal.Baseline) {
 			b.Dead = append(b.Dead, broker.ID)
 		}
 	}
-	minISR := minISROf(v)
+	minISR := v.MinISRs()
 	for tp, p := range v.Partitions {
 		if p.Leader == state.NoLeader {
 			b.Offline = append(b.Offline, tp)
@@ -91,7 +80,7 @@ func (h *health) update(v *view) {
 			delete(h.behindSince, tp)
 			continue
 		}
-		if len(outOfSync(p)) > 0 {
+		if len(p.OutOfSync()) > 0 {
 			h.underReplicated++
 		}
 		if hold := h.newOutage(tp, p); hold != nil {

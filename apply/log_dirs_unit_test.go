@@ -112,7 +112,7 @@ func TestTheLogDirThrottleFollowsTheProducers(t *testing.T) {
 
 func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 	for name, c := range map[string]struct {
-		status                                       status
+		status                                       taskStatus
 		foreign, admitted, flag, unlimited, stopping bool
 		produced                                     int64
 		stuck                                        *Hold

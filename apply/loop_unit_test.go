@@ -32,7 +32,7 @@ func (f *fixture) loopOf(steps ...plans.Step) *loop {
 func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer         error
-		now, resumed   status
+		now, resumed   taskStatus
 		accepted       bool
 		failure, retry string
 	}{
@@ -129,7 +129,7 @@ func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := inProgress(nil)
 	for name, c := range map[string]struct {
 		findings []finding
-		want     status
+		want     taskStatus
 		gate     string
 	}{
 		"one stale answer":    {[]finding{moving, notStarted}, submitted, "open"},
@@ -167,7 +167,7 @@ func TestRetriesSlowDownAndEndAtTheGateTimeout(t *testing.T) {
 func TestWhichTasksFailWithAnotherOne(t *testing.T) {
 	for name, c := range map[string]struct {
 		failing, other task
-		want           status
+		want           taskStatus
 	}{
 		"not started":       {task{kind: &reassign{}, step: &plans.Step{}, topic: "orders"}, task{}, failed},
 		"started":           {task{kind: &reassign{}, step: &plans.Step{}, topic: "orders"}, task{status: submitted}, submitted},

@@ -31,7 +31,7 @@ func (r *run) minISRGate(topic string, before, after int) *Hold {
 			}
 			continue
 		}
-		if r.view.writable(p, before) && !r.view.writable(p, after) {
+		if r.view.Writable(p, before) && !r.view.Writable(p, after) {
 			behind := state.Without(p.Replicas, p.ISR)
 			canCatchUp := slices.ContainsFunc(behind, func(b state.BrokerID) bool { return !r.health.isLost(p, b) })
 			return hold(minISRChangeGate, tp, noBroker, "Wait for its replicas, or start their brokers.",
@@ -57,8 +57,8 @@ func (r *run) minISRHoldGate(topic string, before, held int) *Hold {
 	t := r.view.Topic(topic)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		behind := outOfSync(p)
-		if len(behind) > 0 && !r.view.writable(p, before) && r.view.writable(p, held) {
+		behind := p.OutOfSync()
+		if len(behind) > 0 && !r.view.Writable(p, before) && r.view.Writable(p, held) {
 			return hold("min_isr_hold", state.TopicPartition{Topic: topic, Partition: p.ID}, behind[0], checkReplica,
 				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
 		}

@@ -42,13 +42,13 @@ func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
 // them during its move, or after it.
 func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	p := g.view.Partition(m.partition())
-	if p == nil || !g.view.writable(p, minISR) {
+	if p == nil || !g.view.Writable(p, minISR) {
 		return false
 	}
 	removed := state.Without(m.sources, m.move.After)
 	during := &state.Partition{Replicas: slices.Concat(m.sources, m.receivers), ISR: p.ISR}
 	after := &state.Partition{Replicas: m.move.After, ISR: union(state.Without(p.ISR, removed), m.receivers...)}
-	return !g.view.writable(during, minISR) || !g.view.writable(after, minISR)
+	return !g.view.Writable(during, minISR) || !g.view.Writable(after, minISR)
 }
 
 func (g *writeGuard) gate(m *move) *Hold {

@@ -227,7 +227,7 @@ func TestTheJournalKeepsHowAMoveEnded(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(*copyFixture)
 		record  journal.Kind
-		resumed status
+		resumed taskStatus
 	}{
 		"arrived":            {func(*copyFixture) {}, journal.KindEnded, succeeded},
 		"moved back since":   {func(f *copyFixture) { f.setPartitions("1,2") }, journal.KindEnded, pending},

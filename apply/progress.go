@@ -8,7 +8,7 @@ import (
 )
 
 // add counts a move with the bytes that it copies, and those that have arrived.
-func (p *Progress) add(s status, total, arrived int64) {
+func (p *Progress) add(s taskStatus, total, arrived int64) {
 	p.Moves++
 	p.Bytes += total
 	switch s {

@@ -102,7 +102,7 @@ func TestAHoldIsRestoredOnlyIfItIsSafe(t *testing.T) {
 
 func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
 	for name, c := range map[string]struct {
-		status                       status
+		status                       taskStatus
 		blocked, postponed, stopping bool
 		want                         bool
 	}{

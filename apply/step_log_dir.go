@@ -212,7 +212,7 @@ func (k *moveLogDir) startedByUs(m *dirMove) bool {
 }
 
 func (k *moveLogDir) ended(tasks []*task) error {
-	ended := map[status][]plans.LogDirMove{}
+	ended := map[taskStatus][]plans.LogDirMove{}
 	for _, t := range tasks {
 		k.disks.release(k.byTask[t].replica)
 		if k.startedByUs(k.byTask[t]) {

@@ -148,7 +148,7 @@ func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*fixture, *task)
 		ready  int
-		later  status
+		later  taskStatus
 	}{
 		"as assumed":        {func(*fixture, *task) {}, 1, pending},
 		"blocked":           {func(_ *fixture, t *task) { t.blocked = true }, 0, pending},

@@ -14,6 +14,7 @@ import (
 	"ballast/internal/checker/harness"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/status"
 )
 
 // What apply is written for, on the embedded cluster. The table at the end of
@@ -258,10 +259,11 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, "leader.replication.throttled.rate", ptr("5")))
 	l.interrupted(l.plan(d))
 	l.journal(func(j *journal.Journal) {
-		first, err := apply.Status(t.Context(), l.env(j), nil)
+		from := status.Source{Cluster: l.client, Journal: j, Now: l.clock.Now}
+		first, err := status.Read(t.Context(), from, nil)
 		l.must(err)
 		l.clock.Advance(5 * time.Second)
-		rep, err := apply.Status(t.Context(), l.env(j), first)
+		rep, err := status.Read(t.Context(), from, first)
 		l.must(err)
 		if len(rep.Moves) != 1 || !rep.Moves[0].Ours || rep.Moves[0].Copies[0].Rate == nil || !rep.Unfinished || rep.Note != "interrupted" {
 			t.Errorf("%+v", rep)

@@ -20,7 +20,7 @@ type task struct {
 	move    *plans.Move       // nil if it is not about the replicas or the leader of one partition
 	dirMove *plans.LogDirMove // nil if it does not move a replica between log dirs
 
-	status   status
+	status   taskStatus
 	ours     bool   // a run of this plan has sent its request
 	accepted bool   // and Kafka has accepted it
 	failure  string // why it failed; "" if it failed with another task
@@ -42,18 +42,18 @@ type task struct {
 	unrelated   bool     // an earlier run began it, and this run has other targets
 }
 
-// status is the state of a task.
-type status int
+// taskStatus is the state of a task.
+type taskStatus int
 
 const (
-	pending   status = iota // its request is still to be sent
-	submitted               // its request was sent, or the cluster is already at work on it
-	succeeded               // the cluster shows the result
-	failed                  // it cannot be done any more
+	pending   taskStatus = iota // its request is still to be sent
+	submitted                   // its request was sent, or the cluster is already at work on it
+	succeeded                   // the cluster shows the result
+	failed                      // it cannot be done any more
 )
 
 // transitions has the states that can follow each state.
-var transitions = map[status][]status{
+var transitions = map[taskStatus][]taskStatus{
 	pending:   {submitted, succeeded, failed},
 	submitted: {pending, succeeded, failed}, // pending again if the request was lost
 	succeeded: {},
@@ -61,7 +61,7 @@ var transitions = map[status][]status{
 }
 
 // setStatus changes the state, if the table allows it.
-func (t *task) setStatus(to status) {
+func (t *task) setStatus(to taskStatus) {
 	if !slices.Contains(transitions[t.status], to) {
 		return
 	}

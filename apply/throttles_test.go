@@ -13,6 +13,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/status"
 )
 
 const (
@@ -242,9 +243,9 @@ func TestLeftoverThrottlesAreCleared(t *testing.T) {
 	for _, of := range []string{"", "2", "3"} {
 		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followers, ptr("5"+of)))
 	}
-	clear := func(which ...string) (gone []apply.ThrottleStatus, err error) {
+	clear := func(which ...string) (gone []status.Throttle, err error) {
 		l.journal(func(j *journal.Journal) {
-			gone, err = apply.ClearThrottles(t.Context(), l.env(j), func(s apply.ThrottleStatus) (bool, error) {
+			gone, err = apply.ClearThrottles(t.Context(), l.env(j), func(s status.Throttle) (bool, error) {
 				return strings.Contains(strings.Join(which, " "), s.Resource.Name+".") || s.Resource.Name == "" && len(which) == 1, nil
 			})
 		})
@@ -288,7 +289,7 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 	tryToClear := func(l *lab, atPrompt func()) {
 		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, followers, new("5")))
 		l.journal(func(j *journal.Journal) {
-			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) {
+			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(status.Throttle) (bool, error) {
 				atPrompt()
 				return true, nil
 			})
@@ -312,7 +313,7 @@ func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.LogDirRate, new("5")))
 	l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	l.journal(func(j *journal.Journal) {
-		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(l.Writes()) > 0 {
 			t.Errorf("the throttle was cleared: %v", err)
 		}
@@ -323,7 +324,7 @@ func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
 	l := newLab(t, with(stored("orders", mb, list(1)), state.LeaderList, "*"))
 	l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.journal(func(j *journal.Journal) {
-		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(removed) > 0 {
 			t.Errorf("removed %v, with the error %v", removed, err)
 		}
@@ -334,7 +335,7 @@ func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
 	l := newLab(t, stored("orders", 100*mb, list(1)))
 	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
-		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(apply.ThrottleStatus) (bool, error) { return true, nil })
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		l.must(err)
 		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(apply.EventWarning), "\n"), "of an unfinished apply") {
 			t.Errorf("removed %v\n%s", removed, l.story())

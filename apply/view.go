@@ -117,15 +117,10 @@ func (v *view) partitionsOn(b state.BrokerID) (out []state.TopicPartition) {
 	return out
 }
 
-// outOfSync returns the replicas that are not in the ISR, except those that a move is adding.
-func outOfSync(p *state.Partition) []state.BrokerID {
-	return state.Without(state.Without(p.Replicas, p.Adding), p.ISR)
-}
-
 // catchingUp returns the replicas out of sync that can get back in sync by themselves: on live
 // brokers, and not on a failed log dir.
 func (v *view) catchingUp(p *state.Partition) []state.BrokerID {
-	return v.online(p, outOfSync(p))
+	return v.online(p, p.OutOfSync())
 }
 
 // live returns the brokers of a list that are alive.
@@ -141,11 +136,6 @@ func (v *view) online(p *state.Partition, brokers []state.BrokerID) []state.Brok
 // liveBrokers returns all brokers that are alive.
 func (v *view) liveBrokers() []state.BrokerID {
 	return v.live(mapSlice(v.Brokers, func(b state.Broker) state.BrokerID { return b.ID }))
-}
-
-// writable reports whether a partition accepts writes with acks=all at a min ISR.
-func (v *view) writable(p *state.Partition, minISR int) bool {
-	return p.Leader != state.NoLeader && len(p.ISR) >= v.RequiredISR(p, minISR)
 }
 
 // underMinISR reports whether too many of a partition's replicas have fallen out of sync.

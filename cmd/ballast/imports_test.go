@@ -13,8 +13,8 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/kafka state/kafka/credentials state/sandbox",
-	"cmd/ballast/internal":        "cmd/ballast/internal config plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state",
+	"cmd/ballast":                 "cmd/ballast/internal config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/kafka state/kafka/credentials state/sandbox status",
+	"cmd/ballast/internal":        "cmd/ballast/internal config plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state status",
 	"config":                      "state",
 	"config/importer":             "config state",
 	"planner":                     "plans planner/logdirs planner/placement planner/schedule config state",
@@ -26,7 +26,8 @@ var layers = map[string]string{
 	"planner/kafkaplacer":         "state",
 	"planner/consumer":            "state",
 	"planner/sizing":              "state",
-	"apply":                       "apply/journal apply/temporary config plans planner/schedule state",
+	"apply":                       "apply/journal apply/temporary config plans planner/schedule state status",
+	"status":                      "apply/journal apply/temporary config plans state",
 	"apply/journal":               "apply/temporary plans state",
 	"apply/temporary":             "state",
 	"state":                       "",
@@ -106,7 +107,7 @@ func TestArchitectureIsTrue(t *testing.T) {
 			t.Errorf("%s is not in %s", m[1], m[2])
 		}
 	}
-	path := regexp.MustCompile("`((?:apply|cmd|config|docs|planner|plans|state)/[a-z_/.]+)`")
+	path := regexp.MustCompile("`((?:apply|cmd|config|docs|planner|plans|state|status)/[a-z_/.]+)`")
 	for _, m := range path.FindAllStringSubmatch(string(doc), -1) {
 		if _, err := os.Stat(filepath.Join("../..", m[1])); err != nil {
 			t.Error(err)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/status"
 )
 
 func statusCommand() *cli.Command {
@@ -58,14 +58,14 @@ func runStatus(c *cli.Context) error {
 		return err
 	}
 	defer ws.close()
-	env := apply.Env{Cluster: measuredCluster{Client: ws.Client, traffic: traffic}, Journal: ws.journal}
+	from := status.Source{Cluster: measuredCluster{Client: ws.Client, traffic: traffic}, Journal: ws.journal}
 	if c.Bool("watch") {
-		return watchStatus(c, ws, env)
+		return watchStatus(c, ws, from)
 	}
-	r, err := apply.Status(c.Context, env, nil)
+	r, err := status.Read(c.Context, from, nil)
 	if err == nil && len(r.Moves) > 0 {
 		if err = sleep(c.Context, rateWindow); err == nil {
-			r, err = apply.Status(c.Context, env, r)
+			r, err = status.Read(c.Context, from, r)
 		}
 	}
 	if err != nil {
@@ -76,12 +76,12 @@ func runStatus(c *cli.Context) error {
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster
 // cannot be read for a while.
-func watchStatus(c *cli.Context, ws *workspace, env apply.Env) error {
+func watchStatus(c *cli.Context, ws *workspace, from status.Source) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
 	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
-	var previous *apply.Report
+	var previous *status.Report
 	for c.Err() == nil {
-		r, err := apply.Status(c.Context, env, previous)
+		r, err := status.Read(c.Context, from, previous)
 		switch {
 		case c.Err() != nil:
 			return nil
@@ -106,10 +106,10 @@ type statusDocument struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`
 	Tool    string `json:"tool"`
-	*apply.Report
+	*status.Report
 }
 
-func printStatus(c *cli.Context, ws *workspace, r *apply.Report) error {
+func printStatus(c *cli.Context, ws *workspace, r *status.Report) error {
 	r.UseDeclaredDisks(ws.loaded.Desired)
 	switch formatOf(c) {
 	case formatText:

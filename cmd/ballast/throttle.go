@@ -9,6 +9,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
+	"ballast/status"
 )
 
 func throttleCommand() *cli.Command {
@@ -51,7 +52,7 @@ func runThrottle(c *cli.Context) error {
 }
 
 func showThrottles(c *cli.Context, ws *workspace) error {
-	r, err := apply.Status(c.Context, apply.Env{Cluster: ws, Journal: ws.journal}, nil)
+	r, err := status.Read(c.Context, status.Source{Cluster: ws, Journal: ws.journal}, nil)
 	if err != nil {
 		return readError(c, err)
 	}
@@ -64,8 +65,8 @@ func showThrottles(c *cli.Context, ws *workspace) error {
 func clearThrottles(c *cli.Context, ws *workspace) error {
 	o := eventOptions(c)
 	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
-	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]apply.ThrottleStatus, error) {
-		return apply.ClearThrottles(ctx, env, func(t apply.ThrottleStatus) (bool, error) {
+	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]status.Throttle, error) {
+		return apply.ClearThrottles(ctx, env, func(t status.Throttle) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil
 			}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ballast/apply"
+	"ballast/status"
 )
 
 // Events are lines of JSON, and the last one is the result.
@@ -72,8 +73,8 @@ func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 		checkSchema(t, schema, "a report", line)
 		var doc struct {
 			Unfinished bool
-			Holder     *apply.Holder
-			Moves      []apply.MoveStatus
+			Holder     *status.Holder
+			Moves      []status.Move
 		}
 		if err := json.Unmarshal([]byte(line), &doc); err != nil {
 			t.Fatal(err)

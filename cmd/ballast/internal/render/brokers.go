@@ -10,10 +10,10 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/apply"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 // This file has the tables of brokers, for plans and for status.
@@ -178,14 +178,14 @@ func brokerTable(list []plans.Broker) (t table) {
 
 // statusBrokers writes the brokers of a live cluster. If there are many, it writes those that
 // are down or far from the average, such as a full, a new or a draining one.
-func (t *text) statusBrokers(all []apply.BrokerStatus) {
+func (t *text) statusBrokers(all []status.Broker) {
 	var average [4]float64
 	for _, b := range all {
 		for i, v := range loadFigures(b) {
 			average[i] += v / float64(len(all))
 		}
 	}
-	shown := highest(all, t.shownCount(len(all), foldBrokers), func(b apply.BrokerStatus) (deviation float64) {
+	shown := highest(all, t.shownCount(len(all), foldBrokers), func(b status.Broker) (deviation float64) {
 		if !b.Alive {
 			return math.Inf(1)
 		}
@@ -197,14 +197,14 @@ func (t *text) statusBrokers(all []apply.BrokerStatus) {
 	t.line("Brokers:")
 	t.table("  ", statusBrokerTable(shown))
 	t.foldedBrokers(len(all)-len(shown), "closer to the average")
-	if !slices.ContainsFunc(all, func(b apply.BrokerStatus) bool { return b.NetworkIn != nil }) {
+	if !slices.ContainsFunc(all, func(b status.Broker) bool { return b.NetworkIn != nil }) {
 		t.line("  %s", t.paint(dim, "traffic is unknown; -traffic 60s measures it"))
 	}
 	t.blank()
 }
 
 // loadFigures returns the figures by which a broker can stand out.
-func loadFigures(b apply.BrokerStatus) [4]float64 {
+func loadFigures(b status.Broker) [4]float64 {
 	return [4]float64{
 		float64(valueOr(b.Bytes, 0)),
 		valueOr(b.DiskPercent, 0),
@@ -214,8 +214,8 @@ func loadFigures(b apply.BrokerStatus) [4]float64 {
 }
 
 // statusBrokerTable returns the table of a live cluster's brokers.
-func statusBrokerTable(list []apply.BrokerStatus) (t table) {
-	type row = apply.BrokerStatus
+func statusBrokerTable(list []status.Broker) (t table) {
+	type row = status.Broker
 	add := func(c column, cell func(row) any) { addColumn(&t, list, c, cell) }
 
 	add(right("broker"), func(b row) any { return int32(b.ID) })
@@ -239,7 +239,7 @@ func statusBrokerTable(list []apply.BrokerStatus) (t table) {
 }
 
 // freeBytes returns the free space of the log dirs that work, or nil if it is unknown.
-func freeBytes(dirs []apply.LogDirStatus) (free *int64) {
+func freeBytes(dirs []status.LogDir) (free *int64) {
 	for _, d := range dirs {
 		if d.Offline {
 			continue

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/apply"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 // This file has the log dirs of brokers that have several, for plans and for status.
@@ -68,7 +68,7 @@ func logDirWork(p *plans.Plan) []string {
 // brokerDir is a log dir with its broker.
 type brokerDir struct {
 	broker state.BrokerID
-	apply.LogDirStatus
+	status.LogDir
 }
 
 func (d brokerDir) used() (used, total int64) {
@@ -99,11 +99,11 @@ func (d brokerDir) state() string {
 	return "online"
 }
 
-func severalLogDirs(r *apply.Report) (dirs []brokerDir) {
+func severalLogDirs(r *status.Report) (dirs []brokerDir) {
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
 			if len(b.LogDirs) > 1 {
-				dirs = append(dirs, brokerDir{broker: b.ID, LogDirStatus: d})
+				dirs = append(dirs, brokerDir{broker: b.ID, LogDir: d})
 			}
 		}
 	}
@@ -112,7 +112,7 @@ func severalLogDirs(r *apply.Report) (dirs []brokerDir) {
 
 // statusLogDirs returns the moves between log dirs in progress, and the log dirs. If they are too
 // many to show, the fullest come first.
-func statusLogDirs(r *apply.Report, o Options) []titledTable {
+func statusLogDirs(r *status.Report, o Options) []titledTable {
 	moves := table{Columns: logDirMoveColumns(left("copied"), left("started by").optional(1))}
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
@@ -136,7 +136,7 @@ func statusLogDirs(r *apply.Report, o Options) []titledTable {
 }
 
 // logDirNotices names the log dirs that have failed or are nearly full.
-func logDirNotices(r *apply.Report, o Options) (out []config.Diagnostic) {
+func logDirNotices(r *status.Report, o Options) (out []config.Diagnostic) {
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
 			if d.Offline {

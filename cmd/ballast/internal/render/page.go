@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/apply"
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 //go:embed html/page.html
@@ -48,7 +48,7 @@ type page struct {
 	Access   table // changed ACLs
 	Brokers  table // without rows, the page has no picture
 	Tables   []titledTable
-	Progress *apply.ApplyProgress
+	Progress *status.Progress
 
 	Style        template.CSS
 	Script, Data template.JS

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"ballast/apply"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 func pageOf(t *testing.T, p *plans.Plan) string {
@@ -171,10 +171,10 @@ func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 // The picture of a live cluster includes the result of its moves.
 func TestStatusShowsWhereMovesLead(t *testing.T) {
 	size, done := int64(100), int64(40)
-	d := &apply.Report{ClusterID: "c", Brokers: []apply.BrokerStatus{
+	d := &status.Report{ClusterID: "c", Brokers: []status.Broker{
 		{ID: 1, Alive: true, Replicas: 1, Bytes: &size}, {ID: 2, Replicas: 1}, {ID: 3, Alive: true, Replicas: 1, Bytes: &done},
-	}, Moves: []apply.MoveStatus{{TopicPartition: state.TopicPartition{Topic: "t"}, Target: []state.BrokerID{1, 3}, Adding: []state.BrokerID{3}, Removing: []state.BrokerID{2}, Ours: true,
-		Copies: []apply.CopyStatus{{Broker: 3, Alive: true, Bytes: &done, Of: &size}}}}}
+	}, Moves: []status.Move{{TopicPartition: state.TopicPartition{Topic: "t"}, Target: []state.BrokerID{1, 3}, Adding: []state.BrokerID{3}, Removing: []state.BrokerID{2}, Ours: true,
+		Copies: []status.Copy{{Broker: 3, Alive: true, Bytes: &done, Of: &size}}}}}
 	got := statusData(d)
 	if f := got.Flows[0]; len(got.Flows) != 1 || f.From != 2 || f.To != 3 || f.N != (figures{100, 1, 0}) {
 		t.Errorf("flows are %+v", *f)
@@ -205,16 +205,16 @@ func TestAPlanWithoutMovesShowsNoBrokers(t *testing.T) {
 }
 
 // drainStatus is a cluster of 90 brokers on which 1,500 topics move.
-func drainStatus() *apply.Report {
-	r := &apply.Report{}
+func drainStatus() *status.Report {
+	r := &status.Report{}
 	for id := range state.BrokerID(90) {
-		r.Brokers = append(r.Brokers, apply.BrokerStatus{ID: id, Alive: true, Bytes: new(int64(13e11)), Usage: state.Usage{DiskPercent: new(65.0)}})
+		r.Brokers = append(r.Brokers, status.Broker{ID: id, Alive: true, Bytes: new(int64(13e11)), Usage: state.Usage{DiskPercent: new(65.0)}})
 	}
 	for i := range 1500 {
 		topic := fmt.Sprint("payments.ledger-entries.v", i)
-		r.Moves = append(r.Moves, apply.MoveStatus{TopicPartition: state.TopicPartition{Topic: topic}, Target: []state.BrokerID{1}, Adding: []state.BrokerID{1}, Removing: []state.BrokerID{10}})
-		r.Throttles = append(r.Throttles, apply.ThrottleStatus{Resource: state.ConfigResource{Type: state.TopicResource, Name: topic}, Name: state.LeaderList, Value: fmt.Sprint(i, ":1")})
-		r.Unread = append(r.Unread, apply.Unread{What: "topic_config", Name: topic, Reason: "denied"})
+		r.Moves = append(r.Moves, status.Move{TopicPartition: state.TopicPartition{Topic: topic}, Target: []state.BrokerID{1}, Adding: []state.BrokerID{1}, Removing: []state.BrokerID{10}})
+		r.Throttles = append(r.Throttles, status.Throttle{Resource: state.ConfigResource{Type: state.TopicResource, Name: topic}, Name: state.LeaderList, Value: fmt.Sprint(i, ":1")})
+		r.Unread = append(r.Unread, status.Unread{What: "topic_config", Name: topic, Reason: "denied"})
 	}
 	return r
 }

@@ -6,6 +6,7 @@ import (
 
 	"ballast/apply"
 	"ballast/plans"
+	"ballast/status"
 )
 
 func TestReportsSayHowLongTheRunTook(t *testing.T) {
@@ -31,7 +32,7 @@ func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 	const command = "ballast cancel -bootstrap kafka-1:9092 -var copies=2 prod"
 	complete := strings.NewReplacer("ballast cancel", command).Replace
 	var b strings.Builder
-	err := Status(&b, &apply.Report{Unfinished: true, HeldMinISR: []string{"orders"}}, Options{Width: 40, CompleteCommands: complete})
+	err := Status(&b, &status.Report{Unfinished: true, HeldMinISR: []string{"orders"}}, Options{Width: 40, CompleteCommands: complete})
 	if err != nil || strings.Count(b.String(), command) != 2 {
 		t.Errorf("%v\n%s", err, &b)
 	}
@@ -55,9 +56,9 @@ func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 
 func TestStatusExplainsACopyWithoutARate(t *testing.T) {
 	for _, alive := range []bool{true, false} {
-		move := apply.MoveStatus{Copies: []apply.CopyStatus{{Alive: alive, Rate: new(0.0)}}}
+		move := status.Move{Copies: []status.Copy{{Alive: alive, Rate: new(0.0)}}}
 		var b strings.Builder
-		err := Status(&b, &apply.Report{Moves: []apply.MoveStatus{move}}, Options{})
+		err := Status(&b, &status.Report{Moves: []status.Move{move}}, Options{})
 		if err != nil || strings.Contains(b.String(), "in bursts") != alive {
 			t.Errorf("alive = %v: %v\n%s", alive, err, &b)
 		}

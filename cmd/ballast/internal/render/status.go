@@ -11,14 +11,14 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/apply"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/status"
 )
 
 // Status writes the state of a live cluster for a terminal: problems first.
-func Status(w io.Writer, d *apply.Report, o Options) error {
+func Status(w io.Writer, d *status.Report, o Options) error {
 	return write(w, o, func(t *text) {
 		t.line("Cluster %s at %s", quoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
 		t.blank()
@@ -43,7 +43,7 @@ func Status(w io.Writer, d *apply.Report, o Options) error {
 }
 
 // statusNotices returns what an operator should know first.
-func statusNotices(d *apply.Report, o Options) []config.Diagnostic {
+func statusNotices(d *status.Report, o Options) []config.Diagnostic {
 	var down []state.BrokerID
 	for _, b := range d.Brokers {
 		if !b.Alive {
@@ -74,7 +74,7 @@ func downNotices(down []state.BrokerID) []config.Diagnostic {
 	return []config.Diagnostic{newNotice(config.SeverityError, fmt.Sprintf("%d brokers are down", len(down)), phrase.List("%d", down))}
 }
 
-func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
+func partitionNotices(d *status.Report, o Options) (out []config.Diagnostic) {
 	add := func(severity config.Severity, list []state.TopicPartition, one, many string) {
 		if n := len(list); n > 0 {
 			summary := phrase.Count(n, "partition") + " " + english.PluralWord(n, one, many)
@@ -91,11 +91,11 @@ func partitionNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 }
 
 // journalNotices warns of what an apply has left unfinished.
-func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
+func journalNotices(d *status.Report, o Options) (out []config.Diagnostic) {
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(config.SeverityWarning, summary, detail...))
 	}
-	holderIsUnknown := slices.ContainsFunc(d.Unread, func(u apply.Unread) bool { return u.What == apply.UnreadLock })
+	holderIsUnknown := slices.ContainsFunc(d.Unread, func(u status.Unread) bool { return u.What == status.UnreadLock })
 	if holderIsUnknown {
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil {
@@ -114,20 +114,20 @@ func journalNotices(d *apply.Report, o Options) (out []config.Diagnostic) {
 
 // unreadNotices returns one warning for all that could not be read for the same reason. It
 // leaves out brokers that are down.
-func unreadNotices(all []apply.Unread, down []state.BrokerID, o Options) (out []config.Diagnostic) {
-	unexpected := slices.DeleteFunc(slices.Clone(all), func(u apply.Unread) bool {
+func unreadNotices(all []status.Unread, down []state.BrokerID, o Options) (out []config.Diagnostic) {
+	unexpected := slices.DeleteFunc(slices.Clone(all), func(u status.Unread) bool {
 		id, err := strconv.Atoi(u.Name)
 		return err == nil && slices.Contains(down, state.BrokerID(id))
 	})
-	for _, same := range groupBy(unexpected, func(u apply.Unread) string { return u.What + u.Reason }) {
-		parts := phrase.Fold(same, o.shownCount(len(same), 1), func(u apply.Unread) string { return Unread(state.Unread(u)) })
+	for _, same := range groupBy(unexpected, func(u status.Unread) string { return u.What + u.Reason }) {
+		parts := phrase.Fold(same, o.shownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
 		out = append(out, config.Diagnostic{Severity: config.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
 	return out
 }
 
 // applyWords says who runs an unfinished apply and how far it has come, or returns "".
-func applyWords(d *apply.Report) string {
+func applyWords(d *status.Report) string {
 	var lines []string
 	if d.Unfinished && d.Holder != nil {
 		lines = append(lines, "An apply is running: "+d.Holder.String()+".")
@@ -146,7 +146,7 @@ func applyWords(d *apply.Report) string {
 }
 
 // heavyPartitions returns the largest and the busiest partitions, if they are known.
-func heavyPartitions(d *apply.Report) (out []titledTable) {
+func heavyPartitions(d *status.Report) (out []titledTable) {
 	if len(d.Largest) > 0 {
 		out = append(out, titledTable{Title: "Largest partitions", Table: partitionLoads(d.Largest)})
 	}
@@ -156,8 +156,8 @@ func heavyPartitions(d *apply.Report) (out []titledTable) {
 	return out
 }
 
-func partitionLoads(list []apply.PartitionLoad) (t table) {
-	type row = apply.PartitionLoad
+func partitionLoads(list []status.PartitionLoad) (t table) {
+	type row = status.PartitionLoad
 	rateWords := func(p row, rate *int64) string {
 		if rate == nil {
 			return "unknown"
@@ -175,7 +175,7 @@ func partitionLoads(list []apply.PartitionLoad) (t table) {
 }
 
 // statusFacts returns the figures that sum a cluster up.
-func statusFacts(d *apply.Report) []fact {
+func statusFacts(d *status.Report) []fact {
 	alive := 0
 	for _, b := range d.Brokers {
 		if b.Alive {
@@ -190,7 +190,7 @@ func statusFacts(d *apply.Report) []fact {
 }
 
 // moves writes the moves in progress, with a row for each copy.
-func (t *text) moves(moves []apply.MoveStatus) {
+func (t *text) moves(moves []status.Move) {
 	if len(moves) == 0 {
 		return
 	}
@@ -226,13 +226,13 @@ func (t *text) moves(moves []apply.MoveStatus) {
 }
 
 // hasIdleCopy reports whether an unfinished copy to a live broker got no bytes between two readings.
-func hasIdleCopy(m apply.MoveStatus) bool {
-	return slices.ContainsFunc(m.Copies, func(c apply.CopyStatus) bool {
+func hasIdleCopy(m status.Move) bool {
+	return slices.ContainsFunc(m.Copies, func(c status.Copy) bool {
 		return c.Alive && !c.InSync && c.Rate != nil && *c.Rate == 0
 	})
 }
 
-func copied(c apply.CopyStatus) string {
+func copied(c status.Copy) string {
 	switch {
 	case !c.Alive:
 		return "broker is down"

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"ballast/apply"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/status"
 )
 
 // StatusHTML writes the state of a live cluster as one web page: its brokers now,
 // and after the moves in progress.
-func StatusHTML(w io.Writer, tool string, d *apply.Report) error {
+func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 	v := page{
 		Cluster:  cmp.Or(d.ClusterID, "no cluster"),
 		Taken:    d.TakenAt.UTC().Format(time.RFC3339),
@@ -42,7 +42,7 @@ func StatusHTML(w io.Writer, tool string, d *apply.Report) error {
 }
 
 // statusData returns what the page draws. Moves are drawn like those of a plan.
-func statusData(r *apply.Report) *pageData {
+func statusData(r *status.Report) *pageData {
 	list := make([]pageBroker, len(r.Brokers))
 	for i, b := range r.Brokers {
 		load := figures{bytesAt: valueOr(b.Bytes, 0), replicasAt: int64(b.Replicas), leadersAt: int64(b.Leaders)}
@@ -56,9 +56,9 @@ func statusData(r *apply.Report) *pageData {
 		after = "after"
 	}
 	d := newPageData("now", after, list)
-	for _, moves := range groupBy(r.Moves, func(m apply.MoveStatus) string { return m.Topic }) {
+	for _, moves := range groupBy(r.Moves, func(m status.Move) string { return m.Topic }) {
 		t := pageTopic{Name: oneLine(moves[0].Topic), Action: plans.Update}
-		var copies []apply.CopyStatus
+		var copies []status.Copy
 		for _, m := range moves {
 			t.Partitions = append(t.Partitions, d.addMove(m))
 			copies = append(copies, m.Copies...)
@@ -71,7 +71,7 @@ func statusData(r *apply.Report) *pageData {
 
 // addMove adds a move in progress to the brokers and flows. Its present state is drawn as
 // the state before, without what was copied so far.
-func (d *pageData) addMove(m apply.MoveStatus) pagePartition {
+func (d *pageData) addMove(m status.Move) pagePartition {
 	change := func(id state.BrokerID, measure int, before, after int64) {
 		if b := d.brokers[id]; b != nil {
 			b.Before[measure] += before
@@ -99,7 +99,7 @@ func (d *pageData) addMove(m apply.MoveStatus) pagePartition {
 }
 
 // progressOf returns the bytes that copies have done, their size, and the seconds left for the slowest.
-func progressOf(copies []apply.CopyStatus) (done, size, left int64) {
+func progressOf(copies []status.Copy) (done, size, left int64) {
 	for _, c := range copies {
 		if c.Of != nil && c.Bytes != nil {
 			done += *c.Bytes
@@ -112,7 +112,7 @@ func progressOf(copies []apply.CopyStatus) (done, size, left int64) {
 	return done, size, left
 }
 
-func copyWords(first string, copies []apply.CopyStatus) string {
+func copyWords(first string, copies []status.Copy) string {
 	done, size, left := progressOf(copies)
 	if size > 0 {
 		first += ", " + phrase.Bytes(done) + " of " + phrase.Bytes(size)

@@ -6,13 +6,13 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/apply"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/status"
 )
 
 // Throttles writes all replication throttles of a cluster, and who set them.
-func Throttles(w io.Writer, list []apply.ThrottleStatus, o Options) error {
+func Throttles(w io.Writer, list []status.Throttle, o Options) error {
 	return write(w, o, func(t *text) {
 		t.throttles(list)
 		if len(list) == 0 {
@@ -21,7 +21,7 @@ func Throttles(w io.Writer, list []apply.ThrottleStatus, o Options) error {
 	})
 }
 
-func (t *text) throttles(list []apply.ThrottleStatus) {
+func (t *text) throttles(list []status.Throttle) {
 	if len(list) == 0 {
 		return
 	}
@@ -36,13 +36,13 @@ func (t *text) throttles(list []apply.ThrottleStatus) {
 
 // throttleTable has a row for each value of each kind of throttle. A kind with many values,
 // such as the replica lists of a drain, is summed up in one.
-func (o Options) throttleTable(list []apply.ThrottleStatus) table {
+func (o Options) throttleTable(list []status.Throttle) table {
 	out := newTable(left("throttle"), left("value"), left("set by"), left("on"))
-	describe := func(value string, same []apply.ThrottleStatus) {
+	describe := func(value string, same []status.Throttle) {
 		out.add(quoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), o.throttledResources(same))
 	}
-	for _, kind := range groupBy(list, func(t apply.ThrottleStatus) string { return t.Name + Initiator(t.Ours) }) {
-		values := groupBy(kind, func(t apply.ThrottleStatus) string { return t.Value })
+	for _, kind := range groupBy(list, func(t status.Throttle) string { return t.Name + Initiator(t.Ours) }) {
+		values := groupBy(kind, func(t status.Throttle) string { return t.Value })
 		if o.shownCount(len(values), foldSimilar) < len(values) {
 			describe(valueRange(kind), kind)
 			continue
@@ -55,10 +55,10 @@ func (o Options) throttleTable(list []apply.ThrottleStatus) table {
 }
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
-func (o Options) throttledResources(same []apply.ThrottleStatus) string {
+func (o Options) throttledResources(same []status.Throttle) string {
 	switch {
 	case o.shownCount(len(same), 1) == len(same):
-		return phrase.Fold(same, len(same), func(t apply.ThrottleStatus) string { return Resource(t.Resource) })
+		return phrase.Fold(same, len(same), func(t status.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")
 	}
@@ -66,7 +66,7 @@ func (o Options) throttledResources(same []apply.ThrottleStatus) string {
 }
 
 // valueRange sums up the values of throttles with the same name.
-func valueRange(kind []apply.ThrottleStatus) string {
+func valueRange(kind []status.Throttle) string {
 	var rates []int64
 	for _, t := range kind {
 		rate, err := strconv.ParseInt(t.Value, 10, 64)

@@ -1,7 +1,6 @@
-package apply
+package status
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -22,11 +21,11 @@ type Report struct {
 	JournalError string    `json:"journal_error,omitempty"` // why it could not be read; nothing then counts as ours
 	Holder       *Holder   `json:"holder,omitempty"`        // the run that holds the journal's lock now
 
-	Moves      []MoveStatus     `json:"moves"`
-	Throttles  []ThrottleStatus `json:"throttles"`
-	HeldMinISR []string         `json:"held_min_isr,omitempty"` // topics whose min ISR an apply has lowered for a copy
+	Moves      []Move     `json:"moves"`
+	Throttles  []Throttle `json:"throttles"`
+	HeldMinISR []string   `json:"held_min_isr,omitempty"` // topics whose min ISR an apply has lowered for a copy
 
-	LogDirMoves []LogDirMoveStatus `json:"log_dir_moves,omitempty"`
+	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
 
 	Offline         []state.TopicPartition `json:"offline"` // without a leader
 	UnderMinISR     []state.TopicPartition `json:"under_min_isr"`
@@ -34,10 +33,10 @@ type Report struct {
 	UnderReplicated []state.TopicPartition `json:"under_replicated"`  // not counting replicas that a move adds
 	NotPreferred    []state.TopicPartition `json:"not_preferred_led"` // led, and not by the preferred leader
 
-	Brokers []BrokerStatus `json:"brokers"`
-	Unread  []Unread       `json:"unread"`
+	Brokers []Broker `json:"brokers"`
+	Unread  []Unread `json:"unread"`
 
-	Progress *ApplyProgress  `json:"progress,omitempty"` // of an unfinished apply
+	Progress *Progress       `json:"progress,omitempty"` // of an unfinished apply
 	Largest  []PartitionLoad `json:"largest_partitions"`
 	Busiest  []PartitionLoad `json:"busiest_partitions"` // none if traffic is unknown
 }
@@ -65,19 +64,19 @@ type Unread struct {
 // the report has no Holder.
 const UnreadLock = "lock"
 
-// MoveStatus is a move in flight.
-type MoveStatus struct {
+// Move is a move in flight.
+type Move struct {
 	state.TopicPartition
 	Target   []state.BrokerID `json:"target"`
 	Adding   []state.BrokerID `json:"adding"`
 	Removing []state.BrokerID `json:"removing"`
 	Ours     bool             `json:"ours"`
-	Copies   []CopyStatus     `json:"copies"`
+	Copies   []Copy           `json:"copies"`
 }
 
-// CopyStatus is how far one added replica has come. Bytes are nil if they
+// Copy is how far one added replica has come. Bytes are nil if they
 // could not be read, as those of a broker that is down.
-type CopyStatus struct {
+type Copy struct {
 	Broker state.BrokerID `json:"broker"`
 	Alive  bool           `json:"alive"`
 	InSync bool           `json:"in_sync"`
@@ -87,8 +86,8 @@ type CopyStatus struct {
 	Left   *float64       `json:"left_seconds,omitempty"`     // at that rate; nil if nothing arrives
 }
 
-// ThrottleStatus is a replication throttle that is set.
-type ThrottleStatus struct {
+// Throttle is a replication throttle that is set.
+type Throttle struct {
 	Resource state.ConfigResource `json:"resource"`
 	Name     string               `json:"name"`
 	Value    string               `json:"value"`
@@ -97,56 +96,83 @@ type ThrottleStatus struct {
 	Prior    *string              `json:"prior,omitempty"` // of ours: the value to restore
 }
 
-// BrokerStatus is a broker's load and its log dirs.
-type BrokerStatus struct {
+// Key names the throttle's config.
+func (t Throttle) Key() temporary.Key {
+	return temporary.Key{Type: t.Resource.Type, Of: t.Resource.Name, Name: t.Name}
+}
+
+// Broker is a broker's load and its log dirs.
+type Broker struct {
 	ID       state.BrokerID `json:"id"`
 	Rack     string         `json:"rack,omitempty"`
 	Alive    bool           `json:"alive"`
 	Replicas int            `json:"replicas"`
 	Leaders  int            `json:"leaders"`
 	Bytes    *int64         `json:"bytes,omitempty"` // on its log dirs; nil if unknown
-	LogDirs  []LogDirStatus `json:"log_dirs"`
+	LogDirs  []LogDir       `json:"log_dirs"`
 	state.Usage
 }
 
-// Status reads what is in flight, what is throttled and by whom, and how healthy the
+// Cluster is what a report needs of a Kafka cluster; state/kafka implements it.
+type Cluster interface {
+	// Snapshot reads the whole cluster.
+	Snapshot(ctx context.Context) (*state.Snapshot, error)
+	// LogDirs reads replica sizes and disks of the named brokers, with one error per broker.
+	LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error)
+}
+
+// Source is what a report is read from.
+type Source struct {
+	Cluster Cluster
+	Journal *journal.Journal
+	Now     func() time.Time // nil: time.Now
+}
+
+// replica is a partition's copy on a broker.
+type replica struct {
+	state.TopicPartition
+	broker state.BrokerID
+}
+
+// Read reads what is in flight, what is throttled and by whom, and how healthy the
 // cluster is. The journal is read without its lock; without one, nothing counts as ours.
 // Previous is an earlier report, for rates, or nil. It returns an error only if the cluster
 // cannot be read.
-func Status(ctx context.Context, e Env, previous *Report) (*Report, error) {
-	clock := cmp.Or[Clock](e.Clock, WallClock{})
-	began := clock.Now()
-	snap, err := e.Cluster.Snapshot(ctx)
+func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
+	if from.Now == nil {
+		from.Now = time.Now
+	}
+	began := from.Now()
+	snap, err := from.Cluster.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	rep := &Report{
 		ClusterID:       snap.ClusterID,
-		TakenAt:         clock.Now().UTC(),
-		Moves:           []MoveStatus{},
-		Throttles:       []ThrottleStatus{},
+		TakenAt:         from.Now().UTC(),
+		Moves:           []Move{},
+		Throttles:       []Throttle{},
 		Offline:         []state.TopicPartition{},
 		UnderMinISR:     []state.TopicPartition{},
 		AtMinISR:        []state.TopicPartition{},
 		UnderReplicated: []state.TopicPartition{},
 		NotPreferred:    []state.TopicPartition{},
-		Brokers:         []BrokerStatus{},
+		Brokers:         []Broker{},
 		Unread:          []Unread{},
 	}
 	for _, u := range snap.Unread {
 		rep.Unread = append(rep.Unread, Unread(u))
 	}
-	recorded := rep.readJournal(ctx, e.Journal, began)
-	v := newView(snap, snap.TakenAt)
-	replicas, brokers, err := readSizes(ctx, e.Cluster, v)
+	recorded := rep.readJournal(ctx, from.Journal, began)
+	replicas, brokers, err := readSizes(ctx, from.Cluster, snap)
 	if err != nil {
 		return nil, err
 	}
-	rep.addHealth(v)
-	rep.addMoves(v, recorded, replicas)
+	rep.addHealth(snap)
+	rep.addMoves(snap, recorded, replicas)
 	rep.addRates(previous)
 	rep.addThrottles(snap, recorded)
-	rep.addBrokers(v, brokers)
+	rep.addBrokers(snap, brokers)
 	rep.HeldMinISR = heldTopics(recorded)
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap)
@@ -191,10 +217,10 @@ func heldTopics(recorded *journal.State) (topics []string) {
 }
 
 // readSizes reads what the log dirs of live brokers hold, by replica and in all.
-func readSizes(ctx context.Context, c Cluster, v *view) (replicas map[replica]int64, brokers map[state.BrokerID]int64, err error) {
+func readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (replicas map[replica]int64, brokers map[state.BrokerID]int64, err error) {
 	replicas = map[replica]int64{}
 	brokers = map[state.BrokerID]int64{}
-	dirs, errs, err := c.LogDirs(ctx, v.liveBrokers())
+	dirs, errs, err := c.LogDirs(ctx, snap.LiveBrokers())
 	for i, d := range dirs {
 		if errs[i] != nil {
 			continue
@@ -210,44 +236,45 @@ func readSizes(ctx context.Context, c Cluster, v *view) (replicas map[replica]in
 	return replicas, brokers, err
 }
 
-func (rep *Report) addHealth(v *view) {
-	minISR := minISROf(v)
-	for tp, p := range v.Partitions {
+func (rep *Report) addHealth(snap *state.Snapshot) {
+	minISR := snap.MinISRs()
+	for tp, p := range snap.Partitions {
 		n, known := minISR[tp.Topic]
 		if p.Leader == state.NoLeader {
 			rep.Offline = append(rep.Offline, tp)
 		}
-		if known && !v.writable(p, n) {
+		if known && !snap.Writable(p, n) {
 			rep.UnderMinISR = append(rep.UnderMinISR, tp)
 		}
 		if rf := len(p.Replicas) - len(p.Adding); known && len(p.ISR) == n && rf > n {
 			rep.AtMinISR = append(rep.AtMinISR, tp)
 		}
-		if len(outOfSync(p)) > 0 {
+		if len(p.OutOfSync()) > 0 {
 			rep.UnderReplicated = append(rep.UnderReplicated, tp)
 		}
-		if needsElection(p) {
+		if p.NeedsElection() {
 			rep.NotPreferred = append(rep.NotPreferred, tp)
 		}
 	}
 }
 
-func (rep *Report) addMoves(v *view, recorded *journal.State, sizes map[replica]int64) {
-	for tp, p := range v.Partitions {
+func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes map[replica]int64) {
+	alive := snap.LiveBrokers()
+	for tp, p := range snap.Partitions {
 		if !p.InFlight() {
 			continue
 		}
-		m := MoveStatus{
+		m := Move{
 			TopicPartition: tp,
 			Target:         state.NotNil(p.Target()),
 			Adding:         state.NotNil(p.Adding),
 			Removing:       state.NotNil(p.Removing),
-			Copies:         []CopyStatus{},
+			Copies:         []Copy{},
 		}
 		mine, ok := recorded.Moves[tp]
 		m.Ours = ok && slices.Equal(mine.After, m.Target)
 		for _, b := range p.Adding {
-			c := CopyStatus{Broker: b, Alive: v.alive[b], InSync: slices.Contains(p.ISR, b)}
+			c := Copy{Broker: b, Alive: slices.Contains(alive, b), InSync: slices.Contains(p.ISR, b)}
 			if n, ok := sizes[replica{tp, b}]; ok {
 				c.Bytes = &n
 			}
@@ -299,7 +326,7 @@ func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 		if !ok || v.Source == state.SourceDefault || v.Value == "" {
 			return
 		}
-		s := ThrottleStatus{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
+		s := Throttle{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
 		if t, ok := recorded.Settings[k]; ok && t.IsOurs(k.OwnValue(config)) {
 			s.Ours = true
 			s.Prior = t.Prior
@@ -309,7 +336,7 @@ func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 	for _, b := range snap.Brokers {
 		add(temporary.BrokerKey(b.ID, state.FollowerRate), b.Config)
 		add(temporary.BrokerKey(b.ID, state.LeaderRate), b.Config)
-		add(dirRateKey(b.ID), b.Config)
+		add(temporary.BrokerKey(b.ID, state.LogDirRate), b.Config)
 	}
 	for _, t := range snap.Topics {
 		add(temporary.TopicKey(t.Name, state.FollowerList), t.Config)
@@ -317,16 +344,16 @@ func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 	}
 }
 
-func (rep *Report) addBrokers(v *view, sizes map[state.BrokerID]int64) {
-	loads := v.Loads()
-	for _, b := range v.Brokers {
-		s := BrokerStatus{
+func (rep *Report) addBrokers(snap *state.Snapshot, sizes map[state.BrokerID]int64) {
+	loads := snap.Loads()
+	for _, b := range snap.Brokers {
+		s := Broker{
 			ID:       b.ID,
 			Rack:     b.Rack,
 			Alive:    b.Alive,
 			Replicas: loads[b.ID].Replicas,
 			Leaders:  loads[b.ID].Leaders,
-			LogDirs:  []LogDirStatus{},
+			LogDirs:  []LogDir{},
 		}
 		if n, ok := sizes[b.ID]; ok {
 			s.Bytes = &n

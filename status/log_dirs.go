@@ -1,4 +1,4 @@
-package apply
+package status
 
 import (
 	"ballast/apply/journal"
@@ -6,8 +6,8 @@ import (
 	"ballast/state"
 )
 
-// LogDirStatus is a log dir. The sizes of its volume can be unknown.
-type LogDirStatus struct {
+// LogDir is a log dir. The sizes of its volume can be unknown.
+type LogDir struct {
 	Path        string `json:"path"`
 	TotalBytes  *int64 `json:"total_bytes,omitempty"`
 	UsableBytes *int64 `json:"usable_bytes,omitempty"`
@@ -19,8 +19,8 @@ type LogDirStatus struct {
 	NearlyFull bool `json:"nearly_full,omitempty"`
 }
 
-// LogDirMoveStatus is a move between the log dirs of a broker that is in flight.
-type LogDirMoveStatus struct {
+// LogDirMove is a move between the log dirs of a broker that is in flight.
+type LogDirMove struct {
 	state.TopicPartition
 	Broker state.BrokerID `json:"broker"`
 	From   string         `json:"from"`
@@ -42,7 +42,7 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 		b := &rep.Brokers[i]
 		dirs := snap.Broker(b.ID).LogDirs
 		for _, d := range dirs {
-			s := LogDirStatus{Path: d.Path, TotalBytes: knownBytes(d.Total), UsableBytes: knownBytes(d.Usable), Offline: d.Offline}
+			s := LogDir{Path: d.Path, TotalBytes: knownBytes(d.Total), UsableBytes: knownBytes(d.Usable), Offline: d.Offline}
 			if len(dirs) > 1 && !d.Offline {
 				s.Replicas = new(replicas[state.ReplicaDir{Broker: b.ID, Path: d.Path}])
 				s.Cordoned = d.Cordoned
@@ -53,7 +53,7 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 	}
 	for _, m := range plans.LogDirMovesInFlight(snap) {
 		p := snap.Partition(m.TopicPartition)
-		rep.LogDirMoves = append(rep.LogDirMoves, LogDirMoveStatus{
+		rep.LogDirMoves = append(rep.LogDirMoves, LogDirMove{
 			TopicPartition: m.TopicPartition,
 			Broker:         m.Broker,
 			From:           m.From,
@@ -67,7 +67,7 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 
 // addLogDirMove counts a planned move between log dirs. The partition is nil if the cluster does
 // not show it.
-func (p *ApplyProgress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
+func (p *Progress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
 	planned := m.Size().Bytes
 	p.Moves++
 	p.Bytes += planned

@@ -1,4 +1,4 @@
-package apply
+package status
 
 import (
 	"slices"
@@ -8,10 +8,10 @@ import (
 	"ballast/state"
 )
 
-// ApplyProgress is how far the moves of an unfinished apply have come, including those that it
+// Progress is how far the moves of an unfinished apply have come, including those that it
 // has not started. It compares the journal's plan with the cluster, so it is also right if
 // the run has died.
-type ApplyProgress struct {
+type Progress struct {
 	Plan      string   `json:"plan"` // its digest
 	Moves     int      `json:"moves"`
 	MovesDone int      `json:"moves_done"`
@@ -31,7 +31,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, begin *journal.Begin, previ
 		rep.Unread = append(rep.Unread, Unread{What: "plan", Reason: err.Error()})
 		return
 	}
-	progress := &ApplyProgress{Plan: plan.Digest}
+	progress := &Progress{Plan: plan.Digest}
 	for _, c := range plan.Changes {
 		topic := snap.Topic(c.Topic)
 		for _, a := range c.Assignments {
@@ -51,7 +51,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, begin *journal.Begin, previ
 }
 
 // addMove counts a planned move. The topic is nil if the cluster does not show it.
-func (p *ApplyProgress) addMove(a plans.Assignment, topic *state.Topic) {
+func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	var planned int64
 	if a.Bytes != nil {
 		planned = *a.Bytes
@@ -76,7 +76,7 @@ func (p *ApplyProgress) addMove(a plans.Assignment, topic *state.Topic) {
 }
 
 // addRate compares with the progress of some seconds ago.
-func (p *ApplyProgress) addRate(earlier *ApplyProgress, seconds float64) {
+func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	copied := p.BytesDone - earlier.BytesDone
 	if earlier.Plan != p.Plan || copied <= 0 || seconds <= 0 {
 		return
