@@ -46,6 +46,19 @@ func (b *budget) spend(cost int) error {
 	return b.err
 }
 
+// setAside starts a new budget, and returns a function that continues the present one. An error
+// of the new one stays, unless it was reported.
+func (b *budget) setAside() (resume func()) {
+	outer := *b
+	*b = budget{left: totalBudget}
+	return func() {
+		if b.err != nil && !b.reported {
+			outer.err = b.err
+		}
+		*b = outer
+	}
+}
+
 // spendOn takes the cost of a value from the budget.
 func (b *budget) spendOn(v cty.Value) error {
 	if b.err != nil {
@@ -89,7 +102,6 @@ type valueSize struct {
 // add adds a value. It stops at a limit: parts can be shared, so a value can be far
 // larger than the memory that it takes.
 func (s *valueSize) add(v cty.Value, depth int) error {
-	v, _ = v.Unmark()
 	s.cost += 1 + len(textOf(v))/bytesPerUnit
 	switch {
 	case s.cost > maxValueCost:

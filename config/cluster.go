@@ -9,31 +9,32 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/function"
 )
 
-// readCluster reads the cluster block. Offline, it accepts environment variables that are not
-// set, because ballast does not connect.
+// readCluster reads the cluster block. Offline, it accepts values that come from secrets,
+// because ballast does not connect.
 func (l *loader) readCluster() Cluster {
+	defer l.budget.setAside()() // the length of a password must not change what others can do
+	l.readSensitiveVariables()
+	shown, private := l.clusterScopes()
 	b := l.single("cluster")
-	if l.options.Offline {
-		b.allowsUnknown = true
-		b.ctx = l.ctx.NewChild()
-		unknown := func(string) (cty.Value, error) { return cty.UnknownVal(cty.String), nil }
-		b.ctx.Functions = map[string]function.Function{"env": l.envFunction(unknown)}
-	}
 	c := Cluster{Source: sourceOf(b.at)}
 	if b.exists() {
 		c.Name = l.blocks["cluster"][0].Labels[0]
 	}
+	b.scope = private // first, so that the other attributes refuse its credentials
 	sasl := b.inner("sasl")
-	c.SASL = l.readSASL(sasl) // first, so that the other attributes refuse its credentials
+	c.SASL = l.readSASL(sasl)
+	if e := sasl.expression("username"); e != nil {
+		if name, isPublic := l.plainText(e); isPublic {
+			l.ownPrincipal = "User:" + name
+		}
+	}
 	c.TLS = l.readTLS(b.inner("tls"))
+	read(b, "properties_file", &c.PropertiesFile, l.asPath)
+	b.scope = shown
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
 	read(b, "cluster_id", &c.ClusterID, asText)
-	private := *b
-	private.private = true
-	read(&private, "properties_file", &c.PropertiesFile, l.asPath)
 	if b.has("properties_file") && (c.TLS != nil || c.SASL != nil) {
 		b.fail("unused_attribute", "properties_file cannot be used with tls or sasl blocks",
 			"The file has these settings. Remove the blocks, or the line.", b.expression("properties_file").Range())
@@ -47,16 +48,15 @@ func (l *loader) readCluster() Cluster {
 	return c
 }
 
-// holdCredentials prepares a tls or sasl block. Messages do not quote it, and it records the
-// lines of its attributes apart from those of the cluster block.
-func (b *block) holdCredentials() {
-	b.private = true
+// ownLines makes a tls or sasl block record the lines of its attributes apart from those of
+// the cluster block.
+func (b *block) ownLines() {
 	b.prefix = ""
 	b.lines = map[string]Source{}
 }
 
 func (l *loader) readTLS(b *block) *TLS {
-	b.holdCredentials()
+	b.ownLines()
 	t := &TLS{Source: sourceOf(b.at), Lines: b.lines}
 	read(b, "ca_file", &t.CAFile, l.asPath)
 	read(b, "cert_file", &t.CertFile, l.asPath)
@@ -104,7 +104,7 @@ var saslAttributes = map[string][]string{
 }
 
 func (l *loader) readSASL(b *block) *SASL {
-	b.holdCredentials()
+	b.ownLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
 	read(b, "mechanism", &s.Mechanism, oneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
 	read(b, "username", &s.Username, asNonEmptyText)
@@ -149,10 +149,6 @@ func readSecret(b *block, name string, to *Secret) {
 		return
 	}
 	read(b, name, &to.text, asNonEmptyText)
-	if e := b.expression(name); e != nil {
-		v, _ := e.Value(b.ctx) // read has reported errors
-		b.loader.noteCredentials(v)
-	}
 }
 
 // asPath takes a path and joins it to the configuration's directory.

@@ -6,9 +6,12 @@ import (
 	"encoding/json"
 )
 
-// digest returns "sha256:…" over the declared values. Files, lines, comments and secrets do
+// digest returns "sha256:…" over the declared values. Files, lines, comments and credentials do
 // not count.
 func digest(d Desired) string {
+	d.Cluster.TLS = nil
+	d.Cluster.SASL = nil
+	d.Cluster.PropertiesFile = ""
 	d.Files = nil
 	d.Digest = ""
 	h := sha256.New()

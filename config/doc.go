@@ -14,7 +14,7 @@
 // settings that contradict each other. kafka.go knows the topic configs of Kafka.
 //
 // A configuration can come from a stranger's pull request. paths.go keeps it inside its
-// directory, secrets.go keeps passwords out of messages, and budget.go limits its work.
+// directory, secrets.go keeps passwords out of its reach, and budget.go limits its work.
 //
 // Package importer does the reverse: it writes the topics of a cluster as HCL.
 package config

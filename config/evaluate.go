@@ -17,24 +17,24 @@ import (
 type scope struct {
 	ctx           *hcl.EvalContext
 	topic         string // the topic that diagnostics are about, or ""
-	private       bool   // the expression can have secrets, so messages must not quote it
-	allowsUnknown bool   // an unknown value is expected, and not an error
+	reach         reach
+	allowsUnknown bool // an unknown value is expected, and not an error
 }
 
 // value evaluates an expression, and reports its errors. It returns false unless the
 // whole value is known.
 func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
-	if !l.checkReferences(e, in.topic) {
+	references := e.Variables()
+	if !l.checkReach(e, references, in) || !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
 	}
-	l.credentials.fileWasRead = false
 	v, diags := l.budget.evaluate(e, in.ctx)
 	if l.budget.err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
 	for _, d := range fromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
-		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && !in.private {
+		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && in.reach != allSecrets {
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}
 		l.add(d.about(in.topic))
@@ -45,7 +45,7 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	known := v.IsWhollyKnown()
 	// A variable or local with an error is unknown, too, but one message about it is enough.
 	if !known && !in.allowsUnknown && !l.hasGlobalError {
-		const detail = "It passes null to a function, or uses a sensitive variable that is not set. Give that input a value."
+		const detail = "It passes null to a function. Give that input a value."
 		l.add(errorAt("invalid_expression", "The expression has no value", detail, e.Range()).about(in.topic))
 	}
 	return v, known
@@ -53,9 +53,9 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 
 // checkReferences reports variables and locals that are not declared. If a file
 // could not be parsed, they can be in it: then nothing is reported.
-func (l *loader) checkReferences(e hclsyntax.Expression, topic string) bool {
+func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool {
 	ok := true
-	for _, t := range e.Variables() {
+	for _, t := range references {
 		name := referencedName(t)
 		if name == "" {
 			continue
@@ -111,7 +111,6 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	if !ok {
 		return ""
 	}
-	v, _ = v.UnmarkDeep()
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
 		l.add(errorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).about(in.topic))
@@ -127,9 +126,6 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	v, ok = l.value(message, in)
 	if !ok || v.IsNull() {
 		return otherwise
-	}
-	if v.ContainsMarked() {
-		return otherwise + " The message is not shown because it contains a sensitive value, or one from the environment."
 	}
 	text, err := asText(v)
 	if err != nil || strings.TrimSpace(text) == "" {

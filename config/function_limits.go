@@ -78,7 +78,6 @@ func costOf(v cty.Value) int {
 
 // asElements returns the elements of a collection, or else the value alone.
 func asElements(v cty.Value) []cty.Value {
-	v, _ = v.Unmark()
 	if v.IsNull() || !v.IsKnown() || !v.CanIterateElements() {
 		return []cty.Value{v}
 	}
@@ -118,7 +117,7 @@ func checkFormat(args []cty.Value) error {
 }
 
 func checkIndent(args []cty.Value) error {
-	n, _ := args[0].Unmark()
+	n := args[0]
 	if n.IsKnown() && !n.IsNull() && n.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
 		return fmt.Errorf("the limit is %d spaces", maxPadding)
 	}
@@ -155,7 +154,6 @@ func checkJSON(args []cty.Value) error {
 func checkProduct(args []cty.Value) error {
 	n := 1
 	for _, a := range args {
-		a, _ = a.Unmark()
 		if a.IsNull() || !a.IsKnown() || !a.CanIterateElements() {
 			return nil
 		}

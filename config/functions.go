@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
@@ -83,12 +82,10 @@ var standardFunctions = map[string]function.Function{
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
 }
 
-// functions returns all functions of the language.
+// functions returns all functions of the language but env, which only the cluster block has.
 func (l *loader) functions() map[string]function.Function {
 	out := map[string]function.Function{
-		"env":            l.envFunction(l.missingEnv),
-		"file":           l.fileFunction(),
-		"sensitive":      sensitive,
+		"file":           l.fileFunction("", noSecrets),
 		"partitions_for": partitionsFor,
 		"startswith":     stringPredicate(strings.HasPrefix),
 		"endswith":       stringPredicate(strings.HasSuffix),
@@ -101,47 +98,14 @@ func (l *loader) functions() map[string]function.Function {
 	return out
 }
 
-// envFunction reads an environment variable: env(name) or env(name, default).
-func (l *loader) envFunction(missing func(name string) (cty.Value, error)) function.Function {
-	return function.New(&function.Spec{
-		Params:   []function.Parameter{{Name: "name", Type: cty.String}},
-		VarParam: &function.Parameter{Name: "default", Type: cty.String},
-		Type:     function.StaticReturnType(cty.String),
-		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			name := args[0].AsString()
-			if len(args) > 2 {
-				return cty.NilVal, errors.New("env takes a name and a default")
-			}
-			if value, ok := l.options.Env(name); ok && l.allowsEnv(name) {
-				return cty.StringVal(value).Mark(envMark(name)), checkText(value)
-			}
-			if len(args) == 2 {
-				return args[1], nil
-			}
-			return missing(name)
-		},
-	})
-}
-
-func (l *loader) allowsEnv(name string) bool {
-	return !l.options.Offline || slices.Contains(l.options.AllowEnv, name)
-}
-
-func (l *loader) missingEnv(name string) (cty.Value, error) {
-	if !l.allowsEnv(name) {
-		return cty.NilVal, fmt.Errorf("without a cluster, env reads only the variables that -allow-env names. "+
-			"Add -allow-env %s, or a default: env(%s, \"…\")", name, quote(name))
-	}
-	return cty.NilVal, fmt.Errorf("the environment variable %s is not set. Set it, or add a default: env(%s, \"…\")", name, quote(name))
-}
-
-// fileFunction reads a text file of the configuration's directory.
-func (l *loader) fileFunction() function.Function {
+// fileFunction reads a text file within a folder, such as "teams/a/", or "" for the whole
+// configuration. Paths are always relative to the configuration's directory.
+func (l *loader) fileFunction(folder string, r reach) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.String),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			path, err := l.resolvePath(args[0].AsString())
+			path, err := l.resolvePath(folder, args[0].AsString())
 			if err != nil {
 				return cty.NilVal, err
 			}
@@ -149,24 +113,13 @@ func (l *loader) fileFunction() function.Function {
 			if err != nil {
 				return cty.NilVal, err
 			}
-			text := cty.StringVal(string(src))
-			if credentialText.Match(src) {
-				text = text.Mark(sensitiveMark)
-				l.credentials.fileWasRead = true
+			if r != allSecrets && credentialText.Match(src) {
+				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read", quote(args[0].AsString()))
 			}
-			return text, checkText(string(src))
+			return cty.StringVal(string(src)), checkText(string(src))
 		},
 	})
 }
-
-// sensitive marks a value, so that nothing shows it.
-var sensitive = function.New(&function.Spec{
-	Params: []function.Parameter{
-		{Name: "value", Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowMarked: true, AllowDynamicType: true},
-	},
-	Type: func(args []cty.Value) (cty.Type, error) { return args[0].Type(), nil },
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return args[0].Mark(sensitiveMark), nil },
-})
 
 func stringPredicate(test func(s, part string) bool) function.Function {
 	return function.New(&function.Spec{
@@ -252,7 +205,6 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 
 // textOf returns the text of an argument, "" if it is not a known text.
 func textOf(v cty.Value) string {
-	v, _ = v.Unmark()
 	if v.IsNull() || !v.IsKnown() || v.Type() != cty.String {
 		return ""
 	}

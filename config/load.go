@@ -15,11 +15,14 @@ type Options struct {
 	VarFiles []string                         // paths; a later file wins over an earlier one
 	Env      func(name string) (string, bool) // the environment; nil: empty
 
-	// Offline is for commands that never connect. They run on pull requests,
-	// without credentials and on files that nobody has reviewed: env sees only
-	// the variables in AllowEnv, and nothing evaluates passwords.
-	Offline  bool
-	AllowEnv []string
+	// Offline is for commands that never connect. They run on files that nobody
+	// has reviewed, so they evaluate no password, no sensitive variable and no env.
+	Offline bool
+
+	// InRepository is set if git must know all inputs, and reports whether it has one of the
+	// VarFiles. Each variable that is not sensitive must then get its value from such a file, or
+	// from its default.
+	InRepository func(varFile string) bool
 
 	edited map[string][]byte // see Loaded.With
 }
@@ -100,6 +103,7 @@ func (l *loader) readFile(name string) *file {
 type namespace struct {
 	blocks map[string][]*hcl.Block // by type
 	locals map[string]*local
+	hidden map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
 	ctx    *hcl.EvalContext // the functions, var and local
 }
 
@@ -107,15 +111,15 @@ type namespace struct {
 type loader struct {
 	findings
 	namespace
-	dir         string
-	options     Options
-	files       map[string]*file
-	subfolders  subfolders
-	partial     bool // a file could not be parsed, so declarations can be missing
-	variables   map[string]*variable
-	defaults    *layer // the defaults block without a name
-	budget      *budget
-	credentials *credentials
+	dir          string
+	options      Options
+	files        map[string]*file
+	subfolders   subfolders
+	partial      bool // a file could not be parsed, so declarations can be missing
+	variables    map[string]*variable
+	defaults     *layer // the defaults block without a name
+	ownPrincipal string // that of ballast, if it is known without secrets
+	budget       *budget
 }
 
 func newLoader(dir string, o Options) *loader {
@@ -126,7 +130,6 @@ func newLoader(dir string, o Options) *loader {
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}
 	l.budget = &budget{left: totalBudget}
-	l.credentials = &credentials{variables: map[envMark]bool{}}
 	l.ctx = &hcl.EvalContext{Functions: l.functions(), Variables: map[string]cty.Value{}}
 	return l
 }

@@ -17,6 +17,14 @@ type local struct {
 	value   cty.Value // unknown if it has an error
 }
 
+// localOf returns the local for a name such as "local.size", or nil.
+func (l *loader) localOf(name string) *local {
+	if short, isLocal := strings.CutPrefix(name, "local."); isLocal {
+		return l.locals[short]
+	}
+	return nil
+}
+
 // readLocals evaluates the locals blocks, each local after what it needs.
 func (l *loader) readLocals() {
 	l.locals = maps.Clone(l.locals) // a team's locals stay in its namespace
@@ -39,7 +47,7 @@ func (l *loader) readLocals() {
 		l.evaluateLocal(l.locals[name], nil)
 		values[name] = l.locals[name].value
 	}
-	l.ctx.Variables["local"] = cty.ObjectVal(values)
+	l.ctx.Variables["local"] = l.withoutHidden("local", values)
 }
 
 // evaluateLocal evaluates a local after those that it uses. path has the locals
@@ -71,7 +79,7 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 		}
 	}
 	ctx := l.ctx.NewChild()
-	ctx.Variables = map[string]cty.Value{"local": cty.ObjectVal(needs)}
+	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}
 	if v, ok := l.value(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		current.value = v
 	}

@@ -9,17 +9,21 @@ import (
 	"strings"
 )
 
-// resolvePath returns the path of a file in the configuration's directory. Any other file is
-// an error, because a configuration can come from a stranger.
-func (l *loader) resolvePath(path string) (string, error) {
-	outside := fmt.Errorf("%s is hidden or outside of the configuration's directory. Pass its content in a variable", quote(path))
+// resolvePath returns the path of a file within a folder of the configuration, or within all of
+// it for "". Any other file is an error, because a configuration can come from a stranger.
+func (l *loader) resolvePath(folder, name string) (string, error) {
+	path := name
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(l.dir, path)
 	}
-	if !isVisibleWithin(l.dir, path) {
-		return "", outside
+	root := filepath.Join(l.dir, folder)
+	switch {
+	case isVisibleWithin(root, path):
+		return path, checkFile(root, path)
+	case folder != "":
+		return "", fmt.Errorf("%s is hidden or outside of the team's folder. Use a path that begins with %s", quote(name), quote(folder))
 	}
-	return path, CheckFile(l.dir, path)
+	return "", fmt.Errorf("%s is hidden or outside of the configuration's directory. Pass its content in a variable", quote(name))
 }
 
 // isVisibleWithin reports whether a path is below a directory and not hidden: .git/config can
@@ -38,9 +42,26 @@ func isVisibleWithin(dir, path string) bool {
 	return true
 }
 
-// CheckFile returns an error unless a path leads to a regular file within a directory. A
-// link from a pull request could lead to any file of the machine, which messages would quote.
+// CheckFile returns an error unless a path leads to a regular file within the directory of a
+// configuration. A file of a team must stay within the team's folder. A link from a pull request
+// could lead to any file of the machine, which messages would quote.
 func CheckFile(dir, path string) error {
+	if name, err := filepath.Rel(dir, path); err == nil {
+		dir = filepath.Join(dir, teamFolderOf(filepath.ToSlash(name)))
+	}
+	return checkFile(dir, path)
+}
+
+// teamFolderOf returns "teams/NAME/" for a file in such a folder, and "" for others.
+func teamFolderOf(file string) string {
+	rest, inTeams := strings.CutPrefix(file, TeamsFolder)
+	if team, _, inFolder := strings.Cut(rest, "/"); inTeams && inFolder {
+		return TeamsFolder + team + "/"
+	}
+	return ""
+}
+
+func checkFile(dir, path string) error {
 	realDir, err := realPath(dir)
 	if err != nil {
 		return pathError(dir, err)
@@ -51,8 +72,7 @@ func CheckFile(dir, path string) error {
 	}
 	isItself := target == filepath.Join(realDir, filepath.Base(path))
 	if !isItself && !isVisibleWithin(realDir, target) {
-		return fmt.Errorf("%s is a link to a file that is hidden or outside of the configuration's directory. "+
-			"Replace it by a copy", quote(path))
+		return fmt.Errorf("%s is a link to a file that is hidden or outside of %s. Replace it by a copy", quote(path), quote(dir))
 	}
 	if info, err := os.Stat(target); err != nil || !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file", quote(path))

@@ -102,33 +102,12 @@ func TestBuiltinPoliciesAreOnUntilSwitchedOff(t *testing.T) {
 	}
 }
 
-func TestPolicyMessagesShowNoSecret(t *testing.T) {
-	l := load(t, `variable "secret" {
-  default   = "swordfish"
-  sensitive = true
-}
-policy "x" {
-  condition     = topic.name == var.secret
-  error_message = "${topic.name} is not ${var.secret}"
-}
-`)
-	diags := l.Desired.Policies[0].Evaluate(PolicyInput{Topic: PolicyTopic{Name: "a"}})
-	var b strings.Builder
-	if err := l.Print(&b, diags, PrintOptions{}); err != nil || len(diags) != 1 {
-		t.Fatal(diags, err)
-	}
-	if strings.Contains(b.String(), "swordfish") {
-		t.Error(b.String())
-	}
-}
-
 // For cty, contains(list, null) is neither true, false nor an error.
 func TestAnUnknownValueIsAnError(t *testing.T) {
 	const prelude = `
-variable "unset" { sensitive = true }
 locals { unknown = contains([1], null) }
 `
-	for _, value := range []string{"contains([1], null)", "local.unknown", "var.unset"} {
+	for _, value := range []string{"contains([1], null)", "local.unknown"} {
 		loadWith := func(block string) *Loaded {
 			return Load(write(t, "main.hcl", prelude+strings.ReplaceAll(block, "VALUE", value)), Options{Offline: true})
 		}

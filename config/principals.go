@@ -92,15 +92,14 @@ func (l *loader) readPrincipals(d *Desired, team *Team) {
 			p.Folder = team.Name
 		}
 		p.Broken = *b.failed
-		if checkPrincipal(b, &p, d.Cluster.SASL, syntax.LabelRanges[0]) {
+		if checkPrincipal(b, &p, syntax.LabelRanges[0]) {
 			d.Principals = append(d.Principals, p)
 		}
 	}
 }
 
 // checkPrincipal reports whether a block can have its label, and adds an error if not.
-func checkPrincipal(b *block, p *Principal, login *SASL, label hcl.Range) bool {
-	isOwn := login != nil && p.Name == "User:"+login.Username
+func checkPrincipal(b *block, p *Principal, label hcl.Range) bool {
 	switch {
 	case !isName(p.Name, principalName):
 		b.fail("invalid_name", "Invalid principal "+quote(p.Name),
@@ -108,7 +107,7 @@ func checkPrincipal(b *block, p *Principal, login *SASL, label hcl.Range) bool {
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
 			"It stands for everybody. Move the block to the top of the configuration.", label)
-	case p.Folder != "" && isOwn:
+	case p.Folder != "" && p.Name == b.loader.ownPrincipal:
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
 			"It is ballast's own. Move the block to the top of the configuration.", label)
 	default:

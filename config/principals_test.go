@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -67,13 +66,5 @@ func TestBlocksAddUpAndRevokeOnlyWithinTheirReach(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
-	}
-}
-
-func TestATeamCannotPrintTheClientProperties(t *testing.T) {
-	l := Load(write(t, "main.hcl", twoTeams, "client.properties", "ssl.key.password=hunter2",
-		"teams/a/x.hcl", `principal "User:x" { groups = ["a.${file("client.properties")}"] }`), Options{})
-	if codesAt(l) != "sensitive_value teams/a/x.hcl:1" || strings.Contains(printed(t, l), "hunter2") {
-		t.Error(printed(t, l))
 	}
 }

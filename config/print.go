@@ -132,7 +132,8 @@ func printValues(out io.Writer, d Diagnostic, f *file) {
 	written := map[string]bool{}
 	for _, t := range d.expression.Variables() {
 		v, diags := t.TraverseAbs(d.ctx)
-		if diags.HasErrors() || !v.IsWhollyKnown() || v.ContainsMarked() {
+		isAll := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local") // one of them can be a password
+		if diags.HasErrors() || !v.IsWhollyKnown() || isAll {
 			continue
 		}
 		value := strings.Join(strings.Fields(string(hclwrite.TokensForValue(v).Bytes())), " ")

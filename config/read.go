@@ -143,11 +143,6 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 		return
 	}
 	v, ok := b.loader.value(a.Expr, b.scope)
-	if ok && !b.private && b.loader.isSecret(v) {
-		b.fail("sensitive_value", "Sensitive value for "+name,
-			"Plans show this attribute, but its value is sensitive. Use a value that can be shown.", a.Expr.Range())
-		ok = false
-	}
 	if ok && v.IsNull() {
 		return
 	}
@@ -156,12 +151,14 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 		*b.failed = true
 		return
 	}
-	v, _ = v.UnmarkDeep()
 	out, err := convert(v)
 	if err != nil {
 		*b.failed = true
 		invalid := errorAt("invalid_value", "Invalid value for "+name, sentence(err), a.Expr.Range())
-		b.loader.add(invalid.about(b.topic).evaluating(a.Expr, b.ctx))
+		if b.reach == noSecrets {
+			invalid = invalid.evaluating(a.Expr, b.ctx)
+		}
+		b.loader.add(invalid.about(b.topic))
 		return
 	}
 	*to = out

@@ -123,7 +123,7 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	path, isText := l.plainText(e)
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		if resolved, err := l.resolvePath(filepath.Clean(path)); err == nil {
+		if resolved, err := l.resolvePath("", filepath.Clean(path)); err == nil {
 			content, _ := readRegular(resolved) // connecting reports a file that cannot be read
 			lines[0].hidden = string(content)
 		}
@@ -144,7 +144,7 @@ func hide(lines []reviewLine) reviewLine {
 // describeExpression returns the value of an expression. If that is unknown or a secret, it
 // returns the source text, and a comment for each variable, local and file that it uses.
 func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
-	if v := l.quietValue(e); isPlain(v) && len(callsOf(e, "env")) == 0 {
+	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
 		return []reviewLine{{shown: valueText(v)}}
 	}
 	inputs := map[string]hclsyntax.Expression{}
@@ -159,14 +159,11 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	lines := []reviewLine{{shown: l.text(e.Range())}}
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		v := l.quietValue(inputs[name])
-		if _, isFile := inputs[name].(*hclsyntax.FunctionCallExpr); isPlain(v) && !isFile {
+		if _, isFile := inputs[name].(*hclsyntax.FunctionCallExpr); v.IsWhollyKnown() && !isFile {
 			lines = append(lines, reviewLine{shown: "# " + name + " = " + valueText(v)})
 		} else {
 			lines = append(lines, reviewLine{shown: "# " + name + " is not shown", hidden: v.GoString()})
 		}
-	}
-	if len(callsOf(e, "sensitive")) > 0 {
-		return []reviewLine{hide(lines)}
 	}
 	return lines
 }
@@ -183,14 +180,11 @@ func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
 // plainText returns the value of an expression if it is a text that can be shown.
 func (l *loader) plainText(e hclsyntax.Expression) (string, bool) {
 	v := l.quietValue(e)
-	if !isPlain(v) || v.IsNull() || v.Type() != cty.String {
+	if !v.IsWhollyKnown() || v.IsNull() || v.Type() != cty.String {
 		return "", false
 	}
 	return v.AsString(), true
 }
-
-// isPlain reports whether a value is known, and neither sensitive nor from the environment.
-func isPlain(v cty.Value) bool { return !v.ContainsMarked() && v.IsWhollyKnown() }
 
 func valueText(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
 
@@ -206,44 +200,4 @@ func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr
 	})
 	slices.SortFunc(calls, func(a, b *hclsyntax.FunctionCallExpr) int { return a.NameRange.Start.Byte - b.NameRange.Start.Byte })
 	return slices.Compact(calls)
-}
-
-// EnvUse is a call of env.
-type EnvUse struct {
-	Name string `json:"name"` // of the environment variable; "" if it is computed
-	Source
-}
-
-// UnreadEnv returns the calls of env whose variables were not set or not allowed, except
-// those in credentials. They can have other values when the configuration is applied.
-func (loaded *Loaded) UnreadEnv() []EnvUse {
-	l := loaded.loader
-	var uses []EnvUse
-	for _, name := range slices.Sorted(maps.Keys(loaded.files)) {
-		if loaded.files[name].body == nil {
-			continue
-		}
-		for _, call := range callsOf(loaded.files[name].body, "env") {
-			if len(call.Args) == 0 || l.isInCredentials(call.NameRange) {
-				continue
-			}
-			variable, _ := l.plainText(call.Args[0])
-			if _, isSet := l.options.Env(variable); !isSet || !l.allowsEnv(variable) {
-				uses = append(uses, EnvUse{Name: variable, Source: sourceOf(call.NameRange)})
-			}
-		}
-	}
-	return uses
-}
-
-// isInCredentials reports whether a place is in the sasl or tls block.
-func (l *loader) isInCredentials(at hcl.Range) bool {
-	for _, cluster := range l.blocks["cluster"] {
-		for _, inner := range cluster.Body.(*hclsyntax.Body).Blocks {
-			if inner.Range().Overlaps(at) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -1,134 +1,138 @@
 package config
 
 import (
-	"bytes"
+	"errors"
+	"fmt"
+	"maps"
 	"regexp"
-	"strings"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 )
 
-// These rules keep secrets out of all output. None of them searches the output for a secret:
-//
-//   - Source lines are printed only if they belong to a block that cannot hold
-//     a secret. Lines of variable files are never printed.
-//   - A sensitive value carries a mark through all expressions. Attributes that
-//     plans show refuse marked values.
-//   - A value from the environment carries the name of its variable. Attributes that
-//     plans show refuse it if the variable holds credentials.
-//   - If an expression in a cluster or variable block fails, or one that uses a
-//     marked value, the message does not repeat what hcl says about it.
+// An expression that can see a secret can reveal it, for instance letter by letter with can and
+// regex. So secrets are out of reach: only the contexts of the cluster block, which this file
+// makes, have the environment, sensitive variables and files with credentials.
 
-type mark string
+// reach is which secrets an expression can use.
+type reach int
 
-const sensitiveMark mark = "sensitive"
-
-// envMark marks a value that comes from the environment variable of this name.
-type envMark string
+const (
+	noSecrets   reach = iota
+	environment       // env, but no credentials: messages show the value
+	allSecrets        // messages show neither the value nor why it has an error
+)
 
 // credentialText matches files with credentials: keys, and Kafka's client properties.
 var credentialText = regexp.MustCompile(`PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
 
-// credentialName matches the usual names of environment variables with credentials.
+// credentialName matches the usual names of variables with credentials.
 var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCESS_KEY|API_KEY|PRIVATE_KEY)$`)
 
-// credentials records which inputs of a configuration hold secrets.
-type credentials struct {
-	variables   map[envMark]bool // of the environment
-	fileWasRead bool             // by the expression that was evaluated last
+// credentialAttributes are the attributes of the tls and sasl blocks that are a Secret.
+var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", "key_password"}
+
+// clusterScopes returns the scopes of the cluster block: for the attributes that messages show,
+// and for the others. The first refuses the environment variables that the second has read.
+func (l *loader) clusterScopes() (shown, private scope) {
+	isCredential := map[string]bool{}
+	variables := map[string]cty.Value{}
+	for name, v := range l.variables {
+		variables[name] = v.value
+		isCredential[variablePrefix+name] = v.sensitive
+	}
+	private = scope{ctx: l.ctx.NewChild(), reach: allSecrets, allowsUnknown: l.options.Offline}
+	private.ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(variables)}
+	private.ctx.Functions = map[string]function.Function{
+		"file": l.fileFunction("", allSecrets),
+		"env": l.envFunction(func(name string) error {
+			isCredential[name] = true
+			return nil
+		}),
+	}
+	shown = scope{ctx: l.ctx.NewChild(), reach: environment, allowsUnknown: l.options.Offline}
+	shown.ctx.Functions = map[string]function.Function{
+		"env": l.envFunction(func(name string) error {
+			if isCredential[name] || credentialName.MatchString(name) {
+				return fmt.Errorf("%s holds credentials, but messages show this attribute. Use another variable", quote(name))
+			}
+			return nil
+		}),
+	}
+	return shown, private
 }
 
-// isSecret reports whether a plan must not show a value.
-func (l *loader) isSecret(v cty.Value) bool {
-	if !v.ContainsMarked() {
-		return false
-	}
-	_, marks := v.UnmarkDeep()
-	for m := range marks {
-		name, fromEnv := m.(envMark)
-		if !fromEnv || l.credentials.variables[name] || credentialName.MatchString(string(name)) {
-			return true
-		}
-	}
-	return false
+// envFunction returns env(name) or env(name, default). It calls check before it reads a variable.
+// Offline it reads none, and the result is the default or unknown.
+func (l *loader) envFunction(check func(name string) error) function.Function {
+	return function.New(&function.Spec{
+		Params:   []function.Parameter{{Name: "name", Type: cty.String}},
+		VarParam: &function.Parameter{Name: "default", Type: cty.String},
+		Type:     function.StaticReturnType(cty.String),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			name := args[0].AsString()
+			if len(args) > 2 {
+				return cty.NilVal, errors.New("env takes a name and a default")
+			}
+			if err := check(name); err != nil {
+				return cty.NilVal, err
+			}
+			if !l.options.Offline {
+				if value, ok := l.options.Env(name); ok {
+					return cty.StringVal(value), checkText(value)
+				}
+			}
+			if len(args) == 2 {
+				return args[1], nil
+			}
+			if l.options.Offline {
+				return cty.UnknownVal(cty.String), nil
+			}
+			return cty.NilVal, fmt.Errorf("the environment variable %s is not set. Set it, or add a default: env(%s, \"…\")", name, quote(name))
+		},
+	})
 }
 
-// noteCredentials records the environment variables that a password or token is made from.
-func (l *loader) noteCredentials(secret cty.Value) {
-	_, marks := secret.UnmarkDeep()
-	for m := range marks {
-		if name, fromEnv := m.(envMark); fromEnv {
-			l.credentials.variables[name] = true
+// checkReach reports whether an expression asks for no secret beyond its reach. It does not
+// protect them, since the context lacks them anyway. It gives a clear error that try cannot hide.
+func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
+	ok := true
+	refuse := func(code, summary, detail string, at hcl.Range) {
+		ok = false
+		l.add(errorAt(code, summary, detail, at).about(in.topic))
+	}
+	for _, call := range callsOf(e, "env") {
+		if in.reach == noSecrets {
+			refuse("env_not_allowed", "env() works only in the cluster block",
+				"The environment holds credentials. Use a variable instead: declare it with a variable block, and set it in a -var-file.",
+				call.Range())
 		}
 	}
-}
-
-// isPublicBlock reports whether a top-level block cannot hold passwords. One that the
-// language does not have can be a cluster block with a typo.
-func isPublicBlock(name string) bool {
-	return language[name] != nil && name != "cluster" && name != "variable" && name != "locals"
-}
-
-// isPrintable reports whether the source line can be printed.
-func (f *file) isPrintable(line int) bool {
-	if f == nil || line < 1 || line > len(f.lines) {
-		return false
-	}
-	if f.body == nil {
-		return f.looksPrintable(line)
-	}
-	b := f.blockAt(line)
-	return b != nil && isPublicBlock(b.Type) && !bytes.Contains(b.Range().SliceBytes(f.src), []byte("sensitive"))
-}
-
-var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
-
-// looksPrintable is isPrintable for a file with syntax errors, whose blocks are
-// not known. It goes up to the line that begins the block, and refuses if it
-// meets a word that blocks without secrets do not have.
-func (f *file) looksPrintable(line int) bool {
-	for ; line > 0; line-- {
-		text := f.line(line)
-		if bytes.Contains(text, []byte("sensitive")) {
-			return false
-		}
-		m := firstWord.FindSubmatch(text)
-		if m == nil {
-			continue
-		}
-		word := string(m[1])
-		if isPublicBlock(word) {
-			return true
-		}
-		if !isNameInPublicBlock(word) {
-			return false
+	for _, t := range references {
+		name := t.RootName() + "." + referencedName(t)
+		v := l.variables[referencedName(t)]
+		switch {
+		case in.reach != allSecrets && t.RootName() == "var" && v != nil && v.sensitive:
+			refuse("sensitive_value", "Sensitive variable "+quote(v.name)+" cannot be used here",
+				"Only the credentials in the cluster block can use it. Use a variable that is not sensitive.",
+				t.SourceRange())
+		case l.hidden[name]:
+			refuse("sensitive_value", "A team cannot use "+name,
+				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
 		}
 	}
-	return false
-}
-
-// isNameInPublicBlock reports whether a block without secrets can contain a name.
-func isNameInPublicBlock(name string) bool {
-	for path := range language {
-		top, _, _ := strings.Cut(path, ".")
-		if isPublicBlock(top) && hasName(path, name) {
-			return true
-		}
-	}
-	return false
+	return ok
 }
 
 const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
-// withoutSecrets removes what a diagnostic of hcl says about the values in an
-// expression, if the block is private or a value is marked.
+// withoutSecrets removes what the diagnostics of hcl say about the values in an expression that
+// can have secrets.
 func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, in scope) hcl.Diagnostics {
-	if len(diags) == 0 {
-		return nil
-	}
-	if !in.private && !l.credentials.fileWasRead && !usesMarkedValue(e, in.ctx, nil) {
+	if len(diags) == 0 || (in.reach != allSecrets && len(callsOf(e, "env")) == 0) {
 		return diags
 	}
 	out := make(hcl.Diagnostics, len(diags))
@@ -136,7 +140,7 @@ func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, i
 		hidden := *d
 		hidden.Expression = nil
 		hidden.EvalContext = nil
-		if l.credentials.fileWasRead || !namesOnlyItsInput(d, e, in.ctx) {
+		if !l.namesOnlyItsInput(d) {
 			hidden.Detail = hiddenDetail
 		}
 		out[i] = &hidden
@@ -144,39 +148,108 @@ func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, i
 	return out
 }
 
-// namesOnlyItsInput reports whether d is the error of a call of env or file in e, and
-// the name of the variable or file is not a secret itself.
-func namesOnlyItsInput(d *hcl.Diagnostic, e hclsyntax.Expression, ctx *hcl.EvalContext) bool {
+// namesOnlyItsInput reports whether d is the error of a call of env or file, and the name of
+// the variable or file is known without secrets.
+func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	call, ok := d.Expression.(*hclsyntax.FunctionCallExpr)
 	if !ok || (call.Name != "env" && call.Name != "file") {
 		return false
 	}
-	return len(call.Args) == 0 || isLiteral(call.Args[0]) || !usesMarkedValue(e, ctx, call)
+	if len(call.Args) == 0 {
+		return true
+	}
+	public, isText := l.plainText(call.Args[0])
+	actual, _ := call.Args[0].Value(d.EvalContext)
+	return isText && public == textOf(actual) && len(callsOf(call.Args[0], "file")) == 0
 }
 
-// usesMarkedValue reports whether an expression calls sensitive or env, or uses a
-// variable or local with a marked value. The call except does not count.
-func usesMarkedValue(e hclsyntax.Expression, ctx *hcl.EvalContext, except *hclsyntax.FunctionCallExpr) bool {
-	found := false
-	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
-		if call, ok := node.(*hclsyntax.FunctionCallExpr); ok && call != except {
-			found = found || call.Name == "sensitive" || call.Name == "env"
-		}
-		return nil
-	})
-	for _, t := range e.Variables() {
-		for n := len(t); n > 0; n-- { // the longest part of the reference that is valid
-			if v, diags := t[:n].TraverseAbs(ctx); !diags.HasErrors() {
-				found = found || v.ContainsMarked()
-				break
+// credentialInputs returns the variables and locals, as "var.NAME" and "local.NAME", that the
+// cluster's credentials are made from, and the locals that use one of these.
+func (l *loader) credentialInputs() map[string]bool {
+	inputs := map[string]bool{}
+	var add func(e hclsyntax.Expression)
+	add = func(e hclsyntax.Expression) {
+		for _, name := range l.namesOf(valueReferences(e)) {
+			if !inputs[name] {
+				inputs[name] = true
+				if other := l.localOf(name); other != nil {
+					add(other.attr.Expr)
+				}
 			}
 		}
 	}
-	return found
+	for _, b := range l.blocks["cluster"] {
+		_ = hclsyntax.VisitAll(b.Body.(*hclsyntax.Body), func(node hclsyntax.Node) hcl.Diagnostics {
+			if a, ok := node.(*hclsyntax.Attribute); ok && slices.Contains(credentialAttributes, a.Name) {
+				add(a.Expr)
+			}
+			return nil
+		})
+	}
+	for known := 0; known < len(inputs); {
+		known = len(inputs)
+		for name, other := range l.locals {
+			if slices.ContainsFunc(l.namesOf(other.attr.Expr.Variables()), func(used string) bool { return inputs[used] }) {
+				inputs["local."+name] = true
+			}
+		}
+	}
+	return inputs
 }
 
-// isLiteral reports whether an expression is a text in quotes without interpolation.
-func isLiteral(e hcl.Expression) bool {
-	text, ok := hcl.UnwrapExpression(e).(*hclsyntax.TemplateExpr)
-	return ok && text.IsStringLiteral()
+// valueReferences returns the references of an expression, except those that only choose a value:
+// in a condition, an index, or the name that env or file gets.
+func valueReferences(e hclsyntax.Expression) []hcl.Traversal {
+	var choices []hcl.Range
+	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
+		inner, _ := node.(hclsyntax.Expression)
+		switch inner := hcl.UnwrapExpression(inner).(type) {
+		case *hclsyntax.ConditionalExpr:
+			choices = append(choices, inner.Condition.Range())
+		case *hclsyntax.IndexExpr:
+			choices = append(choices, inner.Key.Range())
+		case *hclsyntax.FunctionCallExpr:
+			if (inner.Name == "env" || inner.Name == "file") && len(inner.Args) > 0 {
+				choices = append(choices, inner.Args[0].Range())
+			}
+		}
+		return nil
+	})
+	return slices.DeleteFunc(e.Variables(), func(t hcl.Traversal) bool {
+		return slices.ContainsFunc(choices, t.SourceRange().Overlaps)
+	})
+}
+
+// namesOf returns the variables and locals that references can read, as "var.NAME" and
+// "local.NAME". A reference to var or local as a whole reads all.
+func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
+	for _, t := range references {
+		read := []string{referencedName(t)}
+		if read[0] == "" && t.RootName() == "var" {
+			read = slices.Sorted(maps.Keys(l.variables))
+		} else if read[0] == "" && t.RootName() == "local" {
+			read = slices.Sorted(maps.Keys(l.locals))
+		}
+		for _, name := range read {
+			names = append(names, t.RootName()+"."+name)
+		}
+	}
+	return names
+}
+
+// withoutHidden returns the object var or local without the names that the namespace cannot use.
+func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.Value {
+	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[object+"."+name] })
+	return cty.ObjectVal(values)
+}
+
+// CanShowVariable reports whether a message can show the value of a variable. It cannot if the
+// variable is sensitive, is named like a password, or goes into credentials. Nor can it if the
+// top folder cannot be read, because its uses are then unknown.
+func (l *Loaded) CanShowVariable(name string) bool {
+	if l.loader == nil || l.loader.partial {
+		return false
+	}
+	v := l.loader.variables[name]
+	return v != nil && !v.sensitive && !credentialName.MatchString(name) && !l.loader.credentialInputs()["var."+name]
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -46,12 +47,9 @@ func TestMistakesShowNoSecret(t *testing.T) {
 		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ntopic \"a\" {\n  name = var.v\n}\n",
 		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ntopic \"a\" {\n  partitions = parseint(\"1${var.v}\", 10)\n}\n",
 		"variable \"v\" {\n  sensitive = true\n  default = { hunter2 = 1 }\n}\ntopic \"a\" {\n  partitions = var.v.x\n}\n",
-		"locals { p = sensitive(\"hunter2${nope}\") }\n",
-		"locals { p = sensitive(\"hunter2\" + ) }\n",
-		"locals { p = parseint(sensitive(\"hunter2\"), 10) }\n",
 		"locals {\n  p = \"hunter2\n}\n",
 		"locals { p = \"hunter2\" }\ncluster \"a\" {\n  sasl {\n    mechanism = \"PLAIN\"\n    username = \"me\"\n    password = local.p + 1\n  }\n}\n",
-		"topic \"a\" {\n  partitions = sensitive(\"hunter2\")\n}\n",
+		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ncluster \"a\" {\n  cluster_id = var.v\n}\n",
 	} {
 		checkHidden(t, text)
 	}
@@ -130,7 +128,7 @@ func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
 }
 
 // TestPullRequestsSeeNoCredentials: commands that never connect need no
-// password, and give the configuration nothing of the environment unasked.
+// password, and read none.
 func TestPullRequestsSeeNoCredentials(t *testing.T) {
 	const text = `
 variable "token" { sensitive = true }
@@ -145,16 +143,8 @@ cluster "prod" {
   }
 }
 `
-	o := Options{Offline: true, Env: func(string) (string, bool) { return "9", true }}
+	o := Options{Offline: true, Env: func(string) (string, bool) { return "\xff is not valid for anything", true }}
 	if l := Load(write(t, "main.hcl", text), o); len(l.Diagnostics) > 0 {
-		t.Error(printed(t, l))
-	}
-	dir := write(t, "main.hcl", "topic \"a\" { partitions = env(\"SIZE\") }\n")
-	if l := Load(dir, o); !strings.Contains(printed(t, l), "Add -allow-env SIZE") {
-		t.Error(printed(t, l))
-	}
-	o.AllowEnv = []string{"SIZE"}
-	if l := Load(dir, o); len(l.Diagnostics) > 0 || l.Desired.Topics[0].Partitions != 9 {
 		t.Error(printed(t, l))
 	}
 	if l := Load(write(t, "main.hcl", "cluster \"a\" {\n  bootstrap = [\"kafka\"]\n  sasl { mechanism = \"SCRM\" }\n}\n"), o); len(l.Diagnostics) != 2 {
@@ -171,56 +161,99 @@ func TestConfigKeysCannotCarryMarkup(t *testing.T) {
 	}
 }
 
-func TestCredentialsFromTheEnvironmentAreNeverShown(t *testing.T) {
-	const prelude = `
-variable "key" { sensitive = true }
+// withSecrets gives a password to the cluster block in every possible way.
+const withSecrets = `
+variable "marked" { sensitive = true }
+variable "plain" {}
+variable "stage" { default = "PROD" }
 locals {
-  login = env("LOGIN")
-  other = env("OTHER")
+  token   = file("token")
+  derived = upper(var.plain)
 }
 cluster "a" {
   tls {}
   sasl {
     mechanism = "PLAIN"
-    username  = "me"
-    password  = local.login
+    username  = var.marked
+    password  = "${env("LOGIN_${var.stage}")}${var.marked}${var.plain}${local.token}${file("client.properties")}"
   }
 }
+team "a" { topics = ["a.*"] }
 `
-	policy := func(condition, message string) string {
-		return "policy \"p\" {\n condition = " + condition + "\n error_message = " + message + "\n}"
+
+// outputWith returns all that can be seen of a configuration with a password and more files.
+func outputWith(t *testing.T, password string, files ...string) (output string, failed bool) {
+	t.Helper()
+	dir := write(t, append([]string{"main.hcl", withSecrets, "token", password, "client.properties", "ssl.key.password=" + password}, files...)...)
+	if err := os.MkdirAll(filepath.Join(dir, "teams/a"), 0o755); err != nil {
+		t.Fatal(err)
 	}
-	for _, block := range []string{
-		policy("false", `env("OTHER")`),
-		policy("false", `"is ${lower(local.other)}"`),
-		policy("false", `join("", [for c in split("", env("OTHER")) : c])`),
-		policy(`local.other == ""`, `"no"`),
-		policy(`parseint(env("OTHER"), 10) > 1`, `"no"`),
-		`topic "a" { name = env("LOGIN") }`,
-		`topic "a" { name = env("AWS_SECRET_ACCESS_KEY") }`,
-		`topic "a" { name = env("BALLAST_VAR_key") }`,
-		`topic "a" { name = file(var.key) }`,
-		`topic "a" { name = env(env("OTHER")) }`,
-		`topic "a" { name = [for name in split(",", var.key) : file(name)] }`,
-		`topic "a" { config = { (local.login) = 1 } }`,
-		"topic \"a\" {\n for_each = [local.login]\n name = each.key\n}",
-	} {
-		env := func(name string) (string, bool) { return "hunter2", name != "hunter2" }
-		l := Load(write(t, "main.hcl", prelude+block+"\n"), Options{Env: env})
-		for _, p := range l.Desired.Policies {
-			l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyInput{})...)
+	if err := os.Symlink("../../token", filepath.Join(dir, "teams/a/link")); err != nil {
+		t.Fatal(err)
+	}
+	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
+	l.Desired.Cluster = Cluster{}
+	for _, p := range l.Desired.Policies {
+		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyInput{})...)
+	}
+	document, err := json.Marshal(l.Desired)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(printed(t, l)+string(document), dir, "DIR"), HasErrors(l.Diagnostics)
+}
+
+func TestNoOutputDependsOnASecret(t *testing.T) {
+	everywhere := []string{
+		`env("LOGIN_PROD")`, `env("BALLAST_VAR_marked", "")`, `var.marked`, `var["marked"]`, `var[lower("MARKED")]`,
+		`file("client.properties")`, `"%{for n in ["LOGIN_PROD"]}${env(n)}%{endfor}"`,
+	}
+	inTeams := []string{
+		`var.plain`, `local.token`, `local.derived`, `local[lower("TOKEN")]`, `jsonencode(var)`, `jsonencode(local)`,
+		`file("token")`, `file("teams/a/../../token")`, `file("teams/a/link")`, `file("/proc/self/environ")`,
+	}
+	uses := []string{
+		`principal "User:x" { groups = ["a.${SECRET}"] }`,
+		`principal "User:x" { groups = ["a.${can(regex("hunter", lower(SECRET)))}"] }`,
+		`topic "a.x" { partitions = try(strlen(SECRET), 1) }`,
+		`topic "a.x" { partitions = tonumber(SECRET) }`,
+		"locals { mine = SECRET }\ntopic \"a.x\" { config = { (local.mine) = 1 } }",
+	}
+	check := func(file string, secrets, uses []string) {
+		for _, secret := range secrets {
+			for _, use := range uses {
+				text := strings.ReplaceAll(use, "SECRET", secret)
+				one, _ := outputWith(t, "hunter2", file, text)
+				if other, _ := outputWith(t, "open-sesame", file, text); one != other {
+					t.Errorf("%s in %s gives\n%s\nor\n%s", text, file, one, other)
+				}
+			}
 		}
-		if out := printed(t, l); out == "" || strings.Contains(out, "hunter2") {
-			t.Errorf("%s\ngives\n%s", block, out)
-		}
+	}
+	check("teams/a/x.hcl", slices.Concat(everywhere, inTeams), uses)
+	check("x.hcl", everywhere, append(uses, "policy \"p\" {\n condition = false\n error_message = SECRET\n}"))
+
+	const harmless = `topic "a.x" { name = "a.${var.stage}${file("teams/a/own")}" }`
+	if output, failed := outputWith(t, "hunter2", "teams/a/own", "1", "teams/a/x.hcl", harmless); failed {
+		t.Error(output)
 	}
 }
 
-func TestOtherValuesFromTheEnvironmentCanBePlanned(t *testing.T) {
-	const text = "topic \"a\" {\n for_each = split(\",\", env(\"X\"))\n name = each.key\n config = { (env(\"X\")) = \"1d\" }\n}\n"
-	l := Load(write(t, "main.hcl", text), Options{Env: func(string) (string, bool) { return "segment.ms", true }})
-	if len(l.Diagnostics) > 0 || l.Desired.Topic("segment.ms") == nil {
+func TestTryDoesNotHideThatEnvIsNotAllowed(t *testing.T) {
+	l := load(t, `topic "a" { partitions = try(env("SIZE"), 1) }`)
+	if codesAt(l) != "env_not_allowed main.hcl:1" || !strings.Contains(printed(t, l), "Use a variable") {
 		t.Error(printed(t, l))
+	}
+}
+
+func TestAttributesThatMessagesShowRefuseCredentials(t *testing.T) {
+	for name, refused := range map[string]bool{"LOGIN": true, "AWS_SECRET_ACCESS_KEY": true, "BALLAST_VAR_key": true, "ID": false} {
+		text := "variable \"key\" { sensitive = true }\ncluster \"a\" {\n cluster_id = env(\"" + name + "\")\n tls {}\n" +
+			" sasl {\n  mechanism = \"OAUTHBEARER\"\n  token = env(\"LOGIN\")\n }\n}\n"
+		l := Load(write(t, "main.hcl", text), Options{Env: func(string) (string, bool) { return "hunter2", true }})
+		if (l.Desired.Cluster.ClusterID == "") != refused || strings.Contains(printed(t, l), "hunter2") {
+			t.Errorf("%s gives\n%s", name, printed(t, l))
+		}
 	}
 }
 

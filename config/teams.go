@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 
 	"ballast/internal/phrase"
 )
@@ -160,9 +161,11 @@ var teamBlocks = []string{"topic", "absent_topic", "principal", "locals"}
 func (l *loader) readTeamFolder(d *Desired, team *Team) []*declaration {
 	outer := l.namespace
 	defer func() { l.namespace = outer }()
+	l.hidden = l.credentialInputs()
 	l.blocks = map[string][]*hcl.Block{}
 	l.ctx = outer.ctx.NewChild()
-	l.ctx.Variables = map[string]cty.Value{}
+	l.ctx.Variables = map[string]cty.Value{"var": l.withoutHidden("var", outer.ctx.Variables["var"].AsValueMap())}
+	l.ctx.Functions = map[string]function.Function{"file": l.fileFunction(team.Folder(), noSecrets)}
 
 	for _, name := range l.subfolders.files {
 		if strings.HasPrefix(name, team.Folder()) {

@@ -82,7 +82,6 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	}
 	for _, item := range object.Items {
 		v, _ := item.KeyExpr.Value(b.ctx)
-		v, _ = v.Unmark()
 		key, err := asText(v)
 		if err != nil {
 			continue

@@ -165,11 +165,7 @@ func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool
 	if !ok {
 		return nil, false
 	}
-	unmarked, _ := v.UnmarkDeep()
-	elements, err := asForEach(unmarked)
-	if l.isSecret(v) {
-		err = errors.New("it names topics, but its value is sensitive. Use a value that can be shown")
-	}
+	elements, err := asForEach(v)
 	if err != nil {
 		l.add(errorAt("invalid_for_each", "Invalid value for for_each", sentence(err), e.Range()))
 		return nil, false

@@ -20,7 +20,7 @@ import (
 )
 
 // The functions here convert the values of attributes for read. They are given
-// known values without marks. Errors say what to write. Those for the cluster
+// known values. Errors say what to write. Those for the cluster
 // block do not quote the value, which can be a misplaced password.
 
 // as converts a value to a type of the language and then to a Go type. If that

@@ -24,6 +24,7 @@ type variable struct {
 	defaultExpr  hclsyntax.Expression // of default, or nil
 	sensitive    bool
 	validations  []*block
+	input        *input // nil if only the default gives a value
 	failed       bool
 	value        cty.Value // unknown if there is an error
 }
@@ -35,7 +36,10 @@ type input struct {
 	from string // for messages
 }
 
-// readVariables decides the value of each variable.
+// variablePrefix begins the names of the environment variables that give values to variables.
+const variablePrefix = "BALLAST_VAR_"
+
+// readVariables reads the variable blocks, and decides the values of those that are not sensitive.
 func (l *loader) readVariables() {
 	l.variables = map[string]*variable{}
 	for _, b := range l.blocks["variable"] {
@@ -50,29 +54,55 @@ func (l *loader) readVariables() {
 	values := map[string]cty.Value{}
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		v := l.variables[name]
-		if v.defaultExpr != nil {
-			v.value = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
+		v.input = inputs[name]
+		if !v.sensitive {
+			l.checkInRepository(v)
+			l.evaluateVariable(v)
+			values[name] = v.value
 		}
-		unneeded := v.sensitive && l.options.Offline // only connections can use a secret
-		if in := inputs[name]; in != nil {
-			v.value = l.evaluateInput(v, in)
-		} else if v.defaultExpr == nil && !v.failed && !unneeded {
-			l.add(errorAt("missing_variable", "No value for variable "+quote(name),
-				fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable BALLAST_VAR_%s.", name, name), v.at))
-		}
-		if v.sensitive {
-			v.value = v.value.Mark(sensitiveMark)
-			l.credentials.variables[envMark("BALLAST_VAR_"+name)] = true
-		}
-		values[name] = v.value
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(values)
 	l.validateVariables()
 }
 
+// readSensitiveVariables decides the values that only the cluster block sees. Offline they
+// stay unknown.
+func (l *loader) readSensitiveVariables() {
+	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
+		if v := l.variables[name]; v.sensitive && !l.options.Offline {
+			l.evaluateVariable(v)
+		}
+	}
+}
+
+func (l *loader) evaluateVariable(v *variable) {
+	if v.defaultExpr != nil {
+		v.value = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
+	}
+	if v.input != nil {
+		v.value = l.evaluateInput(v, v.input)
+	} else if v.defaultExpr == nil && !v.failed {
+		l.add(errorAt("missing_variable", "No value for variable "+quote(v.name),
+			fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at))
+	}
+}
+
+// checkInRepository refuses a value that git does not have, if Options.InRepository asks for that.
+func (l *loader) checkInRepository(v *variable) {
+	inRepository := l.options.InRepository
+	if inRepository == nil || v.input == nil || (v.input.expr != nil && inRepository(v.input.from)) {
+		return
+	}
+	l.add(errorAt("variable_not_in_repository", "The value of variable "+quote(v.name)+" is not in the repository",
+		"It comes from "+v.input.from+", so no diff shows when it changes. Set it in a -var-file of the repository. "+
+			"If only the credentials use it, declare it with sensitive = true.", v.at))
+	v.input = nil
+	v.failed = true
+}
+
 // validateVariables evaluates the validation blocks.
 func (l *loader) validateVariables() {
-	in := scope{ctx: l.ctx, allowsUnknown: l.options.Offline} // offline, sensitive variables need no value
+	in := scope{ctx: l.ctx}
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
@@ -115,8 +145,8 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 func (l *loader) inputs() map[string]*input {
 	out := map[string]*input{}
 	for name := range l.variables {
-		if text, ok := l.options.Env("BALLAST_VAR_" + name); ok {
-			out[name] = &input{text: text, from: "BALLAST_VAR_" + name}
+		if text, ok := l.options.Env(variablePrefix + name); ok {
+			out[name] = &input{text: text, from: variablePrefix + name}
 		}
 	}
 	for _, path := range l.options.VarFiles {

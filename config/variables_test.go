@@ -8,9 +8,9 @@ import (
 )
 
 // partitions loads one topic with an expression for its partitions.
-func partitions(t *testing.T, expression string, o Options) int {
+func partitions(t *testing.T, expression string) int {
 	t.Helper()
-	l := Load(write(t, "main.hcl", "topic \"a\" {\n partitions = "+expression+"\n}\n", "seven.txt", "7\n"), o)
+	l := Load(write(t, "main.hcl", "topic \"a\" {\n partitions = "+expression+"\n}\n", "seven.txt", "7\n"), Options{})
 	if len(l.Diagnostics) > 0 {
 		t.Fatalf("%s:\n%s", expression, printed(t, l))
 	}
@@ -18,15 +18,12 @@ func partitions(t *testing.T, expression string, o Options) int {
 }
 
 func TestExpressions(t *testing.T) {
-	env := Options{Env: func(name string) (string, bool) { return "9", name == "NINE" }}
 	for expression, want := range map[string]int{
 		`7 * 2`:                               14,
 		`"12"`:                                12,
 		`max(1, 2, 3)`:                        3,
 		`length(split(",", "a,b,c"))`:         3,
 		`sum([1, 2, 3])`:                      6,
-		`env("NINE")`:                         9,
-		`env("TEN", "10")`:                    10,
 		`trimspace(file("seven.txt"))`:        7,
 		`startswith("orders", "ord") ? 1 : 2`: 1,
 		`endswith("orders", "ord") ? 1 : 2`:   2,
@@ -44,7 +41,7 @@ func TestExpressions(t *testing.T) {
 		`tonumber(format("%d", 6))`:                     6,
 		`length(toset(["a", "a", "b"]))`:                2,
 	} {
-		if got := partitions(t, expression, env); got != want {
+		if got := partitions(t, expression); got != want {
 			t.Errorf("%s is %d, not %d", expression, got, want)
 		}
 	}
@@ -118,6 +115,28 @@ func TestAFailedFunctionShowsNoStackTrace(t *testing.T) {
 	for _, call := range []string{`log(-1, 2)`, `try(indent(-1, "a"))`} {
 		if out := printed(t, load(t, `topic "a" { partitions = `+call+` }`)); out == "" || strings.Contains(out, "goroutine") {
 			t.Errorf("%s gives\n%.300s", call, out)
+		}
+	}
+}
+
+func TestVariablesOfAMergeComeFromTheRepository(t *testing.T) {
+	dir := write(t, "main.hcl", "variable \"size\" { default = 1 }\nvariable \"key\" { sensitive = true }\n", "in", "size = 2", "out", "size = 3")
+	in, out := filepath.Join(dir, "in"), filepath.Join(dir, "out")
+	everything := func(string) (string, bool) { return "4", true }
+	const refused = "variable_not_in_repository main.hcl:1"
+	for _, c := range []struct {
+		o    Options
+		want string
+	}{
+		{Options{Vars: []string{"key=1"}}, ""},
+		{Options{Env: everything, VarFiles: []string{out, in}}, ""},
+		{Options{Env: everything}, refused},
+		{Options{Env: everything, VarFiles: []string{in, out}}, refused},
+		{Options{Vars: []string{"key=1", "size=5"}}, refused},
+	} {
+		c.o.InRepository = func(path string) bool { return path == in }
+		if got := codesAt(Load(dir, c.o)); got != c.want {
+			t.Errorf("%+v: %s", c.o, got)
 		}
 	}
 }

@@ -34,6 +34,5 @@ type Outside struct {
 // Review is what a pull request changes besides the cluster.
 type Review struct {
 	Blocks          []config.BlockChange `json:"blocks,omitempty"`
-	UnreadEnv       []config.EnvUse      `json:"unread_env,omitempty"`
 	ChangesThrottle bool                 `json:"changes_throttle,omitempty"`
 }

@@ -137,10 +137,6 @@ func writeFlags(flags ...cli.Flag) []cli.Flag {
 			formatText, formatJSON))...)
 }
 
-func allowEnvFlag() cli.Flag {
-	return listFlag("allow-env", "let env() read the variables `NAME,…` in validate and plan -snapshot")
-}
-
 func fullFlag() cli.Flag { return boolFlag("full", "show full lists") }
 
 func jsonFlag() cli.Flag {
@@ -229,8 +225,6 @@ func checkSource(c *cli.Context) error {
 		return fail("-snapshot and -command-config cannot be used together", "Use one of them: a snapshot replaces the live cluster.")
 	case given(c, "max-snapshot-age") && c.String("snapshot") == "":
 		return fail("-max-snapshot-age needs -snapshot", "A live cluster is always up to date.")
-	case given(c, "allow-env") && c.String("snapshot") == "":
-		return fail("-allow-env needs -snapshot", "With a cluster, env() reads all variables.")
 	}
 	return nil
 }

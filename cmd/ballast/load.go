@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -31,7 +30,6 @@ func loadOptions(c *cli.Context) config.Options {
 		VarFiles: c.StringSlice("var-file"),
 		Env:      os.LookupEnv,
 		Offline:  isOffline(c),
-		AllowEnv: splitList(strings.Join(c.StringSlice("allow-env"), ",")),
 	}
 }
 

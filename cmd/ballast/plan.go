@@ -44,7 +44,6 @@ func planCommand() *cli.Command {
 			trafficFlag(),
 			snapshotFlag(),
 			maxSnapshotAgeFlag(),
-			allowEnvFlag(),
 		),
 		Action: runPlan,
 	}

@@ -17,7 +17,7 @@ func validateCommand() *cli.Command {
 			"Examples:\n" +
 			"  ballast validate prod\n" +
 			"  ballast validate -var-file prod.hclvars prod\twith values for its variables",
-		Flags:  configFlags(allowEnvFlag()),
+		Flags:  configFlags(),
 		Action: runValidate,
 	}
 }

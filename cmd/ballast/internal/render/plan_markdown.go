@@ -89,9 +89,6 @@ func (b *markdown) review(p *plans.Plan) {
 		b.line("**This changes how ballast works:**\n")
 		b.WriteString(fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
 	}
-	if words := unreadEnvWords(p); words != "" {
-		b.line("**Not evaluated:** %s\n", shorten(words, markdownWords))
-	}
 }
 
 func (b *markdown) notices(list []config.Diagnostic) {

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -68,22 +67,6 @@ func blockDiff(blocks []config.BlockChange) []string {
 	return out
 }
 
-// unreadEnvWords names the calls of env that a review could not evaluate, or returns "".
-func unreadEnvWords(p *plans.Plan) string {
-	if p.Review == nil || len(p.Review.UnreadEnv) == 0 {
-		return ""
-	}
-	var calls []string
-	for _, use := range p.Review.UnreadEnv {
-		name := "…"
-		if use.Name != "" {
-			name = fmt.Sprintf("%q", shorten(use.Name, 40))
-		}
-		calls = append(calls, "env("+name+")"+sourceSuffix(use.File, use.Line))
-	}
-	return "The merge can see other values for " + phrase.List("%s", calls) + "."
-}
-
 // outsideWords says in one line what is outside the scope of a plan, or returns "".
 func outsideWords(p *plans.Plan) string {
 	found := nonEmpty(countIfAny("%s", p.Outside.Drifted, "difference"), countIfAny("%s", p.Outside.Errors, "error"))
@@ -101,10 +84,6 @@ func (t *text) review(p *plans.Plan) {
 		for _, line := range blockDiff(blocks) {
 			t.line("  %s", t.paint(map[byte]style{'+': green, '-': red, ' ': plain}[line[0]], line))
 		}
-		t.blank()
-	}
-	if words := unreadEnvWords(p); words != "" {
-		t.painted(plain, t.paint(yellow, "Not evaluated: "), "  ", words)
 		t.blank()
 	}
 }
@@ -128,11 +107,8 @@ func title(p *plans.Plan) string {
 	if p.Estimate.Bytes > 0 {
 		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+Seconds(p.Estimate.Seconds))
 	}
-	switch {
-	case len(parts) > 0:
+	if len(parts) > 0 {
 		return strings.Join(parts, ", ")
-	case unreadEnvWords(p) != "":
-		return "depends on environment variables"
 	}
 	return "no changes"
 }

@@ -41,7 +41,7 @@ func newErrors(earlier, later []config.Diagnostic) []config.Diagnostic {
 // Annotate adds to the plan of a pull request the changed blocks, the drift outside of its scope,
 // and warnings about removed blocks. drift is the result of DriftPlan.
 func Annotate(p, drift *plans.Plan, base, head *config.Loaded, s *state.Snapshot) {
-	p.Review = &plans.Review{Blocks: config.ChangedBlocks(base, head), UnreadEnv: head.UnreadEnv()}
+	p.Review = &plans.Review{Blocks: config.ChangedBlocks(base, head)}
 	p.Outside = outside(p, drift)
 	if base.Desired == nil {
 		warn(p, "base_unreadable", "", "The base cannot be parsed, so this plan covers everything",
