@@ -9,9 +9,9 @@ import (
 	"ballast/state"
 )
 
-// limit is a bandwidth that several copies share. Each copy has two to four: what its
-// leader's broker can send and its own broker receive, and the replication throttle
-// of either if the topic lists the replica.
+// limit is a bandwidth that several copies share. Each copy has three or four: the links of its
+// leader's broker and of its own, and the replication throttle of either if the topic lists the
+// replica. Without a throttle, it has the CopyRate of both instead.
 type limit struct {
 	left   float64 // bytes per second that no copy has yet
 	copies int     // that can still get more
@@ -32,7 +32,7 @@ func (c *cluster) allocateBandwidth() {
 	c.lagging = slices.DeleteFunc(c.lagging, func(f *follower) bool { return f.removed })
 	var waiting []*follower
 	for _, f := range c.lagging {
-		f.rate = 0
+		f.rate = -f.p.turnover
 		if !f.caughtUp && c.canCopy(f) {
 			f.limits = c.limitsOf(f)
 			for _, l := range f.limits {
@@ -55,12 +55,14 @@ func (c *cluster) allocateBandwidth() {
 				open = append(open, f)
 				continue
 			}
-			f.rate = max(0, rate-f.p.turnover)
+			f.rate += rate
+			c.byID[f.p.leader].sending.copies += rate
+			c.byID[f.broker].receiving.copies += rate
 			for _, l := range f.limits {
 				l.left = max(0, l.left-rate)
 				l.copies--
 			}
-			c.byID[f.broker].dir(f.p).inflow += f.rate
+			c.byID[f.broker].dir(f.p).inflow += max(0, f.rate)
 		}
 		waiting = open
 	}
@@ -70,17 +72,16 @@ func (c *cluster) allocateBandwidth() {
 // sync take of a throttle that lists them: Kafka counts their bytes, though it
 // never holds them back.
 func (c *cluster) resetLimits() {
+	c.resetLinks()
 	for _, b := range c.brokers {
-		b.sending = limit{left: float64(c.CopyRate)}
-		b.receiving = limit{left: float64(c.CopyRate)}
-		b.asLeader = limit{left: c.throttleRate(b, state.LeaderRate)}
-		b.asFollower = limit{left: c.throttleRate(b, state.FollowerRate)}
+		b.sending.throttle.left = c.throttleRate(b, state.LeaderRate)
+		b.receiving.throttle.left = c.throttleRate(b, state.FollowerRate)
 		for _, d := range b.dirs {
 			d.inflow = 0
 		}
 		c.shareDirRate(b)
 	}
-	for _, p := range slices.Concat(c.growing, c.steady) {
+	for p := range c.written() {
 		if p.topic.leaderThrottled.empty() && p.topic.followerThrottled.empty() {
 			continue
 		}
@@ -89,25 +90,32 @@ func (c *cluster) resetLimits() {
 				continue
 			}
 			for _, l := range c.throttlesOf(p, id) {
-				l.left = max(0, l.left-p.traffic-p.turnover)
+				l.left = max(0, l.left-p.writeRate())
 			}
 		}
 	}
 }
 
 func (c *cluster) limitsOf(f *follower) []*limit {
-	return append(c.throttlesOf(f.p, f.broker), &c.byID[f.p.leader].sending, &c.byID[f.broker].receiving)
+	from := &c.byID[f.p.leader].sending
+	to := &c.byID[f.broker].receiving
+	limits := c.throttlesOf(f.p, f.broker)
+	if len(limits) == 0 {
+		limits = []*limit{&from.unthrottled, &to.unthrottled}
+	}
+	return append(limits, &from.link, &to.link)
 }
 
-// throttlesOf returns the replication throttles that apply to a follower.
+// throttlesOf returns the replication throttles that apply to a follower: those that list it,
+// and have a rate.
 func (c *cluster) throttlesOf(p *partition, follower int32) (out []*limit) {
 	if p.topic.leaderThrottled.lists(p.id, p.leader) {
-		out = append(out, &c.byID[p.leader].asLeader)
+		out = append(out, &c.byID[p.leader].sending.throttle)
 	}
 	if p.topic.followerThrottled.lists(p.id, follower) {
-		out = append(out, &c.byID[follower].asFollower)
+		out = append(out, &c.byID[follower].receiving.throttle)
 	}
-	return out
+	return slices.DeleteFunc(out, func(l *limit) bool { return math.IsInf(l.left, 1) })
 }
 
 // throttledReplicas is a parsed list of throttled replicas.

@@ -35,6 +35,7 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 	c.reportDisturbance(Disturbance{Liveness: true})
 	notifyController(c, b)
 	b.running = false
+	b.changedAt = c.now
 	b.joinAt = noEvent
 	c.ratesStale = true
 	b.listener.Close()
@@ -85,7 +86,8 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	return nil
 }
 
-// Traffic sets the rate at which producers write to a partition. 0 stops them.
+// Traffic sets the rate at which producers make a partition grow. 0 stops them. The rates of the
+// snapshot come on top, see ScaleTraffic.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -100,6 +102,18 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	}
 	c.ratesStale = true
 	return nil
+}
+
+// ScaleTraffic multiplies the rates of all producers and consumers by a factor above 0.
+func (s *Sandbox) ScaleTraffic(factor float64) {
+	c, unlock := s.lock()
+	defer unlock()
+	for p := range c.written() {
+		p.turnOver(c.now)
+		p.traffic *= factor
+		p.turnover *= factor
+	}
+	c.ratesStale = true
 }
 
 // The functions below act like another tool. They ignore faults and do not appear in

@@ -3,6 +3,7 @@ package sandbox
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"ballast/state"
@@ -163,11 +164,14 @@ func (c *cluster) dropFuture(f *future) {
 
 // shareDirRate divides a broker's throttle for log directories among its future replicas.
 func (c *cluster) shareDirRate(b *broker) {
+	rate := c.throttleRate(b, state.LogDirRate)
+	if math.IsInf(rate, 1) {
+		rate = float64(c.CopyRate)
+	}
 	for _, f := range b.futures {
 		f.rate = 0
 		if b.running && !f.p.stalled {
-			share := min(float64(c.CopyRate), c.throttleRate(b, state.LogDirRate)) / float64(len(b.futures))
-			f.rate = max(0, share-f.p.turnover)
+			f.rate = max(0, rate/float64(len(b.futures))-f.p.turnover)
 		}
 		f.to.inflow += f.rate
 	}

@@ -3,14 +3,17 @@
 // clients and Kafka's tools can connect.
 //
 // It stores little data but behaves like Apache Kafka 4.3: moves take time and obey throttles,
-// replicas fall out of sync and catch up, brokers die, disks fill and fail, and requests are
-// refused with Kafka's codes and texts. It stores ACLs, but does not enforce them. It has no
+// full links delay writes, replicas fall out of sync and catch up, brokers die, disks fill and fail,
+// and requests are refused with Kafka's codes and texts.
+//
+// It stores ACLs, but does not enforce them. It has no
 // transactions or client quotas. The suite in state/clustertest compares it with real Kafka.
 //
 // Nothing runs in the background. Each request first advances the cluster to the present time
 // of its Clock, so tests can control time.
 //
-// Read sandbox.go first, then model.go (the state), progress.go (how time passes) and
-// bandwidth.go (how fast replicas copy). api.go lists the requests with their handlers. Tests
+// Read sandbox.go first, then model.go (the state), progress.go (how time passes),
+// bandwidth.go (how fast replicas copy) and links.go (what clients feel of that).
+// api.go lists the requests with their handlers. Tests
 // cause failures with faults.go and control.go.
 package sandbox

@@ -88,6 +88,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	p.isr = without(p.isr, []int32{id})
 	c.clearELR(p)
 	c.updateFollowers(p, float64(p.size))
+	p.follower(id).inSyncAt = c.now
 }
 
 // ensureLeader keeps a valid leader. Otherwise it elects the first replica that is alive
@@ -167,6 +168,7 @@ func (c *cluster) fence(b *broker) {
 func (c *cluster) unfence(b *broker) {
 	b.joinAt = noEvent
 	b.fenced = false
+	b.changedAt = c.now
 	c.ratesStale = true
 	c.eachPartitionOn(b.id, func(p *partition) {
 		if p.leader < 0 {

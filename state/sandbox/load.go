@@ -64,6 +64,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	b := &broker{
 		id:      int32(from.ID),
 		rack:    from.Rack,
+		link:    float64(cmp.Or(c.Link, tenGigabits)),
 		running: from.Alive,
 		fenced:  !from.Alive,
 		dynamic: map[string]string{},
@@ -218,6 +219,7 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	}
 	if from.WriteRate.BytesPerSecond > 0 {
 		p.turnover = float64(from.WriteRate.BytesPerSecond)
+		p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
 		p.turnedAt = c.now
 		c.steady = append(c.steady, p)
 	}

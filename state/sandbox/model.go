@@ -26,6 +26,7 @@ type broker struct {
 	fenced     bool
 	fenceAt    time.Time // when the session of a killed broker expires
 	joinAt     time.Time // when a restarted broker is unfenced
+	changedAt  time.Time // when it last stopped or was unfenced
 	dirs       []*logDir
 	futures    []*future
 	chosenDirs map[state.TopicPartition]*logDir // for replicas that it does not have yet
@@ -37,8 +38,8 @@ type broker struct {
 	connected  context.Context // ends when all connections are cut
 	disconnect context.CancelFunc
 
-	// Its copies share its network and its replication throttles.
-	sending, receiving, asLeader, asFollower limit
+	link               float64 // bytes per second, in each direction
+	sending, receiving direction
 }
 
 func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)) }
@@ -77,6 +78,9 @@ type partition struct {
 	grown     float64   // a fraction of a byte of traffic that is not in size yet
 	turnover  float64   // bytes per second that producers add and retention deletes, see traffic.go
 	turnedAt  time.Time // up to which the offsets include turnover
+	readers   float64   // how often consumers read each new byte
+	committed int64     // the high watermark, when it was last asked for
+	pending   []write   // oldest first
 	past      []past    // what metadata still shows, see Options.MetadataLag
 }
 
@@ -87,10 +91,11 @@ type follower struct {
 	bytes     float64 // what it has, unless caughtUp
 	caughtUp  bool    // it has all bytes, and joins the ISR at joinAt
 	joinAt    time.Time
-	rate      float64   // bytes per second, set by allocateBandwidth
+	rate      float64   // bytes per second by which it grows, set by allocateBandwidth; below 0 if turnover outruns it
 	limits    []*limit  // that it shares with other copies
 	startAt   time.Time // when it can start to copy
 	visibleAt time.Time // when DescribeLogDirs first shows it
+	inSyncAt  time.Time // when it left the ISR; zero if it was never in it
 	removed   bool      // no longer a follower
 }
 

@@ -96,11 +96,13 @@ func (c *cluster) copyFor(d time.Duration) {
 		}
 	}
 	for _, f := range c.lagging {
-		stuck := f.rate <= 0 && f.bytes < float64(f.p.size)
-		if f.removed || f.caughtUp || stuck {
+		if f.removed || f.caughtUp {
 			continue
 		}
-		copied := min(f.rate*seconds, float64(f.p.size)-f.bytes)
+		copied := max(-f.bytes, min(f.rate*seconds, float64(f.p.size)-f.bytes))
+		if copied == 0 && f.bytes < float64(f.p.size) {
+			continue
+		}
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)
 		if f.bytes >= float64(f.p.size)-0.5 && c.canCopy(f) {

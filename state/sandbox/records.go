@@ -77,6 +77,7 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 		p.log.batches = append(p.log.batches, batch{first: first, last: first + n - 1, data: records})
 	}
 	p.log.end += n
+	p.committed = p.log.end // the answer does not wait
 	c.grow(p, int64(len(records)))
 	return first, 0
 }
@@ -138,6 +139,9 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 	return enough || size >= int(req.MinBytes)
 }
 
+// latestOffset is the timestamp with which ListOffsets asks for the end of a log.
+const latestOffset = -1
+
 func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	for i, t := range req.Topics {
 		for j, p := range t.Partitions {
@@ -146,9 +150,17 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			item.Timestamp = -1
 			part, code := c.ledPartition(t.Topic, p.Partition)
 			item.ErrorCode = code
-			if code == 0 {
-				item.LeaderEpoch = part.epoch
+			if code != 0 {
+				continue
+			}
+			item.LeaderEpoch = part.epoch
+			switch {
+			case p.Timestamp != latestOffset:
 				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp)
+			case req.ReplicaID == debuggingReplica:
+				item.Offset = c.logEnd(part)
+			default:
+				item.Offset = c.highWatermark(part)
 			}
 		}
 	}
@@ -257,12 +269,9 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 }
 
 // offsetAt returns the offset of a timestamp in milliseconds, or of one of Kafka's
-// special ones: -1 latest, -2 earliest, -4 earliest on the local disk.
+// special ones: -2 earliest, -4 earliest on the local disk.
 func (l *log) offsetAt(timestamp int64) (offset, time int64) {
-	switch timestamp {
-	case -1:
-		return l.end, -1
-	case -2, -4:
+	if timestamp == -2 || timestamp == -4 {
 		return l.start, -1
 	}
 	for _, b := range l.batches {

@@ -29,8 +29,12 @@ type Options struct {
 	Clock    Clock    // default NewScaled(Speed)
 	Observer Observer // nil: none
 
-	// CopyRate is the bytes per second that a broker can send, and receive, without a
-	// throttle. The default is 200 MB/s.
+	// Link is the bytes per second that a broker can send, and receive, for clients and copies
+	// together. The default is WideLink(0), at least 10 Gbit/s.
+	Link int64
+
+	// CopyRate is the bytes per second that a broker sends, and receives, for copies that no
+	// throttle limits. The default is Link if that is set, and otherwise 200 MB/s.
 	CopyRate int64
 
 	// SessionTimeout is how long the controller takes to notice a dead broker. The default
@@ -88,7 +92,7 @@ func Start(o Options) (*Sandbox, error) {
 	if o.Clock == nil {
 		o.Clock = NewScaled(o.Speed)
 	}
-	o.CopyRate = cmp.Or(o.CopyRate, 200_000_000)
+	o.CopyRate = cmp.Or(o.CopyRate, o.Link, 200_000_000)
 	o.SessionTimeout = cmp.Or(o.SessionTimeout, 9*time.Second)
 	o.SizeStep = cmp.Or(o.SizeStep, 1)
 	c, err := load(o)
@@ -99,7 +103,10 @@ func Start(o Options) (*Sandbox, error) {
 	if o.Snapshot.FixedLogDirs {
 		s.Order(Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Unknown: true})
 	}
-	s.addReaders(o.Snapshot)
+	if o.Link == 0 {
+		s.SetLink(s.WideLink(0))
+	}
+	s.addReaders()
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.listen(cmp.Or(o.Listen, "127.0.0.1:0")); err != nil {
 		s.Close()

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"fmt"
+	"iter"
 	"math"
 	"time"
 
@@ -13,6 +14,25 @@ import (
 
 // maxReaders is how many consumer groups stand for the read rates of a snapshot, at most.
 const maxReaders = 100
+
+// writeRate returns the bytes per second of the partition's producers.
+func (p *partition) writeRate() float64 { return p.traffic + p.turnover }
+
+// written yields each partition that has producers and a leader.
+func (c *cluster) written() iter.Seq[*partition] {
+	return func(yield func(*partition) bool) {
+		for _, p := range c.steady {
+			if p.leader >= 0 && !yield(p) {
+				return
+			}
+		}
+		for _, p := range c.growing {
+			if p.leader >= 0 && p.turnover == 0 && !yield(p) {
+				return
+			}
+		}
+	}
+}
 
 // turnOver advances the offsets of such a partition to the present.
 func (p *partition) turnOver(now time.Time) {
@@ -27,14 +47,9 @@ func (p *partition) turnOver(now time.Time) {
 
 // addReaders creates consumer groups that keep up with the producers. A partition that is read
 // three times as fast as it is written has three of them.
-func (s *Sandbox) addReaders(snapshot *state.Snapshot) {
+func (s *Sandbox) addReaders() {
 	for _, p := range s.cluster.steady {
-		topic := snapshot.Topic(p.topic.name)
-		if topic == nil {
-			continue
-		}
-		readers := math.Round(float64(topic.Partitions[p.id].ReadRate.BytesPerSecond) / p.turnover)
-		for i := range int(min(readers, maxReaders)) {
+		for i := range int(min(math.Round(p.readers), maxReaders)) {
 			name := fmt.Sprintf("sandbox-reader-%d", i+1)
 			if s.groups[name] == nil {
 				s.groups[name] = &group{name: name, state: groupEmpty, keepsUp: true, offsets: map[state.TopicPartition]offset{}}
@@ -48,8 +63,7 @@ func (s *Sandbox) addReaders(snapshot *state.Snapshot) {
 func (c *cluster) catchUp(g *group) {
 	for tp := range g.offsets {
 		if p := c.partition(tp.Topic, tp.Partition); p != nil {
-			p.turnOver(c.now)
-			g.offsets[tp] = offset{offset: p.log.end, epoch: -1}
+			g.offsets[tp] = offset{offset: c.highWatermark(p), epoch: -1}
 		}
 	}
 }

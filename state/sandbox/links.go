@@ -1,0 +1,99 @@
+package sandbox
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"ballast/state"
+)
+
+// Each broker has a network link, which its clients, its replicas in sync and its copies share.
+// Clients keep their rates, but the fuller a link is, the longer their writes take.
+
+// tenGigabits is the speed of a common link, in bytes per second.
+const tenGigabits = 1_250_000_000
+
+// copyShare is the part of a link that copies get even if clients need all of it: TCP does not
+// prefer a producer.
+const copyShare = 0.25
+
+// The write delay over a link that is idle, what its queue adds when it is half full, and what
+// the queue adds when it is full. Real brokers behind full links took 2.2 s at the median.
+const (
+	idleDelay     = 2 * time.Millisecond
+	halfFullDelay = 15 * time.Millisecond
+	fullDelay     = 2 * time.Second
+)
+
+// direction is what a broker sends, or what it receives. Rates are bytes per second.
+type direction struct {
+	clients     float64 // of producers, consumers and followers in sync
+	copies      float64
+	link        limit // what clients leave to copies
+	unthrottled limit // Options.CopyRate
+	throttle    limit
+}
+
+// resetLinks gives the copies of every broker what its clients leave of its link.
+func (c *cluster) resetLinks() {
+	for _, b := range c.brokers {
+		b.sending = direction{}
+		b.receiving = direction{}
+	}
+	for p := range c.written() {
+		for _, d := range p.dirs {
+			b := d.broker
+			if slices.Contains(p.isr, b.id) {
+				b.receiving.clients += p.writeRate()
+			}
+			if b.id == p.leader {
+				b.sending.clients += p.writeRate() * (float64(len(p.isr)-1) + p.readers)
+			}
+		}
+	}
+	for _, b := range c.brokers {
+		for _, d := range []*direction{&b.sending, &b.receiving} {
+			d.link.left = max(b.link-d.clients, copyShare*b.link)
+			d.unthrottled.left = float64(c.CopyRate)
+		}
+	}
+}
+
+// linkDelay returns how long a write takes over the broker's link. It grows like the wait in an
+// M/M/1 queue until the link is full. The fuller direction counts: a fetch needs both.
+func (b *broker) linkDelay() time.Duration {
+	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
+	queue := float64(fullDelay) * min(load, float64(maxReplicaLag/fullDelay))
+	if load < 1 {
+		queue = min(queue, float64(halfFullDelay)*load/(1-load))
+	}
+	return idleDelay + time.Duration(queue)
+}
+
+// WideLink returns a speed at which no link comes close to being full while each broker copies
+// at copyRate, even if moves triple the traffic of the busiest broker. Both are bytes per second.
+// The result is a multiple of 10 Gbit/s.
+func (s *Sandbox) WideLink(copyRate int64) int64 {
+	c, unlock := s.lock()
+	defer unlock()
+	c.allocateBandwidth()
+	busiest := 0.0
+	for _, b := range c.brokers {
+		busiest = max(busiest, b.sending.clients, b.receiving.clients)
+	}
+	needed := min(2*(float64(copyRate)+3*busiest), math.MaxInt64/2)
+	return tenGigabits * max(1, int64(math.Ceil(needed/tenGigabits)))
+}
+
+// SetLink sets the speed of the brokers' links, which must be above 0. Without ids, it sets all.
+func (s *Sandbox) SetLink(bytesPerSecond int64, ids ...state.BrokerID) {
+	c, unlock := s.lock()
+	defer unlock()
+	for _, b := range c.brokers {
+		if len(ids) == 0 || slices.Contains(ids, state.BrokerID(b.id)) {
+			b.link = float64(bytesPerSecond)
+		}
+	}
+	c.ratesStale = true
+}

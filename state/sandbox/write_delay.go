@@ -1,0 +1,109 @@
+package sandbox
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+// maxReplicaLag is Kafka's default replica.lag.time.max.ms.
+const maxReplicaLag = 30 * time.Second
+
+// debuggingReplica is the replica id with which ListOffsets returns the log end, and not the
+// high watermark.
+const debuggingReplica = -2
+
+// write is a record that a client has seen at the log end, and that is not committed yet.
+type write struct {
+	end int64 // the offset after it
+	at  time.Time
+}
+
+// writeDelay returns how long the oldest write with acks=all to a partition has been waiting:
+// for the slowest link of its replicas in sync, and for a follower that does not fetch it.
+func (c *cluster) writeDelay(p *partition) time.Duration {
+	c.allocateBandwidth()
+	var link, follower time.Duration
+	for _, id := range p.isr {
+		b := c.byID[id]
+		link = max(link, b.linkDelay())
+		if !b.running {
+			follower = max(follower, c.now.Sub(b.changedAt))
+		}
+	}
+	for _, f := range p.followers {
+		if c.waitsFor(f) {
+			follower = max(follower, c.now.Sub(c.byID[f.broker].changedAt))
+		}
+	}
+	return link + follower
+}
+
+// waitsFor reports whether writes wait for a follower outside the ISR. They do if its broker is
+// back, and it was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A throttle
+// that lists such a follower holds it back, and so stops the writes.
+func (c *cluster) waitsFor(f *follower) bool {
+	return !f.caughtUp && c.now.Sub(f.inSyncAt) < maxReplicaLag && c.canCopy(f)
+}
+
+// highWatermark returns the offset up to which all replicas in sync have a partition's records.
+// It trails the log end by what the simulated producers write during the write delay. As in Kafka,
+// it does not trail if the leader waits for no follower, however full its link is.
+func (c *cluster) highWatermark(p *partition) int64 {
+	p.turnOver(c.now)
+	var delay time.Duration
+	alone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
+	if p.writeRate() > 0 && !alone {
+		delay = c.writeDelay(p)
+	}
+	committed := p.log.end - int64(p.writeRate()*delay.Seconds()/recordBytes)
+	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
+		committed = max(committed, p.pending[0].end)
+		p.pending = p.pending[1:]
+	}
+	if len(p.pending) > 0 {
+		committed = min(committed, p.pending[0].end-1)
+	}
+	p.committed = min(max(p.committed, committed, p.log.start), p.log.end)
+	return p.committed
+}
+
+// logEnd returns the offset after a partition's last record. Its producers write one more record
+// at this moment, so that even the slowest of them show the whole write delay.
+func (c *cluster) logEnd(p *partition) int64 {
+	c.highWatermark(p) // forgets the writes that are committed
+	if p.writeRate() > 0 {
+		p.log.end++
+		p.pending = append(p.pending, write{end: p.log.end, at: c.now})
+	}
+	return p.log.end
+}
+
+// WriteDelay returns how long writes with acks=all to a partition wait now, whether it has
+// producers or not. It is 0 if the partition does not exist.
+func (v View) WriteDelay(tp state.TopicPartition) time.Duration {
+	p := v.cluster.partition(tp.Topic, tp.Partition)
+	if p == nil {
+		return 0
+	}
+	return v.cluster.writeDelay(p)
+}
+
+// WorstWriteDelay returns the longest WriteDelay of the partitions that have producers.
+func (v View) WorstWriteDelay() (worst time.Duration) {
+	for p := range v.cluster.written() {
+		worst = max(worst, v.cluster.writeDelay(p))
+	}
+	return worst
+}
+
+// DenyLogEnds returns a fault that answers requests for log ends with an error code. Requests for
+// high watermarks still work.
+func DenyLogEnds(code int16) Fault {
+	return Fault{Key: kmsg.ListOffsets.Int16(), Code: code, Only: func(r kmsg.Request) bool {
+		return r.(*kmsg.ListOffsetsRequest).ReplicaID == debuggingReplica
+	}}
+}
