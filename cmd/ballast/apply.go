@@ -42,6 +42,7 @@ func applyCommand() *cli.Command {
 			}),
 			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`"),
 			floatFlag("speed", "run -sandbox at `X` times real speed (default: as fast as possible)", 0),
+			linkFlag(),
 			boolFlag("resume", "continue the run that stopped"),
 			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)"),
 			stringFlag("report", "write the result to `FILE` as Markdown"),
@@ -221,6 +222,7 @@ func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, 
 		}
 	}
 	if r.rehearsal != nil {
+		r.openRehearsal()
 		o.Clock = r.rehearsal.clock
 		o.Rehearsal = r.c.Float64("speed") == 0
 	}

@@ -120,6 +120,8 @@ func checkApplyFlags(c *cli.Context, file string) error {
 		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
 	case given(c, "speed") && !rehearses:
 		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
+	case given(c, "link") && !rehearses:
+		return fail("-link needs -sandbox", "Leave it out for a live cluster.")
 	case resumes && rehearses:
 		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
 	case resumes && given(c, "approved"):

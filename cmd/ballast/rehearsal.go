@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state/sandbox"
 )
 
@@ -48,12 +51,10 @@ func (r *applyRun) startRehearsal() error {
 		return err
 	}
 	clock := sandbox.NewScaled(speed)
-	pace := fmt.Sprintf("%g times as fast as real time", speed)
 	if speed == 0 {
 		clock = sandbox.NewVirtual(time.Now())
-		pace = "as fast as possible"
 	}
-	box, err := startRehearsalCluster(sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock})
+	box, err := startRehearsalCluster(sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock, Link: linkOf(r.c)})
 	if err != nil {
 		return fail("Cannot start the sandbox", "%v", err)
 	}
@@ -61,8 +62,32 @@ func (r *applyRun) startRehearsal() error {
 	if r.rehearsal.dir, err = os.MkdirTemp("", "ballast-rehearsal-"); err != nil {
 		return fail("Cannot create a directory for the rehearsal", "%v", err)
 	}
-	fmt.Fprintf(r.c.App.ErrWriter, "This is a rehearsal on an embedded cluster, %s. Your cluster is not changed.\n\n", pace)
 	return r.c.Set("bootstrap", strings.Join(box.Bootstrap(), ","))
+}
+
+// openRehearsal gives the embedded brokers links that are wide enough for the plan, unless
+// -link has set them, and says what the rehearsal assumes.
+func (r *applyRun) openRehearsal() {
+	limits := r.plan.Apply
+	rate := cmp.Or(r.throttle, &limits.Throttle).BytesPerSecond
+	if limits.ThrottleSide == config.FollowerSide {
+		rate *= int64(min(limits.MaxMovesPerBroker, len(r.rehearsal.box.Bootstrap()))) // a sender serves several receivers
+	}
+	speeds := "links of " + phrase.Bytes(linkOf(r.c)) + "/s"
+	if linkOf(r.c) == 0 {
+		link := r.rehearsal.box.WideLink(rate)
+		r.rehearsal.box.SetLink(link)
+		speeds = "links of " + phrase.Bytes(link) + "/s"
+		if rate == 0 {
+			speeds += " and unthrottled copies of " + phrase.Bytes(sandbox.DefaultCopyRate) + "/s"
+		}
+		speeds += " (set with -link)"
+	}
+	pace := "as fast as possible"
+	if speed := r.c.Float64("speed"); speed > 0 {
+		pace = fmt.Sprintf("%g times as fast as real time", speed)
+	}
+	fmt.Fprintf(r.c.App.ErrWriter, "This is a rehearsal on an embedded cluster with %s.\nIt runs %s. Your cluster is not changed.\n\n", speeds, pace)
 }
 
 // rehearsalSummary says what a rehearsal means for the real cluster.

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -8,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -28,10 +32,28 @@ func sandboxCommand() *cli.Command {
 			intFlag("brokers", "start `N` brokers without topics", 6),
 			intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 3),
 			floatFlag("speed", "run the cluster at `X` times real speed", 1),
+			linkFlag(),
 		},
 		Before: requireArgs(0, 0),
 		Action: runSandbox,
 	}
+}
+
+func linkFlag() cli.Flag {
+	const usage = "give each embedded broker a network link of `RATE`, such as 125MB/s (default: 10 Gbit/s, or more if needed)"
+	return withCheck(stringFlag("link", usage), func(text string) error {
+		rate, err := config.ParseRate(text)
+		if err == nil && rate == 0 {
+			return errors.New(`nothing passes such a link; use a rate such as "125MB/s"`)
+		}
+		return err
+	})
+}
+
+// linkOf returns the bytes per second of -link, or 0 if it is not set.
+func linkOf(c *cli.Context) int64 {
+	rate, _ := config.ParseRate(c.String("link")) // the flag has checked it
+	return rate
 }
 
 func runSandbox(c *cli.Context) error {
@@ -42,12 +64,13 @@ func runSandbox(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	box, err := sandbox.Start(sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: c.Float64("speed")})
+	box, err := sandbox.Start(sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: c.Float64("speed"), Link: linkOf(c)})
 	if err != nil {
 		return fail("Cannot start the sandbox", "%v", err)
 	}
 	defer box.Close()
-	fmt.Fprintln(c.App.ErrWriter, "The sandbox is ready. Press Ctrl-C to stop it.")
+	link := cmp.Or(linkOf(c), box.WideLink(0))
+	fmt.Fprintf(c.App.ErrWriter, "The sandbox is ready. Its brokers have links of %s/s. Press Ctrl-C to stop it.\n", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
 	return nil

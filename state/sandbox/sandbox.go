@@ -15,6 +15,9 @@ import (
 	"ballast/state"
 )
 
+// DefaultCopyRate is the bytes per second of a broker's unthrottled copies, as estimates assume it.
+const DefaultCopyRate = 200_000_000
+
 // Options say what cluster to start. The zero value of every field but
 // Snapshot is usable.
 type Options struct {
@@ -34,7 +37,7 @@ type Options struct {
 	Link int64
 
 	// CopyRate is the bytes per second that a broker sends, and receives, for copies that no
-	// throttle limits. The default is Link if that is set, and otherwise 200 MB/s.
+	// throttle limits. The default is Link if that is set, and otherwise DefaultCopyRate.
 	CopyRate int64
 
 	// SessionTimeout is how long the controller takes to notice a dead broker. The default
@@ -92,7 +95,7 @@ func Start(o Options) (*Sandbox, error) {
 	if o.Clock == nil {
 		o.Clock = NewScaled(o.Speed)
 	}
-	o.CopyRate = cmp.Or(o.CopyRate, o.Link, 200_000_000)
+	o.CopyRate = cmp.Or(o.CopyRate, o.Link, DefaultCopyRate)
 	o.SessionTimeout = cmp.Or(o.SessionTimeout, 9*time.Second)
 	o.SizeStep = cmp.Or(o.SizeStep, 1)
 	c, err := load(o)
