@@ -11,9 +11,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/review"
+	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
-	"ballast/plans"
+	"ballast/state/sandbox"
 )
 
 func applyCommand() *cli.Command {
@@ -57,70 +61,127 @@ func applyCommand() *cli.Command {
 	}
 }
 
+// Tests replace these two, to put runs and rehearsals under internal/checker.
+var (
+	executePlan           = apply.Run
+	startRehearsalCluster = sandbox.Start
+)
+
 // applyRun is one run of `ballast apply`.
 type applyRun struct {
-	*planning // the plan is nil with -resume until the journal is read
-	c         *cli.Context
+	*flow.Apply
+	c *cli.Context
 
-	throttle  *config.Throttle // of -throttle, or nil
-	rehearsal *rehearsal       // of -sandbox, or nil
-	decision  *review.Decision // of -approved, or nil
-	began     time.Time        // when -approved began to wait for the lock, or zero
+	decision *review.Decision // of -approved, or nil
+	began    time.Time        // when -approved began to wait for the lock, or zero
 }
 
 func runApply(c *cli.Context) error {
-	if err := reportOutput.check(c.String("report")); err != nil {
+	if err := files.Report.Check(c.String("report")); err != nil {
 		return err
 	}
-	r := &applyRun{planning: &planning{}, c: c, throttle: throttleOf(c)}
-	defer r.close()
-	result, err := r.execute()
+	dir, file, err := planArgument(c)
+	r := &applyRun{c: c, Apply: &flow.Apply{Planning: newPlanning(c, dir), Request: flow.ApplyRequest{
+		ExpectDigest: c.String("expect-digest"),
+		Speed:        c.Float64("speed"),
+		Link:         linkOf(c),
+		Execute:      executePlan,
+		StartCluster: startRehearsalCluster,
+	}}}
+	defer r.Close()
+	if err != nil {
+		return r.endRefused(err)
+	}
+	result, err := r.execute(file)
 	if err != nil {
 		return r.endRefused(err)
 	}
 	return r.end(result)
 }
 
-// execute finds the plan, checks it and applies it. An error means that nothing was written.
-func (r *applyRun) execute() (apply.Result, error) {
-	dir, file, err := planArgument(r.c)
-	if err != nil {
-		return apply.Result{}, err
-	}
-	r.dir = dir
+// execute finds the plan, checks it and applies it. file is the PLAN_FILE, or "". An error means
+// that nothing was written.
+func (r *applyRun) execute(file string) (apply.Result, error) {
 	if err := r.prepare(file); err != nil {
 		return apply.Result{}, err
 	}
-	if err := r.useJournal(); err != nil {
+	if err := r.UseJournal(r.c.Context); err != nil {
 		return apply.Result{}, err
 	}
-	result, err := runInterruptibly(r.c, &r.workspace, eventOptions(r.c), r.applyPlan)
+	result, err := runInterruptibly(r.c, r.Workspace, eventOptions(r.c), r.applyPlan)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
 		r.printDifferences()
-		refusal.Next = "Plan again, review the new plan, and apply it: " + r.planAgain(file)
+		refusal.Next = "Plan again, review the new plan, and apply it: " + r.PlanAgain(file)
 	}
 	return result, err
 }
 
-// prepare connects to the cluster and gets the plan. file is the PLAN_FILE, or "".
+// prepare connects to the cluster and gets the plan. Only a new plan needs confirmation.
 func (r *applyRun) prepare(file string) error {
-	if err := checkApplyFlags(r.c, file); err != nil {
+	c := r.c
+	if err := checkApplyFlags(c, file); err != nil {
 		return err
 	}
+	r.Options.RepairFlags = repairFlags(c, file)
 	switch {
-	case r.c.Bool("resume"):
-		return r.connect() // the plan is in the journal, and approve gets it
+	case c.Bool("resume"):
+		return r.UseJournalsPlan(c.Context)
 	case file != "":
-		return r.prepareSavedPlan(file)
+		return r.UseSavedPlan(c.Context, file)
+	case usesApprovals(c):
+		return r.prepareNewPlan(r.planApproved)
 	}
-	return r.prepareNewPlan()
+	return r.prepareNewPlan(r.MakePlan)
 }
 
-func (r *applyRun) close() {
-	r.planning.close()
-	if r.rehearsal != nil {
-		r.rehearsal.close()
+// prepareNewPlan plans from the configuration, shows the plan, and gets its approval.
+func (r *applyRun) prepareNewPlan(makePlan func(context.Context)) error {
+	c := r.c
+	if err := r.PlanNow(c.Context, makePlan); err != nil {
+		return err
 	}
+	if r.Snapshot == nil {
+		printErrors(c, r.Planning)
+		return failure.ErrShown
+	}
+	if err := printNewPlan(c, r.Plan); err != nil {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer)
+	printErrors(c, r.Planning)
+	if err := r.CheckPlan(); err != nil {
+		return err
+	}
+	return r.checkApproval()
+}
+
+// applyPlan applies the plan, or the journal's.
+func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
+	env.Events = r.warnOfLocalJournal(env.Events)
+	env.Holder.Commit = r.commit()
+	o := apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
+	if r.decision != nil {
+		o.Began = r.began
+		o.Approvals = r.decision.Approvals
+		o.LeftOut = slices.AppendSeq(slices.Clone(r.decision.Postponed), maps.Keys(r.decision.Refused))
+		o.Throttle = r.decision.Throttle
+	}
+	return r.Run(ctx, o)
+}
+
+// repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
+func repairFlags(c *cli.Context, file string) (flags []string) {
+	for _, limit := range []string{"expect-digest", "throttle", "max-duration"} {
+		if value := c.String(limit); value != "" {
+			flags = append(flags, "-"+limit, value)
+		}
+	}
+	// Confirmation is skipped only if the suggested command does the same as this one.
+	plansTheSame := file == "" && !c.Bool("resume") && !usesApprovals(c)
+	if plansTheSame && c.Bool("auto-approve") {
+		flags = append(flags, "-auto-approve")
+	}
+	return flags
 }
 
 // throttleOf returns the value of -throttle, or nil if it is not set.
@@ -132,116 +193,12 @@ func throttleOf(c *cli.Context) *config.Throttle {
 	return &throttle
 }
 
-// prepareNewPlan plans from the configuration, shows the plan, and gets its approval.
-func (r *applyRun) prepareNewPlan() error {
-	c := r.c
-	if err := r.startRehearsal(); err != nil {
-		return err
-	}
-	if usesApprovals(c) {
-		r.planApproved()
-	} else {
-		r.planning = makePlan(c, r.dir)
-	}
-	if r.snapshot == nil {
-		r.printErrors(c)
-		return exit(exitError)
-	}
-	if err := r.printPlan(c); err != nil {
-		return err
-	}
-	fmt.Fprintln(c.App.Writer)
-	r.printErrors(c)
-	if err := r.checkPlan(); err != nil {
-		return err
-	}
-	return r.checkApproval()
-}
-
-// prepareSavedPlan reads a saved plan. It was reviewed, so nobody is asked.
-func (r *applyRun) prepareSavedPlan(file string) (err error) {
-	if r.plan, err = readPlan(file); err != nil {
-		return err
-	}
-	if err := r.checkPlan(); err != nil {
-		return err
-	}
-	if err := r.connect(); err != nil {
-		return err
-	}
-	return r.useJournalOfPlan()
-}
-
-// connect connects to the cluster of the configuration, or to the rehearsal's.
-func (r *applyRun) connect() error {
-	if err := r.startRehearsal(); err != nil {
-		return err
-	}
-	ws, err := connect(r.c, r.dir)
-	if err == nil {
-		r.workspace = *ws
-	}
-	return err
-}
-
-// useJournal opens the journal that the run writes to. That of a saved plan or a rehearsal can
-// differ from the configuration's.
-func (r *applyRun) useJournal() error {
-	switch {
-	case r.rehearsal != nil:
-		return r.openLocalJournal(r.rehearsal.dir)
-	case r.decision != nil:
-		return nil // it was locked before the plan was made
-	}
-	return r.openJournal(r.c, r.plan)
-}
-
-// applyPlan applies the plan, or the journal's.
-func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
-	env.Events = r.warnOfLocalJournal(env.Events)
-	o := apply.Options{
-		Env:         env,
-		Plan:        r.plan,
-		Approve:     r.approve,
-		Rate:        rateFactors(ctx),
-		MaxDuration: r.c.Duration("max-duration"),
-	}
-	if own := r.Principals(ctx); len(own) > 0 {
-		o.Principal = shellWord(own[0])
-	}
-	if r.decision != nil {
-		o.Began = r.began
-		o.Approvals = r.decision.Approvals
-		o.LeftOut = slices.AppendSeq(slices.Clone(r.decision.Postponed), maps.Keys(r.decision.Refused))
-		o.Throttle = r.decision.Throttle
-	}
-	if r.plan == nil {
-		o.Resume = true
-		if len(r.loaded.Desired.Files) > 0 {
-			o.Settings = &r.loaded.Desired.Apply
-		}
-	}
-	if r.rehearsal != nil {
-		r.openRehearsal()
-		o.Clock = r.rehearsal.clock
-		o.Rehearsal = r.c.Float64("speed") == 0
-	}
-	if r.throttle != nil {
-		o.Throttle = &r.throttle.BytesPerSecond
-	}
-	result, err := executePlan(ctx, o)
-	if err == nil && result.Exit == apply.ExitDone {
-		r.AwaitAgreement(ctx, changedTopics(r.plan)) // so that a plan made now has no changes
-	}
-	return result, err
-}
-
 // warnOfLocalJournal warns once the run has started that another machine cannot
 // continue it, if it runs without a terminal and no journal is declared.
 func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) {
-	declared := r.loaded.Desired.Journal.Source != (config.Source{})
+	declared := r.Loaded.Desired.Journal.Source != (config.Source{})
 	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
-	if interactive || declared || r.rehearsal != nil {
+	if interactive || declared || r.IsRehearsal() {
 		return next
 	}
 	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +
@@ -256,11 +213,36 @@ func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) 
 	}
 }
 
-// changedTopics returns the topics that a plan changes.
-func changedTopics(p *plans.Plan) []string {
-	names := make([]string, len(p.Changes))
-	for i := range p.Changes {
-		names[i] = p.Changes[i].Topic
+// checkApplyFlags refuses flags that contradict each other or the PLAN_FILE.
+func checkApplyFlags(c *cli.Context, file string) error {
+	rehearses := c.String("sandbox") != ""
+	resumes := c.Bool("resume")
+	hasTargets := len(targets(c)) > 0
+	switch {
+	case given(c, "bootstrap") && given(c, "sandbox"):
+		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
+	case given(c, "speed") && !rehearses:
+		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
+	case given(c, "link") && !rehearses:
+		return fail("-link needs -sandbox", "Leave it out for a live cluster.")
+	case resumes && rehearses:
+		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
+	case resumes && given(c, "approved"):
+		return fail("-resume and -approved cannot be used together",
+			"-resume continues a plan that was approved when it began. To plan again, leave out -resume.")
+	case resumes && hasTargets:
+		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
+	case resumes && file != "":
+		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
+	case given(c, "traffic") && (resumes || file != ""):
+		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
+			"The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
+	case file != "" && given(c, "approved"):
+		return fail("-approved cannot be used with a PLAN_FILE",
+			"A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shell.Word(file))
+	case file != "" && hasTargets:
+		return fail("-target cannot be used with a PLAN_FILE",
+			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shell.Word(file))
 	}
-	return names
+	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -15,6 +16,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/review"
 	"ballast/config"
@@ -33,24 +36,23 @@ func usesApprovals(c *cli.Context) bool {
 }
 
 // planApproved plans what the files of -approved approve and earlier runs have left open.
-func (r *applyRun) planApproved() {
+func (r *applyRun) planApproved(ctx context.Context) {
 	c := r.c
-	r.planning = newPlanning(c, r.dir)
-	r.overrideThrottle(r.throttle)
-	r.trafficWindow = mergeTrafficWindow
-	merge := &review.Merge{Desired: r.loaded.Desired, Drift: &plans.Plan{}}
-	r.beforeRead = func() error { return r.readApprovals(merge) }
-	if !r.observe(c) {
+	r.Start()
+	r.TrafficWindow = mergeTrafficWindow
+	merge := &review.Merge{Desired: r.Loaded.Desired, Drift: &plans.Plan{}}
+	r.BeforeRead = func() error { return r.readApprovals(merge) }
+	if !r.Observe(ctx) {
 		return
 	}
-	within, unknownTargets := planner.ScopeOf(merge.Desired, r.snapshot, planner.Options{Targets: targets(c)})
-	r.options.ConfigDiagnostics = append(r.options.ConfigDiagnostics, unknownTargets...)
+	within, unknownTargets := planner.ScopeOf(merge.Desired, r.Snapshot, planner.Options{Targets: targets(c)})
+	r.Planner.ConfigDiagnostics = append(r.Planner.ConfigDiagnostics, unknownTargets...)
 	merge.Within = within
-	merge.Drift = review.DriftPlan(merge.Desired, r.snapshot, r.options)
-	merge.Make = func(d *config.Desired, scope plans.Scope) *plans.Plan { return r.planWithin(c, d, scope) }
+	merge.Drift = review.DriftPlan(merge.Desired, r.Snapshot, r.Planner)
+	merge.Make = func(d *config.Desired, scope plans.Scope) *plans.Plan { return r.PlanWithin(ctx, d, scope) }
 	r.decision = merge.Decide()
-	r.plan = r.decision.Plan
-	r.plan.Targets = targets(c)
+	r.Plan = r.decision.Plan
+	r.Plan.Targets = targets(c)
 }
 
 // readApprovals reads the reviewed plans, takes the lock, and reads what the journal says about them.
@@ -65,18 +67,20 @@ func (r *applyRun) readApprovals(merge *review.Merge) error {
 		}
 	}
 	// The lock comes before the plan, because the previous run can still change the cluster and the journal.
-	if r.rehearsal == nil {
+	if !r.IsRehearsal() {
 		events := render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c))
 		r.began = time.Now()
 		timeout := apply.LockTimeoutWithin(r.c.Duration("lock-timeout"), r.c.Duration("max-duration"))
+		holder := lockHolder(r.c)
+		holder.Commit = r.commit()
 		memory, err := apply.Lock(r.c.Context, apply.Env{
-			Journal:     r.journal,
+			Journal:     r.Journal,
 			Events:      events.Event,
-			Holder:      lockHolder(r.c),
+			Holder:      holder,
 			LockTimeout: timeout,
 		})
 		if r.c.Err() != nil {
-			return interrupted()
+			return failure.Interrupted()
 		}
 		if err != nil {
 			return err
@@ -87,14 +91,14 @@ func (r *applyRun) readApprovals(merge *review.Merge) error {
 	for _, approval := range merge.Open() {
 		open = append(open, approval.Address)
 	}
-	r.options.Scope = plans.Only(open...) // traffic is measured only if balance is in the scope
+	r.Planner.Scope = plans.Only(open...) // traffic is measured only if balance is in the scope
 	return nil
 }
 
 // readReviewed reads a file of -approved. One that cannot be opened is an error. One that is
 // not a valid plan of this cluster approves nothing, but must not block all later merges.
 func (r *applyRun) readReviewed(file string) (review.Reviewed, error) {
-	f, err := openInput(file, "a plan", "ballast plan -out PLAN_FILE")
+	f, err := files.Open(file, "a plan", "ballast plan -out PLAN_FILE")
 	if err != nil {
 		return review.Reviewed{}, err
 	}
@@ -110,7 +114,7 @@ func (r *applyRun) readReviewed(file string) (review.Reviewed, error) {
 		return review.Reviewed{ID: hex.EncodeToString(content.Sum(nil))[:idLength]}, nil
 	}
 	reviewed := review.Reviewed{ID: strings.TrimPrefix(p.Checksum, "sha256:")[:idLength], Scope: p.Scope}
-	switch cluster := r.ClusterID(); {
+	switch cluster := r.Client.ClusterID(); {
 	case p.Errored:
 		ignore("the plan has errors")
 	case p.Cluster.ID != cluster:
@@ -118,8 +122,8 @@ func (r *applyRun) readReviewed(file string) (review.Reviewed, error) {
 	default:
 		reviewed.Plan = p
 	}
-	if r.throttle != nil { // -throttle needs no review
-		p.Apply.Throttle = *r.throttle
+	if r.Options.Throttle != nil { // -throttle needs no review
+		p.Apply.Throttle = *r.Options.Throttle
 	}
 	return reviewed, nil
 }
@@ -127,7 +131,7 @@ func (r *applyRun) readReviewed(file string) (review.Reviewed, error) {
 // checkApproval asks the user to confirm a new plan, unless reviewed plans or a flag approve it.
 func (r *applyRun) checkApproval() error {
 	switch {
-	case r.plan.Empty():
+	case r.Plan.Empty():
 		return nil
 	case r.decision != nil && len(r.decision.Refused) == 0:
 		fmt.Fprintln(r.c.App.ErrWriter, "This plan stays within what was approved.")
@@ -138,10 +142,10 @@ func (r *applyRun) checkApproval() error {
 			fmt.Fprintf(r.c.App.ErrWriter, "Left out: %s.\n", config.Safe(r.decision.Refused[address][0]))
 		}
 		return nil
-	case r.rehearsal != nil, r.c.Bool("auto-approve"):
+	case r.IsRehearsal(), r.c.Bool("auto-approve"):
 		return nil
 	}
-	return confirm(r.c, "Apply this plan to cluster "+strconv.Quote(r.plan.Cluster.ID)+"?")
+	return confirm(r.c, "Apply this plan to cluster "+strconv.Quote(r.Plan.Cluster.ID)+"?")
 }
 
 // leftOut returns the error for the addresses that -approved has refused or postponed, or nil.
@@ -169,5 +173,5 @@ func (r *applyRun) leftOut(wrote bool) error {
 	first := slices.Min(slices.Collect(maps.Keys(d.Refused)))
 	return fail("Some changes ask for more than was approved",
 		"%s\nThey count as drift from now on. Have them reviewed again, or apply them deliberately: %s",
-		strings.Join(lines, "\n"), r.suggest(r.c, "apply", "-target", string(first)))
+		strings.Join(lines, "\n"), r.Suggest("apply", "-target", string(first)))
 }

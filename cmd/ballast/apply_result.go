@@ -6,6 +6,9 @@ import (
 	"io"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/plans"
 )
@@ -14,7 +17,7 @@ import (
 
 // end reports how a run has ended, and returns its exit code.
 func (r *applyRun) end(result apply.Result) error {
-	if r.rehearsal != nil {
+	if r.IsRehearsal() {
 		result.CanResume = false
 		result.CanCancel = false
 	}
@@ -32,7 +35,7 @@ func (r *applyRun) end(result apply.Result) error {
 // could otherwise show the success of an earlier run.
 func (r *applyRun) endRefused(reason error) error {
 	printError(r.c.App, reason)
-	if errors.Is(reason, exit(exitError)) { // the errors are already printed
+	if errors.Is(reason, failure.ErrShown) {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}
 	if err := r.writeReport(apply.Result{Exit: apply.ExitRefused}, reason); err != nil {
@@ -47,7 +50,7 @@ func (r *applyRun) printResult(result apply.Result) error {
 	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
 		return err
 	}
-	if r.rehearsal != nil {
+	if r.IsRehearsal() {
 		fmt.Fprintln(c.App.Writer, rehearsalSummary(result))
 	}
 	return nil
@@ -55,22 +58,23 @@ func (r *applyRun) printResult(result apply.Result) error {
 
 // writeReport writes the file of -report.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
-	return reportOutput.write(r.c, r.c.String("report"), func(w io.Writer) error {
-		return render.Report(w, r.plan, result, failed, textOptions(r.c))
+	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
+		return render.Report(w, r.Plan, result, failed, textOptions(r.c))
 	})
 }
 
 // printDifferences shows how a new plan would differ from the reviewed one.
 func (r *applyRun) printDifferences() {
-	m := newPlanning(r.c, r.dir)
-	defer m.close()
-	m.options.Scope = r.plan.Scope
-	if !m.observe(r.c) {
+	m := &flow.Planning{Workspace: &flow.Workspace{Options: r.Options, View: r.View}}
+	defer m.Close()
+	m.Start()
+	m.Planner.Scope = r.Plan.Scope
+	if !m.Observe(r.c.Context) {
 		return
 	}
-	m.plan = m.planWithin(r.c, m.loaded.Desired, r.plan.Scope)
-	differences := plans.Compare(r.plan, m.plan)
-	if m.plan.Errored || len(differences) == 0 {
+	m.Plan = m.PlanWithin(r.c.Context, m.Loaded.Desired, r.Plan.Scope)
+	differences := plans.Compare(r.Plan, m.Plan)
+	if m.Plan.Errored || len(differences) == 0 {
 		return
 	}
 	fmt.Fprintln(r.c.App.ErrWriter, "How a plan made now differs from the reviewed one:")
@@ -78,12 +82,15 @@ func (r *applyRun) printDifferences() {
 	fmt.Fprintln(r.c.App.ErrWriter)
 }
 
-// planAgain returns the command that makes the plan again, and saves it to a file.
-func (r *applyRun) planAgain(file string) string {
-	var flags []string
-	if r.plan.Review != nil {
-		flags = append(flags, "-base", "BASE_DIR")
+// rehearsalSummary says what a rehearsal means for the real cluster.
+func rehearsalSummary(result apply.Result) string {
+	what := "take"
+	length := "less than a second"
+	if result.Exit != apply.ExitDone {
+		what = "stop like this after"
 	}
-	flags = append(flags, targetFlags(r.plan.Targets)...)
-	return r.suggest(r.c, "plan", append(flags, "-out", file)...)
+	if n := int64(result.Elapsed + 0.5); n > 0 {
+		length = "about " + render.Seconds(n)
+	}
+	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
 }

@@ -1,7 +1,8 @@
 package main
 
 import (
-	"fmt"
+	"cmp"
+	"errors"
 	"iter"
 	"os"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
 )
 
@@ -147,7 +149,7 @@ func unknownCommand(c *cli.Context) error {
 		names = append(names, command.Name)
 	}
 	name := c.Args().First()
-	hint := hintOr(config.HabitCommand, name, didYouMean("`ballast %s`", name, names))
+	hint := hintOr(config.HabitCommand, name, failure.DidYouMean("`ballast %s`", name, names))
 	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hint)
 }
 
@@ -157,15 +159,6 @@ func hintOr(kind config.HabitKind, word, guess string) string {
 		return hint + " "
 	}
 	return guess
-}
-
-// didYouMean suggests the name that is most like the given one, if there is any.
-func didYouMean(format, given string, names []string) string {
-	nearest := config.Nearest(given, names)
-	if nearest == "" {
-		return ""
-	}
-	return fmt.Sprintf("Did you mean "+format+"? ", nearest)
 }
 
 // invalidValue matches the errors of the flag and cli libraries for an invalid
@@ -217,7 +210,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	for _, f := range command.Flags {
 		names = append(names, f.Names()[0])
 	}
-	hint := hintOr(config.HabitFlag, name, didYouMean("-%s", name, names))
+	hint := hintOr(config.HabitFlag, name, failure.DidYouMean("-%s", name, names))
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
 		"%s`ballast help %s` lists its flags.", hint, command.Name)
 }
@@ -242,4 +235,26 @@ func pathArgument(c *cli.Context) string {
 		return "."
 	}
 	return c.Args().First()
+}
+
+// planArgument returns the directory of the configuration, and the PLAN_FILE if the
+// argument is one. Without a DIR, -config names the directory.
+func planArgument(c *cli.Context) (dir, file string, err error) {
+	target := pathArgument(c)
+	configDir := cmp.Or(c.String("config"), ".")
+	info, err := os.Stat(target)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return "", "", fail("File or directory "+strconv.Quote(target)+" not found",
+			"Use a DIR with *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
+	case err != nil:
+		return "", "", fail("Cannot read "+strconv.Quote(target), "%v", err)
+	case !info.IsDir():
+		return configDir, target, nil
+	case c.NArg() == 0:
+		return configDir, "", nil
+	case given(c, "config"):
+		return "", "", fail("-config cannot be used with a DIR", "The DIR is itself the configuration.")
+	}
+	return target, "", nil
 }

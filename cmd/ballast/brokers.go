@@ -5,6 +5,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
 	"ballast/state"
 )
@@ -51,17 +53,21 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
 	switch source {
 	case "brokers":
 		snap, err := assumedBrokers(c)
-		return noConfiguration(), snap, err
+		return flow.NoConfiguration(), snap, err
 	case "snapshot":
-		if _, err := hclFiles(pathArgument(c)); err != nil && c.NArg() > 0 {
+		if _, err := files.Configuration(pathArgument(c)); err != nil && c.NArg() > 0 {
 			return nil, nil, err
 		}
-		return readState(c, pathArgument(c), c.String("snapshot"))
+	default:
+		ws.Options.Snapshot = "" // it can come from the environment
 	}
-	return readState(c, pathArgument(c), "")
+	snap, err := ws.ReadState(c.Context)
+	return ws.Loaded, snap, err
 }
 
 // assumedBrokers returns the cluster of -brokers, with log dirs of unknown size.

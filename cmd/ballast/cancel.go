@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/plans"
 )
@@ -33,7 +34,7 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer ws.close()
+	defer ws.Close()
 	if err := confirmCancel(c, ws); err != nil {
 		return err
 	}
@@ -49,17 +50,17 @@ func runCancel(c *cli.Context) error {
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.
-func confirmCancel(c *cli.Context, ws *workspace) error {
+func confirmCancel(c *cli.Context, ws *flow.Workspace) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
-	moves, err := ws.Reassignments(c.Context)
+	moves, err := ws.Client.Reassignments(c.Context)
 	if err != nil {
-		return readError(c, err)
+		return flow.ReadError(c.Context, err)
 	}
-	snap, err := ws.Snapshot(c.Context)
+	snap, err := ws.Client.Snapshot(c.Context)
 	if err != nil {
-		return readError(c, err)
+		return flow.ReadError(c.Context, err)
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
@@ -68,7 +69,7 @@ func confirmCancel(c *cli.Context, ws *workspace) error {
 		}
 		return nil
 	}
-	memory, err := readJournal(c.Context, ws.journal)
+	memory, err := ws.ReadJournal(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -88,5 +89,5 @@ func confirmCancel(c *cli.Context, ws *workspace) error {
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?",
-		chosen, len(moves)+len(dirMoves), strconv.Quote(ws.ClusterID())))
+		chosen, len(moves)+len(dirMoves), strconv.Quote(ws.Client.ClusterID())))
 }

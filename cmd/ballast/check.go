@@ -8,6 +8,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/check"
+	"ballast/cmd/ballast/internal/connect"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/state"
@@ -52,11 +55,12 @@ func runCheck(c *cli.Context) error {
 		}
 		o.WithoutBrokers = append(o.WithoutBrokers, state.BrokerID(id))
 	}
+	ws := newWorkspace(c, pathArgument(c))
 	makeReport := checkLive
 	if c.String("snapshot") != "" {
 		makeReport = checkSnapshot
 	}
-	r, err := makeReport(c, o)
+	r, err := makeReport(c, ws, o)
 	if err != nil {
 		return err
 	}
@@ -69,38 +73,37 @@ func runCheck(c *cli.Context) error {
 	return nil
 }
 
-func checkSnapshot(c *cli.Context, o check.Options) (*check.Report, error) {
+func checkSnapshot(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Report, error) {
 	if c.Duration("wait") > 0 {
 		return nil, fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
-	loaded, snap, err := readState(c, pathArgument(c), c.String("snapshot"))
+	snap, err := ws.ReadState(c.Context)
 	if err != nil {
 		return nil, err
 	}
-	o.Declared = loaded.Desired.Brokers
+	o.Declared = ws.Loaded.Desired.Brokers
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, o)
 }
 
 // checkLive checks the cluster once, or with -wait until it passes twice in a row. Brokers
 // learn of a change one after another, and the next command may ask a slower one.
-func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
-	loaded, err := loadForCluster(c, pathArgument(c))
-	if err != nil {
+func checkLive(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Report, error) {
+	if err := ws.LoadForCluster(); err != nil {
 		return nil, err
 	}
-	o.Declared = loaded.Desired.Brokers
+	o.Declared = ws.Loaded.Desired.Brokers
 	deadline := time.Now().Add(c.Duration("wait"))
 	passedBefore := false
 	announced := ""
 	for {
 		began := time.Now()
-		r, err := checkOnce(c, loaded.Desired, o)
+		r, err := checkOnce(c, ws, o)
 		passed := err == nil && r.OK
 		obstacle, isTemporary := checkObstacle(r, err)
 		passedTwice := passed && passedBefore
 		canWait := isTemporary && time.Now().Before(deadline)
 		if passedTwice || !canWait {
-			return r, withSource(loaded, err)
+			return r, failure.WithSource(ws.Loaded, err)
 		}
 		if !passed && obstacle != announced {
 			fmt.Fprintf(c.App.ErrWriter, "Waiting: %s\n", config.Safe(obstacle))
@@ -110,7 +113,7 @@ func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
 
 		pause := max(time.Second, time.Since(began)) // a large cluster is read less often
 		if sleep(c.Context, min(pause, time.Until(deadline))) != nil {
-			return nil, interrupted()
+			return nil, failure.Interrupted()
 		}
 	}
 }
@@ -120,8 +123,8 @@ func checkLive(c *cli.Context, o check.Options) (*check.Report, error) {
 func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary bool) {
 	switch {
 	case err != nil:
-		d := diagnosticOf(err, "")
-		return d.Summary, d.Code == codeUnreachable
+		d := failure.Diagnostic(err, "")
+		return d.Summary, d.Code == connect.CodeUnreachable
 	case r.OK:
 		return "", true
 	}
@@ -129,8 +132,8 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 }
 
 // checkOnce connects to the cluster, reads it and checks it.
-func checkOnce(c *cli.Context, d *config.Desired, o check.Options) (*check.Report, error) {
-	client, err := dial(c, d)
+func checkOnce(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Report, error) {
+	client, err := connect.Dial(c.Context, ws.Options.Connect, ws.Loaded.Desired)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +145,7 @@ func checkOnce(c *cli.Context, d *config.Desired, o check.Options) (*check.Repor
 	}
 	switch {
 	case c.Err() != nil:
-		return nil, interrupted()
+		return nil, failure.Interrupted()
 	case err != nil:
 		return check.Unreadable(client.ClusterID(), time.Now().UTC(), o, err), nil
 	}

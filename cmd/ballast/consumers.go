@@ -1,22 +1,16 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/consumers"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
-	"ballast/internal/phrase"
 	"ballast/planner/consumer"
-	"ballast/state"
-	"ballast/state/kafka"
 )
 
 func consumersCommand() *cli.Command {
@@ -51,17 +45,21 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	m, err := planForConsumers(c)
-	defer m.close()
+	dir, file, err := planArgument(c)
 	if err != nil {
 		return err
 	}
-	r := &consumers.Reading{Tool: toolName(), Before: m.snapshot, After: m.snapshot, Assignors: assignors}
-	if m.plan != nil {
-		r.Plan = m.plan.Digest
-		r.After = consumers.After(m.snapshot, m.plan)
+	m := newPlanning(c, dir)
+	defer m.Close()
+	if err := planForConsumers(c, m, file); err != nil {
+		return err
 	}
-	missed, err := readGroups(c, m.Client, r)
+	r := &consumers.Reading{Tool: toolName(), Before: m.Snapshot, After: m.Snapshot, Assignors: assignors}
+	if m.Plan != nil {
+		r.Plan = m.Plan.Digest
+		r.After = consumers.After(m.Snapshot, m.Plan)
+	}
+	missed, err := r.ReadGroups(c.Context, m.Client, c.StringSlice("group"))
 	if err != nil {
 		return err
 	}
@@ -74,54 +72,46 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if missed || (m.plan != nil && m.plan.Errored) {
+	if missed || (m.Plan != nil && m.Plan.Errored) {
 		return exit(exitError)
 	}
 	return nil
 }
 
 // planForConsumers plans a directory, or reads a saved plan and the cluster that it is
-// for. With -bootstrap and without a configuration, the plan is nil. The caller closes
-// the result, also after an error.
-func planForConsumers(c *cli.Context) (*planning, error) {
-	m := &planning{}
-	dir, file, err := planArgument(c)
-	if err != nil {
-		return m, err
-	}
-	onlyCluster := flagsNameCluster(c) && !hasConfiguration(dir)
+// for. With -bootstrap and without a configuration, the plan is nil.
+func planForConsumers(c *cli.Context, m *flow.Planning, file string) (err error) {
+	onlyCluster := m.Options.Connect.NameCluster() && !files.HasConfiguration(m.Options.Dir)
 	if file == "" && !onlyCluster {
-		m = makePlan(c, dir)
-		if m.plan.Errored {
-			m.printDiagnostics(c)
+		m.MakePlan(c.Context)
+		if m.Plan.Errored {
+			printDiagnostics(c, m)
 		}
-		if m.snapshot == nil {
-			return m, exit(exitError)
+		if m.Snapshot == nil {
+			return exit(exitError)
 		}
-		return m, nil
+		return nil
 	}
 	if file != "" {
-		if m.plan, err = readPlan(file); err != nil {
-			return m, err
+		if m.Plan, err = files.ReadPlan(file); err != nil {
+			return err
 		}
 	}
-	ws, err := connect(c, dir)
-	if err != nil {
-		return m, err
+	if err := m.Connect(c.Context); err != nil {
+		return err
 	}
-	m.workspace = *ws
-	if m.plan != nil && m.plan.Cluster.ID != m.ClusterID() {
-		return m, fail("The plan is for another cluster",
+	if m.Plan != nil && m.Plan.Cluster.ID != m.Client.ClusterID() {
+		return fail("The plan is for another cluster",
 			"It is for cluster %s, but the brokers belong to cluster %s. Check -config and -bootstrap.",
-			strconv.Quote(m.plan.Cluster.ID), strconv.Quote(m.ClusterID()))
+			strconv.Quote(m.Plan.Cluster.ID), strconv.Quote(m.Client.ClusterID()))
 	}
-	if m.plan != nil && m.plan.Errored {
+	if m.Plan != nil && m.Plan.Errored {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the plan has errors, so the prediction can be incomplete.")
 	}
-	if m.snapshot, err = m.Metadata(c.Context, nil); err != nil {
-		return m, readError(c, err)
+	if m.Snapshot, err = m.Client.Metadata(c.Context, nil); err != nil {
+		return flow.ReadError(c.Context, err)
 	}
-	return m, nil
+	return nil
 }
 
 // assignorsOf returns the assignors of the flag, or nil for each group's own.
@@ -136,83 +126,4 @@ func assignorsOf(c *cli.Context) (out []consumer.Assignor, err error) {
 		out = append(out, consumer.Assignor(name))
 	}
 	return out, nil
-}
-
-// readGroups adds groups to a reading: those of -group, otherwise those that the plan
-// affects or that do not read some partitions yet, and all without a plan. It reports
-// whether a group of -group could not be read.
-func readGroups(c *cli.Context, client *kafka.Client, r *consumers.Reading) (missed bool, err error) {
-	globs := c.StringSlice("group")
-	resized := consumers.Resized(r.Before, r.After)
-	listed, unread, err := client.ListGroups(c.Context)
-	if err != nil {
-		return false, fail("Cannot read the consumer groups", "%v", err)
-	}
-	r.Unread = unread
-	chosen, err := matchGroups(globs, listed)
-	if err != nil {
-		return false, err
-	}
-	groups, errs, err := client.DescribeGroups(c.Context, chosen)
-	if err != nil {
-		return false, fail("Cannot read the consumer groups", "%v", err)
-	}
-	for i := range groups {
-		g := &groups[i]
-		unread := errs[i]
-		mayReadResized := len(resized) > 0 && (unread != nil || consumers.IsAffected(g, resized))
-		affected := mayReadResized || (unread == nil && consumers.HasUnassigned(g, r.Before))
-		if len(globs) == 0 && r.Plan != "" && !affected {
-			continue
-		}
-		if unread != nil && slices.Contains(globs, g.Name) {
-			missed = true
-		}
-		r.Groups = append(r.Groups, *g)
-		r.Errors = append(r.Errors, explainUnread(g.Name, unread, listed))
-	}
-	return missed, nil
-}
-
-// matchGroups returns the groups that match globs, or all without globs. It keeps names
-// that are not listed: the right to list a group can be missing.
-func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
-	if len(globs) == 0 {
-		return listed, nil
-	}
-	var out []state.GroupListing
-	for _, l := range listed {
-		if config.MatchesAny(globs, l.Name) {
-			out = append(out, l)
-		}
-	}
-	for _, glob := range globs {
-		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return config.MatchGlob(glob, l.Name) }); {
-		case found:
-		case strings.ContainsAny(glob, "*?"):
-			return nil, fail("No consumer group matches "+strconv.Quote(glob),
-				"You can describe %s. `ballast consumers -group '*'` shows all.", phrase.Count(len(listed), "group"))
-		default:
-			out = append(out, state.GroupListing{Name: glob})
-		}
-	}
-	return out, nil
-}
-
-// explainUnread adds advice to the error of a group.
-func explainUnread(name string, err error, listed []state.GroupListing) error {
-	var answer *state.Error
-	switch {
-	case !errors.As(err, &answer):
-		return err
-	case answer.Code == kerr.GroupIDNotFound.Code:
-		names := make([]string, len(listed))
-		for i, l := range listed {
-			names[i] = l.Name
-		}
-		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", didYouMean("%q", name, names))
-	case answer.Code == kerr.GroupAuthorizationFailed.Code:
-		return errors.New("GROUP_AUTHORIZATION_FAILED: reading it needs Describe on the group")
-	}
-	return err
 }

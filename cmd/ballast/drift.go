@@ -10,9 +10,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/drift"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/planner"
-	"ballast/plans"
 )
 
 func driftCommand() *cli.Command {
@@ -42,14 +43,16 @@ func driftCommand() *cli.Command {
 }
 
 func runDrift(c *cli.Context) error {
-	if err := errors.Join(metricsOutput.check(c.String("metrics")), checkSource(c)); err != nil {
+	if err := errors.Join(files.Metrics.Check(c.String("metrics")), checkSource(c)); err != nil {
 		return err
 	}
-	m := makePlan(c, pathArgument(c))
-	defer m.close()
-	m.printErrors(c)
-	r := drift.Make(toolName(), m.plan, m.snapshot, m.loaded.Desired)
-	if m.snapshot == nil {
+	m := newPlanning(c, pathArgument(c))
+	defer m.Close()
+	m.Options.WarnOfUnchanged = true
+	m.MakePlan(c.Context)
+	printErrors(c, m)
+	r := drift.Make(toolName(), m.Plan, m.Snapshot, m.Loaded.Desired)
+	if m.Snapshot == nil {
 		// The metrics keep the time of the last success, so that alerts can use its age.
 		if c.Bool("json") {
 			if err := printJSON(c, r); err != nil {
@@ -58,8 +61,8 @@ func runDrift(c *cli.Context) error {
 		}
 		return exit(exitError)
 	}
-	r.AddOwners(m.loaded.Desired, m.snapshot, targets(c))
-	if running := m.runningPlan(c); running != nil {
+	r.AddOwners(m.Loaded.Desired, m.Snapshot, targets(c))
+	if running := m.RunningPlan(c.Context); running != nil {
 		r.ExcuseWorkOf(running)
 	}
 	if file := c.String("against"); file != "" {
@@ -90,61 +93,44 @@ func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 		metrics, _ := os.ReadFile(file) // may not exist
 		success = drift.LastSuccess(metrics)
 	}
-	return metricsOutput.write(c, file, func(w io.Writer) error { return r.WriteMetrics(w, success) })
+	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, success) })
 }
 
 // compareDrift compares a report with the snapshot or plan in a file.
-func compareDrift(m *planning, r *drift.Report, file string) error {
-	isPlan, err := planOutput.matchesFile(file)
+func compareDrift(m *flow.Planning, r *drift.Report, file string) error {
+	isPlan, err := files.Plan.MatchesFile(file)
 	if err != nil {
 		return fail("Cannot read -against "+strconv.Quote(file), "%v", err)
 	}
 	if isPlan {
-		earlier, err := readPlan(file)
+		earlier, err := files.ReadPlan(file)
 		if err != nil {
 			return err
 		}
-		if err := m.checkCluster(file, earlier.Cluster.ID); err != nil {
+		if err := checkCluster(m, file, earlier.Cluster.ID); err != nil {
 			return err
 		}
-		r.CompareWithPlan(file, m.plan, earlier)
+		r.CompareWithPlan(file, m.Plan, earlier)
 		return nil
 	}
-	earlier, _, err := readSnapshot(file)
+	earlier, _, err := files.ReadSnapshot(file)
 	if err != nil {
 		return err
 	}
-	if err := m.checkCluster(file, earlier.ClusterID); err != nil {
+	if err := checkCluster(m, file, earlier.ClusterID); err != nil {
 		return err
 	}
-	planned := planner.Make(m.loaded.Desired, earlier, planner.Options{Tool: toolName(), Targets: m.options.Targets})
-	r.CompareWithState(file, m.plan, planned)
+	planned := planner.Make(m.Loaded.Desired, earlier, planner.Options{Tool: toolName(), Targets: m.Planner.Targets})
+	r.CompareWithState(file, m.Plan, planned)
 	return nil
 }
 
 // checkCluster refuses the file of -against if it is from another cluster.
-func (m *planning) checkCluster(file, cluster string) error {
-	if cluster == m.snapshot.ClusterID {
+func checkCluster(m *flow.Planning, file, cluster string) error {
+	if cluster == m.Snapshot.ClusterID {
 		return nil
 	}
 	return fail(strconv.Quote(file)+" is from another cluster",
 		"It is from cluster %s, not %s.\nUse -against with an earlier snapshot or plan of the same cluster.",
-		strconv.Quote(cluster), strconv.Quote(m.snapshot.ClusterID))
-}
-
-// runningPlan returns the plan that an apply is working on now. It returns nil if no apply
-// runs, or if that is unknown: the differences then count as drift.
-func (m *planning) runningPlan(c *cli.Context) *plans.Plan {
-	if m.journal == nil {
-		return nil
-	}
-	if holder, err := m.journal.HeldBy(c.Context); err != nil || holder == nil {
-		return nil
-	}
-	memory, err := readJournal(c.Context, m.journal)
-	if err != nil || !memory.Unfinished() {
-		return nil
-	}
-	p, _ := memory.Begin.DecodePlan(m.journal.Name())
-	return p
+		strconv.Quote(cluster), strconv.Quote(m.Snapshot.ClusterID))
 }

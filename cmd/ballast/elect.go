@@ -9,6 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/internal/phrase"
@@ -36,10 +38,10 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer ws.close()
-	snap, err := ws.Metadata(c.Context, nil)
+	defer ws.Close()
+	snap, err := ws.Client.Metadata(c.Context, nil)
 	if err != nil {
-		return readError(c, err)
+		return flow.ReadError(c.Context, err)
 	}
 	chosen, err := chooseTopics(snap, c.StringSlice("topic"))
 	if err != nil {
@@ -49,7 +51,7 @@ func runElect(c *cli.Context) error {
 		return err
 	}
 	result, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
-		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, ws.loaded.Desired.Apply.Elections)
+		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, ws.Loaded.Desired.Apply.Elections)
 	})
 	if err != nil {
 		return err
@@ -75,7 +77,7 @@ func chooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 		}
 		if !found {
 			return nil, fail("No topic matches "+strconv.Quote(glob),
-				"%sCheck the name, or leave out -topic for all topics.", didYouMean("%q", glob, names))
+				"%sCheck the name, or leave out -topic for all topics.", failure.DidYouMean("%q", glob, names))
 		}
 	}
 	return chosen, nil

@@ -1,14 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"strings"
-	"unicode"
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
 )
 
@@ -25,53 +23,9 @@ type exit int
 
 func (e exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// failure is an error with a summary, details that end with what to do, and maybe
-// a place in the configuration.
-type failure struct {
-	config.Diagnostic
-	loaded *config.Loaded // has the source line of the place
-}
-
-func (f *failure) Error() string { return strings.TrimSpace(f.Summary + "\n\n" + f.Detail) }
-
 // fail returns a failure. The arguments are for the detail.
 func fail(summary, detail string, args ...any) error {
-	return failAt(config.Source{}, "", summary, detail, args...)
-}
-
-// failAt returns a failure with a code for documents, and a place.
-func failAt(at config.Source, code, summary, detail string, args ...any) error {
-	return &failure{Diagnostic: config.Diagnostic{
-		Severity: config.SeverityError,
-		Code:     code,
-		Summary:  summary,
-		Detail:   fmt.Sprintf(detail, args...),
-		File:     at.File,
-		Line:     at.Line,
-	}}
-}
-
-// withSource adds the configuration to a failure, so that its line can be shown.
-func withSource(loaded *config.Loaded, err error) error {
-	var f *failure
-	if errors.As(err, &f) {
-		f.loaded = loaded
-	}
-	return err
-}
-
-// diagnosticOf returns an error as a diagnostic. The code is for errors without one.
-func diagnosticOf(err error, code string) config.Diagnostic {
-	var f *failure
-	if errors.As(err, &f) {
-		d := f.Diagnostic
-		d.Code = cmp.Or(d.Code, code)
-		return d
-	}
-	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	letters := []rune(summary)
-	letters[0] = unicode.ToUpper(letters[0])
-	return config.Diagnostic{Severity: config.SeverityError, Code: code, Summary: string(letters), Detail: strings.Trim(detail, "\n")}
+	return failure.New(summary, detail, args...)
 }
 
 // printError prints an error and returns its exit code.
@@ -82,23 +36,17 @@ func printError(app *cli.App, err error) int {
 		return exitDone
 	case errors.As(err, &code):
 		return int(code)
+	case errors.Is(err, failure.ErrShown):
+		return exitError
 	}
 	loaded := &config.Loaded{}
-	if f, ok := errors.AsType[*failure](err); ok && f.loaded != nil {
-		loaded = f.loaded
+	if f, ok := errors.AsType[*failure.Error](err); ok && f.Loaded != nil {
+		loaded = f.Loaded
 	}
-	d := diagnosticOf(err, "")
+	d := failure.Diagnostic(err, "")
 	d.Summary = completeCommands(app, d.Summary)
 	d.Detail = completeCommands(app, d.Detail)
 	// Lines are not wrapped: they can have commands to copy.
 	loaded.Print(app.ErrWriter, []config.Diagnostic{d}, config.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
-}
-
-// withCode returns an error with a code for documents, if it has none.
-func withCode(code string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return &failure{Diagnostic: diagnosticOf(err, code)}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
 )
 
@@ -98,7 +99,7 @@ func checkChoice(flag, text string, valid []string) error {
 	if text == "" || slices.Contains(valid, text) {
 		return nil
 	}
-	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", didYouMean("%s", text, valid), english.WordSeries(valid, "or"))
+	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", failure.DidYouMean("%s", text, valid), english.WordSeries(valid, "or"))
 }
 
 // between refuses numbers outside a range.
@@ -227,4 +228,16 @@ func checkSource(c *cli.Context) error {
 		return fail("-max-snapshot-age needs -snapshot", "A live cluster is always up to date.")
 	}
 	return nil
+}
+
+func commandConfigFlag() cli.Flag {
+	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`")
+}
+
+func localJournalFlag() cli.Flag {
+	return stringFlag("local-journal", "use a journal in `DIR` instead of the configured one; it locks out no other machine")
+}
+
+func trafficFlag() cli.Flag {
+	return stringFlag("traffic", "measure traffic over `WINDOW|FILE`: a time such as 60s, since an earlier snapshot, or none")
 }

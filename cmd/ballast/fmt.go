@@ -3,13 +3,13 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 )
@@ -32,21 +32,21 @@ func fmtCommand() *cli.Command {
 }
 
 func runFmt(c *cli.Context) error {
-	files, err := hclFiles(pathArgument(c))
+	names, err := files.Configuration(pathArgument(c))
 	if err != nil {
 		return err
 	}
 	dir := pathArgument(c)
-	if files[0] == dir { // a single FILE
+	if names[0] == dir { // a single FILE
 		dir = filepath.Dir(dir)
 	}
-	for _, file := range files {
+	for _, file := range names {
 		if err := config.CheckFile(dir, file); err != nil {
 			return fail("Cannot read "+strconv.Quote(file), "%v.", err)
 		}
 	}
 	var result error
-	for _, file := range files {
+	for _, file := range names {
 		ok, err := formatFile(c, file)
 		if err != nil {
 			return err
@@ -80,20 +80,5 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	if err != nil || c.Bool("check") {
 		return false, err
 	}
-	return true, rewriteFile(file, after)
-}
-
-// rewriteFile replaces the text of a file, and keeps its permissions.
-func rewriteFile(file string, text []byte) error {
-	info, err := os.Stat(file)
-	if err == nil {
-		err = replaceFile(file, info.Mode().Perm(), func(w io.Writer) error {
-			_, err := w.Write(text)
-			return err
-		})
-	}
-	if err != nil {
-		return fail("Cannot write "+strconv.Quote(file), "%v", err)
-	}
-	return nil
+	return true, files.Rewrite(file, after)
 }

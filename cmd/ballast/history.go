@@ -46,8 +46,8 @@ func runHistory(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer ws.close()
-	runs, err := ws.journal.History(c.Context)
+	defer ws.Close()
+	runs, err := ws.Journal.History(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -56,25 +56,21 @@ func runHistory(c *cli.Context) error {
 			Format:    "ballast-history",
 			Version:   1,
 			Tool:      toolName(),
-			ClusterID: ws.ClusterID(),
-			Journal:   ws.journal.Name(),
+			ClusterID: ws.Client.ClusterID(),
+			Journal:   ws.Journal.Name(),
 			Runs:      state.NotNil(runs),
 		})
 	}
-	return render.History(c.App.Writer, ws.journal.Name(), runs, textOptions(c))
+	return render.History(c.App.Writer, ws.Journal.Name(), runs, textOptions(c))
 }
 
-// commitOf returns the commit that an apply runs from, or "". It asks -commit, then Git, then
+// commit returns the commit that the apply runs from, or "". It asks -commit, then Git, then
 // the variables of GitHub Actions and GitLab CI: a job can check out a later commit than its own.
-func commitOf(c *cli.Context) string {
-	dir, _, err := planArgument(c)
-	if c.Command.Name != "apply" || err != nil {
-		return ""
-	}
-	if commit := c.String("commit"); commit != "" {
+func (r *applyRun) commit() string {
+	if commit := r.c.String("commit"); commit != "" {
 		return commit
 	}
-	return cmp.Or(gitCommit(c.Context, dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
+	return cmp.Or(gitCommit(r.c.Context, r.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }
 
 // gitCommit returns the commit that is checked out in dir, or "". It ends in "-dirty" if

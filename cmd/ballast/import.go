@@ -9,7 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/apply/temporary"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
 	"ballast/config/importer"
 	"ballast/internal/phrase"
@@ -48,64 +49,35 @@ func runImport(c *cli.Context) error {
 	if err := checkSource(c); err != nil {
 		return err
 	}
-	needsClusterBlock := !hasConfiguration(dir) && c.String("snapshot") == ""
-	if needsClusterBlock && !flagsNameCluster(c) {
+	ws := newWorkspace(c, dir)
+	defer ws.Close()
+	ws.Options.CreatesDir = true
+	needsClusterBlock := !files.HasConfiguration(dir) && c.String("snapshot") == ""
+	if needsClusterBlock && !ws.Options.Connect.NameCluster() {
 		return fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
 	}
-	loaded, snap, err := readForImport(c, dir)
+	snap, err := ws.ReadForImport(c.Context)
 	if err != nil {
 		return err
 	}
 	o := importer.Options{Topics: c.StringSlice("topic"), Internal: c.Bool("internal"), Separator: c.String("separator")}
 	if name := c.String("team"); name != "" {
-		if o.Team, err = loaded.Desired.Team(name); err != nil {
+		if o.Team, err = ws.Loaded.Desired.Team(name); err != nil {
 			return fail("Invalid -team", "Cannot use it, because %v", err)
 		}
 	}
 	if c.Bool("update") {
-		return updateBlocks(c, dir, loaded, snap, o)
+		return updateBlocks(c, ws, snap, o)
 	}
 	if needsClusterBlock {
-		o.Cluster = new(clusterOfFlags(c, dir, snap.ClusterID))
+		o.Cluster = new(ws.Options.Connect.Block(dir, snap.ClusterID))
 	}
-	return addBlocks(c, dir, loaded, snap, o)
-}
-
-// readForImport is readState with the ACLs. It leaves out a min ISR that an apply has lowered
-// during a copy: once it was declared, it would stay.
-func readForImport(c *cli.Context, dir string) (*config.Loaded, *state.Snapshot, error) {
-	if file := c.String("snapshot"); file != "" {
-		return readState(c, dir, file)
-	}
-	open := openWorkspace
-	if !hasConfiguration(dir) {
-		open = connect // a new configuration has no journal
-	}
-	ws, err := open(c, dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer ws.close()
-	snap, err := ws.Snapshot(c.Context)
-	if err == nil {
-		snap.Access, err = ws.Access(c.Context)
-	}
-	if err != nil {
-		return nil, nil, readError(c, err)
-	}
-	if ws.journal == nil {
-		return ws.loaded, snap, nil
-	}
-	memory, err := readJournal(c.Context, ws.journal)
-	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: cannot read the journal: %s\n"+
-			"If an apply is running, check min_insync_replicas in the result.\n", config.Safe(err.Error()))
-	}
-	return ws.loaded, temporary.WithoutHolds(snap, memory.SortedSettings()), nil
+	return addBlocks(c, ws, snap, o)
 }
 
 // addBlocks writes new files for what is not declared yet.
-func addBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state.Snapshot, o importer.Options) error {
+func addBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o importer.Options) error {
+	dir, loaded := ws.Options.Dir, ws.Loaded
 	skipInvalidNames(c, snap)
 	result := importer.Write(loaded.Desired, snap, o)
 	loaded.Print(c.App.ErrWriter, result.Warnings, diagnosticOptions(c))
@@ -123,12 +95,13 @@ func addBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state.Sn
 		}
 	}
 	fmt.Fprintf(c.App.ErrWriter, "Imported %s into %s. Next: `%s`, which has no changes.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, loaded))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), ws.Suggest("plan"))
 	return nil
 }
 
 // updateBlocks writes live values into the files of a configuration.
-func updateBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state.Snapshot, o importer.Options) error {
+func updateBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o importer.Options) error {
+	dir, loaded := ws.Options.Dir, ws.Loaded
 	switch want := loaded.Desired.Cluster.ClusterID; {
 	case len(loaded.Desired.Files) == 0:
 		return fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
@@ -151,7 +124,7 @@ func updateBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state
 	}
 	for _, f := range result.Files {
 		file := filepath.Join(dir, f.Name)
-		if err := rewriteFile(file, f.Text); err != nil {
+		if err := files.Rewrite(file, f.Text); err != nil {
 			return err
 		}
 		fmt.Fprintln(c.App.Writer, config.Safe(file))
@@ -159,7 +132,7 @@ func updateBlocks(c *cli.Context, dir string, loaded *config.Loaded, snap *state
 	left := importer.Update(after, snap, o).Warnings // with the lines of the new texts
 	after.Print(c.App.ErrWriter, left, diagnosticOptions(c))
 	fmt.Fprintf(c.App.ErrWriter, "Updated %s in %s. Next: `%s`, which shows what still differs.\n",
-		countBlocks(result), phrase.Count(len(result.Files), "file"), suggestPlan(c, dir, loaded))
+		countBlocks(result), phrase.Count(len(result.Files), "file"), ws.Suggest("plan"))
 	return nil
 }
 
@@ -206,7 +179,7 @@ func writeImported(c *cli.Context, dir string, f importer.File) error {
 		}
 		path = filepath.Join(dir, filepath.Dir(f.Name), fmt.Sprintf("imported-%d-%s", n, filepath.Base(f.Name)))
 	}
-	if err := writeNew(path, f.Text); err != nil {
+	if err := files.Create(path, f.Text); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(c.App.Writer, config.Safe(path))

@@ -13,7 +13,7 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/kafka state/kafka/credentials state/sandbox status",
+	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/sandbox status",
 	"cmd/ballast/internal":        "cmd/ballast/internal config plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state status",
 	"config":                      "state",
 	"config/importer":             "config state",
@@ -40,6 +40,10 @@ var layers = map[string]string{
 	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
+
+	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
+	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/journal apply/temporary config planner plans state state/kafka state/sandbox",
+	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/credentials",
 }
 
 // libraries lists packages and modules that only a few packages may import. The
@@ -88,7 +92,7 @@ func TestImports(t *testing.T) {
 // layer returns a package's name in layers.
 func layer(importPath string) string {
 	name := strings.TrimPrefix(importPath, "ballast/")
-	if strings.HasPrefix(name, "cmd/ballast/internal/") {
+	if _, listed := layers[name]; !listed && strings.HasPrefix(name, "cmd/ballast/internal/") {
 		return "cmd/ballast/internal"
 	}
 	return name

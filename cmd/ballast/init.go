@@ -1,15 +1,13 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/connect"
+	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
 )
 
@@ -26,39 +24,21 @@ func initCommand() *cli.Command {
 }
 
 func runInit(c *cli.Context) error {
+	ws := newWorkspace(c, pathArgument(c))
 	var block config.Cluster
-	if flagsNameCluster(c) {
-		client, err := dial(c, &config.Desired{})
+	if flags := ws.Options.Connect; flags.NameCluster() {
+		client, err := connect.Dial(c.Context, flags, &config.Desired{})
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		block = clusterOfFlags(c, pathArgument(c), client.ClusterID())
+		block = flags.Block(pathArgument(c), client.ClusterID())
 	}
 	file := filepath.Join(pathArgument(c), "cluster.hcl")
-	if err := writeNew(file, config.Starter(block)); err != nil {
+	if err := files.Create(file, config.Starter(block)); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, config.Safe(file))
-	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", suggestPlan(c, pathArgument(c), noConfiguration()))
-	return nil
-}
-
-// writeNew creates a file and its directory. It never changes an existing file.
-func writeNew(file string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return fail("Cannot write the configuration", "%v", err)
-	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if errors.Is(err, fs.ErrExist) {
-		return fail(strconv.Quote(file)+" already exists", "It was not changed. Move it, or use another directory: ballast init DIR")
-	}
-	if err == nil {
-		_, err = f.Write(text)
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
-		return fail("Cannot write the configuration", "%v", err)
-	}
+	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", ws.Suggest("plan"))
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
@@ -139,7 +140,7 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 
 func (s *story) isSteady(workloads []*workload) bool {
 	const mostLag = 30 // records
-	snap, unknown, err := readWithOffsets(s.Context(), s.client)
+	snap, unknown, err := flow.ReadWithOffsets(s.Context(), s.client)
 	if err != nil || len(unknown) > 0 {
 		return false
 	}

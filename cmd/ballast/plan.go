@@ -11,7 +11,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/planner"
@@ -50,89 +53,91 @@ func planCommand() *cli.Command {
 }
 
 func runPlan(c *cli.Context) error {
-	dir := pathArgument(c)
 	out := c.String("out")
-	if err := errors.Join(planOutput.check(out), checkSource(c), checkBase(c), checkExplain(c)); err != nil {
+	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c)); err != nil {
 		return err
 	}
-	var m *planning
+	m := newPlanning(c, pathArgument(c))
+	defer m.Close()
+	m.Options.Config.Offline = m.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
 	if base := c.String("base"); base != "" {
-		m = planFromBase(c, dir, base)
+		planFromBase(c.Context, m, base)
 	} else {
-		m = makePlan(c, dir)
+		m.MakePlan(c.Context)
 	}
-	defer m.close()
 	if c.String("explain") != "" {
-		return m.explain(c)
+		return explain(c, m)
 	}
-	if m.snapshot != nil {
-		if err := planOutput.write(c, out, func(w io.Writer) error { return writePlan(w, m.plan) }); err != nil {
+	if m.Snapshot != nil {
+		if err := files.Plan.Write(c.App.Writer, out, func(w io.Writer) error { return writePlan(w, m.Plan) }); err != nil {
 			return err
 		}
 	}
-	if err := m.printPlan(c); err != nil {
+	if err := printNewPlan(c, m.Plan); err != nil {
 		return err
 	}
 	if formatOf(c) != formatText {
-		m.printDiagnostics(c) // the plan goes to a file or a program
-	} else if m.plan.Errored {
+		printDiagnostics(c, m) // the plan goes to a file or a program
+	} else if m.Plan.Errored {
 		fmt.Fprintln(c.App.ErrWriter) // between the summary and the errors
-		m.printErrors(c)
+		printErrors(c, m)
 	}
-	if out != "" && m.snapshot != nil {
-		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), m.nextAfterSaving(c, out))
+	if out != "" && m.Snapshot != nil {
+		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(m, out))
 	} else if out != "" {
 		fmt.Fprintf(c.App.ErrWriter, "\nNo plan was made, so %s was not written.\n", strconv.Quote(out))
 	}
 	switch {
-	case m.plan.Errored:
+	case m.Plan.Errored:
 		return exit(exitError)
-	case c.Bool("check") && len(plans.Unconfirmed(m.plan)) > 0:
-		return missingConsent(m.plan)
-	case c.Bool("detailed-exitcode") && !m.plan.Empty():
+	case c.Bool("check") && len(plans.Unconfirmed(m.Plan)) > 0:
+		return missingConsent(m.Plan)
+	case c.Bool("detailed-exitcode") && !m.Plan.Empty():
 		return exit(exitChanges)
 	}
 	return nil
 }
 
-// printPlan prints the new plan. As text it has no errors: printErrors shows them with their source.
-func (m *planning) printPlan(c *cli.Context) error {
+// printNewPlan prints a new plan. As text it has no errors: printErrors shows them with their source.
+func printNewPlan(c *cli.Context, p *plans.Plan) error {
 	o := textOptions(c)
 	o.ErrorsElsewhere = true
-	return printPlan(c, m.plan, o)
+	return printPlan(c, p, o)
 }
 
 // printDiagnostics prints the plan's errors and warnings on standard error.
-func (m *planning) printDiagnostics(c *cli.Context) { m.printWithSource(c, m.plan.Diagnostics) }
+func printDiagnostics(c *cli.Context, m *flow.Planning) {
+	printWithSource(c, m.Loaded, m.Plan.Diagnostics)
+}
 
 // printErrors prints the plan's errors on standard error.
-func (m *planning) printErrors(c *cli.Context) {
+func printErrors(c *cli.Context, m *flow.Planning) {
 	isWarning := func(d config.Diagnostic) bool { return d.Severity != config.SeverityError }
-	m.printWithSource(c, slices.DeleteFunc(slices.Clone(m.plan.Diagnostics), isWarning))
+	printWithSource(c, m.Loaded, slices.DeleteFunc(slices.Clone(m.Plan.Diagnostics), isWarning))
 }
 
 // printWithSource prints diagnostics with their source lines. Without -full, it prints equal
 // diagnostics of several topics once.
-func (m *planning) printWithSource(c *cli.Context, diags []config.Diagnostic) {
+func printWithSource(c *cli.Context, loaded *config.Loaded, diags []config.Diagnostic) {
 	if !c.Bool("full") {
 		diags = render.MergeSimilar(diags)
 	}
 	if len(diags) > 0 {
-		m.loaded.Print(c.App.ErrWriter, diags, diagnosticOptions(c))
+		loaded.Print(c.App.ErrWriter, diags, diagnosticOptions(c))
 	}
 }
 
 // nextAfterSaving says what to do with a saved plan.
-func (m *planning) nextAfterSaving(c *cli.Context, file string) string {
+func nextAfterSaving(m *flow.Planning, file string) string {
 	switch {
-	case m.plan.Errored:
-		return "It has errors and cannot be applied. To see it again: " + shellLine("ballast", "show", file)
-	case m.plan.Empty():
-		return "To see it again: " + shellLine("ballast", "show", file)
-	case len(plans.Unconfirmed(m.plan)) > 0:
+	case m.Plan.Errored:
+		return "It has errors and cannot be applied. To see it again: " + shell.Line("ballast", "show", file)
+	case m.Plan.Empty():
+		return "To see it again: " + shell.Line("ballast", "show", file)
+	case len(plans.Unconfirmed(m.Plan)) > 0:
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
 	}
-	return "To apply exactly this plan: " + m.suggestApplyOf(c, file)
+	return "To apply exactly this plan: " + m.SuggestApplyOf(file)
 }
 
 // checkExplain refuses flags that -explain would ignore.
@@ -152,18 +157,18 @@ func checkExplain(c *cli.Context) error {
 }
 
 // explain prints the reasons for the placement of one partition.
-func (m *planning) explain(c *cli.Context) error {
-	if m.snapshot == nil {
-		m.printErrors(c)
+func explain(c *cli.Context, m *flow.Planning) error {
+	if m.Snapshot == nil {
+		printErrors(c, m)
 		return exit(exitError)
 	}
 	topic, partition, err := planner.ParsePartition(c.String("explain"))
 	if err != nil {
 		return fail("Invalid -explain", "%v", err)
 	}
-	e, err := planner.Explain(m.loaded.Desired, m.snapshot, m.options, topic, partition)
+	e, err := planner.Explain(m.Loaded.Desired, m.Snapshot, m.Planner, topic, partition)
 	if err != nil {
-		m.printErrors(c)
+		printErrors(c, m)
 		return fail("Cannot explain this partition", "%v", err)
 	}
 	return printDocument(c, e, render.Explanation)
@@ -177,20 +182,6 @@ func writePlan(w io.Writer, p *plans.Plan) error {
 		debug.FreeOSMemory()
 	}
 	return plans.Encode(render.Visible(w), p)
-}
-
-// readPlan reads a saved plan.
-func readPlan(file string) (*plans.Plan, error) {
-	f, err := openInput(file, "a plan", "ballast plan -out PLAN_FILE")
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	p, err := plans.Decode(f, strconv.Quote(file))
-	if err != nil {
-		return nil, fail("Cannot use the plan", "%v", err)
-	}
-	return p, nil
 }
 
 // printPlan prints a plan on standard output. The options are for the text format.

@@ -1,39 +1,41 @@
 package main
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/review"
 	"ballast/config"
 	"ballast/state"
 )
 
-// planFromBase is makePlan for a pull request: it plans what differs from the configuration
+// planFromBase is MakePlan for a pull request: it plans what differs from the configuration
 // in baseDir, and the targets.
-func planFromBase(c *cli.Context, dir, baseDir string) *planning {
+func planFromBase(ctx context.Context, m *flow.Planning, baseDir string) {
 	loading := make(chan *config.Loaded)
-	go func() { loading <- loadBase(c, dir, baseDir) }()
-	m := newPlanning(c, dir)
+	go func() { loading <- loadBase(m.Options, baseDir) }()
+	m.Start()
 	base := <-loading
 	if base.Desired != nil { // otherwise the scope is everything
-		m.options.Targets = targets(c)
+		m.Planner.Targets = m.Options.Targets
 	}
 	// Traffic is measured only if balance is in the scope. That is known without the live topics.
-	m.beforeRead = func() error {
-		m.options.Scope = review.Scope(base, m.loaded, &state.Snapshot{})
+	m.BeforeRead = func() error {
+		m.Planner.Scope = review.Scope(base, m.Loaded, &state.Snapshot{})
 		return nil
 	}
-	if !m.observe(c) {
-		return m
+	if !m.Observe(ctx) {
+		return
 	}
-	d := m.loaded.Desired
-	m.plan = m.planWithin(c, d, review.Scope(base, m.loaded, m.snapshot))
-	review.Annotate(m.plan, review.DriftPlan(d, m.snapshot, m.options), base, m.loaded, m.snapshot)
-	return m
+	d := m.Loaded.Desired
+	m.Plan = m.PlanWithin(ctx, d, review.Scope(base, m.Loaded, m.Snapshot))
+	review.Annotate(m.Plan, review.DriftPlan(d, m.Snapshot, m.Planner), base, m.Loaded, m.Snapshot)
 }
 
 // checkBase refuses a -base that is not a directory: a typo must not widen the scope.
@@ -50,14 +52,14 @@ func checkBase(c *cli.Context) error {
 }
 
 // loadBase reads the configuration before a pull request. An empty directory declares nothing.
-func loadBase(c *cli.Context, dir, baseDir string) *config.Loaded {
-	if !hasConfiguration(baseDir) {
-		return noConfiguration()
+func loadBase(head flow.Options, baseDir string) *config.Loaded {
+	if !files.HasConfiguration(baseDir) {
+		return flow.NoConfiguration()
 	}
-	options := loadOptions(c)
+	options := head.Config
 	options.VarFiles = nil
-	for _, file := range c.StringSlice("var-file") {
-		if earlier := inBase(file, dir, baseDir); earlier != "" {
+	for _, file := range head.Config.VarFiles {
+		if earlier := inBase(file, head.Dir, baseDir); earlier != "" {
 			options.VarFiles = append(options.VarFiles, earlier)
 		}
 	}

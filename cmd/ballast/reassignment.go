@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/reassignment"
 	"ballast/config"
 )
@@ -34,7 +35,7 @@ func runReassignment(c *cli.Context) error {
 	if file := c.String("pins"); file != "" {
 		return printPins(c, file)
 	}
-	p, err := readPlan(c.Args().First())
+	p, err := files.ReadPlan(c.Args().First())
 	if err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func runReassignment(c *cli.Context) error {
 }
 
 func printPins(c *cli.Context, file string) error {
-	f, err := openInput(file, "a reassignment", "ballast reassignment PLAN_FILE")
+	f, err := files.Open(file, "a reassignment", "ballast reassignment PLAN_FILE")
 	if err != nil {
 		return err
 	}

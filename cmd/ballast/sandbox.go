@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -89,8 +91,8 @@ func checkLoopback(listen string) error {
 
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
-	if speed := c.Float64("speed"); !(speed > 0 && speed <= maxSpeed) {
-		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. 1 is real time.", maxSpeed)
+	if speed := c.Float64("speed"); !(speed > 0 && speed <= flow.MaxSpeed) {
+		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. 1 is real time.", flow.MaxSpeed)
 	}
 	file := c.String("snapshot")
 	if file == "" {
@@ -99,7 +101,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	if c.IsSet("brokers") || c.IsSet("racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")
 	}
-	snap, _, err := readSnapshot(file)
+	snap, _, err := files.ReadSnapshot(file)
 	return snap, err
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/plans"
 )
@@ -31,7 +32,7 @@ func showCommand() *cli.Command {
 }
 
 func runShow(c *cli.Context) error {
-	p, err := readPlan(c.Args().First())
+	p, err := files.ReadPlan(c.Args().First())
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func runShow(c *cli.Context) error {
 	if format != formatText || c.Bool("quiet") {
 		return fail("-against supports only text", "Leave out -json, -format and -quiet.")
 	}
-	earlier, err := readPlan(against)
+	earlier, err := files.ReadPlan(against)
 	if err != nil {
 		return err
 	}

@@ -12,21 +12,20 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 )
-
-// interrupted is the error of a command that a signal ended before it wrote anything.
-func interrupted() error { return fail("Interrupted", "Nothing was written.") }
 
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
 func runInterruptibly[T any](
-	c *cli.Context, ws *workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+	c *cli.Context, ws *flow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {
 	events := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
 		Cluster:     ws.Client,
-		Journal:     ws.journal,
+		Journal:     ws.Journal,
 		Stop:        c.Done(),
 		Events:      events.Event,
 		Holder:      lockHolder(c),
@@ -40,7 +39,7 @@ func runInterruptibly[T any](
 	// Ctrl-C also ends the tee in `ballast apply 2>&1 | tee log`. The run must still clean up.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if c.Err() != nil {
-		return result, interrupted()
+		return result, failure.Interrupted()
 	}
 	go func() {
 		for _, react := range []func(){events.Interrupted, cancel} {
@@ -57,7 +56,7 @@ func runInterruptibly[T any](
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
 	case errors.Is(err, context.Canceled): // after the first write, a run returns a result instead
-		err = interrupted()
+		err = failure.Interrupted()
 	}
 	events.End(result, err)
 	return result, err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/internal/phrase"
@@ -30,12 +31,14 @@ func snapshotCommand() *cli.Command {
 func runSnapshot(c *cli.Context) error {
 	out := c.String("out")
 	if out == "" || out == "-" {
-		out = standardOutput
+		out = files.StandardOutput
 	}
-	if err := snapshotOutput.check(out); err != nil {
+	if err := files.Snapshot.Check(out); err != nil {
 		return err
 	}
-	snap, err := takeSnapshot(c)
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
+	snap, err := ws.TakeSnapshot(c.Context)
 	if err != nil {
 		return err
 	}
@@ -45,40 +48,14 @@ func runSnapshot(c *cli.Context) error {
 	if why := snap.Access.Unreadable; why != "" {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", config.Safe(why))
 	}
-	if err := snapshotOutput.write(c, out, func(w io.Writer) error {
+	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
 		return state.Encode(render.Visible(w), snap)
 	}); err != nil {
 		return err
 	}
-	if out != standardOutput {
+	if out != files.StandardOutput {
 		fmt.Fprintf(c.App.ErrWriter, "Saved to %s: %s, %s.\n",
 			strconv.Quote(out), phrase.Count(len(snap.Brokers), "broker"), phrase.Count(len(snap.Topics), "topic"))
 	}
 	return nil
-}
-
-// takeSnapshot reads the cluster with its offsets, so that a later -traffic can compare with them.
-func takeSnapshot(c *cli.Context) (*state.Snapshot, error) {
-	traffic, err := trafficOf(c)
-	if err != nil {
-		return nil, err
-	}
-	ws, err := connect(c, pathArgument(c))
-	if err != nil {
-		return nil, err
-	}
-	defer ws.close()
-	snap, err := traffic.read(c.Context, ws.Client)
-	if err == nil && !traffic.wanted() {
-		var unknown []string
-		unknown, err = ws.AddOffsets(c.Context, snap)
-		warnOfUnknownOffsets(c, unknown)
-	}
-	if err == nil {
-		snap.Access, err = ws.Access(c.Context)
-	}
-	if err != nil {
-		return nil, readError(c, err)
-	}
-	return snap, nil
 }

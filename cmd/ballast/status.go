@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/status"
@@ -49,16 +50,16 @@ func runStatus(c *cli.Context) error {
 	if c.IsSet("every") && (!c.Bool("watch") || c.Duration("every") < rateWindow) {
 		return fail("Invalid -every", "Use it with -watch, and at least %s.", rateWindow)
 	}
-	traffic, err := trafficOf(c)
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
+	traffic, err := ws.TrafficMeter()
 	if err != nil {
 		return err
 	}
-	ws, err := openWorkspace(c, pathArgument(c))
-	if err != nil {
+	if err := ws.Open(c.Context); err != nil {
 		return err
 	}
-	defer ws.close()
-	from := status.Source{Cluster: measuredCluster{Client: ws.Client, traffic: traffic}, Journal: ws.journal}
+	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal}
 	if c.Bool("watch") {
 		return watchStatus(c, ws, from)
 	}
@@ -69,14 +70,14 @@ func runStatus(c *cli.Context) error {
 		}
 	}
 	if err != nil {
-		return readError(c, err)
+		return flow.ReadError(c.Context, err)
 	}
 	return printStatus(c, ws, r)
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster
 // cannot be read for a while.
-func watchStatus(c *cli.Context, ws *workspace, from status.Source) error {
+func watchStatus(c *cli.Context, ws *flow.Workspace, from status.Source) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
 	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
 	var previous *status.Report
@@ -109,8 +110,8 @@ type statusDocument struct {
 	*status.Report
 }
 
-func printStatus(c *cli.Context, ws *workspace, r *status.Report) error {
-	r.UseDeclaredDisks(ws.loaded.Desired)
+func printStatus(c *cli.Context, ws *flow.Workspace, r *status.Report) error {
+	r.UseDeclaredDisks(ws.Loaded.Desired)
 	switch formatOf(c) {
 	case formatText:
 		return render.Status(c.App.Writer, r, textOptions(c))

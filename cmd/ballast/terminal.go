@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 )
@@ -78,7 +80,7 @@ func confirm(c *cli.Context, question string) error {
 func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
 		instead := "-auto-approve"
-		if c.Command.Name == "apply" {
+		if findFlag(c.Command, "approved") != nil {
 			instead += ", or -approved with a reviewed plan"
 		}
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
@@ -96,6 +98,21 @@ func ask(c *cli.Context, question string) (bool, error) {
 	case yes := <-answered:
 		return yes, nil
 	case <-c.Done():
-		return false, interrupted()
+		return false, failure.Interrupted()
 	}
+}
+
+// printDocument prints a document as text, or as JSON if the flags ask for that.
+func printDocument[T any](c *cli.Context, document T, text func(io.Writer, T, render.Options) error) error {
+	if formatOf(c) == formatJSON {
+		return printJSON(c, document)
+	}
+	return text(c.App.Writer, document, textOptions(c))
+}
+
+// printJSON prints a document on standard output.
+func printJSON(c *cli.Context, document any) error {
+	e := json.NewEncoder(render.Visible(c.App.Writer))
+	e.SetIndent("", "  ")
+	return e.Encode(document)
 }

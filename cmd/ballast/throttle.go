@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
 	"ballast/status"
@@ -44,17 +45,17 @@ func runThrottle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer ws.close()
+	defer ws.Close()
 	if c.Args().First() == "clear" {
 		return clearThrottles(c, ws)
 	}
 	return showThrottles(c, ws)
 }
 
-func showThrottles(c *cli.Context, ws *workspace) error {
-	r, err := status.Read(c.Context, status.Source{Cluster: ws, Journal: ws.journal}, nil)
+func showThrottles(c *cli.Context, ws *flow.Workspace) error {
+	r, err := status.Read(c.Context, status.Source{Cluster: ws.Client, Journal: ws.Journal}, nil)
 	if err != nil {
-		return readError(c, err)
+		return flow.ReadError(c.Context, err)
 	}
 	o := textOptions(c)
 	o.Full = true
@@ -62,7 +63,7 @@ func showThrottles(c *cli.Context, ws *workspace) error {
 }
 
 // clearThrottles removes the throttles that the user chooses.
-func clearThrottles(c *cli.Context, ws *workspace) error {
+func clearThrottles(c *cli.Context, ws *flow.Workspace) error {
 	o := eventOptions(c)
 	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
 	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]status.Throttle, error) {

@@ -23,11 +23,12 @@ func validateCommand() *cli.Command {
 }
 
 func runValidate(c *cli.Context) error {
-	loaded, err := loadValid(c, pathArgument(c))
-	if err != nil {
+	ws := newWorkspace(c, pathArgument(c))
+	ws.Options.Config.Offline = true // a pull request's configuration is not reviewed yet
+	if err := ws.LoadValid(); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "The configuration is valid: %s in %s.\n",
-		phrase.Count(len(loaded.Desired.Topics), "topic"), phrase.Count(len(loaded.Desired.Files), "file"))
+	_, err := fmt.Fprintf(c.App.Writer, "The configuration is valid: %s in %s.\n",
+		phrase.Count(len(ws.Loaded.Desired.Topics), "topic"), phrase.Count(len(ws.Loaded.Desired.Files), "file"))
 	return err
 }

@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"ballast/cmd/ballast/internal/flow"
 )
 
 // This file runs the jobs of the example repository as GitHub and GitLab would.
@@ -155,7 +157,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			for name, input := range a.Inputs {
 				inner["inputs."+name] = cmp.Or(with[name], input.Default)
 			}
-			inner["inputs.traffic"] = noTraffic
+			inner["inputs.traffic"] = flow.NoTraffic
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
@@ -252,7 +254,7 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 	temp := f.TempDir()
 	env := map[string]string{
 		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "BALLAST_TOKEN": "token",
-		"DIR": j.dir, "TARGETS": j.targets, "TRAFFIC": noTraffic, "METRICS_DIR": f.home, "TMPDIR": temp, "PID_FILE": temp + "/pid",
+		"DIR": j.dir, "TARGETS": j.targets, "TRAFFIC": flow.NoTraffic, "METRICS_DIR": f.home, "TMPDIR": temp, "PID_FILE": temp + "/pid",
 	}
 	if j.scheduled {
 		env["TARGETS"] = "balance"

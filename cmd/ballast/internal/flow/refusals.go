@@ -1,4 +1,4 @@
-package main
+package flow
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 // refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics and configs.
 // Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
-func (m *planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
+func (m *Planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
 	if m.Client == nil {
 		return nil
 	}
@@ -23,7 +23,7 @@ func (m *planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]str
 			alters = append(alters, alterationOf(change))
 		}
 	}
-	return m.Refusals(ctx, topics, alters)
+	return m.Client.Refusals(ctx, topics, alters)
 }
 
 func creationOf(change *plans.Change) state.NewTopic {

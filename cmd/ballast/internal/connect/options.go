@@ -1,4 +1,4 @@
-package main
+package connect
 
 import (
 	"cmp"
@@ -9,29 +9,31 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
+	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
 	"ballast/state/kafka"
 	"ballast/state/kafka/credentials"
 )
 
-func commandConfigFlag() cli.Flag {
-	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`")
+// Flags are what a command line says about the connection. They replace parts of a cluster block.
+type Flags struct {
+	Bootstrap     []string // HOST:PORT
+	CommandConfig string   // a file with Kafka's client properties
+	Embedded      bool     // the cluster is a sandbox of this process
 }
 
-// flagsNameCluster reports whether a command can connect without a configuration.
-func flagsNameCluster(c *cli.Context) bool {
-	return c.String("bootstrap") != "" || c.String("command-config") != ""
+// NameCluster reports whether a command can connect without a configuration.
+func (f Flags) NameCluster() bool {
+	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
 }
 
-// clusterOfFlags returns a cluster block for a new configuration in a directory. It connects
+// Block returns a cluster block for a new configuration in a directory. It connects
 // as the flags do.
-func clusterOfFlags(c *cli.Context, dir, id string) config.Cluster {
+func (f Flags) Block(dir, id string) config.Cluster {
 	block := config.Cluster{
-		Bootstrap:      splitList(c.String("bootstrap")),
+		Bootstrap:      f.Bootstrap,
 		ClusterID:      id,
-		PropertiesFile: c.String("command-config"),
+		PropertiesFile: f.CommandConfig,
 	}
 	if block.PropertiesFile == "" || filepath.IsAbs(block.PropertiesFile) {
 		return block
@@ -46,31 +48,31 @@ func clusterOfFlags(c *cli.Context, dir, id string) config.Cluster {
 
 // connectionOptions returns the options of a cluster block and the flags. A block with errors
 // is refused: the connection could lack its encryption.
-func connectionOptions(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
+func connectionOptions(f Flags, block config.Cluster) (o kafka.Options, err error) {
 	if block.Broken {
-		return o, fail("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
+		return o, failure.New("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
 	}
-	if c.String("sandbox") == "" { // an embedded cluster is local, and has no authentication
-		if o, err = securityOptions(c, block); err != nil {
+	if !f.Embedded { // an embedded cluster is local, and has no authentication
+		if o, err = securityOptions(f, block); err != nil {
 			return o, err
 		}
 		if o.Proxy, err = kafka.ProxyFromEnvironment(); err != nil {
-			return o, fail("Cannot use the proxy", "%v.", err)
+			return o, failure.New("Cannot use the proxy", "%v.", err)
 		}
 	}
 	o.ClusterID = block.ClusterID
-	if bootstrap := c.String("bootstrap"); bootstrap != "" {
-		o.Bootstrap = splitList(bootstrap)
+	if len(f.Bootstrap) > 0 {
+		o.Bootstrap = f.Bootstrap
 	} else if block.Bootstrap != nil {
 		o.Bootstrap = block.Bootstrap
 	}
 	for _, a := range o.Bootstrap {
 		if err := config.CheckAddress(a); err != nil {
-			return o, fail("Invalid bootstrap address", "%v", err)
+			return o, failure.New("Invalid bootstrap address", "%v", err)
 		}
 	}
 	if len(o.Bootstrap) == 0 {
-		return o, fail("No cluster is configured",
+		return o, failure.New("No cluster is configured",
 			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
 	}
 	return o, findRegion(&o, block)
@@ -90,16 +92,16 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 	if block.SASL != nil {
 		at = block.SASL.Source
 	}
-	return failAt(at, "region_unknown", "Unknown AWS region",
+	return failure.At(at, "region_unknown", "Unknown AWS region",
 		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. "+
 			"Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
 }
 
 // securityOptions returns the encryption and authentication: those of -command-config, or else
 // those of the cluster block. A properties file can also have addresses.
-func securityOptions(c *cli.Context, block config.Cluster) (o kafka.Options, err error) {
+func securityOptions(f Flags, block config.Cluster) (o kafka.Options, err error) {
 	var at config.Source
-	switch file := c.String("command-config"); {
+	switch file := f.CommandConfig; {
 	case file != "":
 		o, err = credentials.ReadProperties("-command-config", file)
 	case block.PropertiesFile != "":
@@ -113,7 +115,7 @@ func securityOptions(c *cli.Context, block config.Cluster) (o kafka.Options, err
 		}
 	}
 	if err != nil {
-		return o, failAt(at, "connection_file", "Cannot use the settings of the connection", "%s.", config.Safe(err.Error()))
+		return o, failure.At(at, "connection_file", "Cannot use the settings of the connection", "%s.", config.Safe(err.Error()))
 	}
 	return o, nil
 }

@@ -1,16 +1,15 @@
-package main
+package flow
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strconv"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
-	"ballast/cmd/ballast/internal/render"
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -19,17 +18,15 @@ import (
 const (
 	defaultTrafficWindow = time.Minute // used if a plan needs rates and -traffic is not set
 	minTrafficWindow     = time.Second
-	noTraffic            = "none" // the value of -traffic that turns measuring off
 )
 
-func trafficFlag() cli.Flag {
-	return stringFlag("traffic", "measure traffic over `WINDOW|FILE`: a time such as 60s, since an earlier snapshot, or none")
-}
+// NoTraffic is the value of Options.Traffic that turns measuring off.
+const NoTraffic = "none"
 
-// trafficMeter measures what producers and consumers do, from the offsets in two snapshots. Without
+// TrafficMeter measures what producers and consumers do, from the offsets in two snapshots. Without
 // a window or a file it measures nothing.
-type trafficMeter struct {
-	c        *cli.Context
+type TrafficMeter struct {
+	view     View
 	window   time.Duration
 	file     string
 	optional bool // nobody asked for it, so an idle cluster is not waited for
@@ -38,40 +35,40 @@ type trafficMeter struct {
 	next    *state.Snapshot // replaces earlier once it is a window old
 }
 
-// trafficOf returns what -traffic asks for.
-func trafficOf(c *cli.Context) (*trafficMeter, error) {
-	t := &trafficMeter{c: c}
-	text := c.String("traffic")
-	if text == "" || text == noTraffic {
+// TrafficMeter returns the meter that Options.Traffic asks for.
+func (ws *Workspace) TrafficMeter() (*TrafficMeter, error) {
+	t := &TrafficMeter{view: ws.View}
+	text := ws.Options.Traffic
+	if text == "" || text == NoTraffic {
 		return t, nil
 	}
 	invalid := "Invalid -traffic " + strconv.Quote(text)
 	window, err := config.ParseDuration(text)
 	if err == nil && window < minTrafficWindow {
-		return nil, fail(invalid, "Use at least %s. For rates within 10%%, use 30s or more.", minTrafficWindow)
+		return nil, failure.New(invalid, "Use at least %s. For rates within 10%%, use 30s or more.", minTrafficWindow)
 	}
 	if err == nil {
 		t.window = window
 		return t, nil
 	}
 	if _, err := os.Stat(text); errors.Is(err, os.ErrNotExist) {
-		return nil, fail(invalid, "Use a time such as 60s, or a file that `ballast snapshot -out FILE` has written.")
+		return nil, failure.New(invalid, "Use a time such as 60s, or a file that `ballast snapshot -out FILE` has written.")
 	}
 	t.file = text
-	t.earlier, _, err = readSnapshot(text)
+	t.earlier, _, err = files.ReadSnapshot(text)
 	return t, err
 }
 
-func (t *trafficMeter) wanted() bool { return t.window > 0 || t.file != "" }
+func (t *TrafficMeter) wanted() bool { return t.window > 0 || t.file != "" }
 
 // read reads a cluster, with its rates if they are wanted. With a window, the first call waits
 // for it; later ones compare with a reading that is at least that old.
-func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if !t.wanted() {
 		return client.Snapshot(ctx)
 	}
 	if t.earlier == nil {
-		first, _, err := readWithOffsets(ctx, client)
+		first, _, err := ReadWithOffsets(ctx, client)
 		if err != nil {
 			return nil, err
 		}
@@ -79,17 +76,17 @@ func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 			return first, ctx.Err()
 		}
 		t.earlier = first
-		if err := render.Wait(ctx, t.c.App.ErrWriter, "Measuring traffic", t.window, eventOptions(t.c)); err != nil {
+		if err := t.view.Wait(ctx, "Measuring traffic", t.window); err != nil {
 			return nil, err
 		}
 	}
-	snap, unknown, err := readWithOffsets(ctx, client)
+	snap, unknown, err := ReadWithOffsets(ctx, client)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case t.next == nil:
-		warnOfUnknownOffsets(t.c, unknown)
+		t.warnOfUnknownOffsets(unknown)
 		t.next = snap
 	case t.window > 0 && snap.TakenAt.Sub(t.next.TakenAt) >= t.window:
 		t.earlier = t.next
@@ -99,23 +96,23 @@ func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 }
 
 // measure sets the rates of a snapshot.
-func (t *trafficMeter) measure(snap *state.Snapshot) error {
+func (t *TrafficMeter) measure(snap *state.Snapshot) error {
 	summary := "Cannot measure traffic since " + strconv.Quote(t.file)
 	if t.file != "" && (lacksOffsets(t.earlier) || lacksOffsets(snap)) {
-		return fail(summary, "One of the snapshots has no offsets. Take it again: ballast snapshot -out FILE")
+		return failure.New(summary, "One of the snapshots has no offsets. Take it again: ballast snapshot -out FILE")
 	}
 	err := snap.MeasureTraffic(t.earlier)
 	if err != nil && t.file != "" {
-		return fail(summary, "Use an earlier snapshot of the same cluster: %v.", err)
+		return failure.New(summary, "Use an earlier snapshot of the same cluster: %v.", err)
 	}
 	return err
 }
 
 // measureSaved sets the rates of a snapshot from a file. Without -traffic, it keeps its own.
-func (t *trafficMeter) measureSaved(snap *state.Snapshot) error {
+func (t *TrafficMeter) measureSaved(snap *state.Snapshot) error {
 	switch {
 	case t.window > 0:
-		return fail("-traffic with a time needs a live cluster",
+		return failure.New("-traffic with a time needs a live cluster",
 			"Use -traffic with an earlier snapshot, or save the rates: ballast snapshot -traffic 60s -out FILE")
 	case t.file != "":
 		return t.measure(snap)
@@ -133,8 +130,8 @@ func lacksOffsets(snap *state.Snapshot) bool {
 	return len(snap.Topics) > 0
 }
 
-// readWithOffsets reads a cluster with its offsets, and says which of them are unknown.
-func readWithOffsets(ctx context.Context, client *kafka.Client) (snap *state.Snapshot, unknown []string, err error) {
+// ReadWithOffsets reads a cluster with its offsets, and says which of them are unknown.
+func ReadWithOffsets(ctx context.Context, client *kafka.Client) (snap *state.Snapshot, unknown []string, err error) {
 	snap, err = client.Snapshot(ctx)
 	if err == nil {
 		unknown, err = client.AddOffsets(ctx, snap)
@@ -142,16 +139,16 @@ func readWithOffsets(ctx context.Context, client *kafka.Client) (snap *state.Sna
 	return snap, unknown, err
 }
 
-func warnOfUnknownOffsets(c *cli.Context, unknown []string) {
+func (t *TrafficMeter) warnOfUnknownOffsets(unknown []string) {
 	for _, reason := range unknown {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: some traffic cannot be measured. %s\n", config.Safe(reason))
+		t.view.Notice("Warning: some traffic cannot be measured. " + config.Safe(reason))
 	}
 }
 
 // isIdle reports whether nothing is written in the second after a snapshot. That is too short
 // to call the rates zero, so they stay unknown.
 func isIdle(ctx context.Context, client *kafka.Client, snap *state.Snapshot) bool {
-	_ = sleep(ctx, minTrafficWindow) // the caller checks ctx
+	_ = apply.WallClock{}.Sleep(ctx, minTrafficWindow) // the caller checks ctx
 	offsets, _ := client.PartitionOffsets(ctx, snap.OffsetQueries())
 	for tp, p := range snap.Partitions {
 		if p.Offsets != nil && offsets[tp].Latest > p.Offsets.Latest {
@@ -161,12 +158,13 @@ func isIdle(ctx context.Context, client *kafka.Client, snap *state.Snapshot) boo
 	return true
 }
 
-// measuredCluster is a cluster whose snapshots have the rates that -traffic asks for.
-type measuredCluster struct {
+// MeasuredCluster is a cluster whose snapshots have the rates that -traffic asks for.
+type MeasuredCluster struct {
 	*kafka.Client
-	traffic *trafficMeter
+	Traffic *TrafficMeter
 }
 
-func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
-	return m.traffic.read(ctx, m.Client)
+// Snapshot reads the cluster, with its rates.
+func (m MeasuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
+	return m.Traffic.read(ctx, m.Client)
 }

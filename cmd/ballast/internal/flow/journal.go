@@ -1,0 +1,110 @@
+package flow
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+	"strconv"
+
+	"ballast/apply/journal"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/config"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+)
+
+// OpenJournal opens the journal that the configuration declares, unless the options name
+// another. It writes nothing. p is the plan to apply, or nil.
+func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
+	declared := ws.Loaded.Desired.Journal
+	switch {
+	case ws.Options.LocalJournal != "":
+		return ws.openLocalJournal(ws.Options.LocalJournal)
+	case declared.Backend != config.KafkaJournal:
+		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
+		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
+	}
+	log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
+		Topic:  declared.Topic,
+		Avoid:  leavingBrokers(ws.Loaded.Desired, p),
+		Advice: ws.localJournalAdvice(),
+	})
+	if ctx.Err() != nil {
+		return failure.Interrupted()
+	}
+	if err != nil {
+		return failure.New("Cannot open the journal", "%v", err)
+	}
+	ws.setJournal(log)
+	return nil
+}
+
+func (ws *Workspace) openLocalJournal(dir string) error {
+	if _, err := os.Stat(dir); err != nil { // a lock would create it
+		return failure.New("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
+	}
+	log, err := journal.OpenFile(dir, ws.Client.ClusterID())
+	if err != nil {
+		return failure.New("Cannot open the journal", "%v", err)
+	}
+	ws.setJournal(log)
+	return nil
+}
+
+// setJournal replaces the journal that is open, if any.
+func (ws *Workspace) setJournal(log journal.Log) {
+	if ws.Journal != nil {
+		ws.Journal.Close()
+	}
+	ws.Journal = journal.Open(log, ws.Client.ClusterID())
+}
+
+// leavingBrokers returns the brokers that a configuration or a plan drains. The plan can be nil.
+func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
+	for _, b := range d.Brokers {
+		if b.Drain {
+			ids = append(ids, b.ID)
+		}
+	}
+	if p == nil {
+		return ids
+	}
+	for i := range p.Brokers {
+		if p.Brokers[i].Drains {
+			ids = append(ids, p.Brokers[i].ID)
+		}
+	}
+	return ids
+}
+
+// localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
+func (ws *Workspace) localJournalAdvice() string {
+	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.Options.RepairFlags)
+	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.Suggest("apply", flags...) +
+		"\nA local journal locks nobody out. First make sure that no other run is active"
+}
+
+// ReadJournal returns what the journal's records add up to. With an error, that is nothing.
+func (ws *Workspace) ReadJournal(ctx context.Context) (*journal.State, error) {
+	records, err := ws.Journal.Records(ctx)
+	return journal.Replay(records), err
+}
+
+// RunningPlan returns the plan that an apply is working on now. It returns nil if no apply
+// runs, or if that is unknown: the differences then count as drift.
+func (ws *Workspace) RunningPlan(ctx context.Context) *plans.Plan {
+	if ws.Journal == nil {
+		return nil
+	}
+	if holder, err := ws.Journal.HeldBy(ctx); err != nil || holder == nil {
+		return nil
+	}
+	memory, err := ws.ReadJournal(ctx)
+	if err != nil || !memory.Unfinished() {
+		return nil
+	}
+	p, _ := memory.Begin.DecodePlan(ws.Journal.Name())
+	return p
+}

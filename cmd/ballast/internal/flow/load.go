@@ -1,0 +1,52 @@
+package flow
+
+import (
+	"os"
+	"strconv"
+
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/files"
+	"ballast/config"
+)
+
+// Load reads the configuration. It shows nothing: Loaded has the diagnostics.
+func (ws *Workspace) Load() { ws.Loaded = config.Load(ws.Options.Dir, ws.Options.Config) }
+
+// LoadValid is Load for commands that need a valid configuration. It shows all
+// diagnostics, and returns failure.ErrShown if there are errors.
+func (ws *Workspace) LoadValid() error {
+	ws.Load()
+	ws.View.Diagnostics(ws.Loaded, ws.Loaded.Diagnostics)
+	if ws.Loaded.Desired == nil || config.HasErrors(ws.Loaded.Diagnostics) {
+		return failure.ErrShown
+	}
+	return nil
+}
+
+// LoadOptional is LoadValid for commands that work without a configuration, too. The directory must
+// exist: a typo must not skip the policies and the cluster_id.
+func (ws *Workspace) LoadOptional() error {
+	dir := ws.Options.Dir
+	if files.HasConfiguration(dir) {
+		return ws.LoadValid()
+	}
+	if _, err := os.ReadDir(dir); err != nil && !ws.Options.CreatesDir {
+		return failure.New("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
+	}
+	ws.Loaded = NoConfiguration()
+	return nil
+}
+
+// LoadForCluster is LoadValid for commands that only need a cluster. If the options name it, they
+// work without a configuration.
+func (ws *Workspace) LoadForCluster() error {
+	if ws.Options.Connect.NameCluster() {
+		return ws.LoadOptional()
+	}
+	return ws.LoadValid()
+}
+
+// NoConfiguration returns a configuration with defaults only.
+func NoConfiguration() *config.Loaded {
+	return &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}
+}
