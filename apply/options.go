@@ -36,7 +36,10 @@ type Options struct {
 	Throttle    *int64             // bytes per second instead of the plan's; 0: none
 	MaxDuration time.Duration      // the run ends by then, and starts no move that would not; 0: no limit
 	Began       time.Time          // from when MaxDuration counts, if the caller has waited for the lock; zero: now
-	Rehearsal   bool               // the clock only advances in Sleep: rounds are rare while nothing happens
+
+	// Foresee is set in a rehearsal whose clock only advances in Sleep. It returns the time until the
+	// cluster next changes by itself, or 0 if it does not. The run skips most rounds until then.
+	Foresee func() time.Duration
 
 	// Approve is the part of the preflight that needs the configuration. It gets the plan and the
 	// live cluster, and its error refuses the plan. Nil approves.

@@ -12,9 +12,13 @@ import (
 // therefore further apart.
 type poller struct {
 	interval        time.Duration // the least mean time between two rounds
-	idleWait        time.Duration // the longest wait, if that is above the interval
 	cost            time.Duration // of the last read of the metadata
 	budgetUsedUntil time.Time     // until when the past rounds have used up the budget
+
+	// Of a rehearsal:
+	foresee  func() time.Duration // see Options.Foresee
+	skip     time.Duration        // how long it can wait as soon as nothing happens
+	idleWait time.Duration        // the longest wait, if that is above the interval
 }
 
 const (
@@ -26,16 +30,19 @@ const (
 	// burstRounds can follow each other at once, so a small change is quick on any cluster.
 	burstRounds = 6
 	// partitionsPerRehearsal limits the metadata that a whole rehearsal reads.
-	partitionsPerRehearsal = 10_000_000
+	partitionsPerRehearsal = 3_000_000
+	// skipsPerRehearsal divides the estimate into waits that are too short to change the result.
+	skipsPerRehearsal = 500
 )
 
-func newPoller(v *view, p *plans.Plan, rehearsal bool) *poller {
+func newPoller(v *view, p *plans.Plan, foresee func() time.Duration) *poller {
 	partitions := 0
 	for i := range v.Topics {
 		partitions += len(v.Topics[i].Partitions)
 	}
-	poll := &poller{interval: time.Duration(partitions) * time.Second / partitionsPerSecond}
-	if rehearsal {
+	poll := &poller{interval: time.Duration(partitions) * time.Second / partitionsPerSecond, foresee: foresee}
+	if foresee != nil {
+		poll.skip = config.Seconds(p.Estimate.Seconds).Duration() / skipsPerRehearsal
 		share := float64(partitions) / partitionsPerRehearsal
 		poll.idleWait = p.Apply.StallTimeout.Duration() / 4
 		poll.interval = max(poll.interval, config.Seconds(share*float64(p.Estimate.Seconds)).Duration())
@@ -49,6 +56,12 @@ func (p *poller) next(now, changed time.Time) time.Duration {
 	// The wait has a ceiling, which is higher if reads are slow, and in a quiet rehearsal.
 	longest := max(longestWait, 5*p.cost, min(quiet/50, p.idleWait))
 	wait := min(shortestWait+quiet/2, longest)
+	if p.foresee != nil && quiet > 0 {
+		// On average, a real run sees a change half a wait after it.
+		if next := p.foresee(); next > 0 {
+			wait = max(wait, min(next+longestWait/2, max(p.skip, quiet), p.idleWait))
+		}
+	}
 
 	// A token bucket: each round costs one interval, and burstRounds can be saved up.
 	p.budgetUsedUntil = latest(p.budgetUsedUntil, now.Add(-burstRounds*p.interval)).Add(p.interval)

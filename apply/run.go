@@ -47,7 +47,7 @@ func newRun(s *session, o Options) *run {
 		minISRHolds:   map[string]*plans.MinISRHold{},
 		initial:       newView(temporary.WithoutHolds(s.view.Snapshot, s.journalState.SortedSettings()), s.view.at),
 		withELR:       &view{},
-		poll:          newPoller(s.view, o.Plan, o.Rehearsal),
+		poll:          newPoller(s.view, o.Plan, o.Foresee),
 		leaderChanges: leaderBudget{limit: o.Plan.Apply.Elections},
 		throttleGiven: o.Throttle != nil,
 		rateFactors:   o.Rate,

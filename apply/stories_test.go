@@ -276,16 +276,16 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 	})
 }
 
-// A rehearsal of a night of copying looks at the cluster a few hundred times.
+// A rehearsal of a night of copying looks at the cluster about a hundred times.
 func TestARehearsalLooksRarelyWhileLongCopiesRun(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("long", 100_000*mb, list(1)))
-	l.run = func(o *apply.Options) { o.Rehearsal = true }
+	l.run = func(o *apply.Options) { o.Foresee = l.UntilNextEvent }
 	began := l.clock.Now()
 	d := limited(5*mb, pinned("long", list(1, 4)))
 	d.Apply.StallTimeout = 15 * 60
 	l.mustApply(d)
-	if took, looks := l.clock.Now().Sub(began), len(l.Requests(int16(kmsg.Metadata))); took < 5*time.Hour || looks > 1000 {
+	if took, looks := l.clock.Now().Sub(began), len(l.Requests(int16(kmsg.Metadata))); took < 5*time.Hour || looks > 200 {
 		t.Errorf("%d looks in %s", looks, took)
 	}
 }

@@ -38,6 +38,19 @@ func (c *cluster) tick(to time.Time) {
 	c.runDueEvents()
 }
 
+// UntilNextEvent returns how long it takes until the cluster changes by itself, as when a copy
+// ends. It returns 0 if nothing will happen within a year.
+func (s *Sandbox) UntilNextEvent() time.Duration {
+	const year = 365 * 24 * time.Hour
+	c, unlock := s.lock()
+	defer unlock()
+	c.allocateBandwidth()
+	if until := c.nextEvent(c.now.Add(year)).Sub(c.now); until < year {
+		return until
+	}
+	return 0
+}
+
 func (c *cluster) nextEvent(to time.Time) time.Time {
 	next := to
 	consider := func(t time.Time) {

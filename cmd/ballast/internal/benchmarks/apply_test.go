@@ -59,7 +59,7 @@ func BenchmarkRehearsal(b *testing.B) {
 	for b.Loop() {
 		before := cpuTime()
 		box, options := drainOneBroker(b, Cluster{Racks: []int{10, 10, 10}, Topics: 1000, Partitions: 20, RF: 3, Striped: true})
-		options.Rehearsal = true
+		options.Foresee = box.UntilNextEvent
 		ctx, kill := context.WithCancel(b.Context())
 		options.Events = func(apply.Event) {
 			if cpuTime()-before > most {

@@ -112,7 +112,9 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 	if r.rehearsal != nil {
 		r.openRehearsal()
 		o.Clock = r.rehearsal.clock
-		o.Rehearsal = r.Request.Speed == 0
+		if r.Request.Speed == 0 {
+			o.Foresee = r.rehearsal.box.UntilNextEvent
+		}
 	}
 	if r.Options.Throttle != nil {
 		o.Throttle = &r.Options.Throttle.BytesPerSecond

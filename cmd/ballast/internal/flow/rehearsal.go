@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"ballast/apply"
@@ -44,6 +45,9 @@ func (r *Apply) startRehearsal() error {
 	snap, _, err := files.ReadSnapshot(file)
 	if err != nil {
 		return err
+	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(300) // at the program's usual setting, garbage takes a third of a rehearsal's time
 	}
 	clock := sandbox.NewScaled(speed)
 	if speed == 0 {
