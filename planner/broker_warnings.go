@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -62,14 +61,6 @@ var brokerWarnings = []struct {
 	detail  string // a format for their names
 }{
 	{
-		code:  "dead_replica_stays",
-		about: func(b *broker) bool { return !b.Alive && !b.dead },
-		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
-			return t.planned() && slices.Contains(t.after[p], b.ID)
-		},
-		summary: "Broker %d is down and keeps replicas of %s",
-		detail:  "Affected: %s. Start the broker. If it never comes back, declare dead = true for it to rebuild its replicas.",
-	}, {
 		code:  "rack_unknown",
 		about: func(b *broker) bool { return b.hasUnknownRack() && !b.drains },
 		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
@@ -125,31 +116,4 @@ func warnStayingPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report
 			}
 		}
 	}
-}
-
-// warnLostPartitions names the partitions whose data was only on brokers that are dead for good.
-func warnLostPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
-	warn := func(names []string, advice string) {
-		if len(names) > 0 {
-			r.warn("partitions_lost", "", config.Source{},
-				fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(names), "partition"), phrase.List("%s", names)),
-				"No live broker has an in-sync replica, so the data stays unavailable unless a dead one comes back. "+advice)
-		}
-	}
-	var ordinary []string
-	for _, t := range topics {
-		var names []string
-		for i := range t.livePartitions() {
-			if p := &t.live.Partitions[i]; isLost(c.topology, p) {
-				names = append(names, partitionName(t.name, p.ID))
-			}
-		}
-		if kind, _ := config.SpecialTopicOf(t.name); kind != nil {
-			warn(names, "Keep the topic: "+kind.Owner+" needs its other partitions. "+
-				"To continue without the lost data, start an empty broker with the id of the dead one.")
-		} else {
-			ordinary = append(ordinary, names...)
-		}
-	}
-	warn(ordinary, "To continue without the data, delete the topic and create it again.")
 }

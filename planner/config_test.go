@@ -179,7 +179,9 @@ func TestRisks(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := planOf(desired(test.want), cluster(3, 0, test.live))
+			d := withBuiltinPolicies(desired(test.want))
+			d.Builtin.FewReplicas = false
+			p := planOf(d, cluster(3, 0, test.live))
 			noErrors(t, p)
 			if got := riskCodes(change(t, p, "t")); got != test.risk {
 				t.Errorf("%q, want %q", got, test.risk)
@@ -213,7 +215,7 @@ func TestAMoveThatKeepsADeadReplicaMayNotComplete(t *testing.T) {
 	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
 		t.Error(got)
 	}
-	diagnostic(t, p, "dead_replica_stays")
+	diagnostic(t, p, "broker_down")
 }
 
 func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {

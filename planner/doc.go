@@ -14,8 +14,9 @@
 //	verify.go    runs the steps in memory and checks the result (replay.go)
 //	summary.go   totals, the broker table, and what the plan was based on (failover.go, usage.go)
 //	estimate.go  how long the moves take; space_checks.go checks that disks have the space
-//	warnings.go  problems that the plan does not solve (broker_warnings.go, leader_warnings.go)
-//	policies.go  the conditions that the configuration sets (builtin_policies.go)
+//	warnings.go  declarations that the plan cannot fulfil (broker_warnings.go, leader_warnings.go)
+//	findings.go  what the plan makes worse; package findings decides
+//	policies.go  the conditions that the configuration sets
 //
 // The stages are functions. Their read-only input is a cluster (cluster.go), whose parts can be
 // used alone: brokers and racks in topology.go, and effective config values in configs.go.

@@ -1,9 +1,7 @@
 package planner
 
 import (
-	"cmp"
-	"slices"
-
+	"ballast/findings"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -17,59 +15,8 @@ func takeover(c *cluster, after *state.Snapshot) *plans.Takeover {
 	}
 	before, _ := mostLeaders(c.topology, c.snapshot)
 	out := &plans.Takeover{MostLeadersAfter: most, MostLeadersBefore: before, WorstBroker: c.brokers[failed].ID}
-	byBroker := make([]plans.Loss, len(c.brokers))
-	for i := range c.brokers {
-		byBroker[i].Broker = &c.brokers[i].ID
-	}
-	countLosses(c, after, byBroker, func(broker int16) int16 { return broker })
-	out.BrokerLoss = new(slices.MaxFunc(byBroker, compareLosses))
-
-	if len(c.usedRacks()) > 1 {
-		byRack := make([]plans.Loss, len(c.racks)+1) // the last is for brokers without a rack
-		for i, rack := range c.racks {
-			byRack[i].Rack = rack
-		}
-		countLosses(c, after, byRack, func(broker int16) int16 { return c.brokers[broker].rackIndex })
-		out.RackLoss = new(slices.MaxFunc(byRack[:len(c.racks)], compareLosses))
-	}
+	out.BrokerLoss, out.RackLoss = findings.WorstFailures(c.config, after)
 	return out
-}
-
-func compareLosses(a, b plans.Loss) int {
-	return cmp.Or(cmp.Compare(a.Offline, b.Offline), cmp.Compare(a.BelowMinISR, b.BelowMinISR))
-}
-
-// maxNamedOffline is how many offline partitions a plans.Loss names.
-const maxNamedOffline = 5
-
-// countLosses counts for each failure domain the partitions that go offline, or refuse writes with
-// acks=all, if it fails. domainOf maps the index of a broker to an index of losses.
-func countLosses(c *cluster, s *state.Snapshot, losses []plans.Loss, domainOf func(broker int16) int16) {
-	inSyncByDomain := map[int16]int{}
-	for _, t := range s.Topics {
-		minISR := max(1, c.configs.minISR(t.Config))
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			needed := s.RequiredISR(p, minISR)
-			clear(inSyncByDomain)
-			inSync := c.alive(p.ISR)
-			for _, id := range inSync {
-				inSyncByDomain[domainOf(c.indexOf[id])]++
-			}
-			for domain, lost := range inSyncByDomain {
-				loss := &losses[domain]
-				switch remaining := len(inSync) - lost; {
-				case remaining == 0:
-					loss.Offline++
-					if loss.Offline <= maxNamedOffline {
-						loss.Partitions = append(loss.Partitions, partitionName(t.Name, p.ID))
-					}
-				case len(inSync) >= needed && remaining < needed:
-					loss.BelowMinISR++
-				}
-			}
-		}
-	}
 }
 
 // mostLeaders returns the most partitions that a broker leads after the failure of one

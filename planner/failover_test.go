@@ -1,9 +1,11 @@
 package planner_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"ballast/findings"
 	"ballast/state"
 )
 
@@ -44,7 +46,7 @@ func TestAMinISRAboveTheReplicationFactorIsCapped(t *testing.T) {
 		if losesWrites := p.Takeover.BrokerLoss.BelowMinISR > 0; losesWrites != capped {
 			t.Errorf("capped %t: %+v", capped, p.Takeover.BrokerLoss)
 		}
-		if risk := change(t, p, "a").Risks[0].Message; strings.Contains(risk, "if one broker is down") != capped {
+		if risk := fmt.Sprint(findings.Diagnose(desired(), s)); strings.Contains(risk, "If one broker is down") != capped {
 			t.Errorf("capped %t: %s", capped, risk)
 		}
 	}

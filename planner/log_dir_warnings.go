@@ -10,13 +10,12 @@ import (
 	"ballast/state"
 )
 
-// checkLogDirs reports failed log dirs, blocks that do not match the cluster, and what the plan
+// checkLogDirs reports blocks that do not match the cluster, and what the plan
 // cannot do inside of brokers.
-func checkLogDirs(c *cluster, topics []*topic, layouts []*layout, p *plans.Plan, r *report) {
+func checkLogDirs(c *cluster, layouts []*layout, p *plans.Plan, r *report) {
 	for i := range c.brokers {
 		if b := &c.brokers[i]; b.Alive {
 			checkLogDirBlocks(b, r)
-			warnFailedLogDirs(b, topics, r)
 		}
 	}
 	var uneven []state.BrokerID
@@ -63,39 +62,6 @@ func checkLogDirBlocks(b *broker, r *report) {
 				"Remove dead = true. To move its replicas away, declare drain = true.")
 		}
 	}
-}
-
-func warnFailedLogDirs(b *broker, topics []*topic, r *report) {
-	for _, dir := range b.LogDirs {
-		if !dir.Offline {
-			continue
-		}
-		offline := offlineAfter(b.ID, topics)
-		block := b.logDirBlocks.At(dir.Path)
-		detail := fmt.Sprintf("These partitions have an offline replica on the broker: %s. ", phrase.List("%s", offline))
-		switch {
-		case len(offline) == 0:
-			detail = "No replica stays in it. Replace the disk or remove it from log.dirs, and restart the broker."
-		case block.Empties():
-			detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
-		default:
-			detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n"+
-				"  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", b.ID, dir.Path)
-		}
-		r.warn("log_dir_failed", "", block.Source, fmt.Sprintf("Log dir %q of broker %d has failed", dir.Path, b.ID), detail)
-	}
-}
-
-// offlineAfter names the partitions that still have an offline replica on a broker after the plan.
-func offlineAfter(id state.BrokerID, topics []*topic) (names []string) {
-	for _, t := range topics {
-		for i := range t.livePartitions() {
-			if p := &t.live.Partitions[i]; slices.Contains(p.Offline, id) && t.keeps(p, id) {
-				names = append(names, partitionName(t.name, p.ID))
-			}
-		}
-	}
-	return names
 }
 
 // failUnplaced reports copies that fit into no log dir, unless the plan already lacks space.

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/findings"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -101,8 +102,8 @@ func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(2, 1), on(2, 3), on(3, 1), on(3, 2), on(2, 1), on(3, 1)))
 	p := planOf(desired(want("t", 6, 2)), s)
 	unchanged(t, p, "t")
-	if w := diagnostic(t, p, "leaders_away"); !strings.Contains(w.Summary, "Broker 1") || !strings.Contains(w.Detail, "ballast elect") {
-		t.Errorf("%+v", w)
+	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 leads no partitions" {
+		t.Errorf("%+v", f)
 	}
 	balanced := want("t", 6, 2)
 	balanced.Leaders.Balance = config.BalanceTopic

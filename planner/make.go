@@ -56,14 +56,13 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 
 	failDiskFull(c, sim, r)
 	checkDisks(c, topics, p.Brokers, sim, r)
-	checkLogDirs(c, topics, layouts, p, r)
+	checkLogDirs(c, layouts, p, r)
 	warnings(c, topics, p, r)
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
+	addFindings(c, d, p, after, r)
 	checkPolicies(c, topics, p, after, r)
-	checkBuiltinPolicies(c, warnedTopics(topics, o), after, r)
-	checkBrokerLoad(c.config.Builtin, p.Brokers, r)
 	for _, t := range topics {
 		r.list = append(r.list, t.errors...)
 	}
@@ -77,8 +76,6 @@ type Options struct {
 	Scope plans.Scope
 	// Targets are globs of addresses. They add to a limited Scope, and replace an unlimited one.
 	Targets []string
-	// WarnOfUnchanged gives built-in warnings also for topics that do not change.
-	WarnOfUnchanged bool
 	// ConfigDiagnostics are what loading the configuration and the snapshot
 	// found; they come first in the plan's diagnostics.
 	ConfigDiagnostics []config.Diagnostic

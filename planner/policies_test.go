@@ -140,13 +140,13 @@ topic "a-test" {}
 		noErrors(t, p)
 		var out []string
 		for _, x := range p.Diagnostics {
-			if x.Code == "builtin_policy" {
+			if strings.Contains(x.Detail, "builtin_policies") {
 				out = append(out, x.Topic+": "+x.Summary)
 			}
 		}
 		return strings.Join(out, "; ")
 	}
-	want := `b: Topic "b" has fewer than three replicas; d: Topic "d" has fewer than three replicas; b: Topic "b" has min.insync.replicas as high as the replication factor; d: Topic "d" has unclean.leader.election.enable = true`
+	want := `d: Topic "d" has fewer than three replicas; b: Topic "b" has min.insync.replicas as high as the replication factor (2); d: Topic "d" has unclean.leader.election.enable = true`
 	if got := said(topics); got != want {
 		t.Errorf("%s", got)
 	}
@@ -158,7 +158,7 @@ topic "a-test" {}
 	if got := said(`topic "a" {
   partitions         = 4001
   replication_factor = 1
-}`); got != ": Too many partitions per broker: 1" {
+}`); got != ": Too many partitions per broker: up to 2001" {
 		t.Errorf("%s", got)
 	}
 }

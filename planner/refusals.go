@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// This file finds the configs that Kafka would refuse, so that they fail in the review
+// This file finds the names and configs that Kafka would refuse, so that they fail in the review
 // and not after the merge.
 
 // checkConfigKeys reports declared configs that the brokers do not have. That is an error
@@ -74,5 +75,25 @@ func checkRefusal(t *topic, reason string) {
 	if reason != "" {
 		t.reject("refused_by_kafka", t.source(""), fmt.Sprintf("Kafka would refuse the change of topic %q", t.name),
 			"The brokers answered a trial with "+config.Safe(reason)+"\nChange the topic's block accordingly.")
+	}
+}
+
+// checkCollisions refuses new topics whose names differ from that of an existing one only in '.' and
+// '_'. Kafka refuses them, since their metrics would have the same name (Topic.hasCollision).
+func checkCollisions(c *cluster, topics []*topic) {
+	isNew := func(t *topic) bool { return t.live == nil && t.role == roleDeclared }
+	if !slices.ContainsFunc(topics, isNew) {
+		return
+	}
+	existing := map[string]string{}
+	for i := range c.snapshot.Topics {
+		name := c.snapshot.Topics[i].Name
+		existing[strings.ReplaceAll(name, ".", "_")] = name
+	}
+	for _, t := range topics {
+		if other, collides := existing[strings.ReplaceAll(t.name, ".", "_")]; collides && isNew(t) {
+			t.reject("topic_name_collision", t.source(""), fmt.Sprintf("Topic %q collides with the existing topic %q", t.name, other),
+				"Kafka does not allow names that differ only in '.' and '_'. Choose another name, or delete the other topic first.")
+		}
 	}
 }

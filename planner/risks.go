@@ -18,7 +18,6 @@ var riskRules = []func(c *cluster, t *topic, add addRisk){
 	riskNewPartitions,
 	riskMinISR,
 	riskDataLoss,
-	riskUncleanElection,
 	riskMessageSize,
 	riskRedundancy,
 	riskShortPins,
@@ -66,28 +65,12 @@ func riskNewPartitions(c *cluster, t *topic, add addRisk) {
 		n.After, n.Before, more, latest)
 }
 
-// riskMinISR compares min.insync.replicas with the replication factor.
+// riskMinISR warns of a lower min.insync.replicas.
 func riskMinISR(c *cluster, t *topic, add addRisk) {
 	if t.change.Action == plans.Delete || !t.hasSettings() {
 		return
 	}
 	after := c.configs.minISR(t.configs)
-	rf := t.factor()
-	touched := t.change.Changed(state.MinISRConfig) != nil || t.change.ReplicationFactor != nil
-	switch {
-	case after > rf && c.snapshot.MinISRCapped != nil && *c.snapshot.MinISRCapped:
-		add("rf_below_min_isr",
-			"min.insync.replicas is %d, but partitions have %s: if one broker is down, producers with acks=all will fail.",
-			after, phrase.Count(rf, "replica"))
-	case after > rf:
-		add("rf_below_min_isr",
-			"min.insync.replicas is %d, but partitions have %s: producers with acks=all will fail.",
-			after, phrase.Count(rf, "replica"))
-	case touched && after == rf && rf > 1:
-		add("min_isr_equals_rf",
-			"min.insync.replicas equals the replication factor (%d): if one broker is down, producers with acks=all will fail.",
-			rf)
-	}
 	if was := c.configs.minISR(orEmpty(t.live).Config); after < was && after > 0 {
 		add("min_isr_lowered",
 			"min.insync.replicas is lowered from %d to %d: Kafka then confirms writes with acks=all even if fewer replicas have them.",
@@ -108,21 +91,6 @@ func riskDataLoss(c *cluster, t *topic, add addRisk) {
 		}
 		effective := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance).Describe(k.Name)
 		add(lossCode(k), "Deletes %s: %s.%s", k.DataLoss, effective.Words(), consent)
-	}
-}
-
-// riskUncleanElection warns if a replica that is out of sync can become leader.
-func riskUncleanElection(_ *cluster, t *topic, add addRisk) {
-	k := t.change.Changed(state.UncleanElection)
-	if k == nil || k.DataLoss != "" {
-		return
-	}
-	before, after := k.Values()
-	wasOn := t.change.Action == plans.Update && strings.EqualFold(before, "true")
-	if strings.EqualFold(after, "true") && !wasOn {
-		add("unclean_leader_election",
-			"unclean.leader.election.enable is switched on: after a failure, a replica that lacks records can become leader. "+
-				"Those records are then lost.")
 	}
 }
 

@@ -97,12 +97,11 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	}
 }
 
-func TestWithKeepANonPreferredLeaderIsOnlyAWarning(t *testing.T) {
+func TestWithKeepANonPreferredLeaderStays(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	s.Topics[0].Partitions[0].Leader = 2
 	p := planOf(desired(want("t", 1, 2)), s)
 	unchanged(t, p, "t")
-	diagnostic(t, p, "leader_not_preferred")
 }
 
 func TestWhatWaitsForAMoveInFlight(t *testing.T) {

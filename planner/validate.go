@@ -16,6 +16,7 @@ import (
 func validate(c *cluster, topics []*topic, refused map[string]string, r *report) {
 	checkPlanSize(topics, r)
 	checkBrokers(c, r)
+	checkCollisions(c, topics)
 	for _, t := range topics {
 		if !t.hasSettings() && t.role != roleAbsent {
 			continue

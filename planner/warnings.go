@@ -13,15 +13,13 @@ import (
 	"ballast/state"
 )
 
-// warningRules are the checks of the plan as a whole and of problems that it does
-// not solve. To add one, write a function and add it to the list.
+// warningRules are the checks of the plan as a whole, and of declarations that it cannot
+// fulfil. Problems of the cluster itself are in package findings. To add one, write a function and add it to the list.
 var warningRules = []func(c *cluster, topics []*topic, p *plans.Plan, r *report){
 	warnNewPartitionFactor,
 	warnSinglePartition,
 	warnIncompleteDrains,
 	warnStayingPartitions,
-	warnLostPartitions,
-	warnLeaderNotPreferred,
 	warnLeaderPlaces,
 	warnRequiredLeadersLost,
 	warnUnread,
@@ -29,7 +27,6 @@ var warningRules = []func(c *cluster, topics []*topic, p *plans.Plan, r *report)
 	warnUnevenBytes,
 	warnNoRoom,
 	warnSmallRacks,
-	warnBrokersWithoutLeaders,
 	warnExistingThrottles,
 }
 

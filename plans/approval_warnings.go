@@ -14,7 +14,7 @@ var ignoredWarnings = map[string]bool{
 	// These are about how good a placement is.
 	"leader_not_preferred": true, "leaders_no_replica": true,
 	// These repeat what declared values say.
-	"builtin_policy": true, "redundancy_lowered": true, "min_isr_equals_rf": true, "rf_below_min_isr": true,
+	"few_replicas": true, "grown_topic_in_use": true, "redundancy_lowered": true, "min_isr_equals_rf": true, "rf_below_min_isr": true,
 	"new_partitions": true, "consent_unused": true,
 	// Approved copies need the hold, also those of a drain.
 	"min_isr_held": true,

@@ -58,12 +58,17 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 // before Kafka 3.3, the load is compared with the declared capacity in bytes. If that is 0,
 // the result is nil.
 func (b *Broker) DiskPercent(load Load, added, declared int64) *float64 {
-	used, capacity := b.reportedDiskUse()
-	if capacity == 0 && load.UnknownSizes == 0 {
-		used = load.Bytes
-		capacity = declared
-	}
+	used, capacity := b.DiskUse(load, declared)
 	return PercentOf(used+added, capacity)
+}
+
+// DiskUse returns the bytes behind DiskPercent. The capacity is 0 if it is unknown.
+func (b *Broker) DiskUse(load Load, declared int64) (used, capacity int64) {
+	used, capacity = b.reportedDiskUse()
+	if capacity == 0 && load.UnknownSizes == 0 {
+		return load.Bytes, declared
+	}
+	return used, capacity
 }
 
 // PercentOf returns used as a percentage of capacity, rounded to a tenth. It returns nil if

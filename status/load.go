@@ -33,9 +33,9 @@ func (rep *Report) addUsage(snap *state.Snapshot) {
 	rep.Busiest = heaviest(snap, func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond })
 }
 
-// UseDeclaredDisks fills in the disk use of brokers that do not report their capacity, from
+// useDeclaredDisks fills in the disk use of brokers that do not report their capacity, from
 // the disk attribute of their blocks.
-func (rep *Report) UseDeclaredDisks(d *config.Desired) {
+func (rep *Report) useDeclaredDisks(d *config.Desired) {
 	for i := range rep.Brokers {
 		b := &rep.Brokers[i]
 		if b.DiskPercent == nil && b.Bytes != nil {

@@ -1,12 +1,15 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/findings"
 	"ballast/state"
 )
 
@@ -26,6 +29,8 @@ type Report struct {
 	HeldMinISR []string   `json:"held_min_isr,omitempty"` // topics whose min ISR an apply has lowered for a copy
 
 	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
+
+	Findings []config.Diagnostic `json:"findings"` // see package findings
 
 	Offline         []state.TopicPartition `json:"offline"` // without a leader
 	UnderMinISR     []state.TopicPartition `json:"under_min_isr"`
@@ -125,6 +130,7 @@ type Cluster interface {
 type Source struct {
 	Cluster Cluster
 	Journal *journal.Journal
+	Config  *config.Desired  // nil: none
 	Now     func() time.Time // nil: time.Now
 }
 
@@ -147,37 +153,53 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	rep := newReport(snap, from.Now())
+	recorded := rep.readJournal(ctx, from.Journal, began)
+	stored, err := readSizes(ctx, from.Cluster, snap)
+	if err != nil {
+		return nil, err
+	}
+	rep.describe(snap, cmp.Or(from.Config, &config.Desired{}), recorded, stored)
+	rep.addRates(previous)
+	rep.addProgress(snap, recorded.Begin, previous)
+	return rep, nil
+}
+
+// OfSnapshot returns the report of a saved snapshot. That has no journal, and no speeds of copies.
+func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
+	rep := newReport(snap, snap.TakenAt)
+	rep.describe(snap, d, journal.Replay(nil), savedSizes(snap))
+	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
+		rep.JournalError = "A snapshot does not have it."
+	}
+	return rep
+}
+
+func newReport(snap *state.Snapshot, at time.Time) *Report {
 	rep := &Report{
-		ClusterID:       snap.ClusterID,
-		TakenAt:         from.Now().UTC(),
-		Moves:           []Move{},
-		Throttles:       []Throttle{},
-		Offline:         []state.TopicPartition{},
-		UnderMinISR:     []state.TopicPartition{},
-		AtMinISR:        []state.TopicPartition{},
-		UnderReplicated: []state.TopicPartition{},
-		NotPreferred:    []state.TopicPartition{},
-		Brokers:         []Broker{},
-		Unread:          []Unread{},
+		ClusterID: snap.ClusterID,
+		TakenAt:   at.UTC(),
+		Moves:     []Move{},
+		Throttles: []Throttle{},
+		Brokers:   []Broker{},
+		Unread:    []Unread{},
 	}
 	for _, u := range snap.Unread {
 		rep.Unread = append(rep.Unread, Unread(u))
 	}
-	recorded := rep.readJournal(ctx, from.Journal, began)
-	replicas, brokers, err := readSizes(ctx, from.Cluster, snap)
-	if err != nil {
-		return nil, err
-	}
-	rep.addHealth(snap)
-	rep.addMoves(snap, recorded, replicas)
-	rep.addRates(previous)
+	return rep
+}
+
+// describe adds all that one reading of a cluster shows.
+func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *journal.State, stored sizes) {
+	rep.addFindings(findings.Diagnose(d, snap))
+	rep.addMoves(snap, recorded, stored.replicas)
 	rep.addThrottles(snap, recorded)
-	rep.addBrokers(snap, brokers)
+	rep.addBrokers(snap, stored.brokers)
 	rep.HeldMinISR = heldTopics(recorded)
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap)
-	rep.addProgress(snap, recorded.Begin, previous)
-	return rep, nil
+	rep.useDeclaredDisks(d)
 }
 
 // readJournal returns what was ours while the cluster was read, which began at the given time.
@@ -216,46 +238,57 @@ func heldTopics(recorded *journal.State) (topics []string) {
 	return topics
 }
 
-// readSizes reads what the log dirs of live brokers hold, by replica and in all.
-func readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (replicas map[replica]int64, brokers map[state.BrokerID]int64, err error) {
-	replicas = map[replica]int64{}
-	brokers = map[state.BrokerID]int64{}
+// sizes are the bytes that the log dirs of live brokers hold, as far as they are known.
+type sizes struct {
+	replicas map[replica]int64
+	brokers  map[state.BrokerID]int64
+}
+
+func readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
+	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	dirs, errs, err := c.LogDirs(ctx, snap.LiveBrokers())
 	for i, d := range dirs {
 		if errs[i] != nil {
 			continue
 		}
-		brokers[d.Broker] = 0
+		s.brokers[d.Broker] = 0
 		for _, rep := range d.Replicas {
-			brokers[d.Broker] += rep.Bytes
+			s.brokers[d.Broker] += rep.Bytes
 			if !rep.Future {
-				replicas[replica{rep.TopicPartition, d.Broker}] = rep.Bytes
+				s.replicas[replica{rep.TopicPartition, d.Broker}] = rep.Bytes
 			}
 		}
 	}
-	return replicas, brokers, err
+	return s, err
 }
 
-func (rep *Report) addHealth(snap *state.Snapshot) {
-	minISR := snap.MinISRs()
-	for tp, p := range snap.Partitions {
-		n, known := minISR[tp.Topic]
-		if p.Leader == state.NoLeader {
-			rep.Offline = append(rep.Offline, tp)
-		}
-		if known && !snap.Writable(p, n) {
-			rep.UnderMinISR = append(rep.UnderMinISR, tp)
-		}
-		if rf := len(p.Replicas) - len(p.Adding); known && len(p.ISR) == n && rf > n {
-			rep.AtMinISR = append(rep.AtMinISR, tp)
-		}
-		if len(p.OutOfSync()) > 0 {
-			rep.UnderReplicated = append(rep.UnderReplicated, tp)
-		}
-		if p.NeedsElection() {
-			rep.NotPreferred = append(rep.NotPreferred, tp)
+// savedSizes is readSizes for a snapshot, in which every replica counts as large as its leader.
+func savedSizes(snap *state.Snapshot) sizes {
+	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
+	loads := snap.Loads()
+	for _, id := range snap.LiveBrokers() {
+		if loads[id].UnknownSizes == 0 {
+			s.brokers[id] = loads[id].Bytes
 		}
 	}
+	for tp, p := range snap.Partitions {
+		if p.InFlight() && p.Size.Known {
+			s.replicas[replica{tp, p.Leader}] = p.Size.Bytes
+		}
+		for id, bytes := range p.Copied {
+			s.replicas[replica{tp, id}] = bytes
+		}
+	}
+	return s
+}
+
+func (rep *Report) addFindings(found []findings.Finding) {
+	rep.Findings = findings.Diagnostics(found)
+	rep.Offline = findings.PartitionsOf(found, findings.Offline)
+	rep.UnderMinISR = findings.PartitionsOf(found, findings.UnderMinISR)
+	rep.AtMinISR = findings.PartitionsOf(found, findings.AtMinISR)
+	rep.UnderReplicated = findings.PartitionsOf(found, findings.UnderReplicated)
+	rep.NotPreferred = findings.PartitionsOf(found, findings.NotPreferred)
 }
 
 func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes map[replica]int64) {

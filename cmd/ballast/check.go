@@ -81,7 +81,7 @@ func checkSnapshot(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.
 	if err != nil {
 		return nil, err
 	}
-	o.Declared = ws.Loaded.Desired.Brokers
+	o.Config = ws.Loaded.Desired
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, o)
 }
 
@@ -91,7 +91,7 @@ func checkLive(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Repo
 	if err := ws.LoadForCluster(); err != nil {
 		return nil, err
 	}
-	o.Declared = ws.Loaded.Desired.Brokers
+	o.Config = ws.Loaded.Desired
 	deadline := time.Now().Add(c.Duration("wait"))
 	passedBefore := false
 	announced := ""

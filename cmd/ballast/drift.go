@@ -14,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/planner"
+	"ballast/plans"
 )
 
 func driftCommand() *cli.Command {
@@ -48,10 +49,15 @@ func runDrift(c *cli.Context) error {
 	}
 	m := newPlanning(c, pathArgument(c))
 	defer m.Close()
-	m.Options.WarnOfUnchanged = true
+	m.ReadACLs = true
 	m.MakePlan(c.Context)
-	printErrors(c, m)
+	if m.Snapshot != nil {
+		if d := drift.Comparable(m.Loaded.Desired, m.Snapshot); d != m.Loaded.Desired {
+			m.Plan = m.PlanWithin(c.Context, d, plans.Scope{})
+		}
+	}
 	r := drift.Make(toolName(), m.Plan, m.Snapshot, m.Loaded.Desired)
+	printWithSource(c, m.Loaded, r.Diagnostics)
 	if m.Snapshot == nil {
 		// The metrics keep the time of the last success, so that alerts can use its age.
 		if c.Bool("json") {
@@ -62,8 +68,10 @@ func runDrift(c *cli.Context) error {
 		return exit(exitError)
 	}
 	r.AddOwners(m.Loaded.Desired, m.Snapshot, targets(c))
-	if running := m.RunningPlan(c.Context); running != nil {
-		r.ExcuseWorkOf(running)
+	if unfinished, runs := m.UnfinishedPlan(c.Context); runs {
+		r.ExcuseWorkOf(unfinished)
+	} else if unfinished != nil {
+		r.SuggestResume(unfinished)
 	}
 	if file := c.String("against"); file != "" {
 		if err := compareDrift(m, r, file); err != nil {

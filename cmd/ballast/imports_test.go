@@ -14,10 +14,11 @@ import (
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
 	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/sandbox status",
-	"cmd/ballast/internal":        "cmd/ballast/internal config plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state status",
+	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state status",
 	"config":                      "state",
 	"config/importer":             "config state",
-	"planner":                     "plans planner/logdirs planner/placement planner/schedule config state",
+	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
+	"findings":                    "plans config state",
 	"plans":                       "planner/schedule config state",
 	"internal/phrase":             "",
 	"planner/placement":           "",
@@ -27,7 +28,7 @@ var layers = map[string]string{
 	"planner/consumer":            "state",
 	"planner/sizing":              "state",
 	"apply":                       "apply/journal apply/temporary config plans planner/schedule state status",
-	"status":                      "apply/journal apply/temporary config plans state",
+	"status":                      "apply/journal apply/temporary config findings plans state",
 	"apply/journal":               "apply/temporary plans state",
 	"apply/temporary":             "state",
 	"state":                       "",

@@ -31,6 +31,7 @@ func statusCommand() *cli.Command {
 			jsonFlag(),
 			fullFlag(),
 			trafficFlag(),
+			snapshotFlag(),
 			boolFlag("watch", "refresh until Ctrl-C"),
 			durationFlag("every", "refresh every `TIME`, at least 2s (default: 5s)"),
 		),
@@ -50,8 +51,14 @@ func runStatus(c *cli.Context) error {
 	if c.IsSet("every") && (!c.Bool("watch") || c.Duration("every") < rateWindow) {
 		return fail("Invalid -every", "Use it with -watch, and at least %s.", rateWindow)
 	}
+	if err := checkSource(c); err != nil {
+		return err
+	}
 	ws := newWorkspace(c, pathArgument(c))
 	defer ws.Close()
+	if c.String("snapshot") != "" {
+		return savedStatus(c, ws)
+	}
 	traffic, err := ws.TrafficMeter()
 	if err != nil {
 		return err
@@ -59,9 +66,9 @@ func runStatus(c *cli.Context) error {
 	if err := ws.Open(c.Context); err != nil {
 		return err
 	}
-	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal}
+	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Loaded.Desired}
 	if c.Bool("watch") {
-		return watchStatus(c, ws, from)
+		return watchStatus(c, from)
 	}
 	r, err := status.Read(c.Context, from, nil)
 	if err == nil && len(r.Moves) > 0 {
@@ -72,12 +79,23 @@ func runStatus(c *cli.Context) error {
 	if err != nil {
 		return flow.ReadError(c.Context, err)
 	}
-	return printStatus(c, ws, r)
+	return printStatus(c, r)
+}
+
+func savedStatus(c *cli.Context, ws *flow.Workspace) error {
+	if c.Bool("watch") {
+		return fail("-watch and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
+	}
+	snap, err := ws.ReadWithUsers(c.Context)
+	if err != nil {
+		return err
+	}
+	return printStatus(c, status.OfSnapshot(snap, ws.Loaded.Desired))
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster
 // cannot be read for a while.
-func watchStatus(c *cli.Context, ws *flow.Workspace, from status.Source) error {
+func watchStatus(c *cli.Context, from status.Source) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
 	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
 	var previous *status.Report
@@ -92,7 +110,7 @@ func watchStatus(c *cli.Context, ws *flow.Workspace, from status.Source) error {
 			if clearsScreen {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")
 			}
-			if err := printStatus(c, ws, r); err != nil {
+			if err := printStatus(c, r); err != nil {
 				return err
 			}
 			previous = r
@@ -110,8 +128,7 @@ type statusDocument struct {
 	*status.Report
 }
 
-func printStatus(c *cli.Context, ws *flow.Workspace, r *status.Report) error {
-	r.UseDeclaredDisks(ws.Loaded.Desired)
+func printStatus(c *cli.Context, r *status.Report) error {
 	switch formatOf(c) {
 	case formatText:
 		return render.Status(c.App.Writer, r, textOptions(c))

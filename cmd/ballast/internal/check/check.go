@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -18,7 +19,7 @@ type Options struct {
 	WithoutBrokers []state.BrokerID // can also be KRaft controllers
 	WithoutRacks   []string
 	Accept         []string        // globs of topics whose partitions pass if they cannot survive the stop
-	Declared       []config.Broker // say which brokers are dead, and the racks of those that are down
+	Config         *config.Desired // says which brokers are dead, and the racks of those that are down; nil: none
 }
 
 // Observation is what was read of a cluster.
@@ -32,7 +33,8 @@ type Observation struct {
 // Make checks an observation. It returns an error if the options name a broker or a rack
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
-	all := newBrokers(seen.Snapshot, o.Declared)
+	d := cmp.Or(o.Config, &config.Desired{})
+	all := newBrokers(seen.Snapshot, d.Brokers)
 	stopping, err := all.nodesToStop(o, seen.Voters)
 	if err != nil {
 		return nil, err
@@ -44,7 +46,19 @@ func Make(seen Observation, o Options) (*Report, error) {
 	r.Without = state.NotNil(stopping)
 	r.Warnings = state.NotNil(append(accepted, c.notChecked(o)...))
 	r.Leaders = state.NotNil(c.leaderChanges())
+	r.Findings = otherFindings(d, seen.Snapshot)
 	return r, nil
+}
+
+// otherFindings returns the findings that are not about brokers that are down or the health of
+// partitions. A check judges those more strictly, since it also knows which brokers do not answer.
+func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []config.Diagnostic) {
+	for _, f := range findings.Diagnose(d, s) {
+		if f.Code != findings.BrokerDown && f.Kind != findings.Outage && f.Kind != findings.Degraded {
+			warnings = append(warnings, f.Warning())
+		}
+	}
+	return warnings
 }
 
 // Unreadable returns the failed check of a cluster that could not be read.

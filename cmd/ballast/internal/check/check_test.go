@@ -46,7 +46,7 @@ func adding(list ...state.BrokerID) edit { return func(s *scene) { s.partition.A
 func down(id state.BrokerID) edit        { return func(s *scene) { s.Snapshot.Broker(id).Alive = false } }
 
 func dead(id state.BrokerID) edit {
-	return func(s *scene) { s.Declared = []config.Broker{{ID: id, Dead: true}} }
+	return func(s *scene) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
 }
 
 func unread(what, name string) edit {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/config"
 	"ballast/state"
 )
 
@@ -17,7 +18,7 @@ const (
 	Version = 1
 )
 
-// Report is the check document, as in docs/check.schema.json. Its lists are never nil.
+// Report is the check document, as in docs/check.schema.json. Only Findings can be nil.
 type Report struct {
 	Format    string           `json:"format"`
 	Version   int              `json:"version"`
@@ -28,7 +29,9 @@ type Report struct {
 	Without   []state.BrokerID `json:"without"`  // the nodes that would stop
 	Reasons   []Finding        `json:"reasons"`  // why the check fails
 	Warnings  []Finding        `json:"warnings"` // these do not fail it
-	Leaders   []LeaderChange   `json:"leaders"`  // of the brokers that would lead more partitions
+	// Findings are those of package findings that the reasons do not cover. They do not fail it.
+	Findings []config.Diagnostic `json:"findings,omitempty"`
+	Leaders  []LeaderChange      `json:"leaders"` // of the brokers that would lead more partitions
 }
 
 // Finding is one result of a check.

@@ -68,7 +68,7 @@ func TestReport(t *testing.T) {
 	if diff := cmp.Diff([]Kind{Missing, Present, Partitions, ReplicationFactor, Config, Placement, Order}, kinds(r.Durable)); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff([]Kind{DeadBroker, Offline, UnderMinISR, UnderReplicated, InFlight, Leader}, kinds(r.Transient)); diff != "" {
+	if diff := cmp.Diff([]Kind{DeadBroker, Offline, UnderMinISR, UnderReplicated, Leader, InFlight}, kinds(r.Transient)); diff != "" {
 		t.Error(diff)
 	}
 	if !r.Drifted || r.Unmanaged != 1 { // "orders" is undeclared, although the plan changes it
@@ -225,10 +225,10 @@ func TestMetricsHaveHelpAndType(t *testing.T) {
 func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 	copying := state.Partition{Replicas: []state.BrokerID{1, 2}, Adding: []state.BrokerID{2}, ISR: []state.BrokerID{1}, Leader: 1}
 	for held, want := range map[int]bool{0: true, 1: false} {
-		items := healthProblems(&state.Snapshot{Topics: []state.Topic{{
+		items := Make("", &plans.Plan{}, &state.Snapshot{Topics: []state.Topic{{
 			Name: "orders", Partitions: []state.Partition{copying}, HeldMinISR: held,
 			Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
-		}}})
+		}}}, &config.Desired{}).Transient
 		if slices.ContainsFunc(items, func(i Item) bool { return i.Kind == UnderMinISR }) != want {
 			t.Errorf("held at %d: %+v", held, items)
 		}

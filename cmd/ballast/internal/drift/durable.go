@@ -14,7 +14,7 @@ func removedBy(p *plans.Plan) (items []Item) {
 	for _, c := range p.Changes {
 		items = append(items, topicDifferences(&c)...)
 	}
-	return append(items, pendingCordons(p)...)
+	return slices.Concat(unfinishedDrains(p), items, pendingCordons(p))
 }
 
 // topicDifferences returns the differences that the change of one topic removes.
@@ -41,13 +41,19 @@ func topicDifferences(c *plans.Change) (items []Item) {
 }
 
 func describeConfig(c plans.ConfigChange) string {
+	words := func(value *string) string {
+		if value != nil && plans.ConfigWords(c.Name, *value) != *value {
+			return *value + " (" + plans.ConfigWords(c.Name, *value) + ")"
+		}
+		return state.QuoteValue(value)
+	}
 	switch {
 	case c.Pins:
-		return fmt.Sprintf("%s is %s only by inheritance, declared as an override", c.Name, state.QuoteValue(c.Before))
+		return fmt.Sprintf("%s is %s only by inheritance, declared as an override", c.Name, words(c.Before))
 	case c.AfterSource != state.SourceTopic:
-		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, state.QuoteValue(c.Before))
+		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, words(c.Before))
 	}
-	return fmt.Sprintf("%s is %s, declared %s", c.Name, state.QuoteValue(c.Before), state.QuoteValue(c.After))
+	return fmt.Sprintf("%s is %s, declared %s", c.Name, words(c.Before), words(c.After))
 }
 
 // partitionDifferences returns one item for the partitions that are on the wrong brokers, and one
@@ -59,7 +65,7 @@ func partitionDifferences(c *plans.Change) (items []Item) {
 		case len(a.Before) == 0: // reported as Partitions
 		case len(a.Before) != len(a.After) && c.ReplicationFactor != nil: // reported for the whole topic
 		case slices.Equal(a.Before, a.After): // an election is reported as Leader
-		case servesOnlyBalance(c.Topic, &a):
+		case servesOnlyBalance(c.Topic, &a), servesOnlyBrokers(c.Topic, &a):
 		case state.SameSet(a.Before, a.After):
 			misordered = append(misordered, a)
 		default:

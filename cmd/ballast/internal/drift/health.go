@@ -3,47 +3,64 @@ package drift
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
+	"ballast/findings"
+	"ballast/plans"
 	"ballast/state"
 )
 
-// healthProblems returns the differences that end without apply.
-func healthProblems(s *state.Snapshot) (items []Item) {
-	for _, b := range s.Brokers {
-		if !b.Alive {
-			items = append(items, Item{Kind: DeadBroker, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is down", b.ID)})
-		}
-	}
-	for i := range s.Topics {
-		items = append(items, topicProblems(s, &s.Topics[i])...)
-	}
-	return items
+// healthKinds are the findings about partitions, as temporary differences.
+var healthKinds = []struct {
+	kind       Kind
+	code, text string
+}{
+	{kind: Offline, code: findings.Offline, text: "without a leader"},
+	{kind: UnderMinISR, code: findings.UnderMinISR, text: "under min ISR"},
+	{kind: UnderReplicated, code: findings.UnderReplicated, text: "under-replicated"},
+	{kind: Leader, code: findings.NotPreferred, text: "not led by the preferred leader"},
 }
 
-func topicProblems(s *state.Snapshot, t *state.Topic) (items []Item) {
-	count := func(kind Kind, text string, matches func(p *state.Partition) bool) {
-		n := 0
-		for i := range t.Partitions {
-			if matches(&t.Partitions[i]) {
-				n++
-			}
-		}
-		if n > 0 {
-			detail := fmt.Sprintf("%d of %d partitions %s", n, len(t.Partitions), text)
-			items = append(items, Item{Kind: kind, Topic: t.Name, Count: n, Detail: detail})
+// addFindings adds the differences that end without apply, and warns of the other findings in a scope.
+func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
+	for _, b := range s.Brokers {
+		if !b.Alive {
+			r.Transient = append(r.Transient, Item{Kind: DeadBroker, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is down", b.ID)})
 		}
 	}
-	minISR, _ := t.MinISR()
-	minISR = cmp.Or(t.HeldMinISR, minISR)
-	count(Offline, "without a leader", func(p *state.Partition) bool { return p.Leader == state.NoLeader })
-	count(UnderMinISR, "under min ISR", func(p *state.Partition) bool { return len(p.ISR) < s.RequiredISR(p, minISR) })
-	count(UnderReplicated, "under-replicated", func(p *state.Partition) bool {
-		staying := state.Without(p.Target(), p.Adding)
-		return len(state.Without(staying, p.ISR)) > 0
-	})
-	count(InFlight, "being reassigned", (*state.Partition).InFlight)
-	count(Leader, "not led by the preferred leader", func(p *state.Partition) bool {
-		return p.Leader != state.NoLeader && !p.InFlight() && p.Leader != p.Replicas[0]
-	})
+	var moving []state.TopicPartition
+	for tp, p := range s.Partitions {
+		if p.InFlight() {
+			moving = append(moving, tp)
+		}
+	}
+	var items []Item
+	for _, h := range healthKinds {
+		items = append(items, itemsByTopic(s, h.kind, h.text, findings.PartitionsOf(found, h.code))...)
+	}
+	items = append(items, itemsByTopic(s, InFlight, "being reassigned", moving)...)
+	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
+	r.Transient = append(r.Transient, items...)
+
+	for _, f := range found {
+		isItem := f.Kind == findings.Outage || f.Kind == findings.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		if !isItem && f.Concerns(scope.Has) {
+			r.Warnings = append(r.Warnings, f.Warning())
+		}
+	}
+}
+
+// itemsByTopic returns an item for each topic of a sorted list of partitions.
+func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicPartition) (items []Item) {
+	for len(list) > 0 {
+		topic := list[0].Topic
+		n := 1
+		for n < len(list) && list[n].Topic == topic {
+			n++
+		}
+		detail := fmt.Sprintf("%d of %d partitions %s", n, len(s.Topic(topic).Partitions), text)
+		items = append(items, Item{Kind: kind, Topic: topic, Count: n, Detail: detail})
+		list = list[n:]
+	}
 	return items
 }

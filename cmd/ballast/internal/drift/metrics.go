@@ -67,7 +67,16 @@ func oneIf(condition bool) float64 {
 }
 
 func (m metrics) addDrift(r *Report) {
-	m.gauge("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted))
+	if r.Drifted || !r.Errored {
+		m.gauge("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted))
+	}
+	if r.Principals != nil {
+		names := map[string]bool{}
+		for _, p := range r.Principals {
+			names[p.Principal] = true
+		}
+		m.gauge("ballast_principals_undeclared", "Principals with ACLs that no block manages.", float64(len(names)))
+	}
 	m.gauge("ballast_drift_errored", "1 if the configuration has errors, so that differences can be missing, else 0.", oneIf(r.Errored))
 	m.gauge("ballast_topics_unmanaged", "Topics that are not declared.", float64(r.Unmanaged))
 

@@ -1,9 +1,8 @@
 package drift
 
 import (
-	"slices"
-
 	"ballast/config"
+	"ballast/findings"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -16,21 +15,22 @@ const (
 
 // Report is the drift document, as in docs/drift.schema.json.
 type Report struct {
-	Format      string              `json:"format"`
-	Version     int                 `json:"version"`
-	Tool        string              `json:"tool"`
-	Cluster     plans.Cluster       `json:"cluster"`
-	Drifted     bool                `json:"drifted"`
-	Errored     bool                `json:"errored"`              // the plan has errors, so differences can be missing
-	Durable     []Item              `json:"durable"`              // lasting differences, which apply removes
-	Transient   []Item              `json:"transient"`            // temporary differences, such as a dead broker
-	Leftovers   []Item              `json:"leftovers"`            // settings that maintenance may have left behind; apply keeps them
-	Unmanaged   int                 `json:"topics_unmanaged"`     // topics that are not declared
-	Undeclared  []UndeclaredTopic   `json:"undeclared,omitempty"` // those of them that are not expected
-	Against     *Against            `json:"against,omitempty"`    // the earlier state to compare with
-	Brokers     []Broker            `json:"brokers"`
-	Diagnostics []config.Diagnostic `json:"diagnostics,omitempty"` // the errors
-	Warnings    []config.Diagnostic `json:"warnings,omitempty"`    // about risky declarations; they are not drift
+	Format      string                `json:"format"`
+	Version     int                   `json:"version"`
+	Tool        string                `json:"tool"`
+	Cluster     plans.Cluster         `json:"cluster"`
+	Drifted     bool                  `json:"drifted"`
+	Errored     bool                  `json:"errored"`                        // the plan has errors, so differences can be missing
+	Durable     []Item                `json:"durable"`                        // lasting differences, which apply removes
+	Transient   []Item                `json:"transient"`                      // temporary differences, such as a dead broker
+	Leftovers   []Item                `json:"leftovers"`                      // settings that maintenance may have left behind; apply keeps them
+	Unmanaged   int                   `json:"topics_unmanaged"`               // topics that are not declared
+	Undeclared  []UndeclaredTopic     `json:"undeclared,omitempty"`           // those of them that are not expected
+	Principals  []UndeclaredPrincipal `json:"undeclared_principals,omitzero"` // nil if the ACLs are unknown
+	Against     *Against              `json:"against,omitempty"`              // the earlier state to compare with
+	Brokers     []Broker              `json:"brokers"`
+	Diagnostics []config.Diagnostic   `json:"diagnostics,omitempty"` // the errors
+	Warnings    []config.Diagnostic   `json:"warnings,omitempty"`    // findings and policies; they are not drift
 
 	withLogDirs []state.Broker // those with several log dirs or a failed one, for metrics
 }
@@ -51,6 +51,7 @@ type Item struct {
 	Broker    *state.BrokerID `json:"broker,omitempty"` // if it is about one
 	Count     int             `json:"count"`            // of partitions, if the kind is about partitions
 	Detail    string          `json:"detail"`
+	Fix       string          `json:"fix,omitempty"`    // a command that removes it, if a plain apply is not the best one
 	Origin    Origin          `json:"origin,omitempty"` // only after a comparison
 
 	partitions []int32   // for Placement and Order
@@ -68,6 +69,7 @@ const (
 	Partitions        Kind = "partitions"
 	ReplicationFactor Kind = "replication_factor"
 	Placement         Kind = "placement" // replicas are on other brokers
+	Drain             Kind = "drain"     // replicas or leaders must still leave a broker
 	Order             Kind = "order"     // another replica is the preferred leader
 	Cordon            Kind = "cordon"    // also a leftover, if the configuration says nothing about it
 )
@@ -96,7 +98,8 @@ type Broker struct {
 }
 
 // Make returns the report for a plan and the snapshot and configuration that it was made
-// from. The snapshot is nil if nothing could be read; then the report only has the errors.
+// from, see Comparable. The snapshot is nil if nothing could be read; then the report
+// only has the errors.
 func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Report {
 	r := &Report{
 		Format:    Format,
@@ -111,15 +114,10 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	}
 	r.Durable = append(r.Durable, removedBy(p)...)
 	r.addAccess(p)
-	for _, d := range p.Diagnostics {
-		if d.Severity == config.SeverityError {
-			r.Diagnostics = append(r.Diagnostics, d)
-		} else if slices.Contains([]string{"builtin_policy", "policy", "consent_unused"}, d.Code) {
-			r.Warnings = append(r.Warnings, d)
-		}
-	}
+	r.addDiagnostics(p.Diagnostics)
 	if s != nil {
-		r.Transient = append(r.Transient, healthProblems(s)...)
+		r.Durable = append(r.Durable, extraPartitions(d, s, p.Scope)...)
+		r.addFindings(findings.Diagnose(d, s), s, p.Scope)
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Unmanaged = countUndeclared(s, d)
@@ -128,6 +126,21 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	}
 	r.Drifted = len(r.Durable) > 0
 	return r
+}
+
+// addDiagnostics adds the errors of a plan, and its warnings about declarations. A warning that
+// hides differences is an error.
+func (r *Report) addDiagnostics(list []config.Diagnostic) {
+	for _, d := range list {
+		switch {
+		case d.Severity == config.SeverityError || d.Code == "acls_unknown" || d.Code == "config_unreadable":
+			d.Severity = config.SeverityError
+			r.Diagnostics = append(r.Diagnostics, d)
+			r.Errored = true
+		case d.Code == "policy" || d.Code == "consent_unused":
+			r.Warnings = append(r.Warnings, d)
+		}
+	}
 }
 
 func loads(s *state.Snapshot, d *config.Desired) []Broker {

@@ -27,6 +27,7 @@ func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 			continue
 		}
 		item.Kind = Applying
+		item.Fix = ""
 		item.Detail += "; apply is working on it"
 		r.Transient = append(r.Transient, item)
 	}
@@ -40,8 +41,8 @@ func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)
 	}
-	if item.Kind == LogDirMove {
-		return fmt.Sprint(LogDirMove, " ", *item.Broker)
+	if item.Kind == LogDirMove || item.Kind == Drain {
+		return fmt.Sprint(item.Kind, " ", *item.Broker)
 	}
 	return fmt.Sprint(item.Kind, " ", item.Topic, item.Principal, " ", item.Detail)
 }

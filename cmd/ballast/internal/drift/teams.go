@@ -13,8 +13,8 @@ type UndeclaredTopic struct {
 	Team  string `json:"team,omitempty"`
 }
 
-// AddOwners sets the team of each difference of a topic, and lists the undeclared topics.
-// If there are targets, it lists only those that match.
+// AddOwners sets the team of each difference of a topic, and lists the undeclared topics and
+// principals. If there are targets, it lists only those that match.
 func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
 	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
 		for i := range items {
@@ -24,10 +24,11 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 	globs, _ := d.ExpandTargets(targets) // the plan has the error
+	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || config.MatchesAny(globs, string(a)) }
+	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		targeted := len(targets) == 0 || config.MatchesAny(globs, string(plans.TopicAddress(t.Name)))
-		if targeted && !d.Mentions(t.Name) && !d.Expects(t) {
+		if isTargeted(plans.TopicAddress(t.Name)) && !d.Mentions(t.Name) && !d.Expects(t) {
 			r.Undeclared = append(r.Undeclared, UndeclaredTopic{Topic: t.Name, Team: d.TeamOf(t.Name)})
 		}
 	}

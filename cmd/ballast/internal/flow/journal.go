@@ -92,19 +92,20 @@ func (ws *Workspace) ReadJournal(ctx context.Context) (*journal.State, error) {
 	return journal.Replay(records), err
 }
 
-// RunningPlan returns the plan that an apply is working on now. It returns nil if no apply
-// runs, or if that is unknown: the differences then count as drift.
-func (ws *Workspace) RunningPlan(ctx context.Context) *plans.Plan {
+// UnfinishedPlan returns the plan of an apply that has not ended, and whether it still runs. It
+// returns nil if there is none, or if that is unknown.
+func (ws *Workspace) UnfinishedPlan(ctx context.Context) (p *plans.Plan, runs bool) {
 	if ws.Journal == nil {
-		return nil
+		return nil, false
 	}
-	if holder, err := ws.Journal.HeldBy(ctx); err != nil || holder == nil {
-		return nil
+	holder, err := ws.Journal.HeldBy(ctx)
+	if err != nil {
+		return nil, false
 	}
 	memory, err := ws.ReadJournal(ctx)
 	if err != nil || !memory.Unfinished() {
-		return nil
+		return nil, false
 	}
-	p, _ := memory.Begin.DecodePlan(ws.Journal.Name())
-	return p
+	p, _ = memory.Begin.DecodePlan(ws.Journal.Name())
+	return p, p != nil && holder != nil
 }

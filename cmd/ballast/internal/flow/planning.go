@@ -64,7 +64,6 @@ func (m *Planning) Start() {
 	m.TrafficWindow = defaultTrafficWindow
 	m.Planner = planner.Options{
 		Tool:              m.Options.Tool,
-		WarnOfUnchanged:   m.Options.WarnOfUnchanged,
 		ConfigDiagnostics: slices.Clone(m.Loaded.Diagnostics),
 	}
 }
@@ -147,6 +146,7 @@ func (m *Planning) readLive(ctx context.Context, t *TrafficMeter) (_ *state.Snap
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
+	m.addGroups(ctx, snap)
 	memory, err := m.ReadJournal(ctx)
 	if err != nil {
 		m.Planner.ConfigDiagnostics = append(m.Planner.ConfigDiagnostics, config.Diagnostic{
@@ -159,6 +159,24 @@ func (m *Planning) readLive(ctx context.Context, t *TrafficMeter) (_ *state.Snap
 	m.Planner.Ours = memory.HasMove
 	m.Planner.OursInLogDir = memory.HasLogDirMove
 	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
+}
+
+// addGroups reads the consumer groups of the topics that are declared absent or with more partitions,
+// so that the plan can name them. If that fails, they stay unknown.
+func (m *Planning) addGroups(ctx context.Context, snap *state.Snapshot) {
+	d := m.Loaded.Desired
+	affected := &state.Snapshot{} // shares its partitions with snap
+	for _, t := range snap.Topics {
+		want := d.Topic(t.Name)
+		grows := want != nil && want.Partitions > len(t.Partitions)
+		isAbsent := slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })
+		if (grows || isAbsent) && len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil {
+			affected.Topics = append(affected.Topics, t)
+		}
+	}
+	if len(affected.Topics) > 0 {
+		_, _ = m.Client.AddOffsets(ctx, affected)
+	}
 }
 
 // declaredNames returns the names of all topics that must exist, or must be absent.

@@ -30,9 +30,8 @@ type Options struct {
 	Sandbox        string        // the snapshot file that a rehearsal starts from, or ""
 	Traffic        string        // "", NoTraffic, a duration or an earlier snapshot file
 
-	Targets         []string         // globs of the addresses to plan; none for all
-	Throttle        *config.Throttle // replaces the configured one, unless it is nil
-	WarnOfUnchanged bool             // see planner.Options
+	Targets  []string         // globs of the addresses to plan; none for all
+	Throttle *config.Throttle // replaces the configured one, unless it is nil
 
 	// HasFlag reports whether a command has a flag. Suggested commands inherit only those.
 	HasFlag func(command, flag string) bool
@@ -110,6 +109,22 @@ func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
 	ws.View.Diagnostics(ws.Loaded, warnings)
 	return snap, err
+}
+
+// ReadWithUsers is ReadState with consumer groups, ACLs, and the traffic that the options ask for.
+func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
+	if ws.Options.Snapshot == "" {
+		return ws.TakeSnapshot(ctx)
+	}
+	traffic, err := ws.TrafficMeter()
+	if err != nil {
+		return nil, err
+	}
+	snap, err := ws.ReadState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return snap, traffic.measureSaved(snap)
 }
 
 // ReadForImport is ReadState with the ACLs. It leaves out a min ISR that an apply has lowered

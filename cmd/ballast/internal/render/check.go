@@ -12,6 +12,7 @@ import (
 // Check writes why a check fails, or who takes over the leaders, and then the verdict.
 func Check(w io.Writer, r *check.Report, o Options) error {
 	return write(w, o, func(t *text) {
+		t.briefNotices(r.Findings)
 		for _, f := range r.Reasons {
 			t.finding(red, "", f)
 		}

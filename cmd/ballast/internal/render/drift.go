@@ -2,12 +2,14 @@ package render
 
 import (
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/drift"
 	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // Drift writes a drift report: lasting differences first, then temporary ones.
@@ -15,15 +17,14 @@ func Drift(w io.Writer, r *drift.Report, o Options) error {
 	return write(w, o, func(t *text) {
 		t.line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
 		t.blank()
-		for _, warning := range MergeSimilar(r.Warnings) {
-			t.notice(warning)
-		}
+		t.briefNotices(r.Warnings)
 		t.differences("Lasting differences", r.Durable, yellow)
 		for _, same := range groupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			t.differences(leftoverTitles[same[0].Kind], same, yellow)
 		}
 		t.differences("Temporary differences", r.Transient, dim)
 		t.undeclared(r.Undeclared)
+		t.undeclaredPrincipals(r.Principals)
 		t.paragraph(bold, driftSummary(r))
 	})
 }
@@ -43,6 +44,9 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 			name = t.paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
 		t.line("  %s%s%s", name, t.complete(item.Detail), originWords[item.Origin])
+		if item.Fix != "" {
+			t.advice("    ", "To finish: "+item.Fix)
+		}
 	}
 	t.folded("  ", len(items)-n, "item")
 	t.blank()
@@ -67,6 +71,37 @@ func (t *text) undeclared(topics []drift.UndeclaredTopic) {
 	t.blank()
 }
 
+// undeclaredPrincipals writes those with the widest access first.
+func (t *text) undeclaredPrincipals(list []drift.UndeclaredPrincipal) {
+	if len(list) == 0 {
+		return
+	}
+	t.line("Undeclared principals (import them, or revoke their ACLs with an empty block):")
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)
+	}
+	slices.SortStableFunc(list, func(a, b drift.UndeclaredPrincipal) int { return widestFirst(a.ACLs[0], b.ACLs[0]) })
+	n := t.shownCount(len(list), foldTopics)
+	for _, p := range list[:n] {
+		acls := phrase.Fold(p.ACLs, t.shownCount(len(p.ACLs), foldSimilar), state.ACL.String)
+		t.line("  principal %s%s: %s", strconv.Quote(p.Principal), teamWords(p.Team), acls)
+	}
+	t.folded("  ", len(list)-n, "principal")
+	t.blank()
+}
+
+// widestFirst puts rules for the cluster or for all names before the others.
+func widestFirst(a, b state.ACL) int {
+	rank := func(acl state.ACL) int {
+		if !acl.Deny && (acl.Kind == state.OnCluster || acl.Name == state.Wildcard) {
+			return 0
+		}
+		return 1
+	}
+	return rank(a) - rank(b)
+}
+
 // teamWords returns " (team NAME)", or "" for no team.
 func teamWords(team string) string {
 	if team == "" {
@@ -85,6 +120,9 @@ var originWords = map[drift.Origin]string{
 
 func driftSummary(r *drift.Report) string {
 	line := "No drift"
+	if r.Errored {
+		line = "Drift is unknown"
+	}
 	if r.Drifted {
 		line = "Drift: " + phrase.Count(len(r.Durable), "lasting difference")
 	}
@@ -95,11 +133,15 @@ func driftSummary(r *drift.Report) string {
 		line += ", " + phrase.Count(n, "leftover")
 	}
 	line += ". " + english.Plural(r.Unmanaged, "topic is", "topics are") + " not declared."
+	names := groupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
+	if len(names) > 0 {
+		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
+	}
 	if r.Against != nil {
 		line += " Compared with " + quoteIfNeeded(r.Against.File) + " of " + timestamp(r.Against.TakenAt) + "."
 	}
 	if r.Errored {
-		line += " The declaration has errors, so there may be more."
+		line += " The errors can hide differences."
 	}
 	return line
 }

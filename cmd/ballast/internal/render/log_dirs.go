@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -133,34 +132,6 @@ func statusLogDirs(r *status.Report, o Options) []titledTable {
 		}
 	}
 	return withRows(titledTable{Title: "Moves between log dirs", Table: moves}, titledTable{Title: title, Table: dirs})
-}
-
-// logDirNotices names the log dirs that have failed or are nearly full.
-func logDirNotices(r *status.Report, o Options) (out []config.Diagnostic) {
-	for _, b := range r.Brokers {
-		for _, d := range b.LogDirs {
-			if d.Offline {
-				out = append(out, config.Diagnostic{
-					Severity: config.SeverityError,
-					Summary:  fmt.Sprintf("Log dir %q of broker %d has failed and is offline", d.Path, b.ID),
-					Detail: fmt.Sprintf("To rebuild its replicas elsewhere, add to the broker's block: log_dir %q { dead = true }",
-						d.Path),
-				})
-			}
-		}
-	}
-	full := slices.DeleteFunc(severalLogDirs(r), func(d brokerDir) bool { return !d.NearlyFull })
-	if len(full) == 0 {
-		return out
-	}
-	names := phrase.Fold(full, o.shownCount(len(full), foldSimilar), func(d brokerDir) string {
-		return fmt.Sprintf("%q of broker %d (%s free)", d.Path, d.broker, sizeWords(d.UsableBytes))
-	})
-	return append(out, config.Diagnostic{
-		Severity: config.SeverityWarning,
-		Summary:  phrase.Count(len(full), "nearly full log dir"),
-		Detail:   names + ". A full log dir goes offline. Free some space, or even out the disks with a balance block.",
-	})
 }
 
 // LogDirMoveWords describes a move between log dirs.

@@ -30,9 +30,15 @@ func isLossCode(code string) bool { return slices.Contains(lossCodes, code) }
 // errors, what deletes data, risks of single topics, other warnings.
 func allNotices(p *plans.Plan) []config.Diagnostic {
 	var out []config.Diagnostic
+	diagnosed := map[[2]string]bool{} // a finding about a topic is also a risk of its change
+	for _, d := range p.Diagnostics {
+		diagnosed[[2]string{d.Topic, d.Code}] = true
+	}
 	for _, c := range sortedChanges(p) {
 		for _, r := range c.Risks {
-			out = append(out, riskNotice(c, r))
+			if !diagnosed[[2]string{c.Topic, r.Code}] {
+				out = append(out, riskNotice(c, r))
+			}
 		}
 	}
 	out = append(out, p.Diagnostics...)
@@ -157,4 +163,26 @@ func sourceSuffix(file string, line int) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%s:%d)", file, line)
+}
+
+// briefNotices writes a line for each warning, or for several that are alike. Reports that are read
+// every day use it: they have the advice only with Full.
+func (t *text) briefNotices(list []config.Diagnostic) {
+	if t.Full {
+		for _, d := range list {
+			t.notice(d)
+		}
+		return
+	}
+	for _, same := range groupBy(list, mergeKey) {
+		line := same[0].Summary + sourceSuffix(same[0].File, same[0].Line)
+		if len(same) > 1 {
+			line += fmt.Sprintf("; %d more like it", len(same)-1)
+		}
+		t.painted(plain, t.paint(yellow, "Warning: "), "  ", line)
+	}
+	if len(list) > 0 {
+		t.line("  %s", t.paint(dim, "-full explains them"))
+		t.blank()
+	}
 }

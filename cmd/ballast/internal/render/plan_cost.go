@@ -28,7 +28,9 @@ func facts(p *plans.Plan) (out []fact) {
 		return nil
 	}
 	add := func(label, text string) { out = append(out, fact{Label: label, Text: text}) }
-	add("Steps", stepsWords(p.Steps))
+	if len(p.Steps) > 1 || movesSomething(p) || p.Empty() { // the diff has all of a single step
+		add("Steps", stepsWords(p.Steps))
+	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
 		add("Copies", copiesWords(p))
 	}
@@ -41,12 +43,9 @@ func facts(p *plans.Plan) (out []fact) {
 	if e := p.Estimate; e.Bytes > 0 || e.UnknownSizes > 0 {
 		add("Time", timeWords(e, p.Apply))
 	}
-	if f := p.Takeover; f != nil && f.BrokerLoss != nil && len(p.Changes) > 0 {
-		add("Failover", fmt.Sprintf("If any one broker fails, no other broker leads more than %s (without this plan: %d); %s",
-			phrase.Count(f.MostLeadersAfter, "partition"), f.MostLeadersBefore, lossWords(f.BrokerLoss)))
-		if f.RackLoss != nil {
-			add("Racks", "If any one rack fails, "+lossWords(f.RackLoss))
-		}
+	if f := p.Takeover; f != nil && movesSomething(p) && f.MostLeadersAfter != f.MostLeadersBefore {
+		add("Failover", fmt.Sprintf("If a broker fails, no other leads more than %s (%d without this plan)",
+			phrase.Count(f.MostLeadersAfter, "partition"), f.MostLeadersBefore))
 	}
 	return out
 }
@@ -142,29 +141,6 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", Seconds(e.RestoredSeconds))
 	}
 	return s
-}
-
-// lossWords says what fails with a broker or a rack.
-func lossWords(l *plans.Loss) string {
-	who := "rack " + quoteIfNeeded(l.Rack)
-	if l.Broker != nil {
-		who = fmt.Sprintf("broker %d", *l.Broker)
-	}
-	var effects []string
-	if l.Offline > 0 {
-		names := strings.Join(l.Partitions, ", ") // the plan names only the first ones
-		if l.Offline > len(l.Partitions) {
-			names += ", …"
-		}
-		effects = append(effects, fmt.Sprintf("%s offline (%s)", phrase.Count(l.Offline, "partition"), names))
-	}
-	if l.BelowMinISR > 0 {
-		effects = append(effects, fmt.Sprintf("%s without acks=all writes", phrase.Count(l.BelowMinISR, "partition")))
-	}
-	if len(effects) == 0 {
-		return "no partition goes offline"
-	}
-	return fmt.Sprintf("worst is %s, with %s", who, strings.Join(effects, ", "))
 }
 
 // copiesWords says what a plan copies. The lower bound is about rules, so it is shown only if

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-
 	"ballast/config"
+	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/status"
@@ -51,9 +50,7 @@ func statusNotices(d *status.Report, o Options) []config.Diagnostic {
 		}
 	}
 	return slices.Concat(
-		downNotices(down),
-		logDirNotices(d, o),
-		partitionNotices(d, o),
+		findingNotices(d, o),
 		journalNotices(d, o),
 		unreadNotices(d.Unread, down, o),
 	)
@@ -63,30 +60,24 @@ func newNotice(severity config.Severity, summary string, detail ...string) confi
 	return config.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
 }
 
-// downNotices returns one error for all brokers that are down.
-func downNotices(down []state.BrokerID) []config.Diagnostic {
-	switch len(down) {
-	case 0:
-		return nil
-	case 1:
-		return []config.Diagnostic{newNotice(config.SeverityError, fmt.Sprintf("Broker %d is down", down[0]))}
+// findingNotices returns the findings. With Full, those about health name all their partitions.
+func findingNotices(d *status.Report, o Options) []config.Diagnostic {
+	if !o.Full {
+		return MergeSimilar(d.Findings)
 	}
-	return []config.Diagnostic{newNotice(config.SeverityError, fmt.Sprintf("%d brokers are down", len(down)), phrase.List("%d", down))}
-}
-
-func partitionNotices(d *status.Report, o Options) (out []config.Diagnostic) {
-	add := func(severity config.Severity, list []state.TopicPartition, one, many string) {
-		if n := len(list); n > 0 {
-			summary := phrase.Count(n, "partition") + " " + english.PluralWord(n, one, many)
-			out = append(out, newNotice(severity, summary, o.list(partitionNames(list))))
+	partitions := map[string][]state.TopicPartition{
+		findings.Offline:         d.Offline,
+		findings.UnderMinISR:     d.UnderMinISR,
+		findings.AtMinISR:        d.AtMinISR,
+		findings.UnderReplicated: d.UnderReplicated,
+		findings.NotPreferred:    d.NotPreferred,
+	}
+	out := slices.Clone(d.Findings)
+	for i, f := range out {
+		if list := partitions[f.Code]; len(list) > 0 {
+			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.list(partitionNames(list)), 1)
 		}
 	}
-	const atMinISR = "at min.insync.replicas: one more failure stops acks=all writes"
-	add(config.SeverityError, d.Offline, "has no leader", "have no leader")
-	add(config.SeverityError, d.UnderMinISR, "is below min.insync.replicas", "are below min.insync.replicas")
-	add(config.SeverityWarning, d.AtMinISR, "is "+atMinISR, "are "+atMinISR)
-	add(config.SeverityWarning, d.UnderReplicated, "is under-replicated", "are under-replicated")
-	add(config.SeverityWarning, d.NotPreferred, "is not led by its preferred leader", "are not led by their preferred leaders")
 	return out
 }
 

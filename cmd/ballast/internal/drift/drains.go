@@ -1,0 +1,65 @@
+package drift
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// A drain that has not ended is one difference of its broker, not drift of every team with a replica there.
+
+func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
+	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return !cause.IsBroker() })
+}
+
+// unfinishedDrains returns an item for each broker that partitions must still leave.
+func unfinishedDrains(p *plans.Plan) (items []Item) {
+	type work struct {
+		partitions int
+		bytes      int64
+		topics     map[string]bool
+	}
+	left := map[plans.Address]*work{}
+	for _, c := range p.Changes {
+		for _, a := range c.Assignments {
+			for _, cause := range slices.Compact(slices.Sorted(slices.Values(a.Causes))) {
+				if left[cause] == nil {
+					left[cause] = &work{topics: map[string]bool{}}
+				}
+				left[cause].partitions++
+				left[cause].bytes += a.CopySize().Bytes
+				left[cause].topics[c.Topic] = true
+			}
+		}
+	}
+	for _, b := range p.Brokers {
+		address := plans.BrokerAddress(b.ID)
+		w := left[address]
+		if w == nil {
+			continue
+		}
+		size := ""
+		if w.bytes > 0 {
+			size = " (" + phrase.Bytes(w.bytes) + ")"
+		}
+		problem := "does not match its block"
+		if b.Drains {
+			problem = "is not drained"
+		}
+		detail := fmt.Sprintf("broker %d %s: %s%s of %s must still change", b.ID, problem,
+			phrase.Count(w.partitions, "partition"), size, phrase.Count(len(w.topics), "topic"))
+		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, Detail: detail, Fix: "ballast apply -target " + string(address)})
+	}
+	return items
+}
+
+// SuggestResume advises to resume an apply that has stopped, for the drains that it worked on.
+func (r *Report) SuggestResume(stopped *plans.Plan) {
+	for i, item := range r.Durable {
+		if item.Kind == Drain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
+			r.Durable[i].Fix = "ballast apply -resume"
+		}
+	}
+}

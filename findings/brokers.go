@@ -1,0 +1,220 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// Codes of the findings about brokers that other packages refer to.
+const (
+	BrokerDown   = "broker_down"
+	LogDirFailed = "log_dir_failed"
+)
+
+// brokersDown names the brokers that should run and do not. That includes those that only replica
+// lists still name.
+func brokersDown(c *cluster) (found []Finding) {
+	down := map[state.BrokerID][]state.TopicPartition{}
+	for _, b := range c.snapshot.Brokers {
+		if !b.Alive {
+			down[b.ID] = nil
+		}
+	}
+	for tp, p := range c.snapshot.Partitions {
+		for _, id := range p.Target() {
+			if !c.alive[id] {
+				down[id] = append(down[id], tp)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(down)) {
+		block := c.config.DeclaredBroker(id)
+		if block.Dead || (block.Drain && len(down[id]) == 0) {
+			continue
+		}
+		f := Finding{
+			Code:       BrokerDown,
+			Kind:       Broken,
+			Address:    plans.BrokerAddress(id),
+			Source:     block.Source,
+			Summary:    fmt.Sprintf("Broker %d is down", id),
+			Detail:     "It gets no new replicas. Start it, or declare dead = true if it never comes back.",
+			Partitions: down[id],
+			subject:    fmt.Sprint(id),
+		}
+		if n := len(f.Partitions); n > 0 {
+			f.Detail = fmt.Sprintf("It has replicas of %s. Start it. If it never comes back, declare dead = true for it to rebuild them.",
+				phrase.Count(n, "partition"))
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+func failedLogDirs(c *cluster) (found []Finding) {
+	for _, b := range c.snapshot.Brokers {
+		for _, dir := range b.LogDirs {
+			if dir.Offline && b.Alive {
+				found = append(found, failedLogDir(c, b.ID, dir.Path))
+			}
+		}
+	}
+	return found
+}
+
+func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
+	offline := c.partitionsWhere(func(p *state.Partition) bool { return slices.Contains(p.Offline, id) })
+	block := c.config.DeclaredBroker(id).LogDirs.At(path)
+	detail := fmt.Sprintf("These partitions have an offline replica on the broker: %s. ", phrase.List("%s", offline))
+	switch {
+	case len(offline) == 0:
+		detail = "No replica stays in it. Replace the disk or remove it from log.dirs, and restart the broker."
+	case block.Empties():
+		detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
+	default:
+		detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n"+
+			"  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", id, path)
+	}
+	return Finding{
+		Code:       LogDirFailed,
+		Kind:       Broken,
+		Address:    plans.BrokerAddress(id),
+		Source:     block.Source,
+		Summary:    fmt.Sprintf("Log dir %q of broker %d has failed", path, id),
+		Detail:     detail,
+		Partitions: offline,
+		subject:    fmt.Sprint(id, " ", path),
+	}
+}
+
+// lostPartitions names the partitions whose data was only on brokers or disks that are dead for good.
+func lostPartitions(c *cluster) (found []Finding) {
+	advice := map[string]string{"": "To continue without the data, delete the topic and create it again."}
+	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others
+	for _, tp := range c.partitionsWhere(c.isLost) {
+		group := ""
+		if kind, _ := config.SpecialTopicOf(tp.Topic); kind != nil {
+			group = tp.Topic
+			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " +
+				"To continue without the lost data, start an empty broker with the id of the dead one."
+		}
+		lost[group] = append(lost[group], tp)
+	}
+	for _, group := range slices.Sorted(maps.Keys(lost)) {
+		list := lost[group]
+		found = append(found, Finding{
+			Code:       "partitions_lost",
+			Kind:       Broken,
+			Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(list), "partition"), phrase.List("%s", list)),
+			Detail:     "No live broker has an in-sync replica, so the data stays unavailable unless a dead one comes back. " + advice[group],
+			Partitions: list,
+			subject:    group,
+		})
+	}
+	return found
+}
+
+// isLost reports whether a partition has no live leader, and a replica that is declared not to return.
+func (c *cluster) isLost(p *state.Partition) bool {
+	return !c.alive[p.Leader] && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
+		block := c.config.DeclaredBroker(id)
+		if !c.alive[id] {
+			return block.Dead
+		}
+		isGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
+		return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isGivenUp)
+	})
+}
+
+// assigned is what the replica lists give a broker.
+type assigned struct{ replicas, leaders int }
+
+func (c *cluster) assigned() map[state.BrokerID]*assigned {
+	all := map[state.BrokerID]*assigned{}
+	for _, b := range c.snapshot.Brokers {
+		all[b.ID] = &assigned{}
+	}
+	for _, p := range c.snapshot.Partitions {
+		for i, id := range p.Target() {
+			if a := all[id]; a != nil {
+				a.replicas++
+				if i == 0 {
+					a.leaders++
+				}
+			}
+		}
+	}
+	return all
+}
+
+// overloadedBrokers names the brokers with too many partitions.
+func overloadedBrokers(c *cluster) (found []Finding) {
+	const (
+		maxLeaders  = 2000
+		maxReplicas = 4000
+	)
+	if !c.config.Builtin.BrokerLoad {
+		return nil
+	}
+	loads := c.assigned()
+	var overloaded []state.BrokerID
+	most := 0
+	for _, b := range c.snapshot.Brokers {
+		if load := loads[b.ID]; load.leaders > maxLeaders || load.replicas > maxReplicas {
+			overloaded = append(overloaded, b.ID)
+			most = max(most, load.replicas)
+		}
+	}
+	if len(overloaded) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Code:    "broker_load",
+		Kind:    Risky,
+		Summary: fmt.Sprintf("Too many partitions per broker: up to %d", most),
+		Detail: fmt.Sprintf("These brokers lead more than %d partitions or have more than %d replicas: %s. "+
+			"Elections and restarts become slow.%s", maxLeaders, maxReplicas, phrase.List("%d", overloaded), howToTurnOff("broker_load")),
+		figure: figure{value: int64(most), words: strconv.Itoa(most)},
+	}}
+}
+
+// brokersWithoutLeaders names the brokers that could lead their share but lead nothing. That happens
+// to new brokers, and after leaders = false is removed.
+func brokersWithoutLeaders(c *cluster) (found []Finding) {
+	prefersLeaders := func(t config.Topic) bool { return len(t.Leaders.Racks)+len(t.Leaders.Brokers) > 0 }
+	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
+		return nil // that can explain it
+	}
+	loads := c.assigned()
+	leaders := 0
+	for _, load := range loads {
+		leaders += load.leaders
+	}
+	share := leaders / max(1, len(c.alive))
+	if share < 2 {
+		return nil // with so few partitions, it can be chance
+	}
+	for _, b := range c.snapshot.Brokers {
+		block := c.config.DeclaredBroker(b.ID)
+		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
+		if load := loads[b.ID]; shouldLead && load.leaders == 0 && load.replicas >= share {
+			found = append(found, Finding{
+				Code:    "leaders_away",
+				Kind:    Risky,
+				Address: plans.BrokerAddress(b.ID),
+				Summary: fmt.Sprintf("Broker %d leads no partitions", b.ID),
+				Detail: "No replica there is a preferred leader, so `ballast elect` does not change that. " +
+					"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.",
+				subject: fmt.Sprint(b.ID),
+			})
+		}
+	}
+	return found
+}

@@ -1,0 +1,71 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"ballast/config"
+	"ballast/state"
+)
+
+// cluster is the input of the rules.
+type cluster struct {
+	config   *config.Desired
+	snapshot *state.Snapshot // the state to diagnose
+	live     *state.Snapshot // the state in which sizes and rates were measured; can be snapshot
+
+	inheritance *state.Inheritance
+	alive       map[state.BrokerID]bool
+}
+
+func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
+	c := &cluster{config: d, snapshot: s, live: live, inheritance: state.NewInheritance(live), alive: map[state.BrokerID]bool{}}
+	for _, b := range s.Brokers {
+		if b.Alive {
+			c.alive[b.ID] = true
+		}
+	}
+	return c
+}
+
+// value returns the effective value of a topic's config, or "" if its configs are unreadable.
+// For a key that no topic shows, it assumes Kafka's default.
+func (c *cluster) value(t *state.Topic, key string) string {
+	if v, shown := t.Config[key]; shown || t.Config == nil {
+		return v.Value
+	}
+	if v, known := c.inheritance.Inherited(key); known {
+		return v.Value
+	}
+	info, _ := state.TopicConfigNamed(key)
+	return info.Default
+}
+
+// minISR returns min.insync.replicas, or 0 if the topic's configs are unreadable.
+func (c *cluster) minISR(t *state.Topic) int { return config.IntValue(c.value(t, state.MinISRConfig)) }
+
+// source returns the line that declares an attribute of a topic, or else its block.
+func (c *cluster) source(topic, attribute string) config.Source {
+	if t := c.config.Topic(topic); t != nil {
+		return t.At(attribute)
+	}
+	if i := slices.IndexFunc(c.config.Absent, func(a config.AbsentTopic) bool { return a.Name == topic }); i >= 0 {
+		return c.config.Absent[i].Source
+	}
+	return config.Source{}
+}
+
+// rack returns a broker's rack, or "". Metadata has no rack of a broker that is down.
+func (c *cluster) rack(b *state.Broker) string {
+	return cmp.Or(b.Rack, c.config.DeclaredBroker(b.ID).Rack)
+}
+
+// partitionsWhere returns the partitions for which a condition holds.
+func (c *cluster) partitionsWhere(holds func(p *state.Partition) bool) (list []state.TopicPartition) {
+	for tp, p := range c.snapshot.Partitions {
+		if holds(p) {
+			list = append(list, tp)
+		}
+	}
+	return list
+}

@@ -1,0 +1,164 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"ballast/config"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// rules are all rules. Findings of the same Kind keep this order.
+var rules = []func(c *cluster) []Finding{
+	brokersDown,
+	failedLogDirs,
+	lostPartitions,
+	unhealthyPartitions,
+	fillingDisks,
+	nearlyFullLogDirs,
+	topicsInUse,
+	removedDenials,
+	ineffectiveGrants,
+	failures,
+	weakTopics,
+	overloadedBrokers,
+	brokersWithoutLeaders,
+}
+
+// Finding is one problem of a cluster.
+type Finding struct {
+	Code    string // stable, such as "broker_down"
+	Kind    Kind
+	Address plans.Address // what it is about, or its main cause; "" for the whole cluster
+	Source  config.Source // the line to change; zero if there is none
+	Summary string        // one line, with its figure
+	Detail  string        // why it matters, and what to do
+
+	// Partitions are those that it affects, by topic and id. If the finding counts partitions
+	// that another one explains, they are not listed.
+	Partitions []state.TopicPartition
+
+	subject string // tells apart findings with the same code
+	figure  figure
+}
+
+// Kind says how serious a finding is. The most serious is the lowest.
+type Kind int
+
+// The kinds of findings.
+const (
+	Broken      Kind = iota + 1 // a broker or a disk has failed, or data is lost
+	Outage                      // clients fail now
+	Degraded                    // partitions work, but not as they are assigned
+	Ineffective                 // a declaration cannot work
+	Risky                       // all works now, but not after a failure or in the future
+)
+
+// figure measures a finding. The zero figure is that of a finding that cannot get worse.
+type figure struct {
+	value int64  // higher is worse
+	words string // the value as the summary shows it
+	none  string // the words for a cluster without the finding; "" if there are none
+	// onlyIfSpreads is set if a higher value counts only with a partition that was not listed.
+	onlyIfSpreads bool
+}
+
+// Diagnose returns the findings of a normalized snapshot, the most serious first.
+func Diagnose(d *config.Desired, s *state.Snapshot) []Finding { return diagnose(d, s, s) }
+
+func diagnose(d *config.Desired, live, s *state.Snapshot) (found []Finding) {
+	c := newCluster(d, live, s)
+	for _, rule := range rules {
+		found = append(found, rule(c)...)
+	}
+	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind, b.Kind) })
+	return found
+}
+
+// Change is the effect of a plan. Its snapshots are normalized.
+type Change struct {
+	Live    *state.Snapshot // as it was read: sizes, rates and free space are of this state
+	Without *state.Snapshot // once the moves in flight have ended
+	With    *state.Snapshot // once the plan is applied, too
+	InScope func(plans.Address) bool
+}
+
+// Compare returns the findings that a plan shows. These are the new and the worse ones, with both
+// figures in their summaries, and those in its scope that are Broken or Ineffective.
+func Compare(d *config.Desired, c Change) (shown []Finding) {
+	type key struct{ code, subject string }
+	before := map[key]*Finding{}
+	for _, f := range diagnose(d, c.Live, c.Without) {
+		before[key{f.Code, f.subject}] = &f
+	}
+	for _, f := range diagnose(d, c.Live, c.With) {
+		old := before[key{f.Code, f.subject}]
+		switch {
+		case f.isWorseThan(old):
+			was := f.figure.none
+			if old != nil {
+				was = old.figure.words
+			}
+			if was != "" {
+				f.Summary += " (" + was + " without this plan)"
+			}
+			shown = append(shown, f)
+		case (f.Kind == Broken || f.Kind == Ineffective) && f.Concerns(c.InScope):
+			shown = append(shown, f)
+		}
+	}
+	return shown
+}
+
+// isWorseThan compares with the same finding at another time, or with nil. A rise that is too small
+// to change the words does not count.
+func (f *Finding) isWorseThan(old *Finding) bool {
+	if old != nil && (f.figure.value <= old.figure.value || f.figure.words == old.figure.words) {
+		return false
+	}
+	if !f.figure.onlyIfSpreads {
+		return true
+	}
+	listed := map[state.TopicPartition]bool{}
+	for _, tp := range cmp.Or(old, &Finding{}).Partitions {
+		listed[tp] = true
+	}
+	return slices.ContainsFunc(f.Partitions, func(tp state.TopicPartition) bool { return !listed[tp] })
+}
+
+// Concerns reports whether a scope has the finding's address, or a topic that it affects.
+func (f *Finding) Concerns(inScope func(plans.Address) bool) bool {
+	return inScope(f.Address) ||
+		slices.ContainsFunc(f.Partitions, func(tp state.TopicPartition) bool { return inScope(plans.TopicAddress(tp.Topic)) })
+}
+
+// Warning returns the finding as a diagnostic.
+func (f *Finding) Warning() config.Diagnostic {
+	d := config.Diagnostic{
+		Severity: config.SeverityWarning,
+		Code:     f.Code,
+		Summary:  f.Summary,
+		Detail:   f.Detail,
+		Address:  string(f.Address),
+		File:     f.Source.File,
+		Line:     f.Source.Line,
+	}
+	if name, isTopic := f.Address.Topic(); isTopic {
+		d.Topic = name
+	}
+	return d
+}
+
+// Diagnostics returns findings for a report on a live cluster, in which a failure is an error. The
+// result is never nil.
+func Diagnostics(found []Finding) []config.Diagnostic {
+	out := make([]config.Diagnostic, len(found))
+	for i := range found {
+		out[i] = found[i].Warning()
+		if found[i].Kind <= Outage {
+			out[i].Severity = config.SeverityError
+		}
+	}
+	return out
+}

@@ -1,0 +1,185 @@
+package findings_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/plans"
+	"ballast/state"
+)
+
+const (
+	gb  = 1_000_000_000
+	day = "86400000"
+)
+
+// lab is brokers 1 to 4 in racks a, b, c, a. Each has a disk of 1 TB with 400 GB free.
+func lab(topics ...state.Topic) *state.Snapshot {
+	s := &state.Snapshot{Topics: topics}
+	for i, rack := range []string{"a", "b", "c", "a"} {
+		disk := state.LogDir{Path: "/data", Total: state.KnownSize(1000 * gb), Usable: state.KnownSize(400 * gb)}
+		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(i + 1), Rack: rack, Alive: true, LogDirs: []state.LogDir{disk}})
+	}
+	return s
+}
+
+type ids = []state.BrokerID
+
+// topic has a partition of 100 GB for each list. The configs are pairs of key and value, with spaces between all.
+func topic(name, configs string, lists ...ids) state.Topic {
+	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
+	for pair := range slices.Chunk(strings.Fields(configs), 2) {
+		t.Config[pair[0]] = state.ConfigValue{Value: pair[1], Source: state.SourceTopic}
+	}
+	for i, list := range lists {
+		t.Partitions = append(t.Partitions, state.Partition{ID: int32(i), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(100 * gb)})
+	}
+	return t
+}
+
+func written(t state.Topic, bytesPerSecond int64) state.Topic {
+	for i := range t.Partitions {
+		t.Partitions[i].WriteRate = state.KnownRate(bytesPerSecond)
+	}
+	return t
+}
+
+// shown returns the text of all findings that a plan for everything shows.
+func shown(d *config.Desired, before, after *state.Snapshot) (text string) {
+	for _, f := range findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has}) {
+		text += f.Summary + ". " + f.Detail + "\n"
+	}
+	return text
+}
+
+// expect fails unless the text has all parts. Without parts, it must be empty.
+func expect(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	if len(parts) == 0 && text != "" {
+		t.Errorf("unexpected: %s", text)
+	}
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in: %s", part, text)
+		}
+	}
+}
+
+func TestDisksThatWillFill(t *testing.T) {
+	const rate = 100 * gb / 86400 // fills a partition in a day
+	for name, test := range map[string]struct {
+		before, after string
+		rate          int64 // 0: not measured
+		want          []string
+	}{
+		"measured":             {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
+		"guessed":              {"retention.ms " + day, "retention.ms 2592000000", 0, []string{"in 4 days", "guess"}},
+		"unlimited":            {"retention.ms " + day, "retention.ms -1", 0, []string{"in 4 days", "within a year"}},
+		"worse":                {"retention.ms 864000000", "retention.ms 2592000000", rate, []string{"lack 7.5 TB (1.5 TB without this plan)"}},
+		"better":               {"retention.ms 2592000000", "retention.ms 864000000", rate, nil},
+		"fits":                 {"retention.ms " + day, "retention.ms 172800000", rate, nil},
+		"limited by size":      {"retention.ms " + day, "retention.ms -1 retention.bytes 200000000000", rate, nil},
+		"higher limit of size": {"retention.ms -1 retention.bytes 100000000000", "retention.ms -1 retention.bytes 900000000000", 0, []string{"fill up, and lack 1.2 TB", "guess"}},
+		"slow":                 {"retention.ms " + day, "retention.ms -1", 10, nil},
+		"compacted":            {"cleanup.policy compact retention.ms " + day, "cleanup.policy compact retention.ms -1", rate, nil},
+		"tiered":               {"retention.ms " + day, "retention.ms -1 remote.storage.enable true local.retention.ms " + day, rate, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			with := func(configs string) *state.Snapshot {
+				clicks := topic("clicks", configs, ids{1, 2, 3})
+				if test.rate > 0 {
+					clicks = written(clicks, test.rate)
+				}
+				return lab(clicks)
+			}
+			expect(t, shown(&config.Desired{}, with(test.before), with(test.after)), test.want...)
+		})
+	}
+}
+
+func TestAFailureThatGetsWorseHasBothFigures(t *testing.T) {
+	const guarded = "min.insync.replicas 2"
+	before := lab(topic("a", guarded, ids{1, 2, 3}, ids{2, 3, 1}, ids{1, 4, 2}))
+	after := lab(topic("a", guarded, ids{1, 2, 4}, ids{2, 4, 1}, ids{1, 4, 2}))
+	expect(t, shown(&config.Desired{}, before, after), "If a rack fails, up to 3 partitions refuse acks=all writes (1 without this plan)", `rack "a"`)
+	expect(t, shown(&config.Desired{}, after, before))
+	expect(t, shown(&config.Desired{}, after, after))
+}
+
+func TestMovingAWeakTopicIsNoFinding(t *testing.T) {
+	d := &config.Desired{Builtin: config.BuiltinPolicies{FewReplicas: true}}
+	expect(t, shown(d, lab(topic("a", "", ids{1}, ids{2})), lab(topic("a", "", ids{1}, ids{1}))))
+	expect(t, shown(d, lab(topic("a", "", ids{1, 2})), lab(topic("a", "", ids{1}))), "only 1 (2 without this plan)", "1 partition goes offline (0 without")
+}
+
+func TestUsersOfADeletedTopic(t *testing.T) {
+	fares := written(topic("fares", "", ids{1, 2, 3}), 2000)
+	fares.Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 10, Latest: 90}, Committed: map[string]int64{"audit": 90, "billing": 0}}
+	d := &config.Desired{Principals: []config.Principal{{Name: "User:meter", ACLs: []state.ACL{acl("User:meter", state.OpWrite, "fa*")}}}}
+	expect(t, shown(d, lab(fares), lab()), "2.0 kB/s", `"billing" (80 records behind), "audit"`, `Declared writers: "User:meter"`)
+	expect(t, shown(&config.Desired{}, lab(written(topic("idle", "", ids{1, 2, 3}), 0)), lab()))
+}
+
+func acl(principal string, op state.Operation, name string) state.ACL {
+	a := state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: name}, Operation: op, Host: state.Wildcard}
+	if name != state.Wildcard {
+		a.Name, a.Prefixed = strings.CutSuffix(name, "*")
+	}
+	return a
+}
+
+func deny(a state.ACL) state.ACL {
+	a.Deny = true
+	return a
+}
+
+func TestGrantsThatCannotWork(t *testing.T) {
+	fromOneHost := deny(acl("User:app", state.OpRead, "fares"))
+	fromOneHost.Host = "10.0.0.1"
+	for name, test := range map[string]struct {
+		grant state.ACL
+		live  []state.ACL
+		want  []string
+	}{
+		"works":             {grant: acl("User:app", state.OpRead, "fares")},
+		"no topic":          {grant: acl("User:app", state.OpRead, "fraes"), want: []string{`topic "fraes"`}},
+		"can create it":     {grant: acl("User:app", state.OpAll, "later")},
+		"prefix":            {grant: acl("User:app", state.OpRead, "later*")},
+		"spaces":            {grant: acl("User:cn = a b , OU=ops, O=lab", state.OpRead, "fares"), want: []string{`"User:CN=a b,OU=ops,O=lab"`}},
+		"escaped comma":     {grant: acl(`User:CN=a,O=x\, C=y`, state.OpRead, "fares")},
+		"type":              {grant: acl("user:app", state.OpRead, "fares"), want: []string{`"User:app"`}},
+		"case":              {acl("User:App", state.OpRead, "fares"), []state.ACL{acl("User:app", state.OpRead, "fares")}, []string{`mean "User:app"`}},
+		"denied":            {acl("User:app", state.OpRead, "fares"), []state.ACL{deny(acl("User:*", state.OpAll, "f*"))}, []string{"DENY wins"}},
+		"another operation": {grant: acl("User:app", state.OpRead, "fares"), live: []state.ACL{deny(acl("User:app", state.OpWrite, "fares"))}},
+		"an exception":      {grant: acl("User:app", state.OpRead, "f*"), live: []state.ACL{deny(acl("User:app", state.OpRead, "fares"))}},
+		"one host":          {grant: acl("User:app", state.OpRead, "fares"), live: []state.ACL{fromOneHost}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := lab(topic("fares", "", ids{1, 2, 3}))
+			s.Access = &state.Access{Authorizer: true, ACLs: test.live}
+			d := &config.Desired{Principals: []config.Principal{{Name: test.grant.Principal, ACLs: []state.ACL{test.grant}}}}
+			expect(t, shown(d, s, s), test.want...)
+		})
+	}
+}
+
+func TestRemovingADenyWidensAccess(t *testing.T) {
+	before, after := lab(), lab()
+	before.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{deny(acl("User:app", state.OpRead, "fares"))}}
+	after.Access = &state.Access{Authorizer: true}
+	expect(t, shown(&config.Desired{}, before, after), `"User:app" gets wider access: DENY Read`)
+}
+
+func TestABrokerThatIsDownIsNamedOnlyInItsScope(t *testing.T) {
+	s := lab(topic("a", "", ids{1, 2, 3}), topic("b", "", ids{2, 3, 4}))
+	s.Brokers[3].Alive = false
+	for name, want := range map[string]int{"a": 0, "b": 1} {
+		change := findings.Change{Live: s, Without: s, With: s, InScope: plans.Only(plans.TopicAddress(name)).Has}
+		if got := findings.Compare(&config.Desired{}, change); len(got) != want {
+			t.Errorf("topic %s: %+v", name, got)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package findings
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// ineffectiveGrants names the declared ACLs that cannot give a client access.
+func ineffectiveGrants(c *cluster) (found []Finding) {
+	if len(c.config.Principals) == 0 {
+		return nil
+	}
+	denials := slices.DeleteFunc(slices.Clone(c.snapshot.ACLs()), func(acl state.ACL) bool { return !acl.Deny })
+	others := undeclaredPrincipals(c)
+	seen := map[[2]string]bool{}
+	for i := range c.config.Principals {
+		block := &c.config.Principals[i]
+		add := func(code, subject string, g config.Grantee, summary, detail string) {
+			if key := [2]string{code, subject}; !seen[key] {
+				seen[key] = true
+				found = append(found, Finding{Code: code, Kind: Ineffective, Address: plans.AccessAddress(g), Source: block.Source,
+					Summary: summary, Detail: detail, subject: subject})
+			}
+		}
+		meant := usualSpelling(block.Name, others)
+		for _, acl := range block.ACLs {
+			g := c.config.GranteeOf(acl)
+			if meant != block.Name {
+				add("principal_misspelt", block.Name, g, fmt.Sprintf("Principal %q probably matches no client", block.Name),
+					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
+			}
+			if acl.Deny {
+				continue
+			}
+			if c.lacksTopicOf(acl) {
+				add("grant_without_topic", acl.Principal+" "+acl.Name, g,
+					fmt.Sprintf("Principal %q has access to topic %q, which is neither declared nor stays in the cluster", acl.Principal, acl.Name),
+					"The access would apply to any later topic of that name. Correct the name, or remove it from the block.")
+			}
+			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return denies(deny, acl) }); j >= 0 {
+				add("grant_denied", acl.Principal+" "+acl.String(), g, fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
+					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
+			}
+		}
+	}
+	return found
+}
+
+// denies reports whether a rule takes away all that another one allows. A DENY of an operation
+// does not extend to those that it implies (Kafka's class StandardAuthorizerData).
+func denies(rule, allowed state.ACL) bool {
+	return rule.Deny &&
+		(rule.Principal == allowed.Principal || rule.Principal == state.AnyUser) &&
+		(rule.Operation == allowed.Operation || rule.Operation == state.OpAll) &&
+		(rule.Host == allowed.Host || rule.Host == state.Wildcard) &&
+		rule.Covers(allowed.Resource)
+}
+
+// lacksTopicOf reports whether an ACL names one topic that nobody is going to create.
+func (c *cluster) lacksTopicOf(acl state.ACL) bool {
+	if _, isPrefix := acl.Prefix(); isPrefix || acl.Kind != state.OnTopic || c.snapshot.Topic(acl.Name) != nil {
+		return false
+	}
+	d := c.config
+	if d.Topic(acl.Name) != nil || slices.Contains(d.Broken, acl.Name) || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
+		return false
+	}
+	mayBeHidden := slices.ContainsFunc(c.snapshot.Unread, func(u state.Unread) bool { return u.What == "topic" || u.What == "replicas" })
+	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) })
+	})
+	isDeclaredAbsent := d.Mentions(acl.Name)
+	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
+}
+
+// undeclaredPrincipals returns the principals that have live ACLs but no block, by their names in
+// lower case. It leaves out a name if a declared principal of that spelling has ACLs, too.
+func undeclaredPrincipals(c *cluster) map[string]string {
+	declared := map[string]bool{}
+	for i := range c.config.Principals {
+		declared[c.config.Principals[i].Name] = true
+	}
+	others := map[string]string{}
+	for _, acl := range c.live.ACLs() {
+		if !declared[acl.Principal] {
+			others[strings.ToLower(acl.Principal)] = acl.Principal
+		}
+	}
+	for _, acl := range c.live.ACLs() {
+		if declared[acl.Principal] {
+			delete(others, strings.ToLower(acl.Principal))
+		}
+	}
+	return others
+}
+
+// certificatePart matches the start of a part of a distinguished name, with the spaces around it.
+var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
+
+// usualSpelling returns a principal as clients have it. Kafka's type is "User", and it names a
+// certificate as in RFC 2253: upper-case keys, and no spaces around commas (DefaultKafkaPrincipalBuilder).
+func usualSpelling(principal string, others map[string]string) string {
+	kind, name, _ := strings.Cut(principal, ":")
+	if strings.EqualFold(kind, "User") {
+		kind = "User"
+	}
+	name = certificatePart.ReplaceAllStringFunc(strings.TrimSpace(name), func(part string) string {
+		m := certificatePart.FindStringSubmatch(part)
+		return strings.ReplaceAll(m[1], " ", "") + strings.ToUpper(m[2]) + "="
+	})
+	spelling := kind + ":" + name
+	if other, exists := others[strings.ToLower(spelling)]; exists {
+		return other
+	}
+	return spelling
+}
+
+// removedDenials names the DENY rules that are gone. That widens access, although it looks like a revocation.
+func removedDenials(c *cluster) (found []Finding) {
+	for _, acl := range c.live.ACLs() {
+		if !acl.Deny {
+			continue
+		}
+		if _, stays := slices.BinarySearchFunc(c.snapshot.ACLs(), acl, state.ACL.Compare); !stays {
+			found = append(found, Finding{
+				Code:    "deny_removed",
+				Kind:    Risky,
+				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
+				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
+				Detail:  "Grants that this rule overrides take effect. To keep it, declare it in the principal's block.",
+				subject: acl.Principal + " " + acl.String(),
+			})
+		}
+	}
+	return found
+}

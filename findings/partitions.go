@@ -1,0 +1,94 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Codes of the findings about the health of partitions. Each lists all partitions that it counts.
+const (
+	Offline         = "offline" // no leader
+	UnderMinISR     = "under_min_isr"
+	AtMinISR        = "at_min_isr"       // a replica is out of sync, and one more stops writes
+	UnderReplicated = "under_replicated" // replicas that a move adds do not count
+	NotPreferred    = "leader_not_preferred"
+)
+
+// healthRules judge a partition. minISR is that of its topic, or 0 if it is unknown.
+var healthRules = []struct {
+	code      string
+	kind      Kind
+	one, many string
+	advice    string
+	holds     func(s *state.Snapshot, p *state.Partition, minISR int) bool
+}{
+	{
+		code: Offline, kind: Outage, one: "has no leader", many: "have no leader",
+		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.Leader == state.NoLeader },
+	}, {
+		code: UnderMinISR, kind: Outage, one: "is below min.insync.replicas", many: "are below min.insync.replicas",
+		advice: ". Producers with acks=all fail.",
+		holds:  func(s *state.Snapshot, p *state.Partition, n int) bool { return n > 0 && !s.Writable(p, n) },
+	}, {
+		code: AtMinISR, kind: Degraded, one: "is at min.insync.replicas", many: "are at min.insync.replicas",
+		advice: ". One more failure stops acks=all writes.",
+		holds: func(_ *state.Snapshot, p *state.Partition, n int) bool {
+			return n > 0 && len(p.ISR) == n && len(p.Replicas)-len(p.Adding) > n
+		},
+	}, {
+		code: UnderReplicated, kind: Degraded, one: "is under-replicated", many: "are under-replicated",
+		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool {
+			return len(p.ISR) < len(p.Replicas) && len(p.OutOfSync()) > 0
+		},
+	}, {
+		code: NotPreferred, kind: Degraded, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
+		advice: ". To elect those that are in sync, run `ballast elect`.",
+		holds:  func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
+	},
+}
+
+func unhealthyPartitions(c *cluster) (found []Finding) {
+	lists := make([][]state.TopicPartition, len(healthRules))
+	for i := range c.snapshot.Topics {
+		t := &c.snapshot.Topics[i]
+		minISR, _ := t.MinISR()
+		minISR = cmp.Or(t.HeldMinISR, minISR)
+		for j := range t.Partitions {
+			for r := range healthRules {
+				if p := &t.Partitions[j]; healthRules[r].holds(c.snapshot, p, minISR) {
+					lists[r] = append(lists[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})
+				}
+			}
+		}
+	}
+	for r, rule := range healthRules {
+		if n := len(lists[r]); n > 0 {
+			found = append(found, Finding{
+				Code:       rule.code,
+				Kind:       rule.kind,
+				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
+				Detail:     phrase.List("%s", lists[r]) + rule.advice,
+				Partitions: lists[r],
+				figure:     count(n),
+			})
+		}
+	}
+	return found
+}
+
+// count is the figure of a finding that counts partitions.
+func count(n int) figure { return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"} }
+
+// PartitionsOf returns the partitions of the first finding with a code. It is never nil.
+func PartitionsOf(found []Finding, code string) []state.TopicPartition {
+	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Code == code }); i >= 0 {
+		return state.NotNil(found[i].Partitions)
+	}
+	return []state.TopicPartition{}
+}

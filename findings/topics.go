@@ -1,0 +1,103 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// weakTopics names the topics with risky settings. Those that Kafka and applications manage are left out.
+func weakTopics(c *cluster) (found []Finding) {
+	for i := range c.snapshot.Topics {
+		t := &c.snapshot.Topics[i]
+		if c.config.Topic(t.Name) == nil && (c.config.Expects(t) || t.Name == c.config.Journal.Topic) {
+			continue
+		}
+		factor := t.ReplicationFactor()
+		for _, f := range []*Finding{fewReplicas(c, t, factor), noSpareReplica(c, t, factor), uncleanElection(c, t)} {
+			if f != nil {
+				found = append(found, *f)
+			}
+		}
+	}
+	return found
+}
+
+// aboutTopic returns a Risky finding that points to an attribute of a topic.
+func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Finding {
+	return &Finding{
+		Code:    code,
+		Kind:    Risky,
+		Address: plans.TopicAddress(topic),
+		Source:  c.source(topic, attribute),
+		Summary: fmt.Sprintf("Topic %q %s", topic, problem),
+		Detail:  detail,
+		subject: topic,
+	}
+}
+
+func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
+	if !c.config.Builtin.FewReplicas || factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
+		return nil
+	}
+	problem := "has fewer than three replicas"
+	effect := "One broker failure leaves a single copy."
+	if factor == 1 {
+		problem += ": only 1"
+		effect = "It is unavailable whenever a broker with a replica is down."
+	}
+	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect+howToTurnOff("few_replicas"))
+	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
+	return f
+}
+
+// noSpareReplica compares min.insync.replicas with the replication factor.
+func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
+	const attribute = "config." + state.MinISRConfig
+	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
+	minISR := c.minISR(t)
+	if minISR == factor && factor > 1 && c.config.Builtin.NoSpareReplica {
+		return c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
+			fmt.Sprintf("has min.insync.replicas as high as the replication factor (%d)", factor),
+			ifOneIsDown+howToTurnOff("no_spare_replica"))
+	}
+	if minISR <= factor {
+		return nil
+	}
+	f := c.aboutTopic("rf_below_min_isr", t.Name, attribute,
+		fmt.Sprintf("has %s, but min.insync.replicas is %d", phrase.Count(factor, "replica"), minISR), "")
+	switch capped := c.snapshot.MinISRCapped; {
+	case capped == nil:
+		f.Detail = "Before Kafka 3.7, producers with acks=all fail. Since then, they fail if one broker is down."
+	case *capped:
+		f.Detail = ifOneIsDown
+	default:
+		f.Detail = "Producers with acks=all fail."
+		f.Kind = Ineffective
+	}
+	f.Detail += " Add replicas, or lower min_insync_replicas."
+	return f
+}
+
+func uncleanElection(c *cluster, t *state.Topic) *Finding {
+	if !c.config.Builtin.UncleanElection || !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
+		return nil
+	}
+	return c.aboutTopic("unclean_leader_election", t.Name, "config."+state.UncleanElection, "has "+state.UncleanElection+" = true",
+		"After a failure, a replica that lacks records can become leader. Those records are then lost."+howToTurnOff("unclean_election"))
+}
+
+func howToTurnOff(policy string) string {
+	return fmt.Sprintf("\nTo turn off this check: builtin_policies { %s = false }", policy)
+}
+
+// isTestTopic reports whether a topic's name has test among its words.
+func isTestTopic(name string) bool {
+	words := strings.FieldsFunc(name, func(r rune) bool { return strings.ContainsRune(".-_", r) })
+	return slices.Contains(words, "test") || slices.Contains(words, "tests")
+}

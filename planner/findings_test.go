@@ -1,0 +1,58 @@
+package planner_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+)
+
+func withBuiltinPolicies(d *config.Desired) *config.Desired {
+	d.Builtin = config.BuiltinPolicies{FewReplicas: true, NoSpareReplica: true, UncleanElection: true, BrokerLoad: true}
+	return d
+}
+
+// A plan repeats a finding of the cluster only if something is broken, or with the figure that it had.
+func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		s := drawCluster(t)
+		for _, p := range s.Partitions {
+			p.Adding, p.Removing = nil, nil // plans are compared with the state after these moves
+			p.WriteRate = state.KnownRate(rapid.Int64Range(0, 1).Draw(t, "rate"))
+		}
+		d := withBuiltinPolicies(drawDesired(t, s))
+		p := planOf(d, s)
+		for _, f := range findings.Diagnose(d, s) {
+			if f.Kind == findings.Broken || f.Kind == findings.Ineffective {
+				continue
+			}
+			for _, shown := range p.Diagnostics {
+				repeats := strings.HasPrefix(shown.Summary, f.Summary)
+				if shown.Code == f.Code && shown.Severity == config.SeverityWarning && (repeats || len(p.Steps) == 0) {
+					t.Fatalf("%q is not new: %s", f.Summary, shown.Summary)
+				}
+			}
+		}
+		nothing := planner.Make(d, s, planner.Options{Scope: plans.Only()})
+		for _, f := range findings.Diagnose(d, s) {
+			if slices.ContainsFunc(nothing.Diagnostics, func(shown config.Diagnostic) bool { return shown.Summary == f.Summary }) {
+				t.Fatalf("%q is outside of the scope", f.Summary)
+			}
+		}
+	})
+}
+
+func TestANewNameCannotCollideWithALiveOne(t *testing.T) {
+	p := planOf(desired(want("a.b", 1, 1)), cluster(1, 0, topic("a_b", on(1))))
+	if e := diagnostic(t, p, "topic_name_collision"); !strings.Contains(e.Summary, `"a_b"`) || !p.Errored || !p.Empty() {
+		t.Errorf("%+v", e)
+	}
+}
