@@ -156,7 +156,7 @@ func endCancel(r *run, allCancelled bool) error {
 	wanted := wantedSettings{}
 	for _, m := range r.journalState.SortedMoves() {
 		if p := r.view.Partition(m.Key()); p != nil && p.InFlight() {
-			keepThrottles(wanted, m.Topic, p.Replicas)
+			wanted.keep(throttleKeys(m.Topic, p.Replicas)...)
 			wanted.keep(temporary.MinISRKey(m.Topic))
 		} else {
 			ended = append(ended, m)

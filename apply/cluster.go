@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 
+	"ballast/apply/delay"
 	"ballast/state"
 )
 
@@ -12,6 +13,8 @@ import (
 // second error only if the whole request got no answer. A write without an answer
 // may have been carried out.
 type Cluster interface {
+	delay.Cluster
+
 	// Snapshot reads the whole cluster.
 	Snapshot(ctx context.Context) (*state.Snapshot, error)
 	// Metadata reads brokers and the named topics' partitions (nil: all topics), with the

@@ -3,6 +3,7 @@ package apply
 import (
 	"time"
 
+	"ballast/apply/throttle"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -81,9 +82,9 @@ type Progress struct {
 	InFlight  int     `json:"in_flight"`
 	Bytes     int64   `json:"bytes"` // to copy, of known sizes
 	BytesDone int64   `json:"bytes_done"`
-	Rate      float64 `json:"rate"`    // bytes per second over the last seconds
 	Left      float64 `json:"left"`    // seconds, -1 if unknown
 	Elapsed   float64 `json:"elapsed"` // seconds of this run
+	throttle.Pace
 }
 
 // ThrottleChange is a throttle that was set or restored.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
@@ -60,7 +61,12 @@ func (f *dirFixture) copiedAfter(d time.Duration, copied, size int64) {
 	f.readAfter(d)
 }
 
-func (f *dirFixture) setThrottle(rate int64) { f.kind.reassign.throttles.limit = rate }
+func (f *dirFixture) setThrottle(rate int64) {
+	f.kind.reassign.throttles.rates = nil
+	if rate > 0 {
+		f.kind.reassign.throttles.rates = throttle.NewRates(rate, true)
+	}
+}
 
 func TestHowManyLogDirMovesStartWithoutAThrottle(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -100,7 +106,7 @@ func TestTheLogDirThrottleFollowsTheProducers(t *testing.T) {
 	for _, c := range []struct {
 		produced int64
 		want     string
-	}{{1, "10"}, {10, "20"}, {4, "20"}, {3, "13"}} {
+	}{{1, "10"}, {10, "20"}, {9, "20"}, {3, "13"}} {
 		f.copiedAfter(time.Second, 0, size)
 		size += c.produced * int64(trafficWindow/time.Second)
 		f.copiedAfter(trafficWindow-time.Second, 0, size)

@@ -2,9 +2,12 @@ package apply
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"ballast/apply/throttle"
+	"ballast/internal/phrase"
 	"ballast/planner/schedule"
 	"ballast/state"
 )
@@ -22,7 +25,8 @@ type meter struct {
 	measured     time.Time                      // when the receivers were last asked
 	sized        time.Time                      // when the leaders were last asked
 
-	progress progressReporter
+	received, sent map[state.BrokerID]int64 // bytes of this run's copies
+	progress       progressReporter
 }
 
 // copyProgress is how far the copies of a move are.
@@ -34,10 +38,13 @@ type copyProgress struct {
 	joined    []state.BrokerID         // receivers that were seen in sync
 	advanced  time.Time                // when bytes last arrived or a replica joined; zero before the start
 
-	backlog       sample // bytes left to copy, taken once per stall_timeout
-	backlogStreak int    // how often in a row the backlog has not shrunk
-	log           state.LogReading
-	writeRate     int64 // bytes per second that producers write; 0 until it is measured
+	counted map[state.BrokerID]int64 // the part of each copy that the meter's totals have
+
+	backlog      sample    // bytes left to copy, taken once per backlogWindow
+	behindSince  time.Time // since when the backlog has not shrunk; zero if it has
+	leastBacklog int64     // at that time
+	warned       bool      // that it falls behind
+	writeMeter
 }
 
 type sample struct {
@@ -59,6 +66,7 @@ const (
 	unresponsiveFor = 30 * time.Second // a broker that hangs must not hold up the run
 	rateWindow      = 15 * time.Second // a throttle lets bytes through in bursts
 	slowStart       = 20 * time.Second // nothing may happen for so long after a large request
+	backlogWindow   = 40 * time.Second // a copy whose backlog has not shrunk in that time falls behind
 	trafficWindow   = 15 * time.Second // over which the rate of producers is measured
 )
 
@@ -69,6 +77,8 @@ func newMeter(r *run, moves []*move) *meter {
 		indexOf:      map[state.BrokerID]int32{},
 		sizes:        map[state.TopicPartition]int64{},
 		unresponsive: map[state.BrokerID]time.Time{},
+		received:     map[state.BrokerID]int64{},
+		sent:         map[state.BrokerID]int64{},
 	}
 	for _, b := range r.view.Brokers {
 		m.indexOf[b.ID] = int32(len(m.brokers))
@@ -76,6 +86,7 @@ func newMeter(r *run, moves []*move) *meter {
 	}
 	for _, mv := range moves {
 		mv.onDisk = map[state.BrokerID]int64{}
+		mv.counted = map[state.BrokerID]int64{}
 		if p := r.view.Partition(mv.partition()); p != nil && p.Size.Known {
 			m.sizes[mv.partition()] = p.Size.Bytes
 		}
@@ -94,12 +105,12 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 }
 
 // measure reads the log dirs now and then. Sizes change slowly, so on a large cluster it asks
-// the leaders less often than the receivers.
-func (m *meter) measure() error {
+// the leaders less often than the receivers. It reports whether it has read any.
+func (m *meter) measure() bool {
 	now := m.Clock.Now()
 	least := max(min(m.elapsed()/5, sizesEvery), time.Second)
 	if now.Sub(m.measured) < m.poll.every(least, 2) {
-		return nil
+		return false
 	}
 	m.measured = now
 	withLeaders := now.Sub(m.sized) >= m.poll.every(least, 8)
@@ -119,7 +130,7 @@ func (m *meter) measure() error {
 		}
 	}
 	if len(ask) == 0 {
-		return nil
+		return false
 	}
 	m.readLogDirs(ask)
 	if withLeaders {
@@ -127,7 +138,25 @@ func (m *meter) measure() error {
 		m.measureTraffic()
 	}
 	m.updateMoves()
-	return m.stopReason()
+	return true
+}
+
+// copied returns the bytes that each broker has received and sent, up to the last reading.
+func (m *meter) copied() throttle.Copied {
+	for _, mv := range m.moves {
+		for _, id := range mv.receivers {
+			bytes := mv.onDisk[id]
+			if mv.status == succeeded {
+				bytes = max(bytes, mv.whole.Bytes)
+			}
+			if added := bytes - mv.counted[id]; added > 0 && mv.whole.Source != schedule.None {
+				m.received[id] += added
+				m.sent[m.brokers[mv.whole.Source]] += added
+			}
+			mv.counted[id] = bytes
+		}
+	}
+	return throttle.Copied{At: m.measured, Received: maps.Clone(m.received), Sent: maps.Clone(m.sent)}
 }
 
 func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
@@ -150,14 +179,14 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 // isUnresponsive reports whether the last request for a broker's log dirs has failed.
 func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
 
-// measureTraffic measures what producers write to the partitions in flight, as -traffic does.
+// measureTraffic measures what producers write to the partitions that are copied, as -traffic does.
 func (m *meter) measureTraffic() {
 	due := filter(m.moves, func(mv *move) bool {
 		leader := m.view.leader(mv.partition())
 		answers := m.view.alive[leader] && !m.sized.Before(m.unresponsive[leader])
-		return mv.status == submitted && answers && m.sized.Sub(mv.log.At) >= trafficWindow
+		return !mv.finished() && len(mv.receivers) > 0 && answers && mv.isDue(m.sized, mv.status == submitted)
 	})
-	if len(due) == 0 || m.limits.Highest() == 0 {
+	if len(due) == 0 {
 		return
 	}
 	offsets, _ := m.Cluster.PartitionOffsets(m.readCtx, mapSlice(due, func(mv *move) state.OffsetQuery { // measure reports a stop
@@ -170,11 +199,7 @@ func (m *meter) measureTraffic() {
 		if !hasOffsets || !hasSize {
 			continue
 		}
-		log := state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}
-		if rate := state.WriteRate(mv.log, log); rate.Known && !mv.log.At.IsZero() {
-			mv.writeRate = rate.BytesPerSecond
-		}
-		mv.log = log
+		mv.addReading(state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}, mv.status == submitted)
 	}
 }
 
@@ -190,17 +215,22 @@ func (m *meter) updateMoves() {
 
 func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c := schedule.Move{
-		Bytes:  -1,
-		Source: schedule.None,
-		To:     m.indices(mv.receivers),
-		From:   m.indices(state.Without(mv.sources, mv.move.After)),
+		Bytes:     -1,
+		Source:    schedule.None,
+		Successor: schedule.None,
+		WriteRate: mv.writeRate,
+		To:        m.indices(mv.receivers),
+		From:      m.indices(state.Without(mv.sources, mv.move.After)),
 	}
 	if size, known := m.sizes[mv.partition()]; known {
 		c.Bytes = size
 	}
 	if p.Leader != state.NoLeader {
-		c.Source = m.indexOf[p.Leader]
+		c.Source = m.indexOf[mv.sender(p)]
 		c.NewLeader = !slices.Contains(mv.move.After, p.Leader)
+		if next := mv.move.After[0]; slices.Contains(p.ISR, next) && m.view.alive[next] {
+			c.Successor = m.indexOf[next]
+		}
 	}
 	c.Live = len(m.view.online(p, mv.sources))
 	c.Urgent = len(m.view.online(p, mv.move.After)) > c.Live
@@ -250,14 +280,14 @@ func (m *meter) stall(mv *move, p *state.Partition) *Hold {
 	if mv.advanced.IsZero() {
 		mv.advanced = now.Add(slowStart)
 	}
-	mv.noteBacklog(now, max(timeout, 4*trafficWindow))
+	mv.noteBacklog(now, m.poll.every(backlogWindow, 16))
 	standsStill := now.Sub(mv.advanced) >= timeout
-	fallsBehind := mv.backlogStreak >= 2
-	stalled := standsStill || fallsBehind
+	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= 2*max(timeout, 4*trafficWindow)
+	stalled := standsStill || neverCatchesUp
 	if m.limits.StallTimeout == 0 || !stalled {
 		return nil
 	}
-	const advice = "Check the logs of its brokers. If producers write more than the throttle allows, raise the throttle."
+	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
 	h := hold(stallGate, mv.partition(), noBroker, advice, "its copy does not catch up with the leader")
 	silent := filter(p.Adding, m.isUnresponsive)
 	switch down := state.Without(p.Adding, m.view.live(p.Adding)); {
@@ -280,18 +310,47 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 		return
 	}
 	backlog := c.total() - c.arrived
-	c.backlogStreak++
-	if c.backlog.at.IsZero() || backlog < c.backlog.bytes {
-		c.backlogStreak = 0
+	switch {
+	case c.backlog.at.IsZero(), backlog <= 0:
+		c.behindSince = time.Time{}
+	case c.fallsBehind() && backlog < c.leastBacklog:
+		c.behindSince = time.Time{}
+	case !c.fallsBehind() && backlog >= c.backlog.bytes:
+		c.behindSince = c.backlog.at
+		c.leastBacklog = c.backlog.bytes
 	}
 	c.backlog = sample{now, backlog}
 }
 
-// reportProgress reports how far the moves are.
-func (m *meter) reportProgress() {
-	var p Progress
+// fallsBehind reports whether the copies of a move are not getting closer to their leader.
+func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
+
+// warnOfBacklogs reports each copy once that falls behind its producers.
+func (m *meter) warnOfBacklogs() {
+	behind := filter(m.moves, func(mv *move) bool {
+		return mv.status == submitted && mv.fallsBehind() && mv.writeRate > 0 && !mv.warned
+	})
+	if len(behind) == 0 {
+		return
+	}
+	var backlog, writeRate int64
+	for _, mv := range behind {
+		mv.warned = true
+		backlog += mv.backlog.bytes
+		writeRate += mv.writeRate
+	}
+	partitions := mapSlice(behind, func(mv *move) state.TopicPartition { return mv.partition() })
+	m.warn("The copy of %s is not catching up: it is %s behind, and producers add %s/s. Check the network and the disks of its brokers",
+		listPartitions(partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
+}
+
+// reportProgress reports how far the moves are. It returns the pace with their rate.
+func (m *meter) reportProgress(pace throttle.Pace) throttle.Pace {
+	p := Progress{Pace: pace}
 	for _, mv := range m.moves {
 		p.add(mv.status, mv.total(), mv.arrived)
 	}
 	m.progress.report(m.run, p)
+	pace.Rate = m.progress.rate
+	return pace
 }

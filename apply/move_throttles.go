@@ -2,145 +2,120 @@ package apply
 
 import (
 	"cmp"
-	"fmt"
+	"iter"
 	"slices"
-	"strings"
+	"strconv"
 
 	"ballast/apply/temporary"
+	"ballast/apply/throttle"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// throttles chooses the replication throttles of the copies (KIP-73). A throttle is a rate on
-// a broker, and a list on a topic with the replicas that the rate applies to. Every copy gets
-// one, since a partition that is empty now can fill at any time.
+// throttles asks for the throttles that package throttle chooses, and keeps each move from starting
+// before its own are in place. Every copy gets one, since a partition that is empty now can fill
+// at any time.
 type throttles struct {
 	*run
-	rates
-	moves  []*move                  // all, in the order in which they start
-	listed map[*move]bool           // its replicas are in its topic's lists
-	lists  map[temporary.Key]string // our entries
-}
+	moves   []*move
+	rates   *throttle.Rates         // nil if the run has no throttle
+	earlier map[temporary.Key]int64 // rates of an earlier run, which are not raised until this one starts a move
 
-// side is the throttle of one end of a copy.
-type side struct {
-	list    temporary.Key
-	rate    string // the name of the brokers' config
-	brokers []state.BrokerID
+	next   map[*move]bool           // moves that start once their throttle shows
+	listed map[*move]*throttle.Copy // those that the last round has asked a throttle for
+	asked  map[temporary.Key]string // the values that it has asked for
 }
-
-// topicsAhead is how many topics get their lists in one batch. Brokers have to confirm a
-// list before a copy starts, which takes as long for many topics as for one.
-const topicsAhead = 200
 
 // newThrottles takes over the throttles of the moves that earlier runs have started.
-func newThrottles(r *run, w *window, moves []*move) *throttles {
-	t := &throttles{run: r, rates: newRates(r, w), moves: moves, listed: map[*move]bool{}, lists: map[temporary.Key]string{}}
-	topics := map[string]bool{}
-	for _, m := range moves {
-		if t.applies(m) && t.startedByBallast(m.task) {
-			topics[m.topic] = true
+func newThrottles(r *run, moves []*move) *throttles {
+	t := &throttles{run: r, moves: moves, earlier: map[temporary.Key]int64{}}
+	if r.limits.BytesPerSecond > 0 {
+		t.rates = throttle.NewRates(r.limits.BytesPerSecond, t.bothSides())
+	}
+	for key, record := range r.journalState.Settings {
+		if value := record.Latest(); value != nil && key.Type == state.BrokerResource && !r.throttleGiven {
+			t.earlier[key] = int64(config.IntValue(*value))
 		}
 	}
-	t.buildLists(topics, nil)
 	return t
+}
+
+func (t *throttles) bothSides() bool { return t.limits.ThrottleSide == config.BothSides }
+
+// ceiling returns the throttle in bytes per second and broker, or 0 if there is none.
+func (t *throttles) ceiling() int64 {
+	if t.rates == nil {
+		return 0
+	}
+	return t.rates.Ceiling()
+}
+
+// followSignal changes the ceiling if a signal has asked for that.
+func (t *throttles) followSignal() {
+	select {
+	case factor := <-t.rateFactors:
+		before := t.ceiling()
+		if before == 0 {
+			t.emit(Event{Kind: EventSkipped, Message: "Signal ignored: this run has no throttle"})
+			return
+		}
+		t.rates.SetCeiling(max(1, int64(float64(before)*factor)))
+		clear(t.earlier)
+		t.warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(t.ceiling()))
+	default:
+	}
 }
 
 // applies reports whether a move needs a throttle, now or when it starts. The moves of other
 // tools get none.
 func (t *throttles) applies(m *move) bool {
 	switch p := t.view.Partition(m.partition()); {
-	case t.limit <= 0, len(m.receivers) == 0:
+	case t.rates == nil, len(m.receivers) == 0, p == nil:
 		return false
 	case t.view.movesUnknown && t.startedByBallast(m.task):
 		return true
 	case isMovingTo(p, m.move.After):
 		return t.startedByBallast(m.task)
 	case m.status == pending:
-		return !t.stopping && p != nil && !p.InFlight() // our list would slow the move that it waits for
+		return !t.stopping && !p.InFlight() // our list would slow the move that it waits for
 	}
 	return m.inFlight(t.view) && t.startedByBallast(m.task)
 }
 
-func (t *throttles) sides(m *move) []side {
-	sides := []side{{list: temporary.TopicKey(m.topic, state.FollowerList), rate: state.FollowerRate, brokers: m.receivers}}
-	if t.limits.ThrottleSide == config.BothSides {
-		sides = append(sides, side{list: temporary.TopicKey(m.topic, state.LeaderList), rate: state.LeaderRate, brokers: m.sources})
+// copyOf returns what a move still has to copy, or nil if its new replicas are in sync.
+func (t *throttles) copyOf(m *move) *throttle.Copy {
+	p := t.view.Partition(m.partition())
+	c := &throttle.Copy{
+		TopicPartition: m.partition(),
+		Leader:         m.sender(p),
+		Sources:        m.sources,
+		Receivers:      state.Without(m.receivers, p.ISR),
+		Followers:      max(len(p.ISR)-1, 0),
+		WriteRate:      m.writeRate,
 	}
-	return sides
+	if len(c.Receivers) == 0 {
+		return nil
+	}
+	if c.Leader != state.NoLeader {
+		c.Sources = union(slices.Clone(m.sources), c.Leader)
+	}
+	c.Stalled = filter(c.Receivers, func(id state.BrokerID) bool { return m.stalled() || !t.view.alive[id] })
+	return c
 }
 
-// update adapts the rates to signals, to the health of the cluster, and to producers. It takes
-// partitions out of the lists that another tool has begun to move.
-func (t *throttles) update() {
-	topics := map[string]bool{}
-	for m, listed := range t.listed {
-		if listed && m.status == pending && !t.applies(m) {
-			delete(t.listed, m)
-			topics[m.topic] = true
+// prepare notes the moves that are about to start. Those that wait for their throttle keep it.
+func (t *throttles) prepare(chosen []*move) {
+	next := setOf(chosen)
+	for m := range t.next {
+		if m.hold != nil && m.hold.Gate == throttleGate {
+			next[m] = true
 		}
 	}
-	t.buildLists(topics, nil)
-	t.adaptLimit(t.run)
-	t.addProducers(t.view, filter(t.moves, func(m *move) bool { return m.status == submitted && t.applies(m) }))
-}
-
-// prepare puts moves that are about to start into their topics' lists.
-func (t *throttles) prepare(chosen []*move) {
-	isNew := func(m *move) bool { return m.status == pending && t.applies(m) && !t.listed[m] }
-	topics := setOf(mapSlice(filter(chosen, isNew), func(m *move) string { return m.topic }))
+	t.next = next
 	if len(chosen) > 0 {
 		clear(t.earlier)
 	}
-	if len(topics) == 0 {
-		return
-	}
-	for _, m := range t.moves {
-		if len(topics) < topicsAhead && isNew(m) {
-			topics[m.topic] = true
-		}
-	}
-	t.buildLists(topics, setOf(chosen))
-}
-
-// buildLists fills the lists of some topics with as many moves as a config value holds:
-// first those in flight, then the chosen ones, then those that are next.
-func (t *throttles) buildLists(topics map[string]bool, chosen map[*move]bool) {
-	rank := func(m *move) int {
-		switch {
-		case t.startedByBallast(m.task):
-			return 0
-		case chosen[m]:
-			return 1
-		}
-		return 2
-	}
-	moves := filter(t.moves, func(m *move) bool { return topics[m.topic] && t.applies(m) })
-	slices.SortStableFunc(moves, func(a, b *move) int { return cmp.Compare(rank(a), rank(b)) })
-
-	entries := map[temporary.Key][]string{}
-	length := map[temporary.Key]int{}
-	for _, m := range moves {
-		t.listed[m] = true
-		for _, s := range t.sides(m) {
-			length[s.list] += len(listEntries(m, s)) + len(",")
-			t.listed[m] = t.listed[m] && length[s.list] <= t.listCapacity(s.list)
-		}
-		for _, s := range t.sides(m) {
-			if t.listed[m] {
-				entries[s.list] = append(entries[s.list], listEntries(m, s))
-			}
-		}
-	}
-	for key, list := range entries {
-		t.lists[key] = strings.Join(list, ",")
-	}
-}
-
-// listEntries returns the replicas of one side in the form PARTITION:BROKER,….
-func listEntries(m *move, s side) string {
-	entry := func(id state.BrokerID) string { return fmt.Sprintf("%d:%d", m.move.Partition, id) }
-	return strings.Join(mapSlice(s.brokers, entry), ",")
 }
 
 // listCapacity returns the bytes that a list has left beside the entries of other tools. At
@@ -155,72 +130,113 @@ func (t *throttles) listCapacity(key temporary.Key) int {
 	return state.MaxConfigBytes - used
 }
 
-// inPlace reports whether all live brokers of a move have confirmed its throttle.
-func (t *throttles) inPlace(m *move) bool {
-	if !t.applies(m) {
-		return true
-	}
-	for _, s := range t.sides(m) {
-		if !t.listed[m] || !t.settings.inPlace(s.list, t.lists[s.list], s.brokers...) {
-			return false
+// settingsOf returns the settings of a listed move, each with the brokers that have to show it.
+func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerID] {
+	return func(yield func(temporary.Key, []state.BrokerID) bool) {
+		if t.listed[m] == nil {
+			return
 		}
-		for _, id := range s.brokers {
-			if key := temporary.BrokerKey(id, s.rate); !t.settings.inPlace(key, t.rateOf(key), id) {
-				return false
+		for _, s := range t.listed[m].Sides(t.bothSides()) {
+			if !yield(s.List, s.Brokers) {
+				return
 			}
-		}
-	}
-	return true
-}
-
-// gate closes if the throttle of a move takes long to show.
-func (t *throttles) gate(m *move) (h *Hold) {
-	if !t.listed[m] {
-		return nil
-	}
-	for _, s := range t.sides(m) {
-		h = cmp.Or(h, t.settings.gate("throttle", s.list, s.brokers...))
-		for _, id := range s.brokers {
-			h = cmp.Or(h, t.settings.gate("throttle", temporary.BrokerKey(id, s.rate), id))
-		}
-	}
-	return h
-}
-
-// temporary asks for the throttles of the listed moves. A broker keeps its rate until its
-// last copy has ended.
-func (t *throttles) temporary(wanted wantedSettings) {
-	for _, m := range t.moves {
-		if m.step == nil && m.inFlight(t.view) && !t.throttleGiven {
-			keepThrottles(wanted, m.topic, slices.Concat(m.sources, m.receivers)) // even if this plan has no throttle
-		}
-		switch {
-		case !t.applies(m):
-		case !t.listed[m]:
-			keepThrottles(wanted, m.topic, slices.Concat(m.sources, m.receivers))
-		default:
-			for _, s := range t.sides(m) {
-				wanted[s.list] = wantedSetting{value: t.lists[s.list], brokers: union(wanted[s.list].brokers, s.brokers...)}
-				for _, id := range s.brokers {
-					key := temporary.BrokerKey(id, s.rate)
-					wanted[key] = wantedSetting{value: t.rateOf(key)}
+			for _, id := range s.Brokers {
+				if !yield(temporary.BrokerKey(id, s.Rate), []state.BrokerID{id}) {
+					return
 				}
 			}
 		}
 	}
 }
 
+// inPlace reports whether all live brokers of a move have just confirmed its throttle.
+func (t *throttles) inPlace(m *move) bool {
+	if !t.applies(m) {
+		return true
+	}
+	for key, brokers := range t.settingsOf(m) {
+		if !t.settings.inPlace(key, t.asked[key], brokers...) {
+			return false
+		}
+	}
+	return t.listed[m] != nil
+}
+
+const throttleGate = "throttle"
+
+// gate closes if the throttle of a move takes long to show.
+func (t *throttles) gate(m *move) (h *Hold) {
+	for key, brokers := range t.settingsOf(m) {
+		h = cmp.Or(h, t.settings.gate(throttleGate, key, brokers...))
+	}
+	return h
+}
+
+// temporary asks for the throttles of the copies in flight, and of those that start next. A broker
+// keeps its rate until its last copy has ended.
+func (t *throttles) temporary(wanted wantedSettings) {
+	values := t.choose()
+	for _, m := range t.moves {
+		brokers := slices.Concat(m.sources, m.receivers)
+		isInherited := m.step == nil && m.inFlight(t.view) && t.rates == nil && !t.throttleGiven
+		switch applies := t.applies(m); {
+		case isInherited, applies && m.status != pending && t.listed[m] == nil && t.copyOf(m) != nil:
+			wanted.keep(throttleKeys(m.topic, brokers)...) // as the earlier run has set them
+		case applies:
+			wanted.keep(rateKeys(brokers)...)
+		}
+		for key, brokers := range t.settingsOf(m) {
+			isAwaited := m.status == pending
+			_, isRate := key.Broker()
+			if last := t.asked[key]; isRate && isAwaited && last != "" && !t.settings.inPlace(key, last, brokers...) {
+				values[key] = last // a rate that changed in every round would never show
+			}
+			wanted[key] = wantedSetting{brokers: union(wanted[key].brokers, brokers...), awaited: wanted[key].awaited || isAwaited}
+		}
+	}
+	for key, value := range values {
+		w := wanted[key]
+		w.value = value
+		wanted[key] = w
+	}
+	t.asked = values
+}
+
+// choose lists as many copies as the lists hold, first those in flight. It returns the lists
+// and the rates.
+func (t *throttles) choose() map[temporary.Key]string {
+	t.listed = map[*move]*throttle.Copy{}
+	if t.rates == nil {
+		return nil
+	}
+	inFlight := filter(t.moves, func(m *move) bool { return m.status != pending || t.startedByBallast(m.task) })
+	next := filter(t.moves, func(m *move) bool { return m.status == pending && t.next[m] && !t.startedByBallast(m.task) })
+	var copies []*throttle.Copy
+	moveOf := map[*throttle.Copy]*move{}
+	for _, m := range filter(slices.Concat(inFlight, next), t.applies) {
+		if c := t.copyOf(m); c != nil {
+			copies = append(copies, c)
+			moveOf[c] = m
+		}
+	}
+	values, listed := throttle.Lists(copies, t.bothSides(), t.listCapacity)
+	for _, c := range listed {
+		t.listed[moveOf[c]] = c
+	}
+	for key, rate := range t.rates.Throttles(t.view.at, listed) {
+		values[key] = strconv.FormatInt(min(rate, cmp.Or(t.earlier[key], rate)), 10)
+	}
+	return values
+}
+
 // throttleKeys returns all throttles that a copy between some brokers can depend on.
 func throttleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
-	keys := []temporary.Key{temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList)}
+	return append(rateKeys(brokers), temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList))
+}
+
+func rateKeys(brokers []state.BrokerID) (keys []temporary.Key) {
 	for _, id := range brokers {
 		keys = append(keys, temporary.BrokerKey(id, state.FollowerRate), temporary.BrokerKey(id, state.LeaderRate))
 	}
 	return keys
-}
-
-func keepThrottles(wanted wantedSettings, topic string, brokers []state.BrokerID) {
-	for _, key := range throttleKeys(topic, brokers) {
-		wanted.keep(key)
-	}
 }

@@ -1,9 +1,9 @@
 package apply
 
 import (
-	"math"
 	"slices"
 
+	"ballast/apply/throttle"
 	"ballast/planner/schedule"
 	"ballast/plans"
 	"ballast/state"
@@ -13,35 +13,13 @@ import (
 // which the plan's estimate uses, too.
 type window struct {
 	*run
-	meter  *meter
-	shares []float64 // by broker index: the part of the throttle at which it copies
+	meter *meter
 
 	// Of the present round:
 	countedIn *view
 	schedule  *schedule.Window
 	changing  map[int32]bool // brokers whose free space moves in flight will change
 }
-
-func newWindow(r *run, m *meter) *window {
-	w := &window{run: r, meter: m}
-	w.updateShares()
-	return w
-}
-
-// updateShares shares the throttle out so that all brokers end together. A share only
-// changes if partitions have grown a lot, since each change costs a write.
-func (w *window) updateShares() {
-	const minChange = 0.2
-	copies := mapSlice(w.meter.moves, func(m *move) *schedule.Move { return &m.whole })
-	shares := schedule.Shares(copies, len(w.meter.brokers), w.limits.MaxMovesPerBroker)
-	isClose := func(a, b float64) bool { return math.Abs(a-b) < minChange }
-	if !slices.EqualFunc(shares, w.shares, isClose) {
-		w.shares = shares
-	}
-}
-
-// shareOf returns the part of the throttle at which a broker copies, from 0 to 1.
-func (w *window) shareOf(id state.BrokerID) float64 { return w.shares[w.meter.indexOf[id]] }
 
 // refresh counts the moves in flight, once per round.
 func (w *window) refresh() {
@@ -71,16 +49,17 @@ func (w *window) changes(id state.BrokerID) bool {
 	return w.changing[w.meter.indexOf[id]]
 }
 
-// choose returns the candidates that start now, at a throttle in bytes per second.
-func (w *window) choose(candidates []*move, rate int64) []*move {
+// choose returns the candidates that start now. Rates is nil without a throttle.
+func (w *window) choose(candidates []*move, rates *throttle.Rates) []*move {
 	if len(candidates) == 0 {
 		return nil
 	}
 	w.refresh()
-	w.updateShares()
 	s := w.schedule
-	s.Rate = rate
-	s.Shares = w.shares
+	if rates != nil {
+		s.Rate = rates.Ceiling()
+		s.Rates = mapSlice(w.meter.brokers, rates.Of)
+	}
 	s.LeaderChanges = w.leaderChanges.left(w.view.at)
 	s.Seconds = w.timeLeft().Seconds()
 	s.PollSeconds = w.poll.interval.Seconds()

@@ -333,7 +333,7 @@ func TestASignalChangesTheThrottleOfMoves(t *testing.T) {
 	f.rateFactors = factors
 	k, _ := f.planMove("1,2", "1,3")
 	f.admitted(k)
-	expect(t, "throttle", k.throttles.limit, f.limits.Highest()/2)
+	expect(t, "throttle", k.throttles.ceiling(), f.limits.BytesPerSecond/2)
 }
 
 func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
@@ -66,6 +67,8 @@ type Result struct {
 	Wrote   bool          `json:"-"`               // this run has sent a write to the cluster
 	Moves   MoveCounts    `json:"moves"`
 	Plan    *plans.Plan   `json:"-"` // with Resume the journal's
+
+	WriteDelay *throttle.Report `json:"write_delay,omitempty"` // nil if no producers were measured during copies
 
 	Applied  map[plans.Kind]int `json:"applied,omitempty"`  // how many parts of each kind were carried out
 	Cordoned []state.BrokerID   `json:"cordoned,omitempty"` // brokers whose cordon was set or removed

@@ -26,6 +26,7 @@ func (p *Progress) add(s taskStatus, total, arrived int64) {
 type progressReporter struct {
 	reported     time.Time
 	reportedDone int
+	rate         float64  // bytes per second in the last event; 0 while nothing moves
 	samples      []sample // of the last rateWindow
 }
 
@@ -36,6 +37,7 @@ func (pr *progressReporter) report(r *run, p Progress) {
 		return
 	}
 	pr.reported = now
+	pr.rate = 0
 	p.Left = -1
 	p.Elapsed = r.elapsed().Seconds()
 	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
@@ -50,10 +52,11 @@ func (pr *progressReporter) report(r *run, p Progress) {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
+	pr.rate = p.Rate
 	r.emit(Event{
 		Kind:     EventProgress,
 		Progress: &p,
-		Message: fmt.Sprintf("%d of %s done, %s of %s copied, %s/s",
-			p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), phrase.Bytes(int64(p.Rate))),
+		Message: fmt.Sprintf("%d of %s done, %s of %s copied, %s",
+			p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), p.Pace),
 	})
 }

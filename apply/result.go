@@ -24,9 +24,12 @@ func conclude(l *loop, stop error) Result {
 		if stop != nil && l.observe(0) == nil {
 			_ = l.finish() // the first reason to stop counts
 		}
-		stop = cmp.Or(stop, l.approvals.update(), l.settings.releaseAll(l.wantedSettings()))
+		stop = cmp.Or(stop, l.approvals.update(), l.settings.secure(l.wantedSettings()), l.settings.releaseAll(l.wantedSettings()))
 	}
-	res := Result{Plan: l.plan, Wrote: l.wrote, Moves: countMoves(l.tasks)}
+	if lost := l.settings.lostThrottles(); len(lost) > 0 && stop != nil {
+		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s", lost), stop)
+	}
+	res := Result{Plan: l.plan, Wrote: l.wrote, Moves: countMoves(l.tasks), WriteDelay: l.writeDelay}
 	res.count(l.view, l.tasks)
 	res.listUnfinished(l, stop != nil)
 	res.Throttles, res.HeldMinISR = l.settings.remaining()

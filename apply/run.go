@@ -9,6 +9,7 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
+	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -32,9 +33,10 @@ type run struct {
 	poll          *poller
 	leaderChanges leaderBudget
 
-	throttleGiven bool           // by a flag, so it also holds for the moves of earlier runs
-	rateFactors   <-chan float64 // from signals
-	stopping      bool           // no task starts any more
+	writeDelay    *throttle.Report // nil until producers were measured during a copy
+	throttleGiven bool             // by a flag, so it also holds for the moves of earlier runs
+	rateFactors   <-chan float64   // from signals
+	stopping      bool             // no task starts any more
 }
 
 // newRun begins a run on the session's view of the cluster.
@@ -151,7 +153,7 @@ func (s *session) resume(o *Options) (err error) {
 	if o.Throttle != nil || begin.Throttle == nil || *begin.Throttle <= 0 {
 		return nil
 	}
-	if configured := o.Plan.Apply.Highest(); configured == 0 || *begin.Throttle < configured {
+	if configured := o.Plan.Apply.BytesPerSecond; configured == 0 || *begin.Throttle < configured {
 		o.Throttle = begin.Throttle
 	}
 	return nil

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type settings struct {
 	restoring map[temporary.Key]time.Time // when to send the prior value again
 	blockers  map[temporary.Key]*Hold     // gates that keep a min ISR from being restored
 	inherited map[string]int              // by topic: the min ISR that this run saw before its hold
+	ours      temporary.History           // all values that this run has written
 	skipped   map[state.BrokerID]bool     // brokers that were reported to keep their throttle
 
 	written  time.Time // when a value was last set
@@ -42,12 +44,15 @@ type wantedSettings map[temporary.Key]wantedSetting
 type wantedSetting struct {
 	value   string           // "" keeps a setting as it is
 	brokers []state.BrokerID // that have to show the setting of a topic
+	awaited bool             // a task starts once it shows, so it is read again in every round
 }
 
-// keep prevents a setting from being restored, without asking for a value.
-func (w wantedSettings) keep(key temporary.Key) {
-	if _, wanted := w[key]; !wanted {
-		w[key] = wantedSetting{}
+// keep prevents settings from being restored, without asking for a value.
+func (w wantedSettings) keep(keys ...temporary.Key) {
+	for _, key := range keys {
+		if _, wanted := w[key]; !wanted {
+			w[key] = wantedSetting{}
+		}
 	}
 }
 
@@ -60,6 +65,8 @@ type setting struct {
 	resendAt time.Time        // if it does not show by then; zero before the first write
 	announce bool             // it was written, and no event has said so yet
 	blocker  *Hold            // why it cannot be written now
+	lost     bool             // somebody has changed or removed it, and ours does not show again yet
+	warned   bool             // of such a change
 	yielded  bool             // somebody else has changed it, and it stays theirs
 }
 
@@ -120,6 +127,11 @@ func (s *settings) prior(key temporary.Key, own *string) *string {
 
 // confirm reads back the values that were written. It writes nothing.
 func (s *settings) confirm() error {
+	for _, v := range s.inUse {
+		if v.awaited {
+			v.shownBy = nil
+		}
+	}
 	_, err := s.compare(false)
 	return err
 }
@@ -144,6 +156,29 @@ func (s *settings) reconcile(wanted wantedSettings) error {
 	}
 	s.released = now
 	return s.release(s.unused(wanted))
+}
+
+// secure is for the end of a run that leaves copies in flight. It takes those that have not
+// started out of the lists, and puts back the throttles that somebody has removed.
+func (s *settings) secure(wanted wantedSettings) error {
+	const tries, pause = 4, 200 * time.Millisecond
+	s.track(wanted)
+	for range tries {
+		decisions, err := s.compare(true)
+		if err != nil || len(decisions)+len(s.lostThrottles()) == 0 {
+			return err
+		}
+		if err := cmp.Or(s.set(decisions), s.sleep(pause)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lostThrottles returns the throttles in use that somebody has changed or removed.
+func (s *settings) lostThrottles() []temporary.Key {
+	keys := slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare)
+	return filter(keys, func(key temporary.Key) bool { return s.inUse[key].lost && !key.IsMinISR() })
 }
 
 // track updates the settings in use.
@@ -204,10 +239,11 @@ func (s *settings) compare(verify bool) ([]decision, error) {
 	for _, key := range keys {
 		v := s.inUse[key]
 		v.attempt.InTransit = s.Clock.Now().Before(v.resendAt)
-		action, next := temporary.Set(key, s.journalState.Setting(key), v.value, shown[key].Observed, v.attempt)
+		action, next := temporary.Set(key, s.ours.Complete(s.journalState.Setting(key), shown[key].Own), v.value, shown[key].Observed, v.attempt)
 		switch {
 		case action == temporary.InPlace:
 			v.attempt.Confirmed = true
+			v.lost = false
 			v.blocker = nil
 			v.shownBy = union(v.shownBy, shown[key].brokers...)
 			if v.announce {
@@ -216,6 +252,7 @@ func (s *settings) compare(verify bool) ([]decision, error) {
 			}
 		case action != temporary.Wait:
 			v.shownBy = nil
+			v.lost = v.lost || action != temporary.Write
 			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
 		}
 	}
@@ -226,6 +263,7 @@ func (s *settings) compare(verify bool) ([]decision, error) {
 // set writes values. The journal keeps what was there before.
 func (s *settings) set(decisions []decision) error {
 	var values []temporary.Setting
+	var yielded error
 	for _, d := range decisions {
 		switch {
 		case d.key.IsMinISR():
@@ -233,10 +271,10 @@ func (s *settings) set(decisions []decision) error {
 				continue
 			}
 		case d.action == temporary.Yield:
-			return fmt.Errorf("somebody has changed %s twice. Moves in progress continue with the new value", d.key)
-		case d.action == temporary.Correct:
-			s.inUse[d.key].attempt.Corrected = true
-			s.warn("Somebody has changed %s. ballast restores it once", d.key)
+			yielded = fmt.Errorf("somebody has changed %s twice", d.key)
+			continue
+		case d.action != temporary.Write:
+			s.noteCorrection(d)
 		}
 		values = append(values, d.next)
 	}
@@ -247,10 +285,13 @@ func (s *settings) set(decisions []decision) error {
 	}
 	for i, value := range values {
 		v := s.inUse[value.Key]
-		v.attempt.Confirmed = false
+		s.ours.Add(value)
 		v.announce = !value.IsMinISR()
 		s.written = s.Clock.Now()
 		v.resendAt = s.written.Add(resendAfter(errs[i]))
+		if v.lost { // copies run without it, and it can be removed again before it shows
+			v.resendAt = s.written.Add(releaseEvery)
+		}
 		if outcomeOf(errs[i]) != rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
 			continue
 		}
@@ -259,7 +300,21 @@ func (s *settings) set(decisions []decision) error {
 		}
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
 	}
-	return nil
+	return yielded
+}
+
+// noteCorrection prepares to write a throttle again that somebody has changed or removed.
+func (s *settings) noteCorrection(d decision) {
+	v := s.inUse[d.key]
+	v.attempt.Confirmed = false
+	switch {
+	case d.action == temporary.Correct:
+		v.attempt.Corrected = true
+		s.warn("Somebody has changed %s. ballast restores it once", d.key)
+	case !v.warned:
+		s.warn("Somebody has removed ballast's throttle from %s. ballast puts it back every time", d.key)
+	}
+	v.warned = true
 }
 
 // mayLowerMinISR reports whether a min ISR can be lowered now. If so, it says how to undo that,

@@ -139,7 +139,7 @@ func (s *settings) release(records []temporary.Setting) error {
 				Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
 				Throttles: []ThrottleChange{{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}},
 			})
-		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.Correct:
+		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
 		}
 	}
 	s.reportRestored(restored)
@@ -160,7 +160,7 @@ func (s *settings) releaseAction(record temporary.Setting, seen reading) tempora
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.inheritedMinISR(record.Of), s.inherited[record.Of])
 	}
-	action := temporary.Release(record, seen.Observed, inherited)
+	action := temporary.Release(*s.ours.Complete(&record, seen.Own), seen.Observed, inherited)
 	if action != temporary.Restore {
 		return action
 	}

@@ -151,7 +151,7 @@ func TestAThrottleIsCorrectedOnce(t *testing.T) {
 	f.must(f.settings.reconcile(wanted))
 	expect(t, "second report", f.said(EventThrottleSet), "")
 
-	clear(f.view.Broker(1).Config)
+	f.show(leaderRate, "8")
 	f.must(f.settings.reconcile(wanted))
 	expect(t, "writes before it is read again", f.stub.writes, 1)
 	f.advance(verifyEvery)
@@ -161,7 +161,7 @@ func TestAThrottleIsCorrectedOnce(t *testing.T) {
 	expect(t, "gate after the correction", gateOf(f.settings.gate("late", leaderRate, 1)), "open")
 	expectText(t, "warning", f.said(EventWarning), "restores it once")
 
-	clear(f.view.Broker(1).Config) // the correction does not show yet
+	f.show(leaderRate, "8") // the correction does not show yet
 	f.must(f.settings.reconcile(wanted))
 	f.show(leaderRate, "9")
 	expectText(t, "the second change", f.settings.reconcile(wanted), "twice")

@@ -64,7 +64,7 @@ func (*moveLogDir) info() kindInfo {
 
 func (k *moveLogDir) rights(*plans.Step) []state.Right {
 	rights := []state.Right{{Operation: state.OpAlter}}
-	if k.limits.Highest() > 0 {
+	if k.limits.BytesPerSecond > 0 {
 		rights = append(rights, state.Right{Operation: state.OpAlterConfigs})
 	}
 	return rights
@@ -252,7 +252,7 @@ func (k *moveLogDir) gate(t *task) *Hold {
 	case !k.disks.fits(to, m.size) && len(to.claims) == 0:
 		return k.disks.noSpaceHold(to, t.partition(), m.size)
 	}
-	return cmp.Or(k.brokers[id].stalled, k.health.unhealthy, k.health.busy[id], k.settings.gate("throttle", dirRateKey(id), id))
+	return cmp.Or(k.brokers[id].stalled, k.health.unhealthy, k.health.busy[id], k.settings.gate(throttleGate, dirRateKey(id), id))
 }
 
 // admit starts one move per broker, or several small ones. Retention stops for each replica
@@ -356,7 +356,7 @@ func (k *moveLogDir) cancelUnsafe() error {
 func dirRateKey(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.LogDirRate) }
 
 // limit returns the throttle in bytes per second, or 0 if there is none.
-func (k *moveLogDir) limit() int64 { return k.reassign.throttles.limit }
+func (k *moveLogDir) limit() int64 { return k.reassign.throttles.ceiling() }
 
 func (k *moveLogDir) rateOf(id state.BrokerID) string {
 	return strconv.FormatInt(k.limit()+k.brokers[id].produced, 10)
@@ -372,7 +372,10 @@ func (k *moveLogDir) addProducers() {
 		}
 	}
 	for id, b := range k.brokers {
-		b.produced = withHysteresis(b.produced, produced[id], k.limit())
+		noise := k.limit() / 10 // not worth a write
+		if change := produced[id] - b.produced; change > noise || change < -noise {
+			b.produced = produced[id]
+		}
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// reassign moves partitions to other brokers (KIP-455). It has five parts: the meter follows
-// the copies, the window limits how many run at a time, throttles limit their rate, the
-// write guard keeps the partitions writable, and the space guard keeps disks from filling.
+// reassign moves partitions to other brokers (KIP-455). Its parts: the meter follows the copies, the
+// window limits how many run at a time, throttles limit their rate, the pacer adapts that to
+// producers, the write guard keeps the partitions writable, and the space guard keeps disks from filling.
 type reassign struct {
 	basicKind
 	moves     []*move // in the order in which they start
@@ -25,6 +25,7 @@ type reassign struct {
 	meter     *meter
 	window    *window
 	throttles *throttles
+	pacer     *pacer
 	space     *spaceGuard
 	writes    *writeGuard
 }
@@ -35,6 +36,7 @@ type move struct {
 	copyProgress
 	receivers    []state.BrokerID // brokers that get a replica
 	sources      []state.BrokerID // brokers that they can copy from
+	handsOver    bool             // its planned leader is still to be elected at the start of the copy
 	targetFailed bool             // a failed log dir of its receivers has been reported
 }
 
@@ -51,7 +53,7 @@ func (*reassign) info() kindInfo {
 
 func (k *reassign) rights(s *plans.Step) []state.Right {
 	rights := []state.Right{{Operation: state.OpAlter}}
-	throttled := k.limits.Highest() > 0
+	throttled := k.limits.BytesPerSecond > 0
 	if throttled {
 		rights = append(rights, state.Right{Operation: state.OpAlterConfigs})
 	}
@@ -83,8 +85,10 @@ func (k *reassign) tasks(steps []*plans.Step) []*task {
 		k.moves = append(k.moves, k.byTask[t])
 	}
 	k.meter = newMeter(k.run, k.moves)
-	k.window = newWindow(k.run, k.meter)
-	k.throttles = newThrottles(k.run, k.window, k.moves)
+	k.meter.planHandovers()
+	k.window = &window{run: k.run, meter: k.meter}
+	k.throttles = newThrottles(k.run, k.moves)
+	k.pacer = &pacer{run: k.run, moves: k.moves, throttles: k.throttles}
 	k.space = newSpaceGuard(k.run, k.meter)
 	k.writes = newWriteGuard(k.run)
 	return tasks
@@ -99,7 +103,11 @@ func (k *reassign) newMove(t *task) *move {
 }
 
 func (k *reassign) read([]*task) error {
-	if err := k.meter.measure(); err != nil {
+	if k.meter.measure() && k.throttles.rates != nil {
+		k.throttles.rates.NoteCopied(k.meter.copied())
+	}
+	k.pacer.measure()
+	if err := k.stopReason(); err != nil {
 		return err
 	}
 	return k.writes.refresh()
@@ -153,7 +161,10 @@ func (k *reassign) ended(tasks []*task) error {
 		}
 	}
 	k.space.refresh()
-	k.meter.reportProgress()
+	k.meter.warnOfBacklogs()
+	if err := k.pacer.recordPace(k.meter.reportProgress(k.pacer.pace())); err != nil {
+		return err
+	}
 	if err := k.recordMoves(journal.KindEnded, arrived); err != nil {
 		return err
 	}
@@ -183,10 +194,15 @@ func (k *reassign) admit(ready []*task) ([]*task, error) {
 	if cancelled, err := k.cancelUnsafe(); cancelled || err != nil {
 		return nil, err // the gates have to see the result of the cancel
 	}
-	k.throttles.update()
+	if err := k.handOver(); err != nil {
+		return nil, err
+	}
+	k.throttles.followSignal()
 	isReady := setOf(ready)
 	candidates := filter(k.moves, func(m *move) bool { return isReady[m.task] && k.space.gate(m) == nil })
-	chosen := k.window.choose(candidates, k.throttles.limit)
+	isNext := func(m *move) bool { return k.throttles.next[m] } // they keep their turn while their throttle is set
+	candidates = append(filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
+	chosen := k.window.choose(candidates, k.throttles.rates)
 
 	// The loop writes these settings at the end of the round.
 	k.throttles.prepare(chosen)
@@ -223,7 +239,7 @@ func (k *reassign) temporary(wanted wantedSettings) {
 // cancelUnsafe cancels the moves that would fill a disk, or else those that are stuck. It
 // reports whether there were any.
 func (k *reassign) cancelUnsafe() (bool, error) {
-	reasons, err := k.space.check(k.throttles.limit)
+	reasons, err := k.space.check(k.throttles.ceiling())
 	if err != nil {
 		return false, err
 	}

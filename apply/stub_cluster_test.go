@@ -53,6 +53,10 @@ func (c *stubCluster) MissingRights(context.Context, []state.Right) ([]state.Rig
 	return c.missing, nil
 }
 
+func (c *stubCluster) LogEnds(context.Context, state.BrokerID, []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return nil, errors.New("no offsets")
+}
+
 func (c *stubCluster) Offsets(context.Context, string) (map[int32]state.Offsets, error) {
 	return c.offsets, nil
 }

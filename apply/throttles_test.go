@@ -114,6 +114,7 @@ func TestATopicOfThousandsOfPartitionsGoesInParts(t *testing.T) {
 	}
 	l := newLab(t, stored("orders", 1000, lists...))
 	d := limited(500*mb, pinned("orders", goal...))
+	d.Apply.MaxBatchPartitions = partitions
 	l.mustApply(d)
 	longest, written := 0, 0
 	for _, r := range l.Requests(int16(kmsg.IncrementalAlterConfigs)) {
@@ -187,27 +188,6 @@ func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 			t.Errorf("at %d bytes per second: %q, took %.0f s\n%s", rate, during, res.Elapsed, l.story())
 		}
 		l.expectConverged(d, "")
-	}
-}
-
-func TestAThrottleClimbsWhileISRsHoldAndFallsWhenTheyShrink(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, stored("orders", 20_000*mb, list(1)), stored("other", mb, list(1, 2)))
-	d := limited(0, pinned("orders", list(1, 3)))
-	d.Apply.Throttle = config.Throttle{Network: 100 * mb, StartPercent: 20, MaxPercent: 50}
-	l.after(200*time.Second, func() { l.must(l.StopBroker(2)) })
-	l.after(220*time.Second, func() { l.must(l.RestartBroker(2)) })
-	var rates []string
-	l.on = func(e apply.Event) {
-		for _, c := range e.Throttles {
-			if e.Kind == apply.EventThrottleSet && c.Name == leaders && c.Resource.Name == "1" {
-				rates = append(rates, *c.After)
-			}
-		}
-	}
-	l.mustApply(d)
-	if got := strings.Join(rates, " "); !strings.HasPrefix(got, "20000000 25000000 31250000 39062500 48828125 50000000 25000000 31250000") {
-		t.Errorf("rates %s\n%s", got, l.story())
 	}
 }
 

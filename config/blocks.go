@@ -30,6 +30,7 @@ func (l *loader) readApply() Apply {
 	a := DefaultApply()
 	read(b, "throttle", &a.Throttle, asThrottle)
 	read(b, "throttle_side", &a.ThrottleSide, oneOf(FollowerSide, BothSides))
+	read(b, "max_write_delay", &a.MaxWriteDelay, asWriteDelay)
 	read(b, "max_moves_per_broker", &a.MaxMovesPerBroker, integer(1, 100_000))
 	read(b, "max_batch_partitions", &a.MaxBatchPartitions, integer(1, maxPartitions))
 	read(b, "max_batch_bytes", &a.MaxBatchBytes, positive(asBytes))

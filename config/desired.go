@@ -284,10 +284,11 @@ type Journal struct {
 type Apply struct {
 	Throttle
 	ThrottleSide       ThrottleSide `json:"throttle_side"`
-	MaxMovesPerBroker  int          `json:"max_moves_per_broker"` // replicas copied to one broker, and from one broker, at a time
-	MaxBatchPartitions int          `json:"max_batch_partitions"` // partitions that move at a time
-	MaxBatchBytes      int64        `json:"max_batch_bytes"`      // bytes copied to one broker, and from one broker, at a time
-	DiskHeadroom       float64      `json:"disk_headroom"`        // free space needed, as a multiple of what arrives
+	MaxWriteDelay      Seconds      `json:"max_write_delay_seconds"` // by which copies can raise the write delay of a broker; 0 for no limit
+	MaxMovesPerBroker  int          `json:"max_moves_per_broker"`    // replicas copied to one broker, and from one broker, at a time
+	MaxBatchPartitions int          `json:"max_batch_partitions"`    // partitions that move at a time
+	MaxBatchBytes      int64        `json:"max_batch_bytes"`         // bytes copied to one broker, and from one broker, at a time
+	DiskHeadroom       float64      `json:"disk_headroom"`           // free space needed, as a multiple of what arrives
 	GateTimeout        Seconds      `json:"gate_timeout_seconds"`
 	GateSettle         Seconds      `json:"gate_settle_seconds"`
 	StallTimeout       Seconds      `json:"stall_timeout_seconds"`
@@ -302,21 +303,9 @@ type Seconds float64
 // Duration returns the same duration in Go's type.
 func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * float64(time.Second)) }
 
-// Throttle is a replication rate per broker: none, a fixed rate, or one that climbs from
-// StartPercent to MaxPercent of Network.
+// Throttle is the ceiling for the rate at which one broker copies.
 type Throttle struct {
-	BytesPerSecond int64 `json:"throttle_bytes_per_second"`                   // a fixed rate; 0 for none or if Network is set
-	Network        int64 `json:"throttle_network_bytes_per_second,omitempty"` // a broker's bandwidth; 0 for a fixed rate
-	StartPercent   int   `json:"throttle_start_percent,omitempty"`
-	MaxPercent     int   `json:"throttle_max_percent,omitempty"`
-}
-
-// Highest returns the highest rate in bytes per second, or 0 without a throttle.
-func (t Throttle) Highest() int64 {
-	if t.Network > 0 {
-		return t.Network / 100 * int64(t.MaxPercent)
-	}
-	return t.BytesPerSecond
+	BytesPerSecond int64 `json:"throttle_bytes_per_second"` // 0 for none
 }
 
 // ThrottleSide says whose traffic is throttled.
@@ -349,6 +338,7 @@ func DefaultApply() Apply {
 	return Apply{
 		Throttle:           Throttle{BytesPerSecond: 50_000_000},
 		ThrottleSide:       BothSides,
+		MaxWriteDelay:      0.1,
 		MaxMovesPerBroker:  5,
 		MaxBatchPartitions: 1000,
 		MaxBatchBytes:      500_000_000_000,

@@ -82,7 +82,7 @@ var schema = []blockSchema{
 	{
 		name: "apply",
 		optional: []string{
-			"throttle", "throttle_side", "max_moves_per_broker", "max_batch_partitions", "max_batch_bytes",
+			"throttle", "throttle_side", "max_write_delay", "max_moves_per_broker", "max_batch_partitions", "max_batch_bytes",
 			"disk_headroom", "gate_timeout", "gate_settle", "stall_timeout", "elections", "reclaim_first",
 			"on_failed_gate",
 		},

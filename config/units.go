@@ -42,7 +42,7 @@ func ParseRate(s string) (int64, error) {
 // then nothing moves.
 const lowestRate = 1000
 
-// ParseThrottle reads a fixed throttle: a rate per broker, or "none".
+// ParseThrottle reads a throttle: a rate per broker, or "none".
 func ParseThrottle(s string) (Throttle, error) {
 	if s == "none" {
 		return Throttle{}, nil

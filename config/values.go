@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -262,45 +261,29 @@ func joinFirstErrors(errs []error) error {
 	return errors.New(phrase.Lines(lines, 5))
 }
 
-// asThrottle takes a rate, "none", or an object with network, start and max.
+// asThrottle takes a rate or "none".
 func asThrottle(v cty.Value) (Throttle, error) {
-	if v.Type().IsPrimitiveType() {
-		s, err := asText(v)
-		if err != nil {
-			return Throttle{}, err
-		}
-		return ParseThrottle(s)
+	if !v.Type().IsPrimitiveType() {
+		return Throttle{}, errors.New(`write the highest rate that copies can use, such as throttle = "500MB/s". ` +
+			"Apply starts lower, and slows down if writes are delayed by more than max_write_delay")
 	}
-	fields, err := asFields(v, "network", "start", "max")
+	s, err := asText(v)
 	if err != nil {
 		return Throttle{}, err
 	}
-	var t Throttle
-	network, err := ParseThrottle(fields["network"])
-	if err != nil || network.BytesPerSecond == 0 {
-		return t, errors.New(`set network to what a broker's network carries, such as "1GB/s"`)
-	}
-	t.Network = network.BytesPerSecond
-	if t.StartPercent, err = parsePercent("start", cmp.Or(fields["start"], "20%")); err != nil {
-		return t, err
-	}
-	if t.MaxPercent, err = parsePercent("max", cmp.Or(fields["max"], "50%")); err != nil {
-		return t, err
-	}
-	if t.StartPercent > t.MaxPercent {
-		return t, fmt.Errorf("start is %d%%, above max, which is %d%%", t.StartPercent, t.MaxPercent)
-	}
-	return t, nil
+	return ParseThrottle(s)
 }
 
-// parsePercent reads a field of a throttle, such as "20%".
-func parsePercent(field, text string) (int, error) {
-	number, hasSign := strings.CutSuffix(text, "%")
-	percent, err := strconv.Atoi(number)
-	if !hasSign || err != nil || percent < 1 || percent > 100 {
-		return 0, fmt.Errorf(`set %s to a percentage from "1%%" to "100%%"`, field)
+// asWriteDelay takes a duration such as "100ms", or "none", which is 0.
+func asWriteDelay(v cty.Value) (Seconds, error) {
+	if s, err := asText(v); err == nil && s == "none" {
+		return 0, nil
 	}
-	return percent, nil
+	delay, err := asSeconds(v)
+	if err != nil || delay < 0.01 || delay > 10 {
+		return 0, errors.New(`use a duration from "10ms" to "10s", or "none"`)
+	}
+	return delay, nil
 }
 
 // asElections takes an object with count and every.

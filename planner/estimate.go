@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/planner/schedule"
 	"ballast/plans"
 	"ballast/state"
@@ -33,6 +34,9 @@ func simulateMoves(c *cluster, topics []*topic) *simulation {
 	scheduled := make([]*schedule.Move, len(sim.moves))
 	for i, m := range sim.moves {
 		scheduled[i] = &m.Move
+	}
+	for _, i := range schedule.Handovers(scheduled, len(sim.brokers), c.config.Apply.BytesPerSecond) {
+		scheduled[i].Source = scheduled[i].Successor
 	}
 	addExistingThrottles(c, sim)
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
@@ -65,6 +69,7 @@ func newMove(topo *topology, t *topic, a *plans.Assignment) *move {
 	m := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
+		Successor: schedule.None,
 		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
 		Live:      len(topo.online(p, a.Before)),
 		WriteRate: p.WriteRate.BytesPerSecond,
@@ -81,6 +86,9 @@ func newMove(topo *topology, t *topic, a *plans.Assignment) *move {
 	}
 	if topo.broker(p.Leader).Alive {
 		m.Source = int32(topo.indexOf[p.Leader])
+		if next := a.After[0]; slices.Contains(p.ISR, next) && topo.broker(next).Alive {
+			m.Successor = int32(topo.indexOf[next])
+		}
 	}
 	return &move{Move: m, topic: t, assignment: a}
 }
@@ -88,7 +96,7 @@ func newMove(topo *topology, t *topic, a *plans.Assignment) *move {
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
 // replace, such as one that another tool has left.
 func addExistingThrottles(c *cluster, sim *simulation) {
-	replacesIn := c.config.Apply.Highest() > 0
+	replacesIn := c.config.Apply.BytesPerSecond > 0
 	replacesOut := replacesIn && c.config.Apply.ThrottleSide == config.BothSides
 	for _, m := range sim.moves {
 		for _, to := range m.To {
@@ -148,6 +156,7 @@ const movesPerSecond = 200
 // estimate returns how long the moves between brokers take. Call addTransfers first.
 func estimate(p *plans.Plan, sim *simulation) plans.Estimate {
 	seconds := max(sim.Seconds, electionSeconds(p))
+	seconds += slowStartSeconds(p, sim)
 	overheadSeconds := len(sim.moves) / movesPerSecond
 	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
 	for _, m := range sim.moves {
@@ -172,6 +181,55 @@ func estimate(p *plans.Plan, sim *simulation) plans.Estimate {
 		}
 	}
 	return out
+}
+
+// slowStartSeconds returns the time that apply loses on a cluster with producers. It measures their
+// write delay first, and then raises the rate step by step.
+func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
+	const baseline, ramp = 1.5, 8
+	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
+	if p.Apply.BytesPerSecond == 0 || p.Apply.MaxWriteDelay == 0 || !slices.ContainsFunc(sim.moves, isWritten) {
+		return 0
+	}
+	return baseline + min(ramp, ramp*sim.Seconds)
+}
+
+// warnSlowCopies warns of copies that may never catch up with the producers of their partitions.
+func warnSlowCopies(c *cluster, sim *simulation, r *report) {
+	throttle := c.config.Apply.BytesPerSecond
+	var names []string
+	var busiest *move
+	for _, m := range sim.moves {
+		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {
+			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
+			if busiest == nil || m.WriteRate > busiest.WriteRate {
+				busiest = m
+			}
+		}
+	}
+	if busiest == nil {
+		return
+	}
+	writes := phrase.Bytes(busiest.WriteRate)
+	needed := max(schedule.NeededThrottle(busiest.WriteRate), throttle)
+	r.warn("copy_too_slow", busiest.topic.name, config.Source{},
+		fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", names)),
+		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
+			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
+			writes, phrase.Bytes(busiest.WriteRate+needed), phrase.Bytes(needed)))
+}
+
+// mayNeverCatchUp reports whether producers write too fast for the copies of a move. A throttle
+// that apply does not replace is not raised for them.
+func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
+	isTooLow := func(rate int64) bool { return rate > 0 && rate <= m.WriteRate }
+	if m.Source != schedule.None && isTooLow(sim.brokers[m.Source].Out) {
+		return true
+	}
+	if throttle > 0 {
+		return throttle < schedule.NeededThrottle(m.WriteRate)
+	}
+	return slices.ContainsFunc(m.To, func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) })
 }
 
 // electionSeconds returns the sum of the pauses between the plan's batches of elections.
@@ -199,7 +257,7 @@ func estimateLogDirMoves(c *cluster, p *plans.Plan) {
 			continue
 		}
 		writeRate := c.snapshot.Partition(m.TopicPartition).WriteRate.BytesPerSecond
-		seconds[m.Broker] += schedule.CopySeconds(*m.Bytes, p.Apply.Highest(), writeRate)
+		seconds[m.Broker] += schedule.CopySeconds(*m.Bytes, p.Apply.BytesPerSecond, writeRate)
 		longest = max(longest, seconds[m.Broker])
 		p.Estimate.Bytes += *m.Bytes
 		p.Estimate.WriteRate += writeRate

@@ -54,6 +54,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	summarizeLogDirs(c, layouts, p)
 	p.Bound = basis(c, topics)
 
+	warnSlowCopies(c, sim, r)
 	failDiskFull(c, sim, r)
 	checkDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, layouts, p, r)

@@ -92,7 +92,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	d.Apply.Elections.Count = 3
 	p := planOf(d, s)
 	noErrors(t, p)
-	if p.Estimate.Seconds != 10 || p.Summary.LeadersMoved != 4 {
+	if p.Estimate.Seconds != 9 || p.Summary.LeadersMoved != 4 {
 		t.Errorf("%+v %+v", p.Estimate, p.Summary)
 	}
 }
@@ -133,7 +133,7 @@ func TestAStepHasItsBytesAndDuration(t *testing.T) {
 	if step.Bytes != 400_000_000 || step.Throttle != 50_000_000 || step.Seconds != 8 {
 		t.Errorf("%+v", step)
 	}
-	if e := p.Estimate; e.Bytes != 400_000_000 || e.Seconds != 10 || *e.BottleneckBroker != 1 {
+	if e := p.Estimate; e.Bytes != 400_000_000 || e.Seconds != 9 || *e.BottleneckBroker != 1 {
 		t.Errorf("%+v", e)
 	}
 	if b := p.Brokers[0]; b.BytesOut != 400_000_000 || b.BytesIn != 0 || b.Before.Replicas != 2 || b.After.Replicas != 2 {

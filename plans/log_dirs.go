@@ -89,7 +89,7 @@ func (o *order) logDirMoves(moves []LogDirMove) {
 	for _, m := range moves {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if steps[g] == 0 {
-			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.Highest()}
+			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
 			steps[g] = o.add(step, append(reassigns[m.Broker], o.reclaimed)...)
 		}
 		step := o.step(steps[g])

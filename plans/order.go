@@ -198,7 +198,7 @@ func (o *order) update(c *Change, moving []*InFlight) {
 // reassign adds the step that moves a topic's partitions, after the step with configID. It
 // returns the id of the new step, or 0 if nothing moves.
 func (o *order) reassign(c *Change, moving []*InFlight, configID int) int {
-	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.Highest(), Moves: make([]Move, 0, len(c.Assignments))}
+	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
 	for _, f := range moving {
 		if f.Wanted {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
@@ -273,7 +273,7 @@ func LimitsOf(s config.Apply) schedule.Limits {
 		Partitions: s.MaxBatchPartitions,
 		Bytes:      s.MaxBatchBytes,
 		Headroom:   s.DiskHeadroom,
-		Rate:       s.Highest(),
+		Rate:       s.BytesPerSecond,
 		Leaders:    s.Elections.Count,
 		Every:      float64(s.Elections.Every),
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
+	"ballast/apply/throttle"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -19,19 +20,24 @@ type Progress struct {
 	BytesDone int64    `json:"bytes_done"`
 	Rate      *float64 `json:"bytes_per_second,omitempty"` // since the previous report
 	Left      *float64 `json:"left_seconds,omitempty"`     // at that rate
+
+	Pace *throttle.Pace `json:"pace,omitempty"` // as the apply last recorded it; nil unless it is running
 }
 
 // addProgress adds the progress of an unfinished apply. The previous report can be nil.
-func (rep *Report) addProgress(snap *state.Snapshot, begin *journal.Begin, previous *Report) {
+func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, previous *Report) {
 	if !rep.Unfinished {
 		return
 	}
-	plan, err := begin.DecodePlan(rep.Journal)
+	plan, err := recorded.Begin.DecodePlan(rep.Journal)
 	if err != nil {
 		rep.Unread = append(rep.Unread, Unread{What: "plan", Reason: err.Error()})
 		return
 	}
 	progress := &Progress{Plan: plan.Digest}
+	if rep.Holder != nil {
+		progress.Pace = recorded.Pace
+	}
 	for _, c := range plan.Changes {
 		topic := snap.Topic(c.Topic)
 		for _, a := range c.Assignments {

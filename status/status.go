@@ -161,7 +161,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	}
 	rep.describe(snap, cmp.Or(from.Config, &config.Desired{}), recorded, stored)
 	rep.addRates(previous)
-	rep.addProgress(snap, recorded.Begin, previous)
+	rep.addProgress(snap, recorded, previous)
 	return rep, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ballast/apply/temporary"
+	"ballast/apply/throttle"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -30,6 +31,7 @@ const (
 	KindReleased  Kind = "released"  // temporary settings are restored, or no longer ours
 	KindCordons   Kind = "cordons"   // a drain is about to extend somebody else's cordons
 	KindApprovals Kind = "approvals" // approvals were used or closed
+	KindPace      Kind = "pace"      // how fast the copies are, for status
 	KindStop      Kind = "stop"      // a run stopped before its end
 	KindEnd       Kind = "end"       // the plan is carried out, or cancelled
 )
@@ -47,6 +49,7 @@ type Record struct {
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
 	Released    []temporary.Key           `json:"released,omitempty"`
 	Approvals   []Approval                `json:"approvals,omitempty"`
+	Pace        *throttle.Pace            `json:"pace,omitempty"`
 	Note        string                    `json:"note,omitempty"` // of stop: why
 	Holder      *Holder                   `json:"holder,omitempty"`
 }
@@ -84,10 +87,11 @@ type Op string
 
 // The writes that are not steps.
 const (
-	OpCancel  Op = "cancel"  // of moves in flight
-	OpReorder Op = "reorder" // puts a list back in its order after a cancel
-	OpSet     Op = "set"     // temporary settings
-	OpRestore Op = "restore" // temporary settings, as they were before
+	OpCancel   Op = "cancel"    // of moves in flight
+	OpReorder  Op = "reorder"   // puts a list back in its order after a cancel
+	OpHandOver Op = "hand_over" // elects the planned leader at the start of a copy
+	OpSet      Op = "set"       // temporary settings
+	OpRestore  Op = "restore"   // temporary settings, as they were before
 
 	OpChooseLogDir Op = "choose_log_dir" // of new replicas
 	OpCancelLogDir Op = "cancel_log_dir" // of moves between log dirs
@@ -97,7 +101,7 @@ const (
 type Write struct {
 	Op       Op                  `json:"op"`
 	Items    []Item              `json:"items,omitempty"`    // of a step
-	Moves    []plans.Move        `json:"moves,omitempty"`    // of reassign, cancel and reorder
+	Moves    []plans.Move        `json:"moves,omitempty"`    // of reassign, cancel, reorder and hand_over
 	Settings []temporary.Setting `json:"settings,omitempty"` // of set and restore
 
 	LogDirMoves []plans.LogDirMove  `json:"log_dir_moves,omitempty"` // of move_log_dir

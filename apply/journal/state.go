@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ballast/apply/temporary"
+	"ballast/apply/throttle"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -19,6 +20,7 @@ type State struct {
 	Settings map[temporary.Key]temporary.Setting // that ballast must restore
 	Ended    map[state.TopicPartition]bool       // moves of the plan that ended as submitted
 	Cancels  map[state.TopicPartition]plans.Move // that were asked for, and are not known to have ended
+	Pace     *throttle.Pace                      // the last one of the present run, or nil
 	Spent    time.Duration                       // by the runs before the present one
 
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // of ours, that may be in flight
@@ -111,6 +113,7 @@ func (s *State) Add(r Record) {
 			s.Settings[setting.Key] = setting
 		}
 	case KindResume:
+		s.Pace = nil
 		s.Spent += s.Last.At.Sub(s.since) // the time between two runs does not count
 		s.since = r.At
 		s.ended = false
@@ -137,6 +140,8 @@ func (s *State) Add(r Record) {
 		}
 	case KindApprovals:
 		s.Approvals = WithUpdates(s.Approvals, r.Approvals)
+	case KindPace:
+		s.Pace = r.Pace
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:

@@ -26,6 +26,7 @@ const (
 	Wait    Action = iota // read it again later
 	InPlace               // it has the wanted value
 	Write                 // write the wanted value
+	PutBack               // somebody has removed our value or our entries: write the wanted value again
 	Correct               // somebody else has changed it: write the wanted value again
 	Restore               // write the prior value
 	Forget                // nothing of ours is left: drop the record
@@ -34,7 +35,7 @@ const (
 
 // Attempt is what the present run knows about a setting, beyond the journal.
 type Attempt struct {
-	Confirmed bool // brokers have shown the latest value
+	Confirmed bool // brokers have shown a value of ours, and nobody has removed it since
 	InTransit bool // the latest value was just written, and can still show up
 	Corrected bool // the run has overwritten somebody else's change once
 }
@@ -43,7 +44,7 @@ type Attempt struct {
 const keptValues = 4
 
 // Set decides how a config gets the wanted value. The record is nil if the journal has
-// none. For Write and Correct it also returns the new record, whose Latest is to be written.
+// none. For Write, PutBack and Correct it also returns the new record, whose Latest is to be written.
 //
 // A list of throttled replicas keeps the entries from before. The min ISR is only ever
 // lowered from its prior value, and never corrected.
@@ -54,7 +55,7 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	if record == nil {
 		return setFirst(key, want, seen)
 	}
-	next := record.with(want)
+	next := record.with(want, seen.Own)
 	ours := seen.Own != nil && slices.Contains(record.Ours, *seen.Own)
 	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
 	if !ours && !notShownYet {
@@ -72,7 +73,7 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 
 // setFirst decides about a config that ballast has not changed yet.
 func setFirst(key Key, want string, seen Observed) (Action, Setting) {
-	next := Setting{Key: key, Prior: seen.Own}.with(want)
+	next := Setting{Key: key, Prior: seen.Own}.with(want, nil)
 	if state.SameOverride(seen.Own, next.Latest()) {
 		return InPlace, Setting{}
 	}
@@ -92,20 +93,61 @@ func setFirst(key Key, want string, seen Observed) (Action, Setting) {
 
 // correct decides about a config that somebody else has changed since ballast did.
 func correct(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
-	if attempt.Corrected || record.IsMinISR() {
+	action := Correct
+	switch {
+	case record.IsMinISR():
+		return Yield, Setting{}
+	case seen.Own == nil, record.isList():
+		action = PutBack
+	case attempt.Corrected:
 		return Yield, Setting{}
 	}
-	record.Prior = seen.Own // their value comes back in the end
-	return Correct, record.with(want)
+	record.Prior = record.withoutOurs(seen.Own) // their value comes back in the end
+	return action, record.with(want, nil)
 }
 
-// with returns the record after a write of the wanted value.
-func (s Setting) with(want string) Setting {
-	if s.Name == state.LeaderList || s.Name == state.FollowerList {
+func (k Key) isList() bool { return k.Name == state.LeaderList || k.Name == state.FollowerList }
+
+// withoutOurs returns the part of a value that others have written. They can have added to our list.
+func (s Setting) withoutOurs(value *string) *string {
+	if value == nil || !s.isList() {
+		return value
+	}
+	ours := entriesOf(s.Ours...)
+	if s.Prior != nil {
+		for entry := range entriesOf(*s.Prior) {
+			delete(ours, entry)
+		}
+	}
+	all := strings.Split(*value, ",")
+	theirs := slices.DeleteFunc(all, func(entry string) bool { return ours[strings.TrimSpace(entry)] })
+	if len(theirs) == 0 {
+		return nil
+	}
+	return new(strings.Join(theirs, ","))
+}
+
+// entriesOf returns the entries of lists of throttled replicas.
+func entriesOf(lists ...string) map[string]bool {
+	entries := map[string]bool{}
+	for entry := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+		entries[strings.TrimSpace(entry)] = true
+	}
+	return entries
+}
+
+// with returns the record after a write of the wanted value. It keeps a value of ours that is
+// still shown, however many writes have failed since.
+func (s Setting) with(want string, shown *string) Setting {
+	if s.isList() {
 		want = mergeLists(s.Prior, want)
 	}
+	isShown := s.IsOurs(shown)
 	ours := slices.Compact(append(slices.Clone(s.Ours), want))
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
+	if isShown && !s.IsOurs(shown) {
+		s.Ours[0] = *shown
+	}
 	s.Restored = false
 	return s
 }
@@ -119,10 +161,7 @@ func mergeLists(prior *string, entries string) string {
 	case strings.TrimSpace(*prior) == "*":
 		return *prior
 	}
-	present := map[string]bool{}
-	for entry := range strings.SplitSeq(*prior, ",") {
-		present[strings.TrimSpace(entry)] = true
-	}
+	present := entriesOf(*prior)
 	added := slices.DeleteFunc(strings.Split(entries, ","), func(entry string) bool { return present[entry] })
 	return strings.Join(append([]string{*prior}, added...), ",")
 }

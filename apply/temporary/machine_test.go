@@ -24,6 +24,7 @@ func inherited(value string) Observed {
 
 func TestSet(t *testing.T) {
 	ours := &Setting{Key: rate, Ours: []string{"4", "5"}}
+	listed := &Setting{Key: list, Ours: []string{"0:1"}}
 	for name, c := range map[string]struct {
 		key     Key
 		record  *Setting
@@ -42,7 +43,9 @@ func TestSet(t *testing.T) {
 		"back to an older value":      {key: rate, record: ours, want: "4", seen: own("4"), action: Write, written: "4"},
 		"a lost write":                {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
 		"a restore is on its way":     {key: rate, record: &Setting{Key: rate, Ours: []string{"5"}, Restored: true}, want: "5", seen: own("5"), action: Write, written: "5"},
-		"removed by somebody":         {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{Confirmed: true}, action: Correct, written: "5"},
+		"removed by somebody":         {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{Confirmed: true, Corrected: true}, action: PutBack, written: "5"},
+		"a list replaced again":       {key: list, record: listed, want: "0:1", seen: own("7:9"), attempt: Attempt{Corrected: true}, action: PutBack, written: "7:9,0:1", prior: new("7:9")},
+		"a list added to":             {key: list, record: listed, want: "2:1", seen: own("0:1,7:9"), action: PutBack, written: "7:9,2:1", prior: new("7:9")},
 		"changed by somebody":         {key: rate, record: ours, want: "5", seen: own("7"), action: Correct, written: "5", prior: new("7")},
 		"changed twice":               {key: rate, record: ours, want: "5", seen: own("7"), attempt: Attempt{Corrected: true}, action: Yield},
 		"a list keeps other entries":  {key: list, want: "0:1,7:9", seen: own("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9")},
@@ -154,5 +157,22 @@ func TestPlansSeeTheOverrideFromBeforeAHold(t *testing.T) {
 	}
 	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--add-config min.insync.replicas=3") {
 		t.Error(undo)
+	}
+}
+
+func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
+	var history History
+	record := &Setting{Key: rate}
+	for _, value := range []string{"1", "2", "3", "4", "5", "6"} {
+		record = new(record.with(value, nil))
+		history.Add(*record)
+	}
+	shown := own("1")
+	action, next := Set(rate, history.Complete(record, shown.Own), "7", shown, Attempt{Confirmed: true})
+	if action != Write || next.Prior != nil || !next.IsOurs(shown.Own) {
+		t.Errorf("action %d, record %+v", action, next.Ours)
+	}
+	if history.Complete(record, new("99")).IsOurs(new("99")) {
+		t.Error("a value that was never written counts as ours")
 	}
 }

@@ -14,7 +14,7 @@ import (
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
 	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/sandbox status",
-	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary state status",
+	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary apply/throttle state status",
 	"config":                      "state",
 	"config/importer":             "config state",
 	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
@@ -27,9 +27,11 @@ var layers = map[string]string{
 	"planner/kafkaplacer":         "state",
 	"planner/consumer":            "state",
 	"planner/sizing":              "state",
-	"apply":                       "apply/journal apply/temporary config plans planner/schedule state status",
-	"status":                      "apply/journal apply/temporary config findings plans state",
-	"apply/journal":               "apply/temporary plans state",
+	"apply":                       "apply/delay apply/journal apply/temporary apply/throttle config plans planner/schedule state status",
+	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
+	"apply/journal":               "apply/temporary apply/throttle plans state",
+	"apply/throttle":              "apply/delay apply/temporary planner/schedule state",
+	"apply/delay":                 "state",
 	"apply/temporary":             "state",
 	"state":                       "",
 	"state/kafka":                 "state",

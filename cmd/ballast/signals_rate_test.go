@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/internal/wait"
+	"ballast/state"
 )
 
 // SIGUSR2 doubles the throttle of moves in flight, SIGUSR1 halves it; no move
@@ -22,11 +23,10 @@ func TestSignalsChangeTheThrottle(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.awaitMoves()
-	first := s.rates()
 	cmd.Process.Signal(syscall.SIGUSR2)
-	wait.Until(t, "the rates are doubled", func() bool { return near(s.rates(), 2*first) })
+	wait.Until(t, "the rates are doubled", func() bool { return s.highestRate() == 400_000_000 })
 	cmd.Process.Signal(syscall.SIGUSR1)
-	wait.Until(t, "the rates are as at first", func() bool { return near(s.rates(), first) })
+	wait.Until(t, "the rates are as at first", func() bool { return s.highestRate() == 200_000_000 })
 	for tp := range partitions {
 		s.box.ResumeMove(tp.Topic, tp.Partition)
 	}
@@ -41,14 +41,13 @@ func TestSignalsChangeTheThrottle(t *testing.T) {
 	}
 }
 
-// rates is the sum of the followers' throttles.
-func (s *machine) rates() (sum int64) {
+// highestRate returns the highest throttle of any broker, for sending or receiving.
+func (s *machine) highestRate() (highest int64) {
 	for _, b := range s.box.Snapshot().Brokers {
-		n, _ := strconv.ParseInt(b.Config["follower.replication.throttled.rate"].Value, 10, 64)
-		sum += n
+		for _, key := range []string{state.LeaderRate, state.FollowerRate} {
+			rate, _ := strconv.ParseInt(b.Config[key].Value, 10, 64)
+			highest = max(highest, rate)
+		}
 	}
-	return sum
+	return highest
 }
-
-// near allows for the rounding of each broker's share.
-func near(got, want int64) bool { return got > 0 && got >= want-10 && got <= want+10 }

@@ -26,8 +26,6 @@ type plan struct {
 // limits are the settings of the apply block. Rates are in bytes per second.
 type limits struct {
 	Rate         int64   `json:"throttle_bytes_per_second"`
-	Network      int64   `json:"throttle_network_bytes_per_second"`
-	MaxPercent   int64   `json:"throttle_max_percent"`
 	GateTimeout  float64 `json:"gate_timeout_seconds"`
 	GateSettle   float64 `json:"gate_settle_seconds"`
 	StallTimeout float64 `json:"stall_timeout_seconds"`

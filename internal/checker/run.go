@@ -59,7 +59,7 @@ func (r *Run) Approve(document []byte) error {
 	if err := json.Unmarshal(document, p); err != nil {
 		return fmt.Errorf("the checker cannot read the plan: %w", err)
 	}
-	limit := max(p.Apply.Rate, p.Apply.Network/100*p.Apply.MaxPercent)
+	limit := p.Apply.Rate
 	if r.options.Throttle != nil {
 		limit = *r.options.Throttle
 	}

@@ -2,63 +2,65 @@ package schedule
 
 import "math"
 
-// link is one direction of a broker's network in a simulation. Rates are bytes per second.
-type link struct {
-	rate      float64 // that its throttles deliver
-	unused    float64 // the part of rate that no copy has got yet
-	claimants float64 // copies that can use more of it
+// Flow is the data that one broker sends to another.
+type Flow struct {
+	From, To int32   // From is None if there is no leader. Then only the receiver limits the flow
+	Rate     float64 // bytes per second, set by [ShareBandwidth]
 }
 
-// shareBandwidth sets the rate of each copy in flight. A broker's rate is divided equally among its
-// copies. If the other end of a copy is slower, the rest goes to the other copies in the next
-// pass. A few passes come close to max-min fairness.
-func (s *simulator) shareBandwidth() {
-	const passes = 3
-	for b := range s.brokers {
-		s.in[b].unused = s.in[b].rate
-		s.out[b].unused = s.out[b].rate
+// link is one direction of a broker's network.
+type link struct {
+	unused    float64 // bytes per second that no flow has got yet
+	claimants float64 // flows that can use more of it
+}
+
+// ShareBandwidth sets the rate of each flow. in and out are the bytes per second that each
+// broker can receive and send.
+//
+// A broker's rate is divided equally among its flows. If the other end of a flow is slower, the
+// rest goes to the other flows in the next pass. A few passes come close to max-min fairness.
+func ShareBandwidth(flows []*Flow, in, out []float64) {
+	const passes = 4
+	receivers := make([]link, len(in))
+	senders := make([]link, len(out))
+	for b := range in {
+		receivers[b].unused = in[b]
+		senders[b].unused = out[b]
 	}
-	for c := range s.activeCopies {
-		c.rate = 0
+	noLeader := link{unused: math.Inf(1)}
+	ends := func(f *Flow) (sender, receiver *link) {
+		if f.From == None {
+			return &noLeader, &receivers[f.To]
+		}
+		return &senders[f.From], &receivers[f.To]
+	}
+	for _, f := range flows {
+		f.Rate = 0
 	}
 	for range passes {
-		s.shareUnusedBandwidth()
-	}
-	for c := range s.activeCopies {
-		c.rate = max(1, catchUpRate(c.rate, c.writeRate, s.window.Rate > 0))
+		shareUnused(flows, ends)
 	}
 }
 
-// shareUnusedBandwidth is one pass of shareBandwidth.
-func (s *simulator) shareUnusedBandwidth() {
-	for b := range s.brokers {
-		s.in[b].claimants = 0
-		s.out[b].claimants = 0
-	}
-	var claimants []*activeCopy
-	for c := range s.activeCopies {
-		if c.receiver.unused > 1 && c.sender.unused > 1 {
-			claimants = append(claimants, c)
-			c.receiver.claimants++
-			c.sender.claimants++
+// shareUnused is one pass of ShareBandwidth.
+func shareUnused(flows []*Flow, ends func(*Flow) (sender, receiver *link)) {
+	var claimants []*Flow
+	for _, f := range flows {
+		if sender, receiver := ends(f); sender.unused > 1 && receiver.unused > 1 {
+			claimants = append(claimants, f)
+			sender.claimants++
+			receiver.claimants++
 		}
 	}
 	increases := make([]float64, len(claimants))
-	for i, c := range claimants {
-		increases[i] = min(c.receiver.unused/c.receiver.claimants, c.sender.unused/c.sender.claimants)
+	for i, f := range claimants {
+		sender, receiver := ends(f)
+		increases[i] = min(sender.unused/sender.claimants, receiver.unused/receiver.claimants)
 	}
-	for i, c := range claimants {
-		c.rate += increases[i]
-		c.receiver.unused -= increases[i]
-		c.sender.unused -= increases[i]
+	for i, f := range claimants {
+		sender, receiver := ends(f)
+		f.Rate += increases[i]
+		*sender = link{unused: sender.unused - increases[i]}
+		*receiver = link{unused: receiver.unused - increases[i]}
 	}
-}
-
-// senderOf returns the link over which a move's leader sends. Without a leader, only the
-// receivers limit the rate.
-func (s *simulator) senderOf(m *Move) *link {
-	if m.Source == None {
-		return &link{unused: math.Inf(1)}
-	}
-	return &s.out[m.Source]
 }

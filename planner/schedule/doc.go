@@ -2,7 +2,8 @@
 // simulates the same decisions to estimate how long a plan takes. It does no I/O.
 //
 //	schedule.go   the order of moves, and the limits that they must fit; read it first
-//	rates.go      the throttle of each broker, and how fast Kafka copies under it
+//	handover.go   which leaders move before their partition is copied
+//	bandwidth.go  how copies share the rates of their brokers
+//	rates.go      how fast Kafka copies under a throttle
 //	simulate.go   a whole run in simulated time
-//	bandwidth.go  how the copies of a simulation share the rates of their brokers
 package schedule

@@ -19,6 +19,7 @@ type Move struct {
 	To        []int32 // brokers that get a replica
 	From      []int32 // brokers whose replica is removed at the end
 	NewLeader bool    // the present leader's replica is removed, so another one takes over
+	Successor int32   // with NewLeader and a Source: the planned leader if it is in sync already, or None
 	Urgent    bool    // the partition gets more live replicas than it has
 	Live      int     // live replicas before the move
 }
@@ -62,8 +63,8 @@ type Window struct {
 	Seconds float64
 	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
-	// Shares is the result of [Shares]. If it is nil, each broker receives at the full Rate.
-	Shares []float64
+	// Rates has by broker the bytes per second at which it copies now, if that can be below Rate.
+	Rates []int64
 
 	free       []int64     // by broker: bytes of disk space; -1 if unknown
 	in, out    []transfers // by broker: what it receives, and what it sends
@@ -76,16 +77,27 @@ type transfers struct {
 	bytes       int64
 	smallBytes  int64 // the part of bytes in small copies
 	largeCopies int
+	writeRate   int64 // bytes per second that producers write to all these partitions
+	hottest     int64 // the same of the busiest one
 }
 
-func (t *transfers) add(peer int32, bytes int64, isSmall bool) {
+func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 	t.peers = append(t.peers, peer)
-	t.bytes += bytes
+	t.bytes += m.remaining()
+	t.writeRate += m.WriteRate
+	t.hottest = max(t.hottest, m.WriteRate)
 	if isSmall {
-		t.smallBytes += bytes
+		t.smallBytes += m.remaining()
 	} else {
 		t.largeCopies++
 	}
+}
+
+// starves reports whether one more copy would leave some copy slower than its producers. Kafka
+// divides a broker's throttle equally, whatever is written to each partition.
+func (t *transfers) starves(m *Move, rate float64) bool {
+	share := (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
+	return share <= float64(max(t.hottest, m.WriteRate))
 }
 
 // NewWindow returns a window with nothing in flight. free is the disk space by broker in bytes,
@@ -113,13 +125,12 @@ func (w *Window) Add(m *Move) {
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
-	bytes := m.remaining()
-	reserved := int64(float64(bytes) * max(w.Headroom, 1))
+	reserved := int64(float64(m.remaining()) * max(w.Headroom, 1))
 	isSmall := w.isSmall(m)
 	for _, b := range m.To {
-		w.in[b].add(m.Source, bytes, isSmall)
+		w.in[b].add(m.Source, m, isSmall)
 		if m.Source != None {
-			w.out[m.Source].add(b, bytes, isSmall)
+			w.out[m.Source].add(b, m, isSmall)
 		}
 		if w.free[b] >= 0 {
 			w.free[b] = max(0, w.free[b]-reserved)
@@ -173,19 +184,16 @@ func (w *Window) fits(m *Move) bool {
 // isSmall reports whether the brokers of a move can finish it within a round, together with
 // their other small copies.
 func (w *Window) isSmall(m *Move) bool {
-	perRound := w.fullRate()
-	if w.PollSeconds > 1 {
-		perRound *= w.PollSeconds
-	}
-	if m.Bytes < 0 || m.Bytes > int64(perRound) {
+	perRound := func(b int32) int64 { return int64(w.rate(b) * max(w.PollSeconds, 1)) }
+	if m.Bytes < 0 {
 		return false
 	}
 	for _, b := range m.To {
-		if w.in[b].smallBytes+m.Bytes > int64(perRound) {
+		if w.in[b].smallBytes+m.Bytes > perRound(b) {
 			return false
 		}
 	}
-	return m.Source == None || w.out[m.Source].smallBytes+m.Bytes*int64(len(m.To)) <= int64(perRound)
+	return m.Source == None || w.out[m.Source].smallBytes+m.Bytes*int64(len(m.To)) <= perRound(m.Source)
 }
 
 // fitsBrokerLimits reports whether the sender and all receivers can take a large move.
@@ -197,7 +205,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
 	}
 	for _, b := range m.To {
-		if !canTake(&w.in[b], 1) {
+		if in := &w.in[b]; !canTake(in, 1) || (in.largeCopies > 0 && in.starves(m, w.rate(b))) {
 			return false
 		}
 	}
@@ -220,17 +228,14 @@ func (w *Window) estimateSeconds(m *Move) float64 {
 	if w.Rate <= 0 {
 		return 0
 	}
-	seconds := 0.0
+	var bytes int64
 	if m.Source != None {
-		sent := w.out[m.Source].bytes + int64(len(m.To))*m.size()
-		seconds = float64(sent) / deliveredRate(w.Rate)
+		bytes = w.out[m.Source].bytes + int64(len(m.To))*m.size()
 	}
 	for _, b := range m.To {
-		received := w.in[b].bytes + m.size()
-		throttle := RateOf(w.share(b), w.Rate)
-		seconds = max(seconds, float64(received)/deliveredRate(throttle))
+		bytes = max(bytes, w.in[b].bytes+m.size())
 	}
-	return seconds
+	return float64(bytes) / deliveredRate(w.Rate)
 }
 
 // isIdle reports whether a broker receives nothing.
@@ -242,7 +247,7 @@ const backlogSeconds = 3
 
 // isUnderused reports whether a broker receives less than it could, or will soon run out of copies.
 func (w *Window) isUnderused(b int32) bool {
-	rate := w.fullRate() * w.share(b)
+	rate := w.rate(b)
 	backlog := int64(max(backlogSeconds, 2*w.PollSeconds) * rate)
 	return w.isIdle(b) || w.in[b].bytes < backlog || w.offeredRate(b) < rate
 }
@@ -252,26 +257,21 @@ func (w *Window) isUnderused(b int32) bool {
 func (w *Window) offeredRate(b int32) (sum float64) {
 	for _, sender := range w.in[b].peers {
 		if sender != None {
-			sum += w.fullRate() / float64(len(w.out[sender].peers))
+			sum += w.rate(sender) / float64(len(w.out[sender].peers))
 		}
 	}
 	return sum
 }
 
-// fullRate returns the throttle in bytes per second. Without one it assumes slow brokers, so
-// that few copies count as small.
-func (w *Window) fullRate() float64 {
+// rate returns the bytes per second at which a broker copies. Without a throttle it assumes slow
+// brokers, so that few copies count as small.
+func (w *Window) rate(b int32) float64 {
 	const cautiousRate = 50_000_000
-	if w.Rate > 0 {
+	switch {
+	case w.Rate <= 0:
+		return cautiousRate
+	case w.Rates == nil:
 		return float64(w.Rate)
 	}
-	return cautiousRate
-}
-
-// share returns the fraction of the throttle at which a broker receives.
-func (w *Window) share(b int32) float64 {
-	if w.Shares == nil {
-		return 1
-	}
-	return w.Shares[b]
+	return float64(w.Rates[b])
 }

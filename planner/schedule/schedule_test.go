@@ -58,7 +58,7 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 			}
 			slices.SortStableFunc(moves, Compare)
 			p := Simulate(moves, limits, unknownDisks(c.brokers))
-			least := max(minSeconds(moves, c.brokers, limits.Rate), longest)
+			least := max(trafficOf(moves, c.brokers).minSeconds(limits.Rate), longest)
 			if ratio := p.Seconds / least; ratio < 0.99 || ratio > 1.15 {
 				t.Errorf("%s, %s sizes: %.0f s, and the busiest broker needs %.0f: %.2f", name, kind, p.Seconds, least, ratio)
 			}
@@ -98,7 +98,7 @@ func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 		t.Errorf("a copy that has ended before the others of its move takes space, too: %+v", p)
 	}
 	away := &Move{Bytes: 8 * gb, Source: 1, To: []int32{0}, From: []int32{1}}
-	if p := Simulate(append(moves, away), limits, []Broker{{Free: -1}, {Free: 13 * gb, Frees: true}}); len(p.Blocked) != 0 || !p.Tight[1] {
+	if p := Simulate(append(moves, away), limits, []Broker{{Free: -1}, {Free: 13 * gb, Frees: true}}); len(p.Blocked) != 0 {
 		t.Errorf("what leaves makes room: %+v", p)
 	}
 }
@@ -142,20 +142,63 @@ func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
 	}
 	l := limits
 	l.Leaders, l.Every = 50, 10
-	p, least := Simulate(moves, l, unknownDisks(60)), minSeconds(moves, 60, l.Rate)
+	p, least := Simulate(moves, l, unknownDisks(60)), trafficOf(moves, 60).minSeconds(l.Rate)
 	if p.Seconds > 1.2*least {
 		t.Errorf("%.0f s, the busiest broker needs %.0f", p.Seconds, least)
 	}
 }
 
-// At the full rate, the copy takes 25 s. At a quarter of it, 100 s.
-func TestADeadlineCountsTheReceiversShareOfTheThrottle(t *testing.T) {
-	for seconds, want := range map[float64]int{99: 0, 101: 1} {
-		w := NewWindow(limits, []int64{-1, -1})
-		w.Shares = []float64{1, 0.25}
+// The first copy takes 22 s, and both together 44 s.
+func TestADeadlineCountsTheCopiesInFlight(t *testing.T) {
+	for seconds, want := range map[float64]int{22: 0, 44: 1, 45: 2} {
+		w := NewWindow(limits, []int64{-1, -1, -1})
 		w.Seconds = seconds
-		if got := len(w.Start([]*Move{copyOf(gb, 0, 1)})); got != want {
+		if got := len(w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2)})); got != want {
 			t.Errorf("with %g s left, %d moves start, want %d", seconds, got, want)
+		}
+	}
+}
+
+func TestASlowedBrokerGetsFewerCopies(t *testing.T) {
+	for rate, want := range map[int64]int{limits.Rate: 7, 2_000_000: 1} {
+		w := NewWindow(limits, []int64{-1, -1})
+		w.Rates = []int64{limits.Rate, rate}
+		if got := len(w.Start(slices.Repeat([]*Move{copyOf(20_000_000, 0, 1)}, 20))); got != want {
+			t.Errorf("at %d bytes per second, %d moves start, want %d", rate, got, want)
+		}
+	}
+}
+
+func TestNoCopyStartsThatWouldStarveABusyOne(t *testing.T) {
+	for writeRate, want := range map[int64]int{10_000_000: 3, 80_000_000: 2} {
+		busy := copyOf(gb, 0, 1)
+		busy.WriteRate = writeRate
+		w := NewWindow(limits, []int64{-1, -1, -1, -1})
+		if got := len(w.Start([]*Move{busy, copyOf(gb, 0, 2), copyOf(gb, 3, 1)})); got != want {
+			t.Errorf("beside %d bytes per second of writes, %d moves start, want %d", writeRate, got, want)
+		}
+	}
+}
+
+func TestLeadersMoveFirstOnlyIfThatShortensTheRun(t *testing.T) {
+	drain := func(bytes int64, receivers ...int32) (moves []*Move) {
+		for i := range 6 {
+			m := copyOf(bytes, 0, receivers[i%len(receivers)])
+			m.NewLeader, m.Successor = true, int32(1+i%2)
+			moves = append(moves, m)
+		}
+		return moves
+	}
+	for name, c := range map[string]struct {
+		moves []*Move
+		want  int
+	}{
+		"the leader sends everything":  {drain(gb, 3, 4, 5), 4},
+		"one broker receives as much":  {drain(gb, 3), 0},
+		"the run is short in any case": {drain(gb/100, 3, 4, 5), 0},
+	} {
+		if got := Handovers(c.moves, 6, limits.Rate); len(got) != c.want {
+			t.Errorf("%s: %v, want %d", name, got, c.want)
 		}
 	}
 }

@@ -69,7 +69,7 @@ type simulator struct {
 
 	// By broker.
 	brokers       []Broker
-	in, out       []link
+	in, out       []float64 // bytes per second that it can receive and send
 	addedBytes    []int64
 	addedReplicas []int
 	spareBytes    []float64 // what it could still have received in the last step; its next copies get that
@@ -84,12 +84,11 @@ type activeMove struct {
 	copies []activeCopy // as To
 }
 
-// activeCopy is one new replica that is catching up. Rates are bytes per second.
+// activeCopy is one new replica that is catching up.
 type activeCopy struct {
-	sender, receiver *link
-	remaining        float64 // bytes
-	rate             float64
-	writeRate        int64
+	Flow
+	remaining float64 // bytes
+	writeRate int64   // bytes per second
 }
 
 func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
@@ -101,17 +100,16 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		started:       make([]bool, len(moves)),
 		lookahead:     len(moves),
 		brokers:       brokers,
-		in:            make([]link, n),
-		out:           make([]link, n),
+		in:            make([]float64, n),
+		out:           make([]float64, n),
 		addedBytes:    make([]int64, n),
 		addedReplicas: make([]int, n),
 		spareBytes:    make([]float64, n),
 	}
-	shares := Shares(moves, n, l.PerBroker)
 	for b, broker := range brokers {
 		s.Free = append(s.Free, broker.Free)
-		s.in[b].rate = deliveredRate(lowerThrottle(RateOf(shares[b], l.Rate), broker.In))
-		s.out[b].rate = deliveredRate(lowerThrottle(l.Rate, broker.Out))
+		s.in[b] = deliveredRate(lowerThrottle(l.Rate, broker.In))
+		s.out[b] = deliveredRate(lowerThrottle(l.Rate, broker.Out))
 	}
 	for i, m := range moves {
 		queue := n
@@ -121,7 +119,7 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		s.queues[queue] = append(s.queues[queue], i)
 	}
 	if len(moves) > maxExactMoves {
-		s.minStep = minSeconds(moves, n, l.Rate) / 100
+		s.minStep = trafficOf(moves, n).minSeconds(l.Rate) / 100
 		s.lookahead = l.PerBroker
 	}
 	if l.Every > 0 && l.Every < s.minStep { // a step has the leader changes of all its intervals
@@ -129,7 +127,6 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		l.Every = s.minStep
 	}
 	s.window = NewWindow(l, s.Free)
-	s.window.Shares = shares
 	return s
 }
 
@@ -211,8 +208,7 @@ func (s *simulator) start(m *Move) {
 		headStart := min(float64(m.size()), s.spareBytes[b])
 		s.spareBytes[b] -= headStart
 		active.copies = append(active.copies, activeCopy{
-			sender:    s.senderOf(m),
-			receiver:  &s.in[b],
+			Flow:      Flow{From: m.Source, To: b},
 			remaining: float64(m.size()) - headStart,
 			writeRate: m.WriteRate,
 		})
@@ -237,6 +233,18 @@ func (s *simulator) activeCopies(yield func(*activeCopy) bool) {
 	}
 }
 
+// shareBandwidth sets the rate at which each copy in flight catches up.
+func (s *simulator) shareBandwidth() {
+	var flows []*Flow
+	for c := range s.activeCopies {
+		flows = append(flows, &c.Flow)
+	}
+	ShareBandwidth(flows, s.in, s.out)
+	for c := range s.activeCopies {
+		c.Rate = max(1, catchUpRate(c.Rate, c.writeRate, s.window.Rate > 0))
+	}
+}
+
 // advance takes one step: until the next copy has ended, but at least minStep.
 func (s *simulator) advance() {
 	const millisecond = 0.001 // ends a copy of which only a rounding error remains
@@ -244,7 +252,7 @@ func (s *simulator) advance() {
 	s.shareBandwidth()
 	step := math.Inf(1)
 	for c := range s.activeCopies {
-		step = min(step, c.remaining/c.rate)
+		step = min(step, c.remaining/c.Rate)
 	}
 	step = max(step, s.minStep, millisecond)
 	s.Seconds += step
@@ -262,7 +270,7 @@ func (s *simulator) advance() {
 func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
 	for i := len(m.copies) - 1; i >= 0; i-- {
 		c := &m.copies[i]
-		c.remaining -= c.rate * seconds
+		c.remaining -= c.Rate * seconds
 		if c.remaining > 0 {
 			continue
 		}

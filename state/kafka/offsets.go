@@ -40,11 +40,11 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 		ofLeader := byLeader[leaders[i]]
 		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
 		ofLeader = slices.Compact(ofLeader)
-		earliest := c.listOffsets(ctx, ofLeader, earliestOffset)
-		if len(earliest) == 0 {
+		earliest, err := c.listOffsets(ctx, ofLeader, consumerReplica, earliestOffset)
+		if err != nil {
 			return
 		}
-		latest := c.listOffsets(ctx, ofLeader, latestOffset)
+		latest, _ := c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset) // then the partitions are missing
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, first := range earliest {
@@ -56,9 +56,39 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 	return offsets, ctx.Err()
 }
 
-// listOffsets returns the offsets that one leader reports. The queries are sorted by topic.
-func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, timestamp int64) map[state.TopicPartition]int64 {
+// The replica ids with which ListOffsets asks. A consumer only sees committed records.
+const (
+	consumerReplica = -1
+	debugReplica    = -2
+)
+
+// LogEnds reads from their leader the end of each partition's log, including records that
+// followers have not fetched yet. It needs Describe on the topics. Partitions that the leader
+// does not report are missing, and it returns an error if all are.
+func (c *Client) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return c.listOffsets(ctx, queriesOf(leader, partitions), debugReplica, latestOffset)
+}
+
+// HighWatermarks is like [Client.LogEnds] for the records that all replicas in sync have.
+func (c *Client) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return c.listOffsets(ctx, queriesOf(leader, partitions), consumerReplica, latestOffset)
+}
+
+func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (queries []state.OffsetQuery) {
+	for _, tp := range slices.SortedFunc(slices.Values(partitions), state.TopicPartition.Compare) {
+		queries = append(queries, state.OffsetQuery{TopicPartition: tp, Leader: leader})
+	}
+	return queries
+}
+
+// listOffsets returns the offsets that one leader reports, or why it reports none. The queries
+// are sorted by topic.
+func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64) (map[state.TopicPartition]int64, error) {
+	if len(queries) == 0 {
+		return map[state.TopicPartition]int64{}, nil
+	}
 	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = replica
 	for i, q := range queries {
 		if i == 0 || q.Topic != queries[i-1].Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: q.Topic})
@@ -74,17 +104,21 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, t
 	}
 	resp, err := req.RequestWith(ctx, c.readFrom(queries[0].Leader))
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	offsets := make(map[state.TopicPartition]int64, len(queries))
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
+			err = cmp.Or(err, kafkaError(p.ErrorCode, nil))
 			if p.ErrorCode == 0 && p.Offset >= 0 {
 				offsets[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
 			}
 		}
 	}
-	return offsets
+	if len(offsets) == 0 {
+		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", queries[0].Leader))
+	}
+	return offsets, nil
 }
 
 // AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets its

@@ -124,8 +124,6 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
-	case a.Network > 0:
-		s += fmt.Sprintf(" at %d to %d %% of %s per broker", a.StartPercent, a.MaxPercent, perSecond(a.Network))
 	case a.BytesPerSecond > 0:
 		s += " at " + perSecond(a.BytesPerSecond) + " per broker"
 	default:

@@ -30,6 +30,9 @@ func Result(w io.Writer, r apply.Result, o Options) error {
 		default:
 			t.paragraph(green, "Nothing to do.")
 		}
+		if r.WriteDelay != nil && r.Exit == apply.ExitDone {
+			t.wrapped("", r.WriteDelay.String())
+		}
 		if already := countWords(r.Already); already != "" {
 			t.wrapped("", "Already as planned: "+already+".")
 		}
@@ -73,6 +76,9 @@ func (t *text) stopped(r apply.Result) {
 	}
 	if r.Moves.All > 0 {
 		t.line("  %d of %s finished.", r.Moves.Done, phrase.Count(r.Moves.All, "move"))
+	}
+	if r.WriteDelay != nil {
+		t.wrapped("  ", r.WriteDelay.String())
 	}
 	longest := 0.0
 	shown := map[string]bool{}

@@ -51,6 +51,7 @@ func statusNotices(d *status.Report, o Options) []config.Diagnostic {
 	}
 	return slices.Concat(
 		findingNotices(d, o),
+		backlogNotices(d.Progress, o),
 		journalNotices(d, o),
 		unreadNotices(d.Unread, down, o),
 	)
@@ -58,6 +59,15 @@ func statusNotices(d *status.Report, o Options) []config.Diagnostic {
 
 func newNotice(severity config.Severity, summary string, detail ...string) config.Diagnostic {
 	return config.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
+}
+
+// backlogNotices returns a warning for the copies that fall behind.
+func backlogNotices(p *status.Progress, o Options) []config.Diagnostic {
+	if p == nil || p.Pace == nil || len(p.Pace.Behind) == 0 {
+		return nil
+	}
+	summary := phrase.Count(len(p.Pace.Behind), "move") + " not catching up with the leader"
+	return []config.Diagnostic{newNotice(config.SeverityWarning, summary, o.list(partitionNames(p.Pace.Behind)))}
 }
 
 // findingNotices returns the findings. With Full, those about health name all their partitions.
@@ -132,6 +142,9 @@ func applyWords(d *status.Report) string {
 			line += ", " + secondsLeft(p.Left) + " left at the present " + measuredRate(p.Rate)
 		}
 		lines = append(lines, line+".")
+		if p.Pace != nil {
+			lines = append(lines, "Copies: "+p.Pace.String()+".")
+		}
 	}
 	return strings.Join(lines, "\n")
 }

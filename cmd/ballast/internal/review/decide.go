@@ -104,7 +104,7 @@ func (m *Merge) Decide() *Decision {
 	}
 	s.Plan.Outside = outside(s.Plan, m.Drift)
 	throttle := approved.ChangedThrottle()
-	isFixedRate := throttle != nil && throttle.Network == 0
+	isFixedRate := throttle != nil
 	if isFixedRate && *throttle == m.Desired.Apply.Throttle {
 		s.Throttle = &throttle.BytesPerSecond
 	}

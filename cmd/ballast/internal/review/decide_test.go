@@ -76,7 +76,6 @@ func TestAJournalCannotRaiseABudget(t *testing.T) {
 
 func TestWhichThrottleReachesMovesInFlight(t *testing.T) {
 	fixed := config.Throttle{BytesPerSecond: 5}
-	climbing := config.Throttle{Network: 100}
 	for name, c := range map[string]struct {
 		changed            bool
 		reviewed, declared config.Throttle
@@ -84,8 +83,7 @@ func TestWhichThrottleReachesMovesInFlight(t *testing.T) {
 	}{
 		"a reviewed change":  {true, fixed, fixed, &fixed.BytesPerSecond},
 		"no change":          {false, fixed, fixed, nil},
-		"no longer declared": {true, fixed, climbing, nil},
-		"not a fixed rate":   {true, climbing, climbing, nil},
+		"no longer declared": {true, fixed, config.Throttle{}, nil},
 	} {
 		m := reviewedDeletion()
 		m.Desired.Apply.Throttle = c.declared

@@ -1,0 +1,11 @@
+// Package delay measures the write delay of brokers: the time until a partition's high watermark
+// reaches its log end. That is what a producer with acks=all waits for. It only lists offsets, so
+// it reads and writes no records, and needs only Describe on the topics.
+//
+//	monitor.go  the delay of each broker over time, and its limit; read it first
+//	probe.go    one measurement of some partitions
+//	sample.go   which partitions are measured, and which broker a delay is put down to
+//
+// The signal cannot see idle partitions, partitions without a follower, delays below the round
+// trip to the brokers, or anything that consumers feel.
+package delay

@@ -1,0 +1,134 @@
+package delay
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"ballast/state"
+)
+
+// Cluster reads offsets from the leader of some partitions. Those that it does not report are
+// missing from the result. It returns an error if all are.
+type Cluster interface {
+	LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
+	HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
+}
+
+// Clock is real or simulated time.
+type Clock interface {
+	Now() time.Time
+	Sleep(ctx context.Context, d time.Duration) error
+}
+
+// probe measures the write delay of some partitions once. All leaders are asked in step, so that
+// only one goroutine lets simulated time pass.
+type probe struct {
+	cluster Cluster
+	clock   Clock
+	longest time.Duration // it waits no longer, and reports that as the delay
+}
+
+// leaderProbe is the part of a probe that asks one leader.
+type leaderProbe struct {
+	leader  state.BrokerID
+	asked   []state.TopicPartition
+	began   time.Time                      // when the log ends arrived
+	ends    map[state.TopicPartition]int64 // of all partitions that the leader has reported
+	waiting map[state.TopicPartition]int64 // those of them that the high watermark has not reached
+	delays  map[state.TopicPartition]time.Duration
+	err     error
+}
+
+// measurement is the result of a probe. Partitions that could not be read are missing.
+type measurement struct {
+	ends   map[state.TopicPartition]int64
+	delays map[state.TopicPartition]time.Duration
+}
+
+const (
+	shortestPoll    = 10 * time.Millisecond
+	parallelLeaders = 64
+)
+
+// run measures partitions, by leader. It returns an error if it could measure none.
+func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition) (measurement, error) {
+	var all []*leaderProbe
+	for _, id := range slices.Sorted(maps.Keys(partitions)) {
+		all = append(all, &leaderProbe{leader: id, asked: partitions[id], delays: map[state.TopicPartition]time.Duration{}})
+	}
+	began := p.clock.Now()
+	open := p.askAll(ctx, all, p.readEnds)
+	for len(open) > 0 {
+		// The pauses grow with the delay, which is then at most a quarter too high.
+		if err := p.clock.Sleep(ctx, shortestPoll+p.clock.Now().Sub(began)/4); err != nil {
+			return measurement{}, err
+		}
+		open = p.askAll(ctx, open, p.readWatermarks)
+	}
+	m := measurement{ends: map[state.TopicPartition]int64{}, delays: map[state.TopicPartition]time.Duration{}}
+	var err error
+	for _, l := range all {
+		maps.Copy(m.ends, l.ends)
+		maps.Copy(m.delays, l.delays)
+		err = cmp.Or(err, l.err)
+	}
+	if len(m.delays) > 0 {
+		return m, ctx.Err()
+	}
+	return m, err
+}
+
+// askAll asks leaders in parallel, and returns those with partitions that still wait.
+func (p probe) askAll(ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe)) []*leaderProbe {
+	var group errgroup.Group
+	group.SetLimit(parallelLeaders)
+	for _, l := range leaders {
+		group.Go(func() error {
+			limited, cancel := context.WithTimeout(ctx, 2*p.longest)
+			defer cancel()
+			ask(limited, l)
+			return nil
+		})
+	}
+	_ = group.Wait() // each leader keeps its own error
+	return slices.DeleteFunc(slices.Clone(leaders), func(l *leaderProbe) bool { return len(l.waiting) == 0 })
+}
+
+func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
+	asked := p.clock.Now()
+	l.ends, l.err = p.cluster.LogEnds(ctx, l.leader, l.asked)
+	l.began = p.clock.Now()
+	if l.err == nil {
+		l.waiting = maps.Clone(l.ends)
+		p.readWatermarks(ctx, l)
+		return
+	}
+	if isSilent := l.began.Sub(asked) >= p.longest; isSilent { // its producers get no answer either
+		for _, tp := range l.asked {
+			l.delays[tp] = p.longest
+		}
+	}
+}
+
+func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
+	waited := p.clock.Now().Sub(l.began)
+	var marks map[state.TopicPartition]int64
+	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))
+	isOver := p.clock.Now().Sub(l.began) >= p.longest
+	for tp, end := range l.waiting {
+		switch mark, reported := marks[tp]; {
+		case reported && mark >= end:
+			l.delays[tp] = min(waited, p.longest)
+		case isOver:
+			l.delays[tp] = p.longest
+		case reported:
+			continue
+		}
+		delete(l.waiting, tp)
+	}
+}

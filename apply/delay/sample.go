@@ -1,0 +1,110 @@
+package delay
+
+import (
+	"slices"
+	"time"
+
+	"ballast/state"
+)
+
+const (
+	// sampleSize is how many partitions with producers are measured for one broker. As many
+	// others are tried in turn, to find those with producers.
+	sampleSize = 24
+	// turnEvery is how long the same others are tried. It takes two readings to see a write.
+	turnEvery = 2 * time.Second
+	// idleAfter is the time without a write after which a partition counts as idle.
+	idleAfter = time.Minute
+)
+
+// sampler chooses the partitions to measure. Only those with producers show a delay.
+type sampler struct {
+	ends      map[state.TopicPartition]int64     // the last log end of each partition
+	written   map[state.TopicPartition]time.Time // when it last differed from the one before
+	lastWrite time.Time                          // of any partition
+	turn      int
+	turnedAt  time.Time
+}
+
+// choose returns some partitions of each broker, which it leads or follows.
+func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.TopicPartition]*state.Partition {
+	if now.Sub(s.turnedAt) >= turnEvery {
+		s.turn++
+		s.turnedAt = now
+	}
+	candidates := map[state.BrokerID][]state.TopicPartition{}
+	for _, id := range brokers {
+		candidates[id] = nil
+	}
+	for tp, p := range cluster.Partitions {
+		if !showsDelay(p) {
+			continue
+		}
+		for _, id := range p.ISR {
+			if list, wanted := candidates[id]; wanted {
+				candidates[id] = append(list, tp)
+			}
+		}
+	}
+	chosen := map[state.TopicPartition]*state.Partition{}
+	for _, all := range candidates {
+		busy := slices.DeleteFunc(slices.Clone(all), func(tp state.TopicPartition) bool { return now.Sub(s.written[tp]) > idleAfter })
+		for _, tp := range slices.Concat(spread(busy, 0), spread(all, s.turn)) {
+			chosen[tp] = cluster.Partition(tp)
+		}
+	}
+	return chosen
+}
+
+// showsDelay reports whether a partition has followers, and all that it should have. Below its
+// min ISR, its high watermark can stand still whatever the copies do (KIP-966).
+func showsDelay(p *state.Partition) bool {
+	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
+}
+
+// spread returns at most sampleSize partitions from all over a list, and others for each turn.
+func spread(list []state.TopicPartition, turn int) (out []state.TopicPartition) {
+	stride := max(1, (len(list)+sampleSize-1)/sampleSize)
+	for i := turn % stride; i < len(list); i += stride {
+		out = append(out, list[i])
+	}
+	return out
+}
+
+// note finds the partitions that were written to since their last reading.
+func (s *sampler) note(now time.Time, m measurement) {
+	for tp, end := range m.ends {
+		if before, known := s.ends[tp]; (known && end > before) || m.delays[tp] > 0 {
+			s.written[tp] = now
+			s.lastWrite = now
+		}
+		s.ends[tp] = end
+	}
+}
+
+// byBroker returns the longest delay among the partitions of each broker. A write waits for all
+// replicas in sync, so one slow broker shows in the partitions of many. A partition that is slower
+// than a threshold therefore only counts for those of its brokers with the most such partitions.
+func byBroker(m measurement, partitions map[state.TopicPartition]*state.Partition, threshold time.Duration) map[state.BrokerID]time.Duration {
+	slow := map[state.BrokerID]int{}
+	for tp, delay := range m.delays {
+		for _, id := range partitions[tp].ISR {
+			if delay > threshold {
+				slow[id]++
+			}
+		}
+	}
+	longest := map[state.BrokerID]time.Duration{}
+	for tp, delay := range m.delays {
+		most := 0
+		for _, id := range partitions[tp].ISR {
+			most = max(most, slow[id])
+		}
+		for _, id := range partitions[tp].ISR {
+			if delay <= threshold || slow[id] == most {
+				longest[id] = max(longest[id], delay)
+			}
+		}
+	}
+	return longest
+}

@@ -1,0 +1,72 @@
+package throttle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ballast/apply/temporary"
+	"ballast/state"
+)
+
+// Copy is a partition with new replicas that are not in sync yet, or that are about to be added.
+type Copy struct {
+	state.TopicPartition
+	Leader    state.BrokerID   // sends the copy; state.NoLeader if there is none
+	Sources   []state.BrokerID // the leader, and the replicas that can take its place
+	Receivers []state.BrokerID // new replicas that are not in sync yet
+	Stalled   []state.BrokerID // those of them that are down or make no progress
+	Followers int              // in sync
+	WriteRate int64            // bytes per second that producers write; 0 if unknown
+}
+
+// Side is the throttle of one end of a copy.
+type Side struct {
+	List    temporary.Key
+	Rate    string // the name of the brokers' config
+	Brokers []state.BrokerID
+}
+
+// Sides returns the throttle of the receivers, and with both also that of the sources.
+func (c *Copy) Sides(both bool) []Side {
+	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
+	if both {
+		sides = append(sides, Side{List: temporary.TopicKey(c.Topic, state.LeaderList), Rate: state.LeaderRate, Brokers: c.Sources})
+	}
+	return sides
+}
+
+// Lists returns the lists of throttled replicas for copies, in the form PARTITION:BROKER,…. It
+// also returns the copies that fit into them, in their order. Capacity is how many bytes a list can have.
+func Lists(copies []*Copy, bothSides bool, capacity func(temporary.Key) int) (lists map[temporary.Key]string, listed []*Copy) {
+	entries := map[temporary.Key][]string{}
+	length := map[temporary.Key]int{}
+	for _, c := range copies {
+		fits := true
+		for _, s := range c.Sides(bothSides) {
+			length[s.List] += len(c.entries(s)) + len(",")
+			fits = fits && length[s.List] <= capacity(s.List)
+		}
+		if !fits {
+			continue
+		}
+		listed = append(listed, c)
+		for _, s := range c.Sides(bothSides) {
+			entries[s.List] = append(entries[s.List], c.entries(s))
+		}
+	}
+	lists = map[temporary.Key]string{}
+	for key, list := range entries {
+		slices.Sort(list) // the same copies in another order need no write
+		lists[key] = strings.Join(list, ",")
+	}
+	return lists, listed
+}
+
+func (c *Copy) entries(s Side) string {
+	var entries []string
+	for _, id := range s.Brokers {
+		entries = append(entries, fmt.Sprintf("%d:%d", c.Partition, id))
+	}
+	return strings.Join(entries, ",")
+}

@@ -1,0 +1,30 @@
+package schedule
+
+// Handovers must shorten a run by this part and by these seconds. Otherwise it is simpler that
+// each leader stays until its copy has ended, so that a cancel leaves it in place.
+const (
+	minHandoverGain    = 0.1
+	minHandoverSeconds = 30
+)
+
+// Handovers returns the indexes of the moves whose Successor should lead from the start of their
+// copy, and send it. A draining broker would otherwise send all partitions that it leads. No
+// leader changes more often for it. The throttle is in bytes per second, and 0 means none.
+func Handovers(moves []*Move, brokers int, throttle int64) (chosen []int) {
+	t := trafficOf(moves, brokers)
+	before := t.minSeconds(throttle)
+	for i, m := range moves {
+		if !m.NewLeader || m.Successor == None {
+			continue
+		}
+		if bytes := m.size() * int64(len(m.To)); bytes > 0 && t.sent[m.Successor]+bytes < t.sent[m.Source] {
+			t.sent[m.Source] -= bytes
+			t.sent[m.Successor] += bytes
+			chosen = append(chosen, i)
+		}
+	}
+	if gain := before - t.minSeconds(throttle); gain < max(minHandoverGain*before, minHandoverSeconds) {
+		return nil
+	}
+	return chosen
+}
