@@ -3,11 +3,14 @@ package kafka
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"net"
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
+	"github.com/segmentio/kafka-go/protocol/apiversions"
 )
 
 // maxDialTime limits how long it takes to open a connection, so that there is time left to try
@@ -42,6 +45,23 @@ func (c *Client) dial(ctx context.Context, _, addr string) (_ net.Conn, err erro
 		return nil, &dialError{explanation: c.explainSASL(ctx, err), cause: err}
 	}
 	return conn, nil
+}
+
+// dialResponsive returns a dial function that also fails if the broker does not answer a request
+// in time. A broker that hangs still accepts connections, and kafka-go would keep choosing it.
+func (c *Client) dialResponsive(timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := c.dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		_ = conn.SetDeadline(time.Now().Add(timeout))
+		if _, err := protocol.RoundTrip(conn, 0, 0, clientName, &apiversions.Request{}); err != nil {
+			conn.Close()
+			return nil, fmt.Errorf("%s does not answer: %w", addr, err)
+		}
+		return conn, conn.SetDeadline(time.Time{})
+	}
 }
 
 // encrypt starts TLS on a connection, if the options ask for it.

@@ -43,6 +43,19 @@ type LogOptions struct {
 // DefaultSession is the default of LogOptions.Session.
 const DefaultSession = 15 * time.Second
 
+// failoverSessions is how many sessions it can take to confirm the lock if its broker hangs: one
+// until Kafka fails over, one until our old membership expires, and the requests that time out.
+const failoverSessions = 4
+
+// answerTimeout returns how long one broker has for an answer, before the log looks for another.
+func answerTimeout(session time.Duration) time.Duration { return session / 3 }
+
+// attempt limits one of several tries of a request, counted from 1. The first ends soon, since its
+// broker can hang. Later ones get longer, for large records on slow links.
+func (l *Log) attempt(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Duration(n)*answerTimeout(l.opts.Session))
+}
+
 // LogHeldError says that another run holds the lock.
 type LogHeldError struct {
 	Topic  string
@@ -67,7 +80,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	}
 	transport := &kafka.Transport{
 		ClientID:       clientName,
-		Dial:           c.dial,
+		Dial:           c.dialResponsive(answerTimeout(o.Session)),
 		DialTimeout:    c.opts.Timeout,
 		MetadataTTL:    time.Second,
 		MetadataTopics: []string{o.Topic},
@@ -75,7 +88,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	return &Log{
 		opts:        o,
 		client:      c,
-		topicClient: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: transport, Timeout: c.opts.Timeout},
+		topicClient: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: transport},
 	}, nil
 }
 
@@ -112,7 +125,7 @@ func (l *Log) Held(ctx context.Context) error {
 	if l.lock == nil {
 		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*l.opts.Session)
+	ctx, cancel := context.WithTimeout(ctx, failoverSessions*l.opts.Session)
 	defer cancel()
 	member, err := l.lock.confirm(ctx)
 	if err != nil || member == l.member {

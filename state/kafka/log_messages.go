@@ -39,8 +39,10 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 // fetch returns the messages at an offset. It retries until ctx ends.
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
 	req := &kafka.FetchRequest{Topic: l.opts.Topic, Offset: offset, MaxBytes: 16 << 20, MaxWait: time.Second}
-	for {
-		resp, err := l.topicClient.Fetch(ctx, req)
+	for n := 1; ; n++ {
+		limited, cancel := l.attempt(ctx, n)
+		resp, err := l.topicClient.Fetch(limited, req)
+		cancel()
 		if err == nil {
 			err = resp.Error
 		}
@@ -97,12 +99,12 @@ func isRetriable(err error) bool {
 // write appends messages and waits until all in-sync replicas have them. It fails if the
 // lock was lost meanwhile, since the next holder may not have read them.
 func (l *Log) write(ctx context.Context, messages []message) error {
-	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
+	limited, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
 	defer cancel()
 	err := l.lock.knownLoss()
 	for err == nil && len(messages) > 0 {
 		n := batchLength(messages)
-		err = l.writeBatch(ctx, messages[:n])
+		err = l.writeBatch(limited, messages[:n])
 		messages = messages[n:]
 	}
 	if err == nil {
@@ -129,7 +131,7 @@ func batchLength(messages []message) int {
 // writeBatch appends messages in one request. If it gets no answer, it reads
 // whether they have arrived before it sends them again.
 func (l *Log) writeBatch(ctx context.Context, messages []message) error {
-	for {
+	for n := 1; ; n++ {
 		records := make([]kafka.Record, len(messages))
 		for i, m := range messages {
 			records[i].Key = kafka.NewBytes([]byte(m.key))
@@ -137,11 +139,13 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 				records[i].Value = kafka.NewBytes(m.value)
 			}
 		}
-		r, err := l.topicClient.Produce(ctx, &kafka.ProduceRequest{
+		limited, cancel := l.attempt(ctx, n)
+		r, err := l.topicClient.Produce(limited, &kafka.ProduceRequest{
 			Topic:        l.opts.Topic,
 			RequiredAcks: kafka.RequireAll,
 			Records:      kafka.NewRecordReader(records...),
 		})
+		cancel()
 		if err == nil {
 			err = r.Error
 		}

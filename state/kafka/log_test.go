@@ -139,6 +139,65 @@ func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
 	}
 }
 
+// frozenConn is a connection to a process that can be paused: it then accepts bytes, and answers nothing.
+type frozenConn struct {
+	net.Conn
+	frozen *atomic.Bool
+}
+
+func (c frozenConn) Write(b []byte) (int, error) {
+	if c.frozen.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+// Each broker is the first address in turn, and one leads the topic, and one coordinates the lock.
+func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
+	const failover = 15 * time.Second
+	for i := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			s, options := startInMemory(t, sandbox.Empty(3, 3))
+			hanging, connect := options.Bootstrap[i], options.Proxy
+			var frozen atomic.Bool
+			options.Bootstrap = []string{hanging}
+			options.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+				if address == hanging && frozen.Load() {
+					conn, _ := net.Pipe()
+					return frozenConn{conn, &frozen}, nil
+				}
+				conn, err := connect(ctx, network, address)
+				if err == nil && address == hanging {
+					conn = frozenConn{conn, &frozen}
+				}
+				return conn, err
+			}
+			l, err := dial(t, options).OpenLog(t.Context(), kafka.LogOptions{Topic: "journal"})
+			must(t, err)
+			defer l.Close()
+			take(t, l)
+			must(t, l.Begin(t.Context(), []byte("a")))
+
+			began := time.Now()
+			frozen.Store(true)
+			time.AfterFunc(failover, func() { s.StopBroker(state.BrokerID(i + 1)) })
+			appended := 0
+			for ; time.Since(began) < 75*time.Second; appended++ {
+				start := time.Now()
+				must(t, l.Append(t.Context(), []byte("b")))
+				if took := time.Since(start); took > 3*failover {
+					t.Errorf("broker %d hangs: a record takes %s", i+1, took)
+				}
+				time.Sleep(time.Second) // of the fake clock
+			}
+			frozen.Store(false)
+			if records, err := l.Records(t.Context()); err != nil || len(records) != 1+appended {
+				t.Errorf("broker %d hangs: %d records after %d were appended: %v", i+1, len(records), appended, err)
+			}
+		})
+	}
+}
+
 func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 	s := start(t, nil)
 	s.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) {
