@@ -19,7 +19,7 @@ type Progress struct {
 	Bytes     int64    `json:"bytes"` // to copy, by the sizes that the plan knew
 	BytesDone int64    `json:"bytes_done"`
 	Rate      *float64 `json:"bytes_per_second,omitempty"` // since the previous report
-	Left      *float64 `json:"left_seconds,omitempty"`     // at that rate
+	Left      *float64 `json:"left_seconds,omitempty"`     // at that rate, and at least that of each copy
 
 	Pace *throttle.Pace `json:"pace,omitempty"` // as the apply last recorded it; nil unless it is running
 }
@@ -54,6 +54,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 		progress.addRate(previous.Progress, rep.TakenAt.Sub(previous.TakenAt).Seconds())
 	}
 	rep.Progress = progress
+	rep.waitForSlowestCopy()
 }
 
 // addMove counts a planned move. The topic is nil if the cluster does not show it.
@@ -90,4 +91,19 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	rate := float64(copied) / seconds
 	p.Rate = &rate
 	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
+}
+
+// waitForSlowestCopy keeps the time left of an apply from being below that of one of its copies.
+// The sum of all rates says nothing about a large partition that is copied alone in the end.
+func (rep *Report) waitForSlowestCopy() {
+	if rep.Progress == nil || rep.Progress.Left == nil {
+		return
+	}
+	for _, m := range rep.Moves {
+		for _, c := range m.Copies {
+			if m.Ours && c.Left != nil {
+				*rep.Progress.Left = max(*rep.Progress.Left, *c.Left)
+			}
+		}
+	}
 }
