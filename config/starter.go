@@ -48,6 +48,11 @@ cluster NAME {
   CLUSTER_ID
 }
 
+# Each apply records its work in the topic "ballast-journal", so any machine can continue it.
+journal {
+  backend = "kafka"
+}
+
 # Settings for all topics.
 defaults {
   replication_factor  = 3

@@ -65,6 +65,11 @@ cluster "lab" {
   bootstrap  = ["kafka-1:9092"]
   cluster_id = "x"
 }
+
+# Each apply records its work in a topic, so any machine can continue it.
+journal {
+  backend = "kafka"
+}
 -- topics.hcl, 5 --
 # Most topics have this setting.
 defaults {

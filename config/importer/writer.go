@@ -87,6 +87,8 @@ func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
 	if c.ClusterID != "" {
 		body.SetAttributeValue("cluster_id", cty.StringVal(c.ClusterID))
 	}
+	const comment = "Each apply records its work in a topic, so any machine can continue it."
+	w.block("cluster.hcl", "journal", nil, comment).SetAttributeValue("backend", cty.StringVal(string(config.KafkaJournal)))
 }
 
 // literal returns the value of a config as a person would write it: with a unit,
