@@ -171,7 +171,7 @@ func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, 
 
 // repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
 func repairFlags(c *cli.Context, file string) (flags []string) {
-	for _, limit := range []string{"expect-digest", "throttle", "max-duration"} {
+	for _, limit := range []string{"expect-digest", "max-duration"} {
 		if value := c.String(limit); value != "" {
 			flags = append(flags, "-"+limit, value)
 		}

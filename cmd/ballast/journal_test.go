@@ -77,7 +77,7 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 		t.Error(out)
 	}
 	limits := []string{"-throttle", "1MB/s", "-max-duration", "1h0m0s"}
-	if out := applyWith(exitError, dead, limits...); !strings.Contains(out, strings.Join(limits, " ")+" -auto-approve") {
+	if out := applyWith(exitError, dead, limits...); !strings.Contains(out, "-max-duration 1h0m0s -auto-approve -throttle 1MB/s") {
 		t.Error("the advice drops the limits of the run:", out)
 	}
 	applyWith(exitDone, dead, "-local-journal", dir)

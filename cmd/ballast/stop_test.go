@@ -330,3 +330,10 @@ func TestResumedPlansDeleteOnlyWhatTheConfigurationDeletes(t *testing.T) {
 	}
 	s.checkContains(s.ballast(exitError, "apply", "-resume"), `The journal's plan deletes topic "sessions", but the configuration does not`)
 }
+
+func TestTheSuggestedResumeKeepsTheThrottle(t *testing.T) {
+	s := newQuickstart(t)
+	_, out := s.applyAndSignal(os.Interrupt)
+	s.checkContains(out, "ballast apply -resume -throttle "+slowThrottle)
+	s.ballast(exitDone, "apply", "-resume", "-throttle", "none")
+}

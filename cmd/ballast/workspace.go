@@ -37,6 +37,7 @@ func newWorkspace(c *cli.Context, dir string) *flow.Workspace {
 		Traffic:        c.String("traffic"),
 		Targets:        targets(c),
 		Throttle:       throttleOf(c),
+		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}}
 	c.App.Metadata[workspaceKey] = ws

@@ -12,9 +12,14 @@ import (
 // This file builds the commands that messages suggest. When they are pasted, they must reach the
 // same cluster, configuration and journal as the command that printed them.
 
-// Suggest returns the line that runs a command with flags on the same configuration.
+// Suggest returns the line that runs a command with flags on the same configuration, and with the
+// same throttle.
 func (ws *Workspace) Suggest(command string, flags ...string) string {
-	words := slices.Concat([]string{"ballast", command}, flags, ws.inheritedFlags(command))
+	words := slices.Concat([]string{"ballast", command}, flags)
+	if ws.Options.ThrottleFlag != "" && ws.Options.HasFlag(command, "throttle") {
+		words = append(words, "-throttle", ws.Options.ThrottleFlag)
+	}
+	words = append(words, ws.inheritedFlags(command)...)
 	if ws.Options.Dir != "." {
 		words = append(words, ws.Options.Dir)
 	}

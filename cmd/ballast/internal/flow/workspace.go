@@ -30,8 +30,9 @@ type Options struct {
 	Sandbox        string        // the snapshot file that a rehearsal starts from, or ""
 	Traffic        string        // "", NoTraffic, a duration or an earlier snapshot file
 
-	Targets  []string         // globs of the addresses to plan; none for all
-	Throttle *config.Throttle // replaces the configured one, unless it is nil
+	Targets      []string         // globs of the addresses to plan; none for all
+	Throttle     *config.Throttle // replaces the configured one, unless it is nil
+	ThrottleFlag string           // the same as it was typed, or ""
 
 	// HasFlag reports whether a command has a flag. Suggested commands inherit only those.
 	HasFlag func(command, flag string) bool
