@@ -191,10 +191,12 @@ func TestPreflight(t *testing.T) {
 		change  func(*fixture)
 		refusal string
 	}{
-		"as planned":            {func(*fixture) {}, ""},
-		"another cluster":       {func(f *fixture) { f.plan.Cluster.ID = "other" }, "other_cluster"},
-		"errors":                {func(f *fixture) { f.plan.Errored = true }, "errored_plan"},
-		"no consent":            {func(f *fixture) { f.plan.Changes[0].Config = []plans.ConfigChange{{DataLoss: "all"}} }, "data_loss"},
+		"as planned":      {func(*fixture) {}, ""},
+		"another cluster": {func(f *fixture) { f.plan.Cluster.ID = "other" }, "other_cluster"},
+		"errors":          {func(f *fixture) { f.plan.Errored = true }, "errored_plan"},
+		"no consent": {func(f *fixture) {
+			f.plan.Changes[0].Config = []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}
+		}, "data_loss"},
 		"moving elsewhere":      {inFlight("1,3 adding=3", "1,3", plans.Scope{}), "moves_in_flight"},
 		"moving, other order":   {inFlight("2,1 adding=2", "2,1", plans.Scope{}), ""},
 		"moving, limited scope": {inFlight("1,3 adding=3", "1,3", plans.Only()), ""},
@@ -308,7 +310,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 	p := &plans.Plan{Errored: true}
 	expectText(t, "only errors", CheckPlan(p), "Correct the errors first")
 	p.Changes = []plans.Change{{Topic: "a", Source: &config.Source{File: "a.hcl", Line: 3},
-		Config: []plans.ConfigChange{{}, {DataLoss: "all"}}}}
+		Config: []plans.ConfigChange{{}, {Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}}}
 	expectText(t, "errors and changes", CheckPlan(p), "-target")
 	p.Errored = false
 	expectText(t, "a loss", CheckPlan(p), `topic "a" (a.hcl:3)`)

@@ -80,7 +80,7 @@ func CheckPlan(p *plans.Plan) error {
 	var losses, blocks []string
 	for _, c := range plans.Unconfirmed(p) {
 		for _, k := range c.Config {
-			if k.DataLoss != "" {
+			if k.LosesData() {
 				losses = append(losses, fmt.Sprintf("topic %q loses %s: %s", c.Topic, k.DataLoss, k.Words()))
 			}
 		}

@@ -33,6 +33,7 @@ const maxValueDepth = 100
 // budget is the work that the evaluation of a configuration can still do.
 type budget struct {
 	left     int
+	slack    int   // by which a single value can exceed maxValueCost
 	err      error // why evaluation has ended; it stays, so that try and can cannot hide it
 	reported bool  // err is in a diagnostic
 }
@@ -64,7 +65,7 @@ func (b *budget) spendOn(v cty.Value) error {
 	if b.err != nil {
 		return b.err
 	}
-	var size valueSize
+	size := valueSize{slack: b.slack}
 	b.err = size.add(v, 0)
 	return b.spend(size.cost + size.conversion)
 }
@@ -95,6 +96,7 @@ func (l *loader) reportBudget(at hcl.Range) {
 
 // valueSize adds up the cost of a value.
 type valueSize struct {
+	slack      int // see budget
 	cost       int
 	conversion int // cty sorts a set to read it, and compares all pairs of a tuple to make a list
 }
@@ -104,7 +106,7 @@ type valueSize struct {
 func (s *valueSize) add(v cty.Value, depth int) error {
 	s.cost += 1 + len(textOf(v))/bytesPerUnit
 	switch {
-	case s.cost > maxValueCost:
+	case s.cost > maxValueCost+s.slack:
 		return errors.New("a value is too large")
 	case depth > maxValueDepth:
 		return fmt.Errorf("a value is nested more than %d levels deep", maxValueDepth)

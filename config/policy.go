@@ -21,7 +21,8 @@ type Policy struct {
 	Condition string // the text of the expression
 	Source    Source `json:"-"`
 
-	evaluate func(PolicyInput) []Diagnostic
+	usesEdits bool
+	evaluate  func(PolicyInput) []Diagnostic
 }
 
 // PolicyInput is what the expressions of a policy see. The names in the language
@@ -72,6 +73,12 @@ type PolicyPlan struct {
 	ReplicasAdded   int   `cty:"replicas_added"`
 	ReplicasRemoved int   `cty:"replicas_removed"`
 	LeadersMoved    int   `cty:"leaders_moved"`
+	ACLsGranted     int   `cty:"acls_granted"`
+	ACLsRevoked     int   `cty:"acls_revoked"`
+	CordonsChanged  int   `cty:"cordons_changed"`
+	LogDirMoves     int   `cty:"log_dir_moves"`
+
+	Edits *PolicyEdits // plan.edits; nil for none
 }
 
 // Applies reports whether the policy is about a topic.
@@ -101,7 +108,9 @@ func (in PolicyInput) values() map[string]cty.Value {
 		}
 		return v, nil
 	})
-	return v.AsValueMap()
+	variables := v.AsValueMap()
+	setEdits(variables, cty.ListValEmpty(editType))
+	return variables
 }
 
 // readPolicies reads the policy blocks.
@@ -119,6 +128,7 @@ func (l *loader) readPolicies() []Policy {
 		}
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !uses(condition, "topic", "change") && !uses(message, "topic", "change")
+		p.usesEdits = usesEdits(condition) || usesEdits(message)
 		p.evaluate = func(in PolicyInput) []Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
 		out = append(out, p)
 	}
@@ -149,6 +159,10 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = in.values()
+	if p.usesEdits && in.Plan.Edits != nil {
+		l.budget.slack = in.Plan.Edits.addTo(ctx.Variables) // a large drain has more edits than any declared value
+		l.budget.left += l.budget.slack
+	}
 	l.budget.left += policyAllowance
 	l.budget.reported = false // a policy that cannot be evaluated never passes
 	evaluation := *l          // a copy, so that it collects only the diagnostics of this evaluation

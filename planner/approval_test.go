@@ -133,7 +133,7 @@ var additions = map[string]func(p *plans.Plan, c *plans.Change) bool{
 		return true
 	},
 	"records are deleted": func(_ *plans.Plan, c *plans.Change) bool {
-		c.Config = append(c.Config, plans.ConfigChange{Name: "retention.bytes", After: new("1"), AfterSource: state.SourceTopic, DataLoss: "everything"})
+		c.Config = append(c.Config, plans.ConfigChange{Name: "retention.bytes", After: new("1"), AfterSource: state.SourceTopic, Loss: plans.RecordLoss{{Rule: plans.LossBySize, To: 1}}, DataLoss: "everything"})
 		return true
 	},
 	"partitions are added": func(_ *plans.Plan, c *plans.Change) bool {

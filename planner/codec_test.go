@@ -131,8 +131,6 @@ func TestTheSameDecisionHasTheSameDigest(t *testing.T) {
 	for name, same := range map[string]func(s *state.Snapshot, d *config.Desired){
 		"sizes":     func(s *state.Snapshot, d *config.Desired) { s.Topics[0].Partitions[1].Size = state.KnownSize(99_000) },
 		"no sizes":  func(s *state.Snapshot, d *config.Desired) { s.Topics[0].Partitions[1].Size = state.Size{} },
-		"batches":   func(s *state.Snapshot, d *config.Desired) { d.Apply.MaxBatchPartitions = 1 },
-		"throttle":  func(s *state.Snapshot, d *config.Desired) { d.Apply.Throttle.BytesPerSecond = 5 },
 		"a comment": func(s *state.Snapshot, d *config.Desired) { d.Topics[0].Source.Line++; d.Digest = "x" },
 	} {
 		if got := plan(same); got != is {
@@ -140,6 +138,9 @@ func TestTheSameDecisionHasTheSameDigest(t *testing.T) {
 		}
 	}
 	for name, other := range map[string]func(s *state.Snapshot, d *config.Desired){
+		"batches":  func(s *state.Snapshot, d *config.Desired) { d.Apply.MaxBatchPartitions = 1 },
+		"throttle": func(s *state.Snapshot, d *config.Desired) { d.Apply.Throttle.BytesPerSecond = 5 },
+		"journal":  func(s *state.Snapshot, d *config.Desired) { d.Journal.Topic = "other" },
 		"cluster":  func(s *state.Snapshot, d *config.Desired) { s.ClusterID = "x" },
 		"copies":   func(s *state.Snapshot, d *config.Desired) { d.Topics[1].ReplicationFactor = 3 },
 		"config":   func(s *state.Snapshot, d *config.Desired) { d.Topics[0].Config["flush.ms"] = "5" },
@@ -154,7 +155,7 @@ func TestTheSameDecisionHasTheSameDigest(t *testing.T) {
 // Without its data loss, a plan would need no consent.
 func TestDataLossCannotBeHiddenFromTheDigest(t *testing.T) {
 	p := planOf(desired(want("t", 1, 1, "retention.ms", "1000")), cluster(1, 0, topic("t", on(1))))
-	p.Changes[0].Config[0].DataLoss = ""
+	p.Changes[0].Config[0].SetLoss(nil)
 	if plans.Digest(p) == p.Digest {
 		t.Error("the same digest")
 	}

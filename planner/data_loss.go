@@ -17,10 +17,10 @@ func markDataLoss(c *cluster, t *topic) {
 	transition := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance)
 	for i := range t.change.Config {
 		k := &t.change.Config[i]
-		k.DataLoss = transition.LostRecords(k.Name)
+		k.SetLoss(transition.Loss(k.Name))
 		// The topic shows the default of one broker. If others differ, consent must be for
 		// an unknown value.
-		if _, known := transition.Before(k.Name); !known && k.DataLoss != "" {
+		if _, known := transition.Before(k.Name); !known && k.LosesData() {
 			k.Before = nil
 		}
 	}

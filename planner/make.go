@@ -99,6 +99,7 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := &plans.Plan{
 		Format:      plans.Format,
 		Version:     plans.Version,
+		Revision:    plans.Revision,
 		Tool:        o.Tool,
 		Errored:     d == nil,
 		Config:      plans.ConfigRef{Files: []string{}},

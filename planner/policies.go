@@ -85,11 +85,15 @@ func evaluatePolicies(c *cluster, topics []*topic, p *plans.Plan, after *state.S
 	return out
 }
 
-// appliesToPlan reports whether a policy matches one of the topics, or any topic that the plan changes.
+// appliesToPlan reports whether a policy matches one of the topics, or an edit of the plan. Only a
+// policy for all topics matches the edits that belong to none, such as those of ACLs.
 func appliesToPlan(policy *config.Policy, topics []*topic, p *plans.Plan) bool {
-	return slices.ContainsFunc(topics, func(t *topic) bool { return policy.Applies(t.name) }) ||
-		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return policy.Applies(change.Topic) }) ||
-		slices.ContainsFunc(p.LogDirMoves, func(m plans.LogDirMove) bool { return policy.Applies(m.Topic) })
+	for e := range p.Edits() {
+		if slices.Contains(policy.Topics, "*") || (e.Topic() != "" && policy.Applies(e.Topic())) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(topics, func(t *topic) bool { return policy.Applies(t.name) })
 }
 
 // policyPlan returns the variable plan of policies.
@@ -104,6 +108,17 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 		ReplicasAdded:   p.Summary.ReplicasAdded,
 		ReplicasRemoved: p.Summary.ReplicasRemoved,
 		LeadersMoved:    p.Summary.LeadersMoved,
+		ACLsGranted:     p.Summary.ACLsGranted,
+		ACLsRevoked:     p.Summary.ACLsRevoked,
+		CordonsChanged:  p.Summary.CordonsChanged,
+		LogDirMoves:     p.Summary.LogDirMoves,
+		Edits: &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
+			for e := range p.Edits() {
+				if !yield(config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {
+					return
+				}
+			}
+		}},
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/planner"
+	"ballast/state"
 )
 
 // loaded evaluates a configuration in HCL.
@@ -237,5 +238,41 @@ func TestASavedPlanPassesThePoliciesThatItWasMadeWith(t *testing.T) {
 	p.Config.Digest = other.Digest // forged
 	if len(planner.Judge(other, p, s)) == 0 {
 		t.Error("it passes a configuration that does not ask for it")
+	}
+}
+
+const noAnonymous = `
+policy "nothing anonymous" {
+  condition     = length([for e in plan.edits : e if e.address == "principal.User:ANONYMOUS" && e.after == "present"]) == 0
+  error_message = "Clients must log in."
+}
+`
+
+func TestAPolicyCanRefuseAGrant(t *testing.T) {
+	s := cluster(1, 0)
+	s.Access = &state.Access{Authorizer: true}
+	for principal, refused := range map[string]bool{"User:ANONYMOUS": true, "User:app": false} {
+		d := loaded(t, noAnonymous+`
+team "shop" { topics = ["shop.*"] }
+principal "`+principal+`" { reads = ["shop.*"] }`)
+		p := planOf(d, s)
+		if p.Errored != refused || config.HasErrors(planner.Judge(d, p, s)) != refused {
+			t.Errorf("%s: %+v", principal, p.Diagnostics)
+		}
+	}
+}
+
+func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
+	if testing.Short() {
+		t.Skip("evaluates a long list")
+	}
+	edits := func(yield func(config.PolicyEdit) bool) {
+		for range 120_000 {
+			yield(config.PolicyEdit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})
+		}
+	}
+	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
+	if diags := loaded(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
+		t.Errorf("%+v", diags)
 	}
 }

@@ -82,7 +82,7 @@ func riskMinISR(c *cluster, t *topic, add addRisk) {
 func riskDataLoss(c *cluster, t *topic, add addRisk) {
 	for i := range t.change.Config {
 		k := &t.change.Config[i]
-		if k.DataLoss == "" {
+		if !k.LosesData() {
 			continue
 		}
 		consent := ""

@@ -44,7 +44,11 @@ func moveTo(after ...state.BrokerID) []Assignment {
 }
 
 func retention(before, after, loss string) []ConfigChange {
-	return []ConfigChange{{Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss}}
+	k := ConfigChange{Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss}
+	if loss != "" {
+		k.Loss = RecordLoss{{Rule: LossByAge, From: new(Limit(before)), To: Limit(after)}}
+	}
+	return []ConfigChange{k}
 }
 
 func TestAnApprovalOfAnUpdate(t *testing.T) {
@@ -210,7 +214,7 @@ func TestWhatSeveralReviewsApprove(t *testing.T) {
 		"an earlier limit":           {[]*Plan{parallel, copies(5, true)}, parallel, ""},
 		"a rule of a new topic":      {[]*Plan{planOf(Create, Change{})}, planOf(Create, Change{Rules: map[string]string{"replicas.racks": "r1"}, Stated: []string{"replicas.racks"}}), "racks = r1"},
 		"a deletion instead":         {[]*Plan{planOf(Delete, Change{Assignments: moveTo()})}, update(Change{Assignments: moveTo(1)}), "also lose 1 replica"},
-		"a longer retention since":   {[]*Plan{update(Change{Config: retention("3", "2", "old")})}, update(Change{Config: retention("4", "2", "old")}), beyond(state.RetentionMs, "3")},
+		"a longer retention since":   {[]*Plan{update(Change{Config: retention("3", "2", "old")})}, update(Change{Config: retention("4", "2", "old")}), "records older than 3 ms"},
 		"a throttle without copies":  {[]*Plan{sets("2")}, throttled, ""},
 	} {
 		approved := NewApproved()
@@ -233,16 +237,4 @@ func TestANewTopicLosesADefaultOnlyAfterAReview(t *testing.T) {
 	approved.DefaultInEffect = nil
 	approved.Add(&Plan{}, nil)
 	wantOnly(t, "reviewed", approved.Exceeded(now)["topic.a"], "")
-}
-
-// Both limits read "10 GB" in the description of the loss.
-func TestConsentDoesNotCoverASlightlyLowerLimit(t *testing.T) {
-	resetTo := func(limit string) *ConfigChange {
-		return &ConfigChange{Name: state.RetentionBytes, After: &limit, DataLoss: beyond(state.RetentionBytes, limit)}
-	}
-	reviewed := resetTo("10400000000")
-	now := resetTo("10000000000")
-	if reviewed.coversLoss(now) || unapprovedLoss(reviewed, now) == "" {
-		t.Error("the lower limit needs no new consent")
-	}
 }

@@ -247,10 +247,10 @@ func unapprovedLoss(reviewed, now *ConfigChange) string {
 	switch {
 	case reviewed == nil:
 		return now.DataLoss
-	case reviewed.coversLoss(now):
+	case reviewed.Loss.Covers(now.Loss):
 		return ""
-	case reviewed.DataLoss == now.DataLoss && now.limitBefore() > reviewed.limitBefore():
-		return beyond(now.Name, *reviewed.Before)
+	case len(reviewed.Loss) == 1 && reviewed.Loss[0].From != nil && reviewed.Loss[0].To == now.Loss[0].To:
+		return RecordLoss{{Rule: now.Loss[0].Rule, To: *reviewed.Loss[0].From}}.String()
 	}
 	return now.DataLoss
 }

@@ -57,8 +57,15 @@ type ConfigChange struct {
 	After        *string            `json:"after"`
 	AfterSource  state.ConfigSource `json:"after_source,omitempty"`
 	Pins         bool               `json:"pins,omitempty"`      // the override equals the inherited value
-	DataLoss     string             `json:"data_loss,omitempty"` // such as "records older than 7 days"; "" for none
+	Loss         RecordLoss         `json:"loss,omitempty"`      // the records that it deletes
+	DataLoss     string             `json:"data_loss,omitempty"` // Loss in words, only for readers
 }
+
+// SetLoss sets the records that the change deletes.
+func (c *ConfigChange) SetLoss(loss RecordLoss) { c.Loss, c.DataLoss = loss, loss.String() }
+
+// LosesData reports whether the change deletes records.
+func (c *ConfigChange) LosesData() bool { return len(c.Loss) > 0 }
 
 // Reason says why an assignment changes.
 type Reason string

@@ -60,6 +60,9 @@ func decode(r io.Reader) (*Plan, error) {
 		return nil, fmt.Errorf("this is not a plan: its format is %q, a plan's is %q", p.Format, Format)
 	case p.Version != Version:
 		return nil, fmt.Errorf("the plan has version %d, this build reads version %d", p.Version, Version)
+	case p.Revision != Revision:
+		return nil, fmt.Errorf("another version of ballast made this plan: its format is %d.%d, and this build applies %d.%d",
+			p.Version, p.Revision, Version, Revision)
 	case err != nil:
 		return nil, fmt.Errorf("this is not a plan that this build can read: %w", err)
 	}
@@ -122,13 +125,14 @@ func (d *tailDropper) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// Digest returns "sha256:…" over the cluster id and the changes, so that the same decision
-// has the same digest in review and deploy. Whatever only informs a reader does not count:
-// sizes, places in files, reasons and messages.
+// Digest returns "sha256:…" over the cluster id, the settings of apply, the journal and the
+// changes, so that the same decision has the same digest in review and deploy. Whatever only
+// informs a reader does not count: sizes, places in files, reasons and messages.
 func Digest(p *Plan) string {
 	h := sha256.New()
 	enc := json.NewEncoder(h)
-	_ = enc.Encode([]any{p.Format, p.Version, p.Cluster.ID}) // writing to a hash cannot fail
+	_ = enc.Encode([]any{p.Format, p.Version, p.Revision, p.Cluster.ID}) // writing to a hash cannot fail
+	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
 	for _, c := range p.Changes {
 		_ = enc.Encode(decisionOf(c))
 	}
@@ -161,9 +165,7 @@ func decisionOf(c Change) Change {
 	for i := range c.Config {
 		k := &c.Config[i]
 		k.Pins = false
-		if k.DataLoss != "" {
-			k.DataLoss = "some" // the need for consent counts, but not its wording
-		}
+		k.DataLoss = "" // the loss counts, but not its wording
 	}
 	c.Assignments = slices.Clone(c.Assignments)
 	for i := range c.Assignments {

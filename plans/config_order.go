@@ -14,7 +14,7 @@ import (
 // whatever deletes records, unless space is reclaimed first. All retention keys change in
 // one request: Kafka can refuse a mix of old and new values, or delete records by it.
 func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
-	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool { return state.IsRetentionKey(c.Name) && c.DataLoss != "" })
+	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool { return state.IsRetentionKey(c.Name) && c.LosesData() })
 	for i := range changes {
 		c := &changes[i]
 		before, after := c.Values()
@@ -26,7 +26,7 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:
 			// With a loss it brings offline partitions back, which cannot move before that.
-			afterMoves = strings.EqualFold(after, "true") && c.DataLoss == ""
+			afterMoves = strings.EqualFold(after, "true") && !c.LosesData()
 		}
 		if afterMoves {
 			late = append(late, c.Step())

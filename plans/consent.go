@@ -2,9 +2,7 @@ package plans
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"strings"
 
 	"ballast/config"
 	"ballast/state"
@@ -14,7 +12,7 @@ import (
 // deletion of a topic.
 func (c *Change) LosesData() bool {
 	for i := range c.Config {
-		if c.Config[i].DataLoss != "" {
+		if c.Config[i].LosesData() {
 			return true
 		}
 	}
@@ -48,43 +46,16 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	for i := range pending {
 		shown := &pending[i]
 		now := transition.Describe(shown.Name)
-		if now.DataLoss == "" || (c.AllowDataLoss && shown.coversLoss(&now)) {
+		if !now.LosesData() || (c.AllowDataLoss && shown.Loss.Covers(now.Loss)) {
 			continue
 		}
 		sentence := fmt.Sprintf("topic %q loses %s: %s", c.Topic, now.DataLoss, now.Words())
-		if !shown.coversLoss(&now) {
+		if !shown.Loss.Covers(now.Loss) {
 			sentence += ", which the plan does not show"
 		}
 		out = append(out, sentence)
 	}
 	return out
-}
-
-// coversLoss reports whether consent to the loss that this change shows also covers what
-// the change would delete now. Consent to an unknown loss covers any loss.
-func (c *ConfigChange) coversLoss(now *ConfigChange) bool {
-	if now.DataLoss == "" || strings.Contains(c.DataLoss, unknownLoss) {
-		return true
-	}
-	startsHigher := now.limitBefore() > c.limitBefore()
-	endsLower := now.limitAfter() < c.limitAfter() // DataLoss has only rounded sizes
-	return c.DataLoss == now.DataLoss && !startsHigher && !endsLower
-}
-
-// limitBefore returns the limit before the change. An unknown one could keep everything.
-func (c *ConfigChange) limitBefore() int64 {
-	if c.Before == nil {
-		return math.MaxInt64
-	}
-	return Limit(*c.Before)
-}
-
-// limitAfter returns the limit after the change. An unknown one could keep nothing.
-func (c *ConfigChange) limitAfter() int64 {
-	if c.After == nil {
-		return 0
-	}
-	return Limit(*c.After)
 }
 
 // isAppliedTo reports whether a topic is known to have the override that the change leads to.

@@ -16,7 +16,7 @@ func checkChanges(changes []Change) error {
 			return fmt.Errorf("the plan was edited: it changes topic %q twice", c.Topic)
 		}
 		seen[c.Topic] = true
-		if err := cmp.Or(c.checkAction(), c.checkAssignments()); err != nil {
+		if err := cmp.Or(c.checkAction(), c.checkAssignments(), c.checkLosses()); err != nil {
 			return fmt.Errorf("the plan was edited: topic %q: %w", c.Topic, err)
 		}
 	}
@@ -58,6 +58,16 @@ func (c *Change) checkAssignments() error {
 	}
 	if c.Action != Delete && next != count.After {
 		return errors.New("its new partitions do not match its number of partitions")
+	}
+	return nil
+}
+
+// checkLosses checks that readers are shown each loss that the digest has, and no other.
+func (c *Change) checkLosses() error {
+	for i := range c.Config {
+		if k := &c.Config[i]; k.LosesData() != (k.DataLoss != "") {
+			return fmt.Errorf("the loss by %s does not match its description", k.Name)
+		}
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func TestASealedPlanThatContradictsItselfIsRefused(t *testing.T) {
 		"an unknown action":          func(p *Plan) { p.Changes[0].Action = "rename" },
 		"a topic twice":              func(p *Plan) { p.Changes = append(p.Changes, p.Changes[0]) },
 	} {
-		p := &Plan{Format: Format, Version: Version, Changes: []Change{{
+		p := &Plan{Format: Format, Version: Version, Revision: Revision, Changes: []Change{{
 			Topic:      "orders",
 			Action:     Update,
 			Partitions: &BeforeAfter{Before: 1, After: 2},

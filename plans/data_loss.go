@@ -1,13 +1,11 @@
 package plans
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
-	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -39,14 +37,11 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 	return ConfigTransition{Before: before, After: after, topic: topic}
 }
 
-// unknownLoss is the loss by a limit that the cluster does not show.
-const unknownLoss = "an unknown number of records"
-
-// LostRecords describes the records that Kafka can delete because a key changes, such as
-// "records older than 7 days". "" means none. An unknown value counts as the worst one.
+// Loss returns the records that Kafka can delete because a key changes. An unknown value counts
+// as the worst one.
 //
 // TestEveryTopicConfigIsClassified gives the reason for each key that deletes nothing.
-func (t ConfigTransition) LostRecords(key string) string {
+func (t ConfigTransition) Loss(key string) RecordLoss {
 	switch key {
 	case state.RetentionMs, state.RetentionBytes:
 		return t.lostToLowerLimit(key, "delete")
@@ -56,14 +51,14 @@ func (t ConfigTransition) LostRecords(key string) string {
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:
 		if !t.Before.Is(key, false) && !t.After.Is(key, true) {
-			return "all records in tiered storage"
+			return RecordLoss{{Rule: LossOfTieredStorage}}
 		}
 	case state.UncleanElection:
 		if !t.Before.Is(key, true) && !t.After.Is(key, false) {
 			return t.lostToUncleanElection()
 		}
 	}
-	return ""
+	return nil
 }
 
 // CanDeleteRecords reports whether any change of a key can delete records.
@@ -71,80 +66,71 @@ func CanDeleteRecords(key string) bool {
 	unknown := func(string) (string, bool) { return "", false }
 	offline := &state.Topic{Partitions: []state.Partition{{Leader: state.NoLeader}}}
 	worstCase := ConfigTransition{Before: unknown, After: unknown, topic: offline}
-	return worstCase.LostRecords(key) != ""
+	return len(worstCase.Loss(key)) > 0
 }
 
-// lostToLowerLimit describes the loss by a limit that only counts under one cleanup policy.
+// lostToLowerLimit returns the loss by a limit that only counts under one cleanup policy.
 // If the topic gets that policy only now, the loss is charged to the policy.
-func (t ConfigTransition) lostToLowerLimit(key, policy string) string {
+func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	if !t.Before.MayHave(state.CleanupPolicy, policy) || !t.After.MayHave(state.CleanupPolicy, policy) {
-		return ""
+		return nil
 	}
 	before, _ := t.Before(key) // an unknown one is unlimited
 	after, known := t.After(key)
 	if known && Limit(after) >= Limit(before) {
-		return ""
+		return nil
 	}
-	return t.beyondLimit(key)
+	return t.beyondLimit(key, Limit(before))
 }
 
-// beyondLimit describes the records that a limit does not keep after the change.
-func (t ConfigTransition) beyondLimit(key string) string {
+// limitRules has the rule that each limit belongs to.
+var limitRules = map[string]LossRule{
+	state.RetentionMs:        LossByAge,
+	state.RetentionBytes:     LossBySize,
+	state.TombstoneRetention: LossOfTombstones,
+	state.MinCompactionLag:   LossByCompaction,
+}
+
+// beyondLimit returns the records that a limit does not keep after the change. from is the limit
+// that has held until now, or math.MaxInt64.
+func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	value, known := t.After(key)
 	if !known {
-		return unknownLoss
+		return RecordLoss{{Rule: LossUnknown}}
 	}
-	return beyond(key, value)
+	lost := LostRecords{Rule: limitRules[key], To: Limit(value)}
+	if lost.To == math.MaxInt64 {
+		return nil
+	}
+	if from != math.MaxInt64 {
+		lost.From = &from
+	}
+	return RecordLoss{lost}
 }
 
-// beyond describes the records that a value of a limit does not keep.
-func beyond(key, value string) string {
-	limit := ConfigWords(key, value)
-	switch {
-	case Limit(value) == math.MaxInt64:
-		return ""
-	case key == state.RetentionBytes:
-		return "all but the newest " + limit + " of each partition"
-	case key == state.TombstoneRetention:
-		return "tombstones older than " + limit
-	case key == state.MinCompactionLag && Limit(value) == 0:
-		return compacted
-	case key == state.MinCompactionLag:
-		return "records older than " + limit + ", except the latest of each key"
-	}
-	return "records older than " + limit
-}
-
-const compacted = "all but the latest record of each key"
-
-// lostToNewPolicy describes the loss by cleanup policies that the topic did not have.
-func (t ConfigTransition) lostToNewPolicy() string {
+// lostToNewPolicy returns the loss by cleanup policies that the topic did not have.
+func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 	gains := func(policy string) bool {
 		return !t.Before.Has(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
 	}
 	if _, known := t.After(state.CleanupPolicy); !known && (gains("compact") || gains("delete")) {
-		return unknownLoss
+		return RecordLoss{{Rule: LossUnknown}}
 	}
-	var lost []string
 	if gains("delete") {
-		for _, key := range []string{state.RetentionMs, state.RetentionBytes} {
-			if records := t.beyondLimit(key); records != "" && !slices.Contains(lost, records) {
-				lost = append(lost, records)
-			}
-		}
+		loss = append(t.beyondLimit(state.RetentionMs, math.MaxInt64), t.beyondLimit(state.RetentionBytes, math.MaxInt64)...)
 	}
-	switch {
-	case gains("compact"):
-		return strings.Join(append(lost, compacted), " and ")
-	case len(lost) > 0:
-		return strings.Join(lost, " and ") + ", even the latest of a key"
+	for i := range loss {
+		loss[i].EvenLatest = true
 	}
-	return ""
+	if gains("compact") {
+		loss = append(loss, LostRecords{Rule: LossByCompaction})
+	}
+	return loss
 }
 
-// lostToUncleanElection describes the loss in partitions without a leader. Kafka elects a
+// lostToUncleanElection returns the loss in partitions without a leader. Kafka elects a
 // replica that is out of sync, and the others truncate their logs to match it.
-func (t ConfigTransition) lostToUncleanElection() string {
+func (t ConfigTransition) lostToUncleanElection() RecordLoss {
 	var offline []int32
 	for i := range t.topic.Partitions {
 		if p := &t.topic.Partitions[i]; p.Leader == state.NoLeader {
@@ -152,9 +138,9 @@ func (t ConfigTransition) lostToUncleanElection() string {
 		}
 	}
 	if len(offline) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("the newest records of %s (%s)", phrase.Count(len(offline), "offline partition"), phrase.List("%d", offline))
+	return RecordLoss{{Rule: LossByElection, Partitions: offline}}
 }
 
 // Limit returns a limit as a number. A negative or unknown value means no limit, which is
@@ -169,7 +155,8 @@ func Limit(value string) int64 {
 
 // Describe returns the effective values of a key and its loss, without sources.
 func (t ConfigTransition) Describe(key string) ConfigChange {
-	k := ConfigChange{Name: key, DataLoss: t.LostRecords(key)}
+	k := ConfigChange{Name: key}
+	k.SetLoss(t.Loss(key))
 	if value, known := t.Before(key); known {
 		k.Before = &value
 	}

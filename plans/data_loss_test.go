@@ -32,6 +32,11 @@ func overrides(text string) map[string]state.ConfigValue {
 	return configs
 }
 
+const (
+	unknownLoss = "an unknown number of records"
+	compacted   = "all but the latest record of each key"
+)
+
 // A value that a case leaves out is unknown.
 func TestWhichTransitionsLoseRecords(t *testing.T) {
 	offline := &state.Topic{Partitions: []state.Partition{{Leader: state.NoLeader}}}
@@ -54,7 +59,7 @@ func TestWhichTransitionsLoseRecords(t *testing.T) {
 		{state.UncleanElection, "unclean.leader.election.enable=true", "", ""},
 		{state.UncleanElection, "", "unclean.leader.election.enable=false", ""},
 	} {
-		got := ConfigTransition{Before: lookupOf(c.before), After: lookupOf(c.after), topic: offline}.LostRecords(c.key)
+		got := ConfigTransition{Before: lookupOf(c.before), After: lookupOf(c.after), topic: offline}.Loss(c.key).String()
 		if !strings.HasPrefix(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s from %q to %q: got %q, want %q", c.key, c.before, c.after, got, c.want)
 		}
@@ -62,22 +67,31 @@ func TestWhichTransitionsLoseRecords(t *testing.T) {
 }
 
 func TestWhichLossAConsentCovers(t *testing.T) {
-	now := &ConfigChange{Before: new("3"), DataLoss: "old"}
+	size := func(from, to int64) RecordLoss { return RecordLoss{{Rule: LossBySize, From: &from, To: to}} }
+	offline := func(ids ...int32) RecordLoss { return RecordLoss{{Rule: LossByElection, Partitions: ids}} }
+	unlimited := RecordLoss{{Rule: LossBySize, To: 2}}
 	for name, c := range map[string]struct {
-		shown ConfigChange
-		want  bool
+		agreed, now RecordLoss
+		want        bool
 	}{
-		"the same":              {*now, true},
-		"another loss":          {ConfigChange{Before: new("3"), DataLoss: "older"}, false},
-		"from a lower limit":    {ConfigChange{Before: new("2"), DataLoss: "old"}, false},
-		"from an unknown limit": {ConfigChange{DataLoss: "old"}, true},
-		"an unknown loss":       {ConfigChange{DataLoss: unknownLoss}, true},
+		"the same":                 {size(4, 2), size(4, 2), true},
+		"a part of it":             {size(5, 1), size(4, 2), true},
+		"nothing":                  {nil, nil, true},
+		"no consent":               {nil, size(4, 2), false},
+		"the old limit has risen":  {size(4, 2), size(5, 2), false},
+		"the old limit is unknown": {size(4, 2), unlimited, false},
+		"agreed without a limit":   {unlimited, size(4, 2), true},
+		"both read 10 GB":          {size(2e10, 104e8), size(2e10, 100e8), false},
+		"another rule":             {RecordLoss{{Rule: LossByAge}}, size(4, 2), false},
+		"one more rule":            {unlimited, append(size(4, 2), LostRecords{Rule: LossByAge}), false},
+		"also the latest of a key": {unlimited, RecordLoss{{Rule: LossBySize, To: 2, EvenLatest: true}}, false},
+		"fewer partitions":         {offline(1, 2), offline(2), true},
+		"another partition":        {offline(1, 2), offline(2, 3), false},
+		"agreed to an unknown one": {RecordLoss{{Rule: LossUnknown}}, size(4, 2), true},
+		"it is unknown now":        {size(4, 2), RecordLoss{{Rule: LossUnknown}}, false},
 	} {
-		if got := c.shown.coversLoss(now); got != c.want {
+		if got := c.agreed.Covers(c.now); got != c.want {
 			t.Errorf("%s: got %t", name, got)
-		}
-		if !c.shown.coversLoss(&ConfigChange{}) {
-			t.Errorf("%s: it does not cover a change that loses nothing", name)
 		}
 	}
 }
@@ -114,14 +128,14 @@ func TestALossSaysWhichRecordsGo(t *testing.T) {
 		{state.UncleanElection, "", ""},
 	} {
 		online := &state.Topic{Partitions: []state.Partition{{Leader: 1}}}
-		if got := (ConfigTransition{Before: lookupOf(""), After: lookupOf(c.after), topic: online}).LostRecords(c.key); got != c.want {
+		if got := (ConfigTransition{Before: lookupOf(""), After: lookupOf(c.after), topic: online}).Loss(c.key).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.after, got, c.want)
 		}
 	}
 }
 
 func TestConsentIsComparedWithTheLiveTopic(t *testing.T) {
-	loss := beyond(state.RetentionMs, "2")
+	loss := "records older than 2 ms"
 	for name, c := range map[string]struct {
 		action      Action
 		topic, live string

@@ -6,6 +6,6 @@
 // derives the steps from its changes.
 //
 // Before a plan is applied, staleness.go compares it with the cluster, and approval.go with the
-// plans that were reviewed. data_loss.go finds the records that a config change deletes, and
-// consent.go checks that somebody agreed to that.
+// plans that were reviewed. data_loss.go finds the records that a config change deletes, as a value of
+// loss.go. consent.go checks that somebody agreed to that.
 package plans

@@ -5,11 +5,14 @@ import (
 	"ballast/state"
 )
 
-// The format and version of the plan documents that this build writes. Saved plans are
-// encoded again to check their checksum, so a new field needs omitempty, or a new version.
+// The format of the plan documents that this build writes. Version is for programs that read
+// plans: it changes if a field is removed or gets another meaning. Revision is for ballast itself,
+// which applies only plans of its own revision. It changes with the digest or the order of steps.
+// Saved plans are encoded again to check their checksum, so a new field needs omitempty, or a new revision.
 const (
-	Format  = "ballast-plan"
-	Version = 1
+	Format   = "ballast-plan"
+	Version  = 1
+	Revision = 1
 )
 
 // Plan is the plan document: what `-out` and `-json` write, and the only thing
@@ -17,8 +20,9 @@ const (
 type Plan struct {
 	Format      string              `json:"format"`  // "ballast-plan"
 	Version     int                 `json:"version"` // 1
-	Tool        string              `json:"tool"`    // "ballast 0.1.0"
-	Digest      string              `json:"digest"`  // over the changes, see Digest
+	Revision    int                 `json:"revision"`
+	Tool        string              `json:"tool"`   // "ballast 0.1.0"
+	Digest      string              `json:"digest"` // see Digest
 	Errored     bool                `json:"errored"`
 	Cluster     Cluster             `json:"cluster"`
 	Config      ConfigRef           `json:"config"`

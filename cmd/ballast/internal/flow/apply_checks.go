@@ -36,12 +36,20 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 // without consent.
 func (r *Apply) CheckPlan() error {
 	p := r.Plan
-	if want := r.Request.ExpectDigest; want != "" && want != p.Digest {
+	if want := r.Request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return failure.New("This is not the expected plan",
 			"Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s",
 			p.Digest, config.Safe(want), r.Suggest("plan", targetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
+}
+
+// digestAsDeclared returns the digest that `ballast plan` shows for the same plan. It does not
+// know a throttle that the options of this run have set.
+func (r *Apply) digestAsDeclared() string {
+	p := *r.Plan
+	p.Apply.Throttle = *cmp.Or(r.declaredThrottle, &p.Apply.Throttle)
+	return plans.Digest(&p)
 }
 
 // checkDeclared refuses a journal's plan that does what the configuration does not ask for.

@@ -29,7 +29,8 @@ type Planning struct {
 	ReadACLs      bool          // also if the configuration has no principal block
 	TrafficWindow time.Duration // used if the balance needs traffic and Options.Traffic is empty
 
-	saved savedSnapshot
+	saved            savedSnapshot
+	declaredThrottle *config.Throttle // if Options.Throttle has replaced it; otherwise nil
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -59,6 +60,7 @@ func (m *Planning) Start() {
 	m.Load()
 	reading.Wait()
 	if m.Options.Throttle != nil && m.Loaded.Desired != nil {
+		m.declaredThrottle = new(m.Loaded.Desired.Apply.Throttle)
 		m.Loaded.Desired.Apply.Throttle = *m.Options.Throttle
 	}
 	m.TrafficWindow = defaultTrafficWindow

@@ -52,7 +52,7 @@ func sample() *plans.Plan {
 			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}, Risks: warning("topic_deleted", "Deletes all records (5 GB).")},
 			{
 				Topic: "users", Action: plans.Update,
-				Config: []plans.ConfigChange{{Name: "cleanup.policy", Before: ptr("compact"), BeforeSource: state.SourceTopic, After: ptr("delete"), AfterSource: state.SourceDefault, DataLoss: "records older than 7 days"}},
+				Config: []plans.ConfigChange{{Name: "cleanup.policy", Before: ptr("compact"), BeforeSource: state.SourceTopic, After: ptr("delete"), AfterSource: state.SourceDefault, Loss: plans.RecordLoss{{Rule: plans.LossByAge, To: 604800000}}, DataLoss: "records older than 7 days"}},
 				Risks:  warning("cleanup_policy_delete", "Deletes records older than 7 days."),
 			},
 		},

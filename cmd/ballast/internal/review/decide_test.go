@@ -170,7 +170,7 @@ func TestWhichAddressesAReviewOpens(t *testing.T) {
 }
 
 func TestAReviewDoesNotReplaceAllowDataLoss(t *testing.T) {
-	p := &plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{{DataLoss: "all"}}}}}
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}, DataLoss: "all"}}}}}
 	s := &selector{approved: plans.NewApproved()}
 	for _, want := range []string{"also lose all", "allow_data_loss"} {
 		if got := fmt.Sprint(s.objections(p)); !strings.Contains(got, want) {

@@ -1,0 +1,3 @@
+broker "4" {
+  drain = false
+}

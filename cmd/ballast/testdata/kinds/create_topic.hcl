@@ -1,0 +1,4 @@
+topic "audit" {
+  partitions         = 1
+  replication_factor = 3
+}

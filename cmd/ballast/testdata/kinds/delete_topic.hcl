@@ -1,0 +1,3 @@
+absent_topic "orders" {
+  max_bytes = "10MB"
+}

@@ -1,0 +1,5 @@
+topic "orders" {
+  replicas {
+    pin = { "0" = [2, 1] }
+  }
+}

@@ -1,0 +1,3 @@
+principal "User:new" {
+  reads = ["orders"]
+}

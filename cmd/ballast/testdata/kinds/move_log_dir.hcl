@@ -1,0 +1,3 @@
+broker "1" {
+  log_dir "/data/a" { drain = true }
+}

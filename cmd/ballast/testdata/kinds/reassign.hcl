@@ -1,0 +1,3 @@
+topic "orders" {
+  replication_factor = 3
+}

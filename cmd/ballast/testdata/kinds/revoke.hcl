@@ -1,0 +1,1 @@
+principal "User:old" {}

@@ -1,0 +1,4 @@
+topic "orders" {
+  config          = { "retention.ms" = "1d" }
+  allow_data_loss = true
+}
