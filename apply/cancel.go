@@ -2,13 +2,17 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/moves"
+	"ballast/apply/session"
+	"ballast/apply/settings"
 	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -20,58 +24,55 @@ type CancelResult struct {
 	Refused    []Left                 `json:"refused,omitempty"`   // it would lose the partition, or Kafka refused
 	Others     []state.TopicPartition `json:"others,omitempty"`    // in flight and not ours: left alone
 	Unordered  []state.TopicPartition `json:"unordered,omitempty"` // cancelled, but the order of their replicas before is unknown
-	Restored   []ThrottleChange       `json:"restored,omitempty"`  // throttles of ours that were restored
-	Throttles  []ThrottleChange       `json:"throttles,omitempty"` // ours that stay on, with what was Before
+	Restored   []event.ThrottleChange `json:"restored,omitempty"`  // throttles of ours that were restored
+	Throttles  []event.ThrottleChange `json:"throttles,omitempty"` // ours that stay on, with what was Before
 	HeldMinISR []HeldMinISR           `json:"held_min_isr,omitempty"`
 	Reason     string                 `json:"reason,omitempty"`
 }
-
-// cancelTimeout is how long a cancel may take to show.
-const cancelTimeout = 2 * time.Minute
 
 // Cancel cancels the moves that its journal says ballast has started, and restores the
 // throttles. With all, it also cancels the moves of other tools. An error means that nothing
 // was written.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	s, err := lockAndObserve(ctx, e)
-	defer s.end()
+	defer s.End()
 	if err == nil {
-		err = s.observeMoves() // a second answer, in case the first one lacks a topic
+		err = moves.ObserveMoves(s) // a second answer, in case the first one lacks a topic
 	}
 	if err != nil {
 		return CancelResult{}, err
 	}
 	var res CancelResult
-	moves, unordered := s.movesToCancel(all, &res)
-	moves, res.Refused, err = s.safeToCancel(moves)
+	inFlight, unordered := movesToCancel(s, all, &res)
+	inFlight, res.Refused, err = moves.SafeToCancel(s, inFlight)
 	if err != nil {
 		return CancelResult{}, err
 	}
-	dirMoves, err := s.logDirMovesToCancel(all)
+	dirMoves, err := moves.LogDirMovesToCancel(s, all)
 	if err != nil {
 		return CancelResult{}, err
 	}
-	if len(moves)+len(dirMoves) > 0 && s.journalState.Begin == nil {
-		if err := s.begin(&journal.Begin{}); err != nil {
+	if len(inFlight)+len(dirMoves) > 0 && s.Recorded.Begin == nil {
+		if err := s.Begin(&journal.Begin{}); err != nil {
 			return CancelResult{}, err
 		}
 	}
-	cancelled, refused, err := s.cancelMoves(moves)
-	res.Canceled = mapSlice(cancelled, plans.Move.Key)
+	cancelled, refused, err := moves.Cancel(s, inFlight)
+	res.Canceled = lists.Map(cancelled, plans.Move.Key)
 	res.Refused = append(res.Refused, refused...)
-	res.Unordered = filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
-	s.warnOfUnknownOrder(res.Unordered)
+	res.Unordered = lists.Filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
+	warnOfUnknownOrder(s, res.Unordered)
 	if err == nil {
-		dirMoves, refused, err = s.cancelLogDirMoves(dirMoves)
-		res.Canceled = append(res.Canceled, partitionsOfDirMoves(dirMoves)...)
+		dirMoves, refused, err = moves.CancelLogDirMoves(s, dirMoves)
+		res.Canceled = append(res.Canceled, moves.PartitionsOfDirMoves(dirMoves)...)
 		res.Refused = append(res.Refused, refused...)
 	}
 	r := newRun(s, Options{Plan: &plans.Plan{}})
-	if err == nil && s.journalState.Begin != nil {
-		err = endCancel(r, len(res.Refused) == 0)
+	if err == nil && s.Recorded.Begin != nil {
+		err = endCancel(s, r.settings, len(res.Refused) == 0)
 	}
-	res.Restored = r.settings.restored
-	res.Throttles, res.HeldMinISR = r.settings.remaining()
+	res.Restored = r.settings.Restored
+	res.Throttles, res.HeldMinISR = r.settings.Remaining()
 	if err != nil {
 		res.Reason = err.Error()
 	}
@@ -81,28 +82,28 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	return res, nil
 }
 
-func (s *session) warnOfUnknownOrder(partitions []state.TopicPartition) {
+func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 	if len(partitions) == 0 {
 		return
 	}
 	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves. "+
-		"`ballast apply` corrects declared topics", listPartitions(partitions))
-	s.emit(Event{Kind: EventWarning, Partitions: partitions, Message: message})
+		"`ballast apply` corrects declared topics", phrase.List("%s", partitions))
+	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 
 // movesToCancel returns the moves to cancel, and those of them whose earlier replica order
 // is unknown. It lists the moves that it leaves alone in the result.
-func (s *session) movesToCancel(all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
-	before := s.listsBefore()
+func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
+	before := listsBefore(s)
 	unordered = map[state.TopicPartition]bool{}
-	for tp, p := range s.view.Partitions {
+	for tp, p := range s.View.Partitions {
 		if !p.InFlight() {
-			if m, ok := s.journalState.Cancels[tp]; ok && !slices.Equal(p.Replicas, m.After) {
+			if m, ok := s.Recorded.Cancels[tp]; ok && !slices.Equal(p.Replicas, m.After) {
 				moves = append(moves, m) // a cancel that was killed before the list was in order
 			}
 			continue
 		}
-		m, ours := s.journalState.Moves[tp]
+		m, ours := s.Recorded.Moves[tp]
 		ours = ours && slices.Equal(m.After, p.Target())
 		if !ours {
 			// Kafka restores the set of replicas, but not their order. That is only known if
@@ -125,18 +126,18 @@ func (s *session) movesToCancel(all bool, res *CancelResult) (moves []plans.Move
 
 // listsBefore returns the last known replica lists of the partitions in the journal's plan:
 // the planned list if its move has ended, or else the one that the plan began with.
-func (s *session) listsBefore() map[state.TopicPartition][]state.BrokerID {
+func listsBefore(s *session.Session) map[state.TopicPartition][]state.BrokerID {
 	out := map[state.TopicPartition][]state.BrokerID{}
-	if s.journalState.Begin == nil || len(s.journalState.Begin.Plan) == 0 {
+	if s.Recorded.Begin == nil || len(s.Recorded.Begin.Plan) == 0 {
 		return out
 	}
-	p, err := s.journalState.Begin.DecodePlan(s.Journal.Name())
+	p, err := s.Recorded.Begin.DecodePlan(s.Journal.Name())
 	if err != nil {
 		return out
 	}
 	for _, step := range p.Steps {
 		for _, m := range step.Moves {
-			if step.Kind == plans.Reassign && !s.journalState.Ended[m.Key()] {
+			if step.Kind == plans.Reassign && !s.Recorded.Ended[m.Key()] {
 				out[m.Key()] = m.Before
 			} else if step.Kind != plans.ElectLeaders || out[m.Key()] == nil {
 				out[m.Key()] = m.After
@@ -148,42 +149,31 @@ func (s *session) listsBefore() map[state.TopicPartition][]state.BrokerID {
 
 // endCancel restores the settings that no move in flight needs. It ends the journal if all
 // moves were cancelled.
-func endCancel(r *run, allCancelled bool) error {
-	if err := r.observeMoves(); err != nil {
+func endCancel(s *session.Session, temp *settings.Settings, allCancelled bool) error {
+	if err := moves.ObserveMoves(s); err != nil {
 		return err
 	}
 	var ended []plans.Move
-	wanted := wantedSettings{}
-	for _, m := range r.journalState.SortedMoves() {
-		if p := r.view.Partition(m.Key()); p != nil && p.InFlight() {
-			wanted.keep(throttleKeys(m.Topic, p.Replicas)...)
-			wanted.keep(temporary.MinISRKey(m.Topic))
+	wanted := temporary.Wanted{}
+	for _, m := range s.Recorded.SortedMoves() {
+		if p := s.View.Partition(m.Key()); p != nil && p.InFlight() {
+			wanted.Keep(moves.ThrottleKeys(m.Topic, p.Replicas)...)
+			wanted.Keep(temporary.MinISRKey(m.Topic))
 		} else {
 			ended = append(ended, m)
 		}
 	}
-	for request := range r.journalState.LogDirMoves {
-		wanted.keep(dirRateKey(request.Broker))
+	for request := range s.Recorded.LogDirMoves {
+		wanted.Keep(temporary.LogDirRateKey(request.Broker))
 	}
-	if err := r.recordMoves(journal.KindLost, ended); err != nil {
+	if err := s.RecordMoves(journal.KindLost, ended); err != nil {
 		return err
 	}
-	if err := r.settings.releaseAll(wanted); err != nil {
+	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	if !allCancelled || len(r.journalState.Moves) > 0 || r.journalState.Complete() {
+	if !allCancelled || len(s.Recorded.Moves) > 0 || s.Recorded.Complete() {
 		return nil
 	}
-	return r.record(journal.Record{Kind: journal.KindEnd, Holder: &r.Holder, Note: journal.NoteCancelled})
-}
-
-// observeMoves reads the metadata until it has the moves in flight.
-func (s *session) observeMoves() error {
-	return s.retryRead("the moves in progress", cancelTimeout, func(context.Context) error {
-		err := s.observe(0)
-		if err == nil && s.view.movesUnknown {
-			return errors.New("the controller does not list them. Check that it runs, and that ballast has Describe on the cluster")
-		}
-		return err
-	})
+	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Note: journal.NoteCancelled})
 }

@@ -6,7 +6,11 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
+	"ballast/apply/moves"
+	"ballast/apply/session"
+	"ballast/apply/settings"
 	"ballast/apply/temporary"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -20,7 +24,7 @@ import (
 // throttles that it has removed, also with an error.
 func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
 	s, err := lockAndObserve(ctx, e)
-	defer s.end()
+	defer s.End()
 	if err != nil {
 		return nil, err
 	}
@@ -28,32 +32,32 @@ func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bo
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := s.chooseThrottles(rep, choose)
+	chosen, err := chooseThrottles(s, rep, choose)
 	if err != nil || len(chosen) == 0 {
 		return nil, err
 	}
 	// Choosing can take a person minutes, so the moves are read again.
-	live, err := s.snapshotOf(nil)
+	live, err := s.SnapshotOf(nil)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkUnused(chosen, newView(live, s.Clock.Now())); err != nil {
+	if err := checkUnused(chosen, session.NewView(live, s.Clock.Now())); err != nil {
 		return nil, err
 	}
-	if s.journalState.Begin == nil {
-		if err := s.begin(&journal.Begin{}); err != nil {
+	if s.Recorded.Begin == nil {
+		if err := s.Begin(&journal.Begin{}); err != nil {
 			return nil, err
 		}
 	}
-	removed, err := removeThrottles(newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
-	if err == nil && !s.journalState.Unfinished() {
-		err = s.record(journal.Record{Kind: journal.KindEnd, Note: "throttles cleared"})
+	removed, err := removeThrottles(s, newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
+	if err == nil && !s.Recorded.Unfinished() {
+		err = s.Record(journal.Record{Kind: journal.KindEnd, Note: "throttles cleared"})
 	}
-	return filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
+	return lists.Filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
 }
 
 // chooseThrottles asks about each throttle that can be removed, and says why others stay.
-func (s *session) chooseThrottles(rep *status.Report, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
+func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
 	var chosen []status.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
@@ -68,7 +72,7 @@ func (s *session) chooseThrottles(rep *status.Report, choose func(status.Throttl
 		case t.Ours && rep.Unfinished:
 			kept++
 		case t.Source == state.SourceStatic:
-			s.warn("Kept %s, because it is in the broker's server.properties", t.Key())
+			s.Warn("Kept %s, because it is in the broker's server.properties", t.Key())
 		default:
 			yes, err := choose(t)
 			if err != nil {
@@ -80,7 +84,7 @@ func (s *session) chooseThrottles(rep *status.Report, choose func(status.Throttl
 		}
 	}
 	if kept > 0 {
-		s.warn("Kept %s of an unfinished apply. To restore the values from before, run `ballast apply -resume` or `ballast cancel`",
+		s.Warn("Kept %s of an unfinished apply. To restore the values from before, run `ballast apply -resume` or `ballast cancel`",
 			phrase.Count(kept, "throttle"))
 	}
 	return chosen, nil
@@ -88,8 +92,8 @@ func (s *session) chooseThrottles(rep *status.Report, choose func(status.Throttl
 
 // checkUnused returns a *Refusal if a move in flight needs one of some throttles, or if that
 // is unknown.
-func checkUnused(throttles []status.Throttle, v *view) error {
-	removes := setOf(mapSlice(throttles, func(t status.Throttle) temporary.Key { return t.Key() }))
+func checkUnused(throttles []status.Throttle, v *session.View) error {
+	removes := lists.Set(lists.Map(throttles, func(t status.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
@@ -101,12 +105,12 @@ func checkUnused(throttles []status.Throttle, v *view) error {
 		}
 	}
 
-	if v.movesUnknown {
+	if v.MovesUnknown {
 		uses = append(uses, "the controller does not list the moves in progress")
 	}
 	for _, b := range v.Brokers {
 		if b.Alive && b.LogDirs == nil {
-			noteUse(fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID), dirRateKey(b.ID))
+			noteUse(fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID), temporary.LogDirRateKey(b.ID))
 		}
 	}
 	if len(uses) > 0 {
@@ -120,32 +124,32 @@ func checkUnused(throttles []status.Throttle, v *view) error {
 
 	for tp, p := range v.Partitions {
 		if p.InFlight() {
-			noteUse(fmt.Sprintf("%s to %v", tp, p.Target()), throttleKeys(tp.Topic, p.Replicas)...)
+			noteUse(fmt.Sprintf("%s to %v", tp, p.Target()), moves.ThrottleKeys(tp.Topic, p.Replicas)...)
 		}
 	}
 	for _, m := range plans.LogDirMovesInFlight(v.Snapshot) {
-		noteUse(fmt.Sprintf("%s to %q", m.TopicPartition, m.To), dirRateKey(m.Broker))
+		noteUse(fmt.Sprintf("%s to %q", m.TopicPartition, m.To), temporary.LogDirRateKey(m.Broker))
 	}
-	return refuseIfAny(uses, "throttle_in_use",
+	return session.RefuseIfAny(uses, "throttle_in_use",
 		"Moves in progress need these throttles. Without them, they would copy at full speed",
 		"Wait for the moves (`ballast status` shows them), or cancel them: ballast cancel -all")
 }
 
 // removeThrottles removes throttles, unless they have changed since they were chosen. It
 // returns those whose removal Kafka has accepted.
-func removeThrottles(s *settings, chosen []status.Throttle) ([]temporary.Key, error) {
-	records := mapSlice(chosen, func(t status.Throttle) temporary.Setting {
+func removeThrottles(s *session.Session, temp *settings.Settings, chosen []status.Throttle) ([]temporary.Key, error) {
+	records := lists.Map(chosen, func(t status.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })
-	shown, err := s.readConfigs(keysOf(records), nil)
+	shown, err := s.ReadConfigs(settings.KeysOf(records), nil)
 	if err != nil {
 		return nil, err
 	}
-	records = filter(records, func(r temporary.Setting) bool {
+	records = lists.Filter(records, func(r temporary.Setting) bool {
 		return temporary.Release(r, shown[r.Key].Observed, 0) == temporary.Restore
 	})
-	errs, err := s.alter(journal.OpRestore, records, priorValue)
+	errs, err := temp.Alter(journal.OpRestore, records, settings.PriorValue)
 	if err != nil {
 		return nil, err
 	}
@@ -155,10 +159,10 @@ func removeThrottles(s *settings, chosen []status.Throttle) ([]temporary.Key, er
 			removed = append(removed, record)
 		}
 	}
-	s.reportRestored(removed)
+	temp.ReportRestored(removed)
 	if left := len(chosen) - len(removed); left > 0 {
-		return keysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast throttle show",
+		return settings.KeysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast throttle show",
 			phrase.Count(left, "throttle"))
 	}
-	return keysOf(removed), s.forget(keysOf(removed))
+	return settings.KeysOf(removed), temp.Forget(settings.KeysOf(removed))
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"slices"
 
+	"ballast/apply/step"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -12,8 +13,8 @@ import (
 // one has succeeded.
 type dependencies struct {
 	steps       []plans.Step
-	byStep      map[int][]*task
-	byPartition map[stepPartition]*task
+	byStep      map[int][]*step.Task
+	byPartition map[stepPartition]*step.Task
 }
 
 type stepPartition struct {
@@ -24,24 +25,24 @@ type stepPartition struct {
 // stepState sums up the tasks of a step.
 type stepState struct {
 	active    bool
-	unmetNeed *task // one that has not succeeded, and that the run no longer waits for
+	unmetNeed *step.Task // one that has not succeeded, and that the run no longer waits for
 }
 
-func newDependencies(steps []plans.Step, tasks []*task) dependencies {
-	d := dependencies{steps: steps, byStep: map[int][]*task{}, byPartition: map[stepPartition]*task{}}
+func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
+	d := dependencies{steps: steps, byStep: map[int][]*step.Task{}, byPartition: map[stepPartition]*step.Task{}}
 	for _, t := range tasks {
-		if t.step == nil {
+		if t.Step == nil {
 			continue
 		}
-		d.byStep[t.step.ID] = append(d.byStep[t.step.ID], t)
-		if t.move != nil {
-			d.byPartition[stepPartition{t.step.ID, t.partition()}] = t
+		d.byStep[t.Step.ID] = append(d.byStep[t.Step.ID], t)
+		if t.Move != nil {
+			d.byPartition[stepPartition{t.Step.ID, t.Partition()}] = t
 		}
 	}
 	return d
 }
 
-// update sets blocked and unmetNeed of all tasks. A step only waits for earlier ones, so one
+// update sets blocked and UnmetNeed of all tasks. A step only waits for earlier ones, so one
 // pass is enough.
 func (d dependencies) update() {
 	states := map[int]stepState{}
@@ -54,30 +55,30 @@ func (d dependencies) update() {
 	}
 }
 
-func (d dependencies) updateTask(t *task, states map[int]stepState) {
-	t.blocked = false
-	t.unmetNeed = nil
-	if t.status != pending {
+func (d dependencies) updateTask(t *step.Task, states map[int]stepState) {
+	t.Blocked = false
+	t.UnmetNeed = nil
+	if t.Status != step.Pending {
 		return
 	}
-	for _, id := range t.step.WaitsFor {
+	for _, id := range t.Step.WaitsFor {
 		before := states[id]
-		if others := d.byStep[id]; t.move != nil && len(others) > 0 && others[0].move != nil {
+		if others := d.byStep[id]; t.Move != nil && len(others) > 0 && others[0].Move != nil {
 			// Between two steps about partitions, each partition waits only for itself.
-			before = stateOf(d.byPartition[stepPartition{id, t.partition()}])
+			before = stateOf(d.byPartition[stepPartition{id, t.Partition()}])
 		}
-		if before.unmetNeed != nil && slices.Contains(t.step.Needs, id) {
-			t.unmetNeed = before.unmetNeed
+		if before.unmetNeed != nil && slices.Contains(t.Step.Needs, id) {
+			t.UnmetNeed = before.unmetNeed
 		}
-		t.blocked = t.blocked || before.active || t.unmetNeed != nil
+		t.Blocked = t.Blocked || before.active || t.UnmetNeed != nil
 	}
 }
 
-func stateOf(tasks ...*task) (s stepState) {
+func stateOf(tasks ...*step.Task) (s stepState) {
 	for _, t := range tasks {
 		switch {
-		case t == nil, t.status == succeeded:
-		case t.active():
+		case t == nil, t.Status == step.Succeeded:
+		case t.Active():
 			s.active = true
 		case s.unmetNeed == nil:
 			s.unmetNeed = t

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/checker/harness"
@@ -76,7 +77,7 @@ func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
 	l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"), stored("logs", 280*mb, list(4)))
 	d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"), pinned("logs", list(5)))
 	d.Apply.StallTimeout = 0
-	l.once(func(e apply.Event) bool { return copying(e) && e.Progress.InFlight == 2 }, func() {
+	l.once(func(e event.Event) bool { return copying(e) && e.Progress.InFlight == 2 }, func() {
 		l.must(l.StopBroker(5))
 		l.after(5*time.Minute, func() {
 			l.must(l.StopBroker(2))

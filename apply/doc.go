@@ -1,9 +1,9 @@
 // Package apply carries a plan out. It has no prompts and prints nothing: it reports what
-// happens as events.
+// happens as events (package event).
 //
 // A run is one loop: observe the cluster, finish what is done, start what is ready, and wait.
 // A first run, a resumed one and a run on another machine are the same loop. The journal
-// (package journal) has what the cluster does not show. Read step.go and loop.go first.
+// (package journal) has what the cluster does not show. Read step/kind.go and loop.go first.
 //
 // These terms recur:
 //
@@ -16,15 +16,9 @@
 //
 // The files:
 //
-//	run.go        the beginning of a run
+//	run.go        the beginning of a run; parts.go builds it from the packages below
 //	preflight.go  what is refused before the first write
-//	loop.go       the loop, with task.go (states), dependencies.go and poll.go
-//	step.go       what a kind of step is; step_*.go has one kind each
-//	move_*.go     the parts of the kind reassign: window, throttles, rates, meter, guards
-//	disks.go      the free space of log dirs, and the copies that claim it
-//	gates.go      what tasks wait for, with health.go and min_isr.go
-//	settings.go   sets temporary settings, as package temporary decides
-//	session.go    the lock, and writes with their records; read.go and view.go: reads
+//	loop.go       the loop, with dependencies.go
 //	result.go     how a run ended; report.go and drained.go: events
 //
 // cancel.go, elect.go and clear.go have the other commands.

@@ -5,53 +5,57 @@ import (
 	"slices"
 	"time"
 
+	"ballast/apply/event"
+	"ballast/apply/session"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // reportDrained says which drained brokers are safe to stop, by their log dirs.
-func reportDrained(r *run) {
+func reportDrained(s *session.Session, plan *plans.Plan) {
 	var drained []plans.Broker
-	for _, b := range r.plan.Brokers {
-		if b.Drains && len(r.plan.Steps) > 0 {
+	for _, b := range plan.Brokers {
+		if b.Drains && len(plan.Steps) > 0 {
 			drained = append(drained, b)
 		}
 	}
 	if len(drained) == 0 {
 		return
 	}
-	quorum, err := r.Cluster.Voters(r.readCtx)
+	quorum, err := s.Cluster.Voters(s.ReadCtx)
 	if err != nil {
-		r.warn("Cannot read the voters of the metadata quorum (%v). "+
+		s.Warn("Cannot read the voters of the metadata quorum (%v). "+
 			"Check them with kafka-metadata-quorum before you stop a drained broker", err)
 	}
-	voters := mapSlice(quorum, func(v state.Voter) state.BrokerID { return v.ID })
-	deadline := r.Clock.Now().Add(removalTimeout)
+	voters := lists.Map(quorum, func(v state.Voter) state.BrokerID { return v.ID })
+	deadline := s.Clock.Now().Add(removalTimeout)
 	for _, planned := range drained {
 		id := planned.ID
 		broker := []state.BrokerID{id}
 		if slices.Contains(voters, id) {
 			message := fmt.Sprintf("Broker %d votes in the metadata quorum, with %v. "+
 				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller", id, state.Without(voters, broker))
-			r.emit(Event{Kind: EventWarning, Brokers: broker, Message: message})
+			s.Emit(event.Event{Kind: event.Warning, Brokers: broker, Message: message})
 		}
-		r.emit(Event{Kind: EventDrained, Brokers: broker, Message: awaitEmpty(r, planned, deadline)})
+		s.Emit(event.Event{Kind: event.Drained, Brokers: broker, Message: awaitEmpty(s, planned, deadline)})
 	}
 }
 
 // awaitEmpty waits until a drained broker has only the replicas that the plan leaves on it,
 // usually none. It describes the last state.
-func awaitEmpty(r *run, planned plans.Broker, deadline time.Time) string {
+func awaitEmpty(s *session.Session, planned plans.Broker, deadline time.Time) string {
 	for {
-		message, empty := describeDrained(r, planned.ID)
-		restStays := planned.After.Replicas > 0 && len(r.view.partitionsOn(planned.ID)) == planned.After.Replicas
-		if empty || restStays || !r.Clock.Now().Before(deadline) {
+		message, empty := describeDrained(s, planned.ID)
+		restStays := planned.After.Replicas > 0 && len(s.View.PartitionsOn(planned.ID)) == planned.After.Replicas
+		if empty || restStays || !s.Clock.Now().Before(deadline) {
 			return message
 		}
-		if err := r.sleep(r.poll.every(500*time.Millisecond, 1)); err != nil {
+		if err := s.Sleep(s.Poll.Every(500*time.Millisecond, 1)); err != nil {
 			return message
 		}
-		if err := r.observe(0); err != nil {
+		if err := s.Observe(0); err != nil {
 			return message
 		}
 	}
@@ -62,24 +66,24 @@ func awaitEmpty(r *run, planned plans.Broker, deadline time.Time) string {
 const removalTimeout = 10 * time.Second
 
 // describeDrained describes a drained broker, and reports whether nothing is left on it.
-func describeDrained(r *run, b state.BrokerID) (message string, empty bool) {
-	if left := r.view.partitionsOn(b); len(left) > 0 {
-		return fmt.Sprintf("Broker %d is not safe to stop: it still has replicas of %s", b, listPartitions(left)), false
+func describeDrained(s *session.Session, b state.BrokerID) (message string, empty bool) {
+	if left := s.View.PartitionsOn(b); len(left) > 0 {
+		return fmt.Sprintf("Broker %d is not safe to stop: it still has replicas of %s", b, phrase.List("%s", left)), false
 	}
-	if !r.view.alive[b] {
+	if !s.View.Alive[b] {
 		return fmt.Sprintf("Broker %d is down, and no partition needs it", b), true
 	}
-	dirs, errs, err := r.Cluster.LogDirs(r.readCtx, []state.BrokerID{b})
+	dirs, errs, err := s.Cluster.LogDirs(s.ReadCtx, []state.BrokerID{b})
 	if err == nil {
 		err = errs[0]
 	}
 	if err != nil {
 		return fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err), false
 	}
-	left := mapSlice(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
+	left := lists.Map(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
 	if len(left) > 0 {
 		return fmt.Sprintf("Broker %d is safe to stop. Its log dirs have directories that no partition uses: %s",
-			b, listPartitions(left)), false
+			b, phrase.List("%s", left)), false
 	}
 	return fmt.Sprintf("Broker %d is safe to stop: its log dirs are empty", b), true
 }

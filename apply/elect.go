@@ -5,6 +5,9 @@ import (
 	"context"
 
 	"ballast/apply/journal"
+	"ballast/apply/kinds"
+	"ballast/apply/session"
+	"ballast/apply/step"
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
@@ -23,34 +26,34 @@ type ElectResult struct {
 // that nothing was written.
 func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace config.Elections) (ElectResult, error) {
 	s, err := lockAndObserve(ctx, e)
-	defer s.end()
+	defer s.End()
 	if err != nil {
 		return ElectResult{}, err
 	}
-	p := &plans.Plan{Steps: electionSteps(s.view, wanted), Apply: config.Apply{Elections: pace}}
+	p := &plans.Plan{Steps: electionSteps(s.View, wanted), Apply: config.Apply{Elections: pace}}
 	if len(p.Steps) == 0 {
 		return ElectResult{}, nil
 	}
 	// The journal of an unfinished apply must stay, so the election is appended to it.
-	ownsJournal := !s.journalState.Unfinished()
+	ownsJournal := !s.Recorded.Unfinished()
 	if ownsJournal {
-		if err := s.begin(&journal.Begin{}); err != nil {
+		if err := s.Begin(&journal.Begin{}); err != nil {
 			return ElectResult{}, err
 		}
 	}
 	r := newRun(s, Options{Plan: p})
-	r.settings.keepAll = true
-	l := newLoop(r, []stepKind{&electLeaders{basicKind{r}}}, nil)
+	r.settings.KeepAll = true
+	l := newLoop(r, []step.Kind{kinds.NewElectLeaders(r.session, r.health, r.leaderChanges)}, nil)
 	err = l.carryOut()
-	if ownsJournal && !s.journalLost {
-		err = cmp.Or(err, r.record(journal.Record{Kind: journal.KindEnd})) // an election leaves nothing to resume
+	if ownsJournal && !s.JournalLost {
+		err = cmp.Or(err, r.session.Record(journal.Record{Kind: journal.KindEnd})) // an election leaves nothing to resume
 	}
 	var res ElectResult
 	for _, t := range l.tasks {
-		if t.status == succeeded {
-			res.Elected = append(res.Elected, t.partition())
+		if t.Status == step.Succeeded {
+			res.Elected = append(res.Elected, t.Partition())
 		} else {
-			res.Left = append(res.Left, t.left())
+			res.Left = append(res.Left, t.Left())
 		}
 	}
 	if err != nil {
@@ -63,7 +66,7 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 }
 
 // electionSteps returns a step for each wanted topic with partitions that need an election.
-func electionSteps(v *view, wanted func(topic string) bool) []plans.Step {
+func electionSteps(v *session.View, wanted func(topic string) bool) []plans.Step {
 	var out []plans.Step
 	for tp, p := range v.Partitions {
 		if !p.NeedsElection() || !wanted(tp.Topic) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/checker/harness"
@@ -100,7 +101,7 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
-	if res := l.stopped(p); len(res.InFlight) != 0 || len(l.messages(apply.EventCanceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
+	if res := l.stopped(p); len(res.InFlight) != 0 || len(l.messages(event.Canceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 }
@@ -111,7 +112,7 @@ func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)
 	p := l.plan(d)
-	l.once(func(e apply.Event) bool { return e.Kind == apply.EventThrottleSet }, func() { l.must(l.StopBroker(5)) })
+	l.once(func(e event.Event) bool { return e.Kind == event.ThrottleSet }, func() { l.must(l.StopBroker(5)) })
 	back := time.Time{}
 	l.after(time.Minute, func() { l.must(l.RestartBroker(5)); back = l.clock.Now() })
 	l.done(p)
@@ -261,7 +262,7 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 	d := limited(5*mb, pinned("orders", list(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() { l.must(l.StopBroker(3)) })
-	if res := l.stopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(apply.EventCanceled)) != 1 {
+	if res := l.stopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(event.Canceled)) != 1 {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -113,9 +114,9 @@ func TestAReplicaThatCatchesUpIsWaitedFor(t *testing.T) {
 	l.after(time.Minute, func() { l.ResumeMove("orders", 0) })
 	p := l.plan(limited(50*mb, pinned("orders", list(2, 5), list(4, 5))))
 	start, submitted := l.clock.Now(), map[int32]time.Duration{}
-	l.on = func(e apply.Event) {
+	l.on = func(e event.Event) {
 		for _, tp := range e.Partitions {
-			if e.Kind == apply.EventSubmitted {
+			if e.Kind == event.Submitted {
 				submitted[tp.Partition] = l.clock.Now().Sub(start)
 			}
 		}
@@ -202,7 +203,7 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	l.mustApply(d)
 	l.expectMessage("Broker 3 is safe to stop: its log dirs are empty")
 	l.expectMessage("Broker 3 votes in the metadata quorum, with [1 5]")
-	if n := len(l.messages(apply.EventDrained)); n != 1 {
+	if n := len(l.messages(event.Drained)); n != 1 {
 		t.Errorf("%d brokers are called drained\n%s", n, l.story())
 	}
 }
@@ -221,7 +222,7 @@ func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
 	for range 3 {
 		l.events = nil
 		l.done(l.plan(d))
-		if said := l.messages(apply.EventSkipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
+		if said := l.messages(event.Skipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
 			t.Errorf("%s", l.story())
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -93,7 +93,7 @@ func TestANewerThrottleOfAnotherToolIsNotRestored(t *testing.T) {
 	l.pass(time.Minute) // the copy ends
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, state.FollowerRate, new("777")))
 	l.done(nil)
-	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.messages(apply.EventThrottleLeft)) != 1 {
+	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.messages(event.ThrottleLeft)) != 1 {
 		t.Errorf("throttles: %s\n%s", l.throttles(), l.story())
 	}
 }

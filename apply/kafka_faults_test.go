@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/plans"
 	"ballast/state"
@@ -89,8 +90,8 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	p := r.plan(d)
 	r.must(r.cluster.Kill(5))
 	inFlight := false
-	r.on = func(e apply.Event) {
-		if e.Kind == apply.EventSubmitted {
+	r.on = func(e event.Event) {
+		if e.Kind == event.Submitted {
 			s, err := r.client.Snapshot(t.Context())
 			inFlight = err == nil && !s.Broker(5).Alive
 		}
@@ -128,9 +129,9 @@ func TestKafkaTheControllerRestarts(t *testing.T) {
 func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
 	restart := sync.OnceValue(func() error { return r.cluster.Restart(id) })
 	handler := r.on
-	r.on = func(e apply.Event) {
+	r.on = func(e event.Event) {
 		handler(e)
-		if e.Kind == apply.EventGateWaiting || e.Kind == apply.EventRetry {
+		if e.Kind == event.GateWaiting || e.Kind == event.Retry {
 			go restart()
 		}
 	}

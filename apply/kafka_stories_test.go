@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 )
@@ -121,8 +122,8 @@ func TestKafkaAStarComesBack(t *testing.T) {
 	d := limited(4*mb, pinned("starred", list(1, 4), list(1, 4)))
 	d.Apply.MaxBatchPartitions = 1
 	var between []string
-	r.on = func(e apply.Event) {
-		if e.Kind == apply.EventStepDone {
+	r.on = func(e event.Event) {
+		if e.Kind == event.StepDone {
 			between = append(between, r.throttles())
 		}
 	}
@@ -247,9 +248,9 @@ func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 	r.seen(5, true)
 	d := limited(20*mb, pinned("behind", list(3, 5)), pinned("beside", list(4)))
 	var order []string
-	r.on = func(e apply.Event) {
+	r.on = func(e event.Event) {
 		for _, tp := range e.Partitions {
-			if e.Kind != apply.EventSubmitted {
+			if e.Kind != event.Submitted {
 				continue
 			}
 			order = append(order, tp.Topic)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/wait"
@@ -27,8 +28,8 @@ type real struct {
 	cluster *realkafka.Cluster
 	client  *kafka.Client
 	dir     string // of the journal
-	events  []apply.Event
-	on      func(apply.Event) // called at each event, or nil
+	events  []event.Event
+	on      func(event.Event) // called at each event, or nil
 	stop    chan struct{}     // closed to interrupt the next run, or nil
 }
 
@@ -165,7 +166,7 @@ func (r *real) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
 	defer j.Close()
-	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Resume: p == nil, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e apply.Event) {
+	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Resume: p == nil, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
 		r.events = append(r.events, e)
 		if r.on != nil {
 			r.on(e)
@@ -187,9 +188,9 @@ func (r *real) done(p *plans.Plan) apply.Result {
 }
 
 // once does something at the first event that matches.
-func (r *real) once(match func(apply.Event) bool, do func()) {
+func (r *real) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
-	r.on = func(e apply.Event) {
+	r.on = func(e event.Event) {
 		if match(e) {
 			o.Do(do)
 		}
@@ -208,7 +209,7 @@ func (r *real) says(text string) {
 // submitted is how many requests began moves.
 func (r *real) submitted() (n int) {
 	for _, e := range r.events {
-		if e.Kind == apply.EventSubmitted {
+		if e.Kind == event.Submitted {
 			n++
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/checker"
@@ -35,8 +36,8 @@ type lab struct {
 	clock   *clock
 	client  *kafka.Client
 	log     *memory // of the journal
-	events  []apply.Event
-	on      func(apply.Event)    // called at each event, or nil
+	events  []event.Event
+	on      func(event.Event)    // called at each event, or nil
 	run     func(*apply.Options) // changes the next runs, or nil
 }
 
@@ -247,7 +248,7 @@ func (l *lab) env(j *journal.Journal) apply.Env {
 	return apply.Env{Cluster: l.client, Journal: j, Clock: l.clock, Events: l.event}
 }
 
-func (l *lab) event(e apply.Event) {
+func (l *lab) event(e event.Event) {
 	l.events = append(l.events, e)
 	if l.on != nil {
 		l.on(e)
@@ -328,7 +329,7 @@ func expectConverged(t testing.TB, again *plans.Plan, got, throttles string, sto
 func (l *lab) story() string {
 	var b strings.Builder
 	for i, e := range l.events {
-		if i > 0 && e.Kind == apply.EventProgress && l.events[i-1].Kind == e.Kind {
+		if i > 0 && e.Kind == event.Progressed && l.events[i-1].Kind == e.Kind {
 			continue
 		}
 		fmt.Fprintf(&b, "%s %s: %s\n", e.At.Format("15:04:05.00"), e.Kind, e.Message)
@@ -337,7 +338,7 @@ func (l *lab) story() string {
 }
 
 // messages returns the messages of a kind of event.
-func (l *lab) messages(kind apply.EventKind) (out []string) {
+func (l *lab) messages(kind event.Kind) (out []string) {
 	for _, e := range l.events {
 		if e.Kind == kind {
 			out = append(out, e.Message)
@@ -381,9 +382,9 @@ func (l *lab) partition(topic string, id int) state.Partition {
 }
 
 // once does something at the first event that matches.
-func (l *lab) once(match func(apply.Event) bool, do func()) {
+func (l *lab) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
-	l.on = func(e apply.Event) {
+	l.on = func(e event.Event) {
 		if match(e) {
 			o.Do(do)
 		}
@@ -391,11 +392,11 @@ func (l *lab) once(match func(apply.Event) bool, do func()) {
 }
 
 // copying reports whether an event shows a copy in progress.
-func copying(e apply.Event) bool {
-	return e.Kind == apply.EventProgress && e.Progress.BytesDone > 0 && e.Progress.MovesDone < e.Progress.Moves
+func copying(e event.Event) bool {
+	return e.Kind == event.Progressed && e.Progress.BytesDone > 0 && e.Progress.MovesDone < e.Progress.Moves
 }
 
-func began(e apply.Event) bool { return e.Kind == apply.EventStarted }
+func began(e event.Event) bool { return e.Kind == event.Started }
 
 // submitted counts how often each move came to the cluster.
 func (l *lab) submitted() map[string]int {

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,15 +8,27 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"ballast/apply/event"
+	"ballast/apply/health"
 	"ballast/apply/journal"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 )
 
 // loop carries out the tasks of a plan. It owns their states, their deadlines and their
 // records in the journal, and knows no kind of step.
 type loop struct {
-	*run
+	session  *session.Session
+	job      *step.Job
+	health   *health.Health
+	settings *settings.Settings
+
 	queues       []*queue
-	tasks        []*task // all of them
+	tasks        []*step.Task // all of them
 	dependencies dependencies
 	approvals    *approvalTracker
 	waiting      waitReporter
@@ -27,39 +38,46 @@ type loop struct {
 
 // queue has the tasks of one kind whose end has not been reported yet.
 type queue struct {
-	kind  stepKind
-	tasks []*task
+	kind  step.Kind
+	tasks []*step.Task
 }
 
 // newLoop splits the plan into tasks, which are as far along as the journal says.
-func newLoop(r *run, kinds []stepKind, answers map[journal.Request]journal.Outcome) *loop {
-	l := &loop{run: r, changed: r.view.at, busy: r.view.at}
+func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outcome) *loop {
+	l := &loop{
+		session:  r.session,
+		job:      r.job,
+		health:   r.health,
+		settings: r.settings,
+		changed:  r.session.View.At,
+		busy:     r.session.View.At,
+	}
 	for _, kind := range kinds {
-		name := kind.info().kind
-		tasks := kind.tasks(r.stepsOf(name))
+		name := kind.Info().Kind
+		tasks := kind.Tasks(r.job.StepsOf(name))
 		for _, t := range tasks {
-			t.kind = kind
-			if t.step == nil {
-				t.unrelated = r.hasTargets()
+			t.Kind = kind
+			if t.Step == nil {
+				t.Unrelated = hasTargets(r.job.Plan)
 				continue // it is only watched: a journal must not cause a request that the plan lacks
 			}
-			answer, sent := answers[journal.Request{Op: journal.Op(name), Item: t.item()}]
+			answer, sent := answers[journal.Request{Op: journal.Op(name), Item: t.Item()}]
 			if sent && answer != journal.Refused {
-				t.ours = true
-				t.accepted = answer == journal.Accepted
-				t.setStatus(submitted)
+				t.Ours = true
+				t.Accepted = answer == journal.Accepted
+				t.SetStatus(step.Submitted)
 			}
 		}
 		l.tasks = append(l.tasks, tasks...)
-		l.queues = append(l.queues, &queue{kind: kind, tasks: filter(tasks, isUnfinished)})
+		l.queues = append(l.queues, &queue{kind: kind, tasks: lists.Filter(tasks, isUnfinished)})
 	}
 	l.approvals = newApprovalTracker(r, l.tasks)
-	l.dependencies = newDependencies(r.plan.Steps, l.tasks)
+	l.dependencies = newDependencies(r.job.Plan.Steps, l.tasks)
 	l.dependencies.update()
 	return l
 }
 
-func isUnfinished(t *task) bool { return !t.finished() }
+func isUnfinished(t *step.Task) bool { return !t.Finished() }
 
 // carryOut runs rounds until no task is left to wait for: observe, finish, start, wait. It
 // returns why it stopped before that, or nil.
@@ -71,18 +89,18 @@ func (l *loop) carryOut() error {
 			}
 		}
 		l.postpone()
-		l.waiting.report(l.run, l.tasks)
-		if !slices.ContainsFunc(l.tasks, (*task).active) {
+		l.waiting.report(l.session, l.job.Limits.GateTimeout, l.tasks)
+		if !slices.ContainsFunc(l.tasks, (*step.Task).Active) {
 			return nil
 		}
-		if err := l.settings.reconcile(l.wantedSettings()); err != nil {
+		if err := l.settings.Reconcile(l.wantedSettings()); err != nil {
 			return err
 		}
 		if err := l.checkDeadlines(); err != nil {
 			return err
 		}
-		lastChange := latest(l.changed, l.settings.written)
-		if err := l.sleep(l.poll.next(l.Clock.Now(), lastChange)); err != nil {
+		lastChange := session.Latest(l.changed, l.settings.Written)
+		if err := l.session.Sleep(l.session.Poll.Next(l.session.Clock.Now(), lastChange)); err != nil {
 			return err
 		}
 	}
@@ -91,19 +109,19 @@ func (l *loop) carryOut() error {
 // observeAll reads the cluster. Metadata comes last, because requests rely on it.
 func (l *loop) observeAll() error {
 	for _, q := range l.queues {
-		if err := q.kind.read(filter(q.tasks, isUnfinished)); err != nil {
+		if err := q.kind.Read(lists.Filter(q.tasks, isUnfinished)); err != nil {
 			return err
 		}
 	}
-	if err := l.settings.confirm(); err != nil {
+	if err := l.settings.Confirm(); err != nil {
 		return err
 	}
-	began := l.Clock.Now()
-	if err := l.observe(l.limits.GateTimeout.Duration()); err != nil {
+	began := l.session.Clock.Now()
+	if err := l.session.Observe(l.job.Limits.GateTimeout.Duration()); err != nil {
 		return err
 	}
-	l.poll.cost = l.view.at.Sub(began)
-	l.health.update(l.view)
+	l.session.Poll.Cost = l.session.View.At.Sub(began)
+	l.health.Update(l.session.View)
 	return nil
 }
 
@@ -111,17 +129,17 @@ func (l *loop) observeAll() error {
 func (l *loop) finish() error {
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
-			if !t.finished() {
+			if !t.Finished() {
 				l.updateStatus(t, l.check(t))
 			}
 		}
-		ended := filter(q.tasks, (*task).finished)
-		q.tasks = filter(q.tasks, isUnfinished)
+		ended := lists.Filter(q.tasks, (*step.Task).Finished)
+		q.tasks = lists.Filter(q.tasks, isUnfinished)
 		if len(ended) > 0 {
-			l.changed = l.view.at
+			l.changed = l.session.View.At
 		}
-		reportDone(l.run, q.kind.info(), ended)
-		if err := q.kind.ended(ended); err != nil {
+		reportDone(l.session, len(l.job.Plan.Steps), q.kind.Info(), ended)
+		if err := q.kind.Ended(ended); err != nil {
 			return err
 		}
 	}
@@ -130,42 +148,42 @@ func (l *loop) finish() error {
 }
 
 // check is the kind's check, with the rules for deleted topics that all kinds share.
-func (l *loop) check(t *task) finding {
-	if l.view.unconfirmed[t.topic] {
-		return unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.topic)
+func (l *loop) check(t *step.Task) step.Finding {
+	if l.session.View.Unconfirmed[t.Topic] {
+		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
 	}
-	f := t.kind.check(t)
-	if topic := l.view.Topic(t.topic); topic != nil && l.isRecreated(topic) && f.stage != stageCompleted {
-		return recreated
+	f := t.Kind.Check(t)
+	if topic := l.session.View.Topic(t.Topic); topic != nil && l.job.IsRecreated(topic) && f.Stage != step.StageCompleted {
+		return step.Recreated
 	}
 	return f
 }
 
 // updateStatus changes the state of a task according to what the cluster shows.
-func (l *loop) updateStatus(t *task, f finding) {
-	now := l.view.at
-	t.asAssumed = f.stage == stageNotStarted
-	switch f.stage {
-	case stageCompleted:
-		t.setStatus(succeeded)
-	case stageInProgress:
-		t.setStatus(submitted)
-		t.accepted = true
-		t.mismatchSince = time.Time{}
-		t.waitFor(f.hold, now)
-	case stageUnknown:
-		t.waitFor(clusterHold("unknown", noBroker, "Check that the brokers answer.", "%s", f.why), now)
-	case stageConflict:
-		if t.mismatchLasts(now) {
-			l.failOutdated(t, f.why)
+func (l *loop) updateStatus(t *step.Task, f step.Finding) {
+	now := l.session.View.At
+	t.AsAssumed = f.Stage == step.StageNotStarted
+	switch f.Stage {
+	case step.StageCompleted:
+		t.SetStatus(step.Succeeded)
+	case step.StageInProgress:
+		t.SetStatus(step.Submitted)
+		t.Accepted = true
+		t.MismatchSince = time.Time{}
+		t.WaitFor(f.Hold, now)
+	case step.StageUnknown:
+		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", f.Why), now)
+	case step.StageConflict:
+		if t.MismatchLasts(now) {
+			l.failOutdated(t, f.Why)
 		}
-	case stageNotStarted:
+	case step.StageNotStarted:
 		switch {
-		case t.status == pending:
-			t.mismatchSince = time.Time{}
-		case !t.mismatchLasts(now): // its request may not show yet
-		case t.accepted:
-			l.failOutdated(t, t.kind.info().whyReverted)
+		case t.Status == step.Pending:
+			t.MismatchSince = time.Time{}
+		case !t.MismatchLasts(now): // its request may not show yet
+		case t.Accepted:
+			l.failOutdated(t, t.Kind.Info().WhyReverted)
 		default:
 			l.retry(t, errors.New("its request got no answer"))
 		}
@@ -174,49 +192,49 @@ func (l *loop) updateStatus(t *task, f finding) {
 
 // fail gives up on a task. The tasks of its address that have not started fail with it,
 // because the plan's assumptions about that address no longer hold.
-func (l *loop) fail(t *task, why string) {
-	t.fail(why)
-	if t.step == nil {
+func (l *loop) fail(t *step.Task, why string) {
+	t.Fail(why)
+	if t.Step == nil {
 		return
 	}
-	l.emit(Event{
-		Kind:       EventFailed,
-		Address:    t.address,
-		Topic:      t.topic,
-		Partitions: partitionsOf([]*task{t}),
-		Message:    fmt.Sprintf("Gave up on %s: %s", t.subject(), why),
+	l.session.Emit(event.Event{
+		Kind:       event.Failed,
+		Address:    t.Address,
+		Topic:      t.Topic,
+		Partitions: step.PartitionsOf([]*step.Task{t}),
+		Message:    fmt.Sprintf("Gave up on %s: %s", t.Subject(), why),
 	})
-	if t.kind.info().failsAlone {
+	if t.Kind.Info().FailsAlone {
 		return
 	}
-	deleted := t.topic != "" && l.view.Topic(t.topic) == nil
+	deleted := t.Topic != "" && l.session.View.Topic(t.Topic) == nil
 	for _, other := range l.tasks {
-		if other.address == t.address && (other.status == pending || deleted) {
-			other.fail("")
+		if other.Address == t.Address && (other.Status == step.Pending || deleted) {
+			other.Fail("")
 		}
 	}
 }
 
 // failOutdated gives up on a task because somebody else has changed the cluster.
-func (l *loop) failOutdated(t *task, why string) {
-	t.outdated = true
+func (l *loop) failOutdated(t *step.Task, why string) {
+	t.Outdated = true
 	l.fail(t, why)
 }
 
 // retry schedules another request after one without effect, until gate_timeout has passed.
-func (l *loop) retry(t *task, cause error) {
-	now := l.Clock.Now()
-	if t.retries == 0 {
-		t.firstTry = now
+func (l *loop) retry(t *step.Task, cause error) {
+	now := l.session.Clock.Now()
+	if t.Retries == 0 {
+		t.FirstTry = now
 	}
-	if tried := now.Sub(t.firstTry); tried >= max(l.limits.GateTimeout.Duration(), metadataGracePeriod) {
-		l.fail(t, fmt.Sprintf("Kafka did not carry it out in %s: %v", round(tried), cause))
+	if tried := now.Sub(t.FirstTry); tried >= max(l.job.Limits.GateTimeout.Duration(), session.MetadataGracePeriod) {
+		l.fail(t, fmt.Sprintf("Kafka did not carry it out in %s: %v", phrase.Round(tried), cause))
 		return
 	}
-	t.setStatus(pending)
-	backoff := 100 * time.Millisecond << min(t.retries, 7)
-	t.nextTry = now.Add(min(backoff, metadataGracePeriod))
-	t.retries++
+	t.SetStatus(step.Pending)
+	backoff := 100 * time.Millisecond << min(t.Retries, 7)
+	t.NextTry = now.Add(min(backoff, session.MetadataGracePeriod))
+	t.Retries++
 }
 
 // maxViewAge is the oldest metadata that gates decide on after another kind's slow request.
@@ -224,24 +242,24 @@ const maxViewAge = 2 * time.Second
 
 // start sends the requests of the tasks that are ready, pass their gates and fit the limits.
 func (l *loop) start() error {
-	checked := l.view
+	checked := l.session.View
 	for _, q := range l.queues {
-		if err := l.stopReason(); err != nil {
+		if err := l.session.StopReason(); err != nil {
 			return err
 		}
-		tasks, err := q.kind.admit(l.ready(q))
+		tasks, err := step.Admit(q.kind, l.ready(q))
 		if err != nil {
 			return err
 		}
 		if tasks, err = l.consented(tasks); err != nil {
 			return err
 		}
-		tasks = confirmedByOthers(l.session, tasks, func(t *task) string { return t.topic })
+		tasks = session.ConfirmedByOthers(l.session, tasks, func(t *step.Task) string { return t.Topic })
 		if err := l.send(q.kind, tasks); err != nil {
 			return err
 		}
-		tookLong := len(tasks) > 0 && l.Clock.Now().Sub(checked.at) > maxViewAge
-		if tookLong || l.view != checked {
+		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checked.At) > maxViewAge
+		if tookLong || l.session.View != checked {
 			break // the other kinds start in the next round, on new metadata
 		}
 	}
@@ -249,19 +267,19 @@ func (l *loop) start() error {
 }
 
 // ready returns the tasks that no other task and no gate keeps from starting.
-func (l *loop) ready(q *queue) (ready []*task) {
-	now := l.view.at
+func (l *loop) ready(q *queue) (ready []*step.Task) {
+	now := l.session.View.At
 	for _, t := range q.tasks {
-		if t.status != pending || !t.asAssumed || now.Before(t.nextTry) {
+		if t.Status != step.Pending || !t.AsAssumed || now.Before(t.NextTry) {
 			continue
 		}
-		if t.blocked {
-			t.waitFor(nil, now)
+		if t.Blocked {
+			t.WaitFor(nil, now)
 			continue
 		}
-		h := q.kind.gate(t)
+		h := q.kind.Gate(t)
 		logGate(t, h)
-		t.waitFor(h, now)
+		t.WaitFor(h, now)
 		if h == nil {
 			ready = append(ready, t)
 		}
@@ -271,89 +289,86 @@ func (l *loop) ready(q *queue) (ready []*task) {
 
 // consented reads the cluster once more if tasks can delete records, and fails those that
 // would delete more than was agreed.
-func (l *loop) consented(tasks []*task) ([]*task, error) {
-	destructive := filter(tasks, func(t *task) bool { return t.kind.destroys(t.step) })
+func (l *loop) consented(tasks []*step.Task) ([]*step.Task, error) {
+	destructive := lists.Filter(tasks, func(t *step.Task) bool {
+		kind, ok := t.Kind.(step.Destroyer)
+		return ok && kind.Destroys(t.Step)
+	})
 	if len(destructive) == 0 {
 		return tasks, nil
 	}
-	live, err := l.snapshotOf(mapSlice(destructive, func(t *task) string { return t.topic }))
+	live, err := l.session.SnapshotOf(lists.Map(destructive, func(t *step.Task) string { return t.Topic }))
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range destructive {
-		why := t.kind.unconsented(t.step, live)
-		if err := l.stopReason(); err != nil {
+		why := t.Kind.(step.Destroyer).Unconsented(t.Step, live)
+		if err := l.session.StopReason(); err != nil {
 			return nil, err
 		}
 		if why != "" {
 			l.fail(t, why)
 		}
 	}
-	return filter(tasks, isUnfinished), nil
+	return lists.Filter(tasks, isUnfinished), nil
 }
 
 // send sends one request for tasks of a kind, and notes what became of each.
-func (l *loop) send(kind stepKind, tasks []*task) error {
+func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	if len(tasks) == 0 {
 		return nil
 	}
-	info := kind.info()
-	w := journal.Write{Op: journal.Op(info.kind), Items: mapSlice(tasks, (*task).item)}
-	kind.annotate(&w, tasks)
-	errs, err := l.write(w, len(tasks), func(ctx context.Context) ([]error, error) { return kind.request(ctx, tasks) })
+	info := kind.Info()
+	errs, err := step.Send(l.session, kind, tasks)
 	if err != nil {
 		return err
 	}
-	l.changed = l.Clock.Now()
-	for _, t := range tasks { // first, so that one failure does not take the others with it
-		t.ours = true
-		t.setStatus(submitted)
-	}
+	l.changed = l.session.Clock.Now()
 	var transient error
 	for i, t := range tasks {
 		err := errs[i]
-		t.accepted = err == nil || errors.Is(err, info.alreadyErr)
-		switch outcome := outcomeOf(err); {
-		case t.accepted:
-		case outcome == unanswered:
+		t.Accepted = err == nil || errors.Is(err, info.AlreadyErr)
+		switch outcome := session.OutcomeOf(err); {
+		case t.Accepted:
+		case outcome == session.Unanswered:
 			transient = err
-		case outcome == retriable, errors.Is(err, info.retryErr):
+		case outcome == session.Retriable, errors.Is(err, info.RetryErr):
 			transient = err
 			l.retry(t, err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			l.failOutdated(t, topicMissing.why)
+			l.failOutdated(t, step.TopicMissing.Why)
 		default:
 			l.fail(t, err.Error())
 		}
 	}
-	reportSent(l.run, info, tasks, transient)
+	reportSent(l.session, info, tasks, transient)
 	return nil
 }
 
 // postpone stops waiting for the tasks whose gates have been closed for too long.
 func (l *loop) postpone() {
-	var postponed []*task
+	var postponed []*step.Task
 	for _, t := range l.tasks {
-		if t.hold == nil {
+		if t.Hold == nil {
 			continue
 		}
-		overdue := t.hold.lasting || l.view.at.Sub(t.heldSince) >= l.limits.GateTimeout.Duration()
+		overdue := t.Hold.Lasting || l.session.View.At.Sub(t.HeldSince) >= l.job.Limits.GateTimeout.Duration()
 		// Only the first time counts, or a gate that opens and closes would keep the run going.
-		if overdue && !t.postponed && !slices.Contains(t.postponedBy, t.hold.key()) {
-			t.postponedBy = append(t.postponedBy, t.hold.key())
+		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Hold.Key()) {
+			t.PostponedBy = append(t.PostponedBy, t.Hold.Key())
 			postponed = append(postponed, t)
-			l.changed = l.view.at
+			l.changed = l.session.View.At
 		}
-		t.postponed = overdue
+		t.Postponed = overdue
 	}
-	reportPostponed(l.run, postponed)
+	reportPostponed(l.session, postponed)
 	l.dependencies.update()
 }
 
-func (l *loop) wantedSettings() wantedSettings {
-	wanted := wantedSettings{}
+func (l *loop) wantedSettings() temporary.Wanted {
+	wanted := temporary.Wanted{}
 	for _, q := range l.queues {
-		q.kind.temporary(wanted)
+		q.kind.Temporary(wanted)
 	}
 	return wanted
 }
@@ -361,18 +376,18 @@ func (l *loop) wantedSettings() wantedSettings {
 // checkDeadlines ends the run if all that is left would take too long. It also ends a run in
 // which nothing happens for long, as with a gate that keeps opening and closing.
 func (l *loop) checkDeadlines() error {
-	next := filter(l.tasks, func(t *task) bool { return t.active() && !t.blocked })
-	mayFinish := func(t *task) bool { return !t.tooLong || t.hold != nil }
+	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked })
+	mayFinish := func(t *step.Task) bool { return !t.TooLong || t.Hold != nil }
 	if !slices.ContainsFunc(next, mayFinish) {
 		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
-			describeSome(next), l.maxDuration, round(max(l.maxDuration-l.elapsed(), 0)))
+			describeSome(next), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
 	}
-	if slices.ContainsFunc(l.tasks, func(t *task) bool { return t.status == submitted && !t.postponed }) {
-		l.busy = l.view.at
+	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
+		l.busy = l.session.View.At
 	}
-	limit := 2*l.limits.GateTimeout.Duration() + l.limits.Elections.Every.Duration() + time.Minute
-	if idle := l.view.at.Sub(latest(l.busy, l.changed)); idle > limit {
-		return fmt.Errorf("the %s could not start for %s", describeSome(next), round(idle))
+	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
+	if idle := l.session.View.At.Sub(session.Latest(l.busy, l.changed)); idle > limit {
+		return fmt.Errorf("the %s could not start for %s", describeSome(next), phrase.Round(idle))
 	}
 	return nil
 }

@@ -8,178 +8,180 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"ballast/apply/event"
+	. "ballast/apply/internal/fixture"
+	"ballast/apply/kinds"
+	"ballast/apply/moves"
+	"ballast/apply/session"
+	"ballast/apply/step"
 	"ballast/plans"
-	"ballast/state"
 )
 
-// stepOf returns a step of a kind that is about orders-0 on brokers 1 and 2.
-func stepOf(kind plans.Kind) plans.Step {
-	s := stepTo("1,2", "1,2")
-	s.Kind = kind
-	s.MaxBytes = new(int64(100))
-	return *s
+func runOf(f *Fixture) run {
+	return run{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
 // loopOf returns the loop of a plan, as far along as the journal says.
-func (f *fixture) loopOf(steps ...plans.Step) *loop {
+func loopOf(f *Fixture, steps ...plans.Step) *loop {
 	for i := range steps {
 		steps[i].ID = i + 1
 	}
-	f.plan.Steps = steps
-	return newLoop(f.run, newKinds(f.run), f.journalState.Outcomes)
+	f.Plan.Steps = steps
+	return newLoop(runOf(f), newKinds(runOf(f), nil), f.Recorded.Outcomes)
 }
 
 func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer         error
-		now, resumed   taskStatus
+		now, resumed   step.Status
 		accepted       bool
 		failure, retry string
 	}{
-		"accepted":     {nil, submitted, submitted, true, "", ""},
-		"already done": {kafkaError(kerr.ElectionNotNeeded), submitted, pending, true, "", ""},
-		"no answer":    {errors.New("timeout"), submitted, submitted, false, "", "timeout"},
-		"transient":    {kafkaError(kerr.NotController), pending, pending, false, "", "NOT_CONTROLLER"},
-		"too early":    {kafkaError(kerr.PreferredLeaderNotAvailable), pending, pending, false, "", "PREFERRED"},
-		"deleted":      {kafkaError(kerr.UnknownTopicOrPartition), failed, pending, false, "no longer exists", ""},
-		"refused":      {kafkaError(kerr.PolicyViolation), failed, pending, false, "POLICY", ""},
+		"accepted":     {nil, step.Submitted, step.Submitted, true, "", ""},
+		"already done": {KafkaError(kerr.ElectionNotNeeded), step.Submitted, step.Pending, true, "", ""},
+		"no answer":    {errors.New("timeout"), step.Submitted, step.Submitted, false, "", "timeout"},
+		"transient":    {KafkaError(kerr.NotController), step.Pending, step.Pending, false, "", "NOT_CONTROLLER"},
+		"too early":    {KafkaError(kerr.PreferredLeaderNotAvailable), step.Pending, step.Pending, false, "", "PREFERRED"},
+		"deleted":      {KafkaError(kerr.UnknownTopicOrPartition), step.Failed, step.Pending, false, "no longer exists", ""},
+		"refused":      {KafkaError(kerr.PolicyViolation), step.Failed, step.Pending, false, "POLICY", ""},
 	} {
-		f := newFixture(t, "1,2 isr=2,1")
-		f.stub.answer = c.answer
-		l := f.loopOf(stepOf(plans.ElectLeaders))
-		f.advance(time.Second)
-		f.must(l.finish())
-		f.must(l.start())
+		f := NewFixture(t, "1,2 isr=2,1")
+		f.Stub.Answer = c.answer
+		l := loopOf(f, StepOf(plans.ElectLeaders))
+		f.Advance(time.Second)
+		f.Must(l.finish())
+		f.Must(l.start())
 		sent := l.tasks[0]
-		expect(t, name, sent.status, c.now)
-		expect(t, name+", ours", sent.ours, true)
-		expect(t, name+", accepted", sent.accepted, c.accepted)
-		expect(t, name+", last change", l.changed, f.stub.now)
-		expect(t, name+", moves in the journal", len(f.journalState.Moves), 0)
-		expectText(t, name, sent.failure, c.failure)
-		expectText(t, name, f.said(EventFailed), c.failure)
-		expectText(t, name, f.said(EventRetry), c.retry)
+		Expect(t, name, sent.Status, c.now)
+		Expect(t, name+", ours", sent.Ours, true)
+		Expect(t, name+", accepted", sent.Accepted, c.accepted)
+		Expect(t, name+", last change", l.changed, f.Stub.Time)
+		Expect(t, name+", moves in the journal", len(f.Recorded.Moves), 0)
+		ExpectText(t, name, sent.Failure, c.failure)
+		ExpectText(t, name, f.Said(event.Failed), c.failure)
+		ExpectText(t, name, f.Said(event.Retry), c.retry)
 
-		resumed := f.loopOf(stepOf(plans.ElectLeaders)).tasks[0]
-		expect(t, name+", resumed", resumed.status, c.resumed)
-		expect(t, name+", resumed as ours", resumed.ours, c.resumed == submitted)
-		expect(t, name+", resumed as accepted", resumed.accepted, c.answer == nil)
+		resumed := loopOf(f, StepOf(plans.ElectLeaders)).tasks[0]
+		Expect(t, name+", resumed", resumed.Status, c.resumed)
+		Expect(t, name+", resumed as ours", resumed.Ours, c.resumed == step.Submitted)
+		Expect(t, name+", resumed as accepted", resumed.Accepted, c.answer == nil)
 	}
 }
 
 func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
-	f := newFixture(t, "1,2 isr=2,1")
-	deletion := stepOf(plans.DeleteTopic)
+	f := NewFixture(t, "1,2 isr=2,1")
+	deletion := StepOf(plans.DeleteTopic)
 	deletion.WaitsFor = []int{1}
-	l := f.loopOf(stepOf(plans.ElectLeaders), deletion)
-	expect(t, "blocked at first", l.tasks[1].blocked, true)
-	f.stub.effect = func() {
-		f.setPartitions("1,2")
-		f.stub.effect = func() { f.stub.live.Topics = nil }
+	l := loopOf(f, StepOf(plans.ElectLeaders), deletion)
+	Expect(t, "blocked at first", l.tasks[1].Blocked, true)
+	f.Stub.Effect = func() {
+		f.SetPartitions("1,2")
+		f.Stub.Effect = func() { f.Stub.Live.Topics = nil }
 	}
-	f.must(l.carryOut())
-	expect(t, "writes", f.stub.writes, 2)
-	expect(t, "election", l.tasks[0].status, succeeded)
-	expect(t, "deletion", l.tasks[1].status, succeeded)
-	expect(t, "last change", l.changed, f.stub.now)
-	expect(t, "the view of the gates", f.health.view, f.view)
-	expectText(t, "report", f.said(EventStepDone), "Deleted")
+	f.Must(l.carryOut())
+	Expect(t, "writes", f.Stub.Writes, 2)
+	Expect(t, "election", l.tasks[0].Status, step.Succeeded)
+	Expect(t, "deletion", l.tasks[1].Status, step.Succeeded)
+	Expect(t, "last change", l.changed, f.Stub.Time)
+	Expect(t, "the view of the gates", f.Health.View, f.View)
+	ExpectText(t, "report", f.Said(event.StepDone), "Deleted")
 }
 
 func TestConsentIsCheckedRightBeforeTheRequest(t *testing.T) {
-	f := newFixture(t, "1,2")
-	l := f.loopOf(stepOf(plans.DeleteTopic))
-	f.stub.live = newFixture(t, "1,2", "1,2").stub.live
-	f.must(l.finish())
-	f.must(l.start())
-	expect(t, "writes", f.stub.writes, 0)
-	expectText(t, "failure", l.tasks[0].failure, "more than max_bytes")
+	f := NewFixture(t, "1,2")
+	l := loopOf(f, StepOf(plans.DeleteTopic))
+	f.Stub.Live = NewFixture(t, "1,2", "1,2").Stub.Live
+	f.Must(l.finish())
+	f.Must(l.start())
+	Expect(t, "writes", f.Stub.Writes, 0)
+	ExpectText(t, "failure", l.tasks[0].Failure, "more than max_bytes")
 }
 
 func TestNoRequestReliesOnOutdatedMetadata(t *testing.T) {
 	for name, c := range map[string]struct {
-		duringRequest func(*fixture)
+		duringRequest func(*Fixture)
 		writes        int
 	}{
-		"quick":         {func(f *fixture) { f.stub.now = f.stub.now.Add(maxViewAge) }, 2},
-		"slow":          {func(f *fixture) { f.stub.now = f.stub.now.Add(maxViewAge + 1) }, 1},
-		"a new view":    {func(f *fixture) { f.advance(0) }, 1},
-		"a smaller ISR": {func(f *fixture) { f.stub.live = newFixture(t, "1,2 isr=1").stub.live }, 1},
+		"quick":         {func(f *Fixture) { f.Stub.Time = f.Stub.Time.Add(maxViewAge) }, 2},
+		"slow":          {func(f *Fixture) { f.Stub.Time = f.Stub.Time.Add(maxViewAge + 1) }, 1},
+		"a new view":    {func(f *Fixture) { f.Advance(0) }, 1},
+		"a smaller ISR": {func(f *Fixture) { f.Stub.Live = NewFixture(t, "1,2 isr=1").Stub.Live }, 1},
 	} {
-		f := newFixture(t, "1,2 isr=2,1")
-		l := f.loopOf(stepOf(plans.ElectLeaders), stepOf(plans.DeleteTopic))
-		f.stub.effect = func() { c.duringRequest(f) }
-		f.must(l.finish())
-		f.must(l.start())
-		expect(t, name, f.stub.writes, c.writes)
+		f := NewFixture(t, "1,2 isr=2,1")
+		l := loopOf(f, StepOf(plans.ElectLeaders), StepOf(plans.DeleteTopic))
+		f.Stub.Effect = func() { c.duringRequest(f) }
+		f.Must(l.finish())
+		f.Must(l.start())
+		Expect(t, name, f.Stub.Writes, c.writes)
 	}
 }
 
 func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
-	f := newFixture(t, "1,2")
-	l := f.loopOf(stepOf(plans.DeleteTopic))
-	f.must(l.finish())
-	f.stub.now = f.stub.now.Add(time.Minute)
-	f.must(l.start())
-	expect(t, "writes", f.stub.writes, 1)
+	f := NewFixture(t, "1,2")
+	l := loopOf(f, StepOf(plans.DeleteTopic))
+	f.Must(l.finish())
+	f.Stub.Time = f.Stub.Time.Add(time.Minute)
+	f.Must(l.start())
+	Expect(t, "writes", f.Stub.Writes, 1)
 }
 
 // The findings of a case are one grace period apart.
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
-	moving := inProgress(nil)
+	moving := step.InProgress(nil)
 	for name, c := range map[string]struct {
-		findings []finding
-		want     taskStatus
+		findings []step.Finding
+		want     step.Status
 		gate     string
 	}{
-		"one stale answer":    {[]finding{moving, notStarted}, submitted, "open"},
-		"undone":              {[]finding{moving, notStarted, notStarted}, failed, "open"},
-		"stale twice":         {[]finding{moving, notStarted, moving, notStarted}, submitted, "open"},
-		"two brief conflicts": {[]finding{topicMissing, notStarted, topicMissing}, pending, "open"},
-		"unreadable":          {[]finding{unreadable("no"), unreadable("no")}, pending, "unknown"},
-		"held up":             {[]finding{inProgress(&Hold{Gate: "leader"})}, submitted, "leader"},
+		"one stale answer":    {[]step.Finding{moving, step.NotStarted}, step.Submitted, "open"},
+		"undone":              {[]step.Finding{moving, step.NotStarted, step.NotStarted}, step.Failed, "open"},
+		"stale twice":         {[]step.Finding{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
+		"two brief conflicts": {[]step.Finding{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
+		"unreadable":          {[]step.Finding{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
+		"held up":             {[]step.Finding{step.InProgress(&event.Hold{Gate: "leader"})}, step.Submitted, "leader"},
 	} {
-		f := newFixture(t, "1,2")
-		l := f.loopOf(stepOf(plans.ElectLeaders))
+		f := NewFixture(t, "1,2")
+		l := loopOf(f, StepOf(plans.ElectLeaders))
 		for _, found := range c.findings {
 			l.updateStatus(l.tasks[0], found)
-			f.advance(metadataGracePeriod)
+			f.Advance(session.MetadataGracePeriod)
 		}
-		expect(t, name, l.tasks[0].status, c.want)
-		expect(t, name, gateOf(l.tasks[0].hold), c.gate)
-		expect(t, name+", retries", l.tasks[0].retries, 0)
+		Expect(t, name, l.tasks[0].Status, c.want)
+		Expect(t, name, GateOf(l.tasks[0].Hold), c.gate)
+		Expect(t, name+", retries", l.tasks[0].Retries, 0)
 	}
 }
 
 func TestRetriesSlowDownAndEndAtTheGateTimeout(t *testing.T) {
-	f := newFixture(t, "1,2")
-	l := f.loopOf(stepOf(plans.ElectLeaders))
+	f := NewFixture(t, "1,2")
+	l := loopOf(f, StepOf(plans.ElectLeaders))
 	election := l.tasks[0]
 	for _, pause := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond} {
 		l.retry(election, kerr.NotController)
-		expect(t, "pause", election.nextTry.Sub(f.stub.now), pause)
-		f.advance(f.limits.GateTimeout.Duration() / 2)
+		Expect(t, "pause", election.NextTry.Sub(f.Stub.Time), pause)
+		f.Advance(f.Limits.GateTimeout.Duration() / 2)
 	}
 	l.retry(election, kerr.NotController)
-	expectText(t, "failure", election.failure, "did not carry it out")
+	ExpectText(t, "failure", election.Failure, "did not carry it out")
 }
 
 func TestWhichTasksFailWithAnotherOne(t *testing.T) {
 	for name, c := range map[string]struct {
-		failing, other task
-		want           taskStatus
+		failing, other step.Task
+		want           step.Status
 	}{
-		"not started":       {task{kind: &reassign{}, step: &plans.Step{}, topic: "orders"}, task{}, failed},
-		"started":           {task{kind: &reassign{}, step: &plans.Step{}, topic: "orders"}, task{status: submitted}, submitted},
-		"another address":   {task{kind: &reassign{}, step: &plans.Step{}, topic: "orders"}, task{address: "topic.b"}, pending},
-		"a deleted topic":   {task{kind: &reassign{}, step: &plans.Step{}, topic: "deleted"}, task{status: submitted}, failed},
-		"not of a topic":    {task{kind: &cordon{}, step: &plans.Step{}}, task{status: submitted}, submitted},
-		"an election":       {task{kind: &electLeaders{}, step: &plans.Step{}}, task{}, pending},
-		"of an earlier run": {task{kind: &reassign{}}, task{}, pending},
+		"not started":       {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{}, step.Failed},
+		"started":           {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{Status: step.Submitted}, step.Submitted},
+		"another address":   {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{Address: "topic.b"}, step.Pending},
+		"a deleted topic":   {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "deleted"}, step.Task{Status: step.Submitted}, step.Failed},
+		"not of a topic":    {step.Task{Kind: &kinds.Cordon{}, Step: &plans.Step{}}, step.Task{Status: step.Submitted}, step.Submitted},
+		"an election":       {step.Task{Kind: &kinds.ElectLeaders{}, Step: &plans.Step{}}, step.Task{}, step.Pending},
+		"of an earlier run": {step.Task{Kind: &moves.Reassign{}}, step.Task{}, step.Pending},
 	} {
-		l := &loop{run: newFixture(t, "1").run, tasks: []*task{&c.other}}
+		l := loopOf(NewFixture(t, "1"))
+		l.tasks = []*step.Task{&c.other}
 		l.fail(&c.failing, "no")
-		expect(t, name, c.other.status, c.want)
+		Expect(t, name, c.other.Status, c.want)
 	}
 }
 
@@ -193,129 +195,159 @@ func TestAClosedGatePostponesATask(t *testing.T) {
 		"at gate_timeout":       {"1,2 isr=2", 30 * time.Minute, true},
 		"waiting does not help": {"1,2 isr=2 offline=1", time.Second, true},
 	} {
-		f := newFixture(t, c.live)
-		next := stepOf(plans.DeleteTopic)
+		f := NewFixture(t, c.live)
+		next := StepOf(plans.DeleteTopic)
 		next.WaitsFor = []int{1}
-		l := f.loopOf(stepOf(plans.ElectLeaders), next)
-		f.must(l.finish())
-		f.must(l.start())
-		expect(t, name+", writes", f.stub.writes, 0)
-		f.advance(c.waited)
+		l := loopOf(f, StepOf(plans.ElectLeaders), next)
+		f.Must(l.finish())
+		f.Must(l.start())
+		Expect(t, name+", writes", f.Stub.Writes, 0)
+		f.Advance(c.waited)
 		l.postpone()
-		expect(t, name, l.tasks[0].postponed, c.postponed)
-		expect(t, name+", the next one waits", l.tasks[1].blocked, !c.postponed)
-		expect(t, name+", counts as a change", l.changed.Equal(f.stub.now), c.postponed)
-		expect(t, name+", reported", f.said(EventDeferred) != "", c.postponed)
+		Expect(t, name, l.tasks[0].Postponed, c.postponed)
+		Expect(t, name+", the next one waits", l.tasks[1].Blocked, !c.postponed)
+		Expect(t, name+", counts as a change", l.changed.Equal(f.Stub.Time), c.postponed)
+		Expect(t, name+", reported", f.Said(event.Deferred) != "", c.postponed)
 		l.postpone()
-		expect(t, name+", reported again", f.said(EventDeferred), "")
+		Expect(t, name+", reported again", f.Said(event.Deferred), "")
 	}
 }
 
 func TestWhenARunGivesUp(t *testing.T) {
 	const limit = 61*time.Minute + 10*time.Second
 	for name, c := range map[string]struct {
-		tasks []*task
+		tasks []*step.Task
 		idle  time.Duration
 		want  string
 	}{
-		"too long":              {[]*task{{tooLong: true}, {blocked: true}, {status: succeeded}}, 0, "not finish in time"},
-		"another one fits":      {[]*task{{tooLong: true}, {}}, 0, ""},
-		"too long, at a gate":   {[]*task{{tooLong: true, hold: &Hold{}}}, 0, ""},
-		"idle":                  {[]*task{{}}, limit, ""},
-		"idle for too long":     {[]*task{{}}, limit + 1, "could not start"},
-		"behind a long copy":    {[]*task{{}, {status: submitted}}, limit + 1, ""},
-		"behind a stalled copy": {[]*task{{}, {status: submitted, postponed: true}}, limit + 1, "could not start"},
+		"too long":              {[]*step.Task{{TooLong: true}, {Blocked: true}, {Status: step.Succeeded}}, 0, "not finish in time"},
+		"another one fits":      {[]*step.Task{{TooLong: true}, {}}, 0, ""},
+		"too long, at a gate":   {[]*step.Task{{TooLong: true, Hold: &event.Hold{}}}, 0, ""},
+		"idle":                  {[]*step.Task{{}}, limit, ""},
+		"idle for too long":     {[]*step.Task{{}}, limit + 1, "could not start"},
+		"behind a long copy":    {[]*step.Task{{}, {Status: step.Submitted}}, limit + 1, ""},
+		"behind a stalled copy": {[]*step.Task{{}, {Status: step.Submitted, Postponed: true}}, limit + 1, "could not start"},
 	} {
-		f := newFixture(t, "1")
-		l := f.loopOf()
+		f := NewFixture(t, "1")
+		l := loopOf(f)
 		l.tasks = c.tasks
 		for _, task := range l.tasks {
-			task.kind = &reassign{}
+			task.Kind = &moves.Reassign{}
 		}
-		f.advance(c.idle)
-		expectText(t, name, l.checkDeadlines(), c.want)
+		f.Advance(c.idle)
+		ExpectText(t, name, l.checkDeadlines(), c.want)
 	}
 }
 
 func TestATaskWaitsForAllOfItsEarlierSteps(t *testing.T) {
 	steps := []plans.Step{{ID: 1}, {ID: 2}, {ID: 3, WaitsFor: []int{1, 2}, Needs: []int{1, 2}}}
-	first := &task{step: &steps[0], move: &plans.Move{}}
-	ofTopic := &task{step: &steps[2]}
-	ofPartition := &task{step: &steps[2], move: &plans.Move{}}
-	started := &task{step: &steps[2], status: submitted}
-	d := newDependencies(steps, []*task{first, ofTopic, ofPartition, started})
-	first.postponed = true
+	first := &step.Task{Step: &steps[0], Move: &plans.Move{}}
+	ofTopic := &step.Task{Step: &steps[2]}
+	ofPartition := &step.Task{Step: &steps[2], Move: &plans.Move{}}
+	started := &step.Task{Step: &steps[2], Status: step.Submitted}
+	d := newDependencies(steps, []*step.Task{first, ofTopic, ofPartition, started})
+	first.Postponed = true
 	d.update()
-	expect(t, "missing", ofTopic.unmetNeed, first)
-	first.postponed = false
+	Expect(t, "missing", ofTopic.UnmetNeed, first)
+	first.Postponed = false
 	d.update()
-	expect(t, "missing once its gate opens", ofTopic.unmetNeed, nil)
-	expect(t, "a task of the topic", ofTopic.blocked, true)
-	expect(t, "a task of the partition", ofPartition.blocked, true)
-	expect(t, "a task that has started", started.blocked, false)
+	Expect(t, "missing once its gate opens", ofTopic.UnmetNeed, nil)
+	Expect(t, "a task of the topic", ofTopic.Blocked, true)
+	Expect(t, "a task of the partition", ofPartition.Blocked, true)
+	Expect(t, "a task that has started", started.Blocked, false)
 }
 
 func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
-	f := newFixture(t, "1,2 isr=2")
-	f.limits.GateTimeout = 60
-	l := f.loopOf(stepOf(plans.ElectLeaders))
-	f.must(l.carryOut())
-	expect(t, "postponed", l.tasks[0].postponed, true)
-	expectText(t, "report", f.said(EventGateWaiting), "out of sync")
+	f := NewFixture(t, "1,2 isr=2")
+	f.Limits.GateTimeout = 60
+	l := loopOf(f, StepOf(plans.ElectLeaders))
+	f.Must(l.carryOut())
+	Expect(t, "postponed", l.tasks[0].Postponed, true)
+	ExpectText(t, "report", f.Said(event.GateWaiting), "out of sync")
 
 	changed := l.changed
-	f.advance(time.Second)
-	f.must(l.finish())
-	l.tasks[0].blocked = true
-	f.must(l.start())
-	expect(t, "last change after an idle round", l.changed, changed)
-	expect(t, "the gate of a blocked task", gateOf(l.tasks[0].hold), "open")
+	f.Advance(time.Second)
+	f.Must(l.finish())
+	l.tasks[0].Blocked = true
+	f.Must(l.start())
+	Expect(t, "last change after an idle round", l.changed, changed)
+	Expect(t, "the gate of a blocked task", GateOf(l.tasks[0].Hold), "open")
 }
 
 func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
-	f := newFixture(t, "1")
-	l := f.loopOf()
-	flapping := &task{kind: &reassign{}}
-	l.tasks = []*task{flapping}
+	f := NewFixture(t, "1")
+	l := loopOf(f)
+	flapping := &step.Task{Kind: &moves.Reassign{}}
+	l.tasks = []*step.Task{flapping}
 	for range 3 {
-		flapping.waitFor(&Hold{lasting: true}, f.view.at)
+		flapping.WaitFor(&event.Hold{Lasting: true}, f.View.At)
 		l.postpone()
-		flapping.waitFor(nil, f.view.at)
-		f.advance(30 * time.Minute)
+		flapping.WaitFor(nil, f.View.At)
+		f.Advance(30 * time.Minute)
 	}
-	expectText(t, "the end", l.checkDeadlines(), "could not start")
-	expect(t, "reports", strings.Count(f.said(EventDeferred), "Postponed"), 1)
+	ExpectText(t, "the end", l.checkDeadlines(), "could not start")
+	Expect(t, "reports", strings.Count(f.Said(event.Deferred), "Postponed"), 1)
 }
 
-func TestWhichAnswersContradictTheView(t *testing.T) {
+func TestARunWithTargetsDoesNotWaitForOtherMoves(t *testing.T) {
+	f := NewFixture(t, "1,2,3 isr=1,2 adding=3")
+	f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,3").Moves[0]
+	Expect(t, "without targets", loopOf(f).tasks[0].Active(), true)
+	f.Plan.Targets = []string{"topic.other"}
+	f.Plan.Scope = plans.Only("topic.other")
+	Expect(t, "with targets", loopOf(f).tasks[0].Active(), false)
+}
+
+func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 	for name, c := range map[string]struct {
-		view, answer string
-		contradicts  bool
+		change func(*Fixture, *step.Task)
+		ready  int
+		later  step.Status
 	}{
-		"the same":                 {"1,2 isr=1", "1,2 isr=1", false},
-		"all have caught up":       {"1,2 isr=1", "1,2", false},
-		"a move has begun":         {"1,2", "1,2,3 isr=1,2", false},
-		"one has fallen behind":    {"1,2", "1,2 isr=1", true},
-		"only some have caught up": {"1,2,3 isr=1", "1,2,3 isr=1,2", true},
-		"a new replica has failed": {"1,2", "1,2,3,4 isr=1,2,3", true},
+		"as assumed":        {func(*Fixture, *step.Task) {}, 1, step.Pending},
+		"blocked":           {func(_ *Fixture, t *step.Task) { t.Blocked = true }, 0, step.Pending},
+		"just tried":        {func(f *Fixture, t *step.Task) { t.NextTry = f.View.At.Add(time.Second) }, 0, step.Pending},
+		"unanswered":        {func(_ *Fixture, t *step.Task) { t.Status = step.Submitted }, 0, step.Pending},
+		"not in metadata":   {func(f *Fixture, _ *step.Task) { f.View.Unconfirmed["orders"] = true }, 0, step.Pending},
+		"created again":     {func(f *Fixture, _ *step.Task) { f.Orders.ID = "second" }, 0, step.Failed},
+		"moved by somebody": {func(f *Fixture, _ *step.Task) { f.SetPartitions("1,4") }, 0, step.Failed},
 	} {
-		topic := func(text string) *state.Topic {
-			return &state.Topic{Partitions: []state.Partition{parsePartition(text)}}
-		}
-		expect(t, name, contradictsISRs(topic(c.view), topic(c.answer)), c.contradicts)
+		f := NewFixture(t, "1,2")
+		move := StepTo("1,2", "1,3")
+		move.Kind = plans.Reassign
+		l := loopOf(f, *move)
+		m := l.tasks[0]
+		sibling := &step.Task{Address: m.Address}
+		l.tasks = append(l.tasks, sibling)
+		c.change(f, m)
+		l.updateStatus(m, l.check(m))
+		Expect(t, name+", ready", len(l.ready(&queue{m.Kind, []*step.Task{m}})), c.ready)
+		Expect(t, name+", ended by one answer", m.Finished(), false)
+		f.Advance(session.MetadataGracePeriod)
+		l.updateStatus(m, l.check(m))
+		Expect(t, name+", later", m.Status, c.later)
+		Expect(t, name+", another task of the topic", sibling.Status, c.later)
 	}
 }
 
-func TestNoWriteReliesOnAnOutdatedViewOfItsTopic(t *testing.T) {
-	for name, change := range map[string]func(*fixture){
-		"it has grown":         func(f *fixture) { f.setPartitions("1,2", "3,4 isr=3") },
-		"it was created again": func(f *fixture) { f.orders.ID = "second" },
+func TestATaskWaitsForEarlierOnes(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlier           step.Task
+		ifAfter, ifNeeded bool
+	}{
+		"in progress":       {step.Task{Status: step.Submitted}, true, true},
+		"succeeded":         {step.Task{Status: step.Succeeded}, false, false},
+		"failed":            {step.Task{Status: step.Failed}, false, true},
+		"postponed":         {step.Task{Postponed: true}, false, true},
+		"same partition":    {step.Task{Move: &plans.Move{}}, true, true},
+		"another partition": {step.Task{Move: &plans.Move{Partition: 1}}, false, false},
 	} {
-		newer := newFixture(t, "1,2")
-		change(newer)
-		f := newFixture(t, "1,2")
-		f.stub.live = newer.stub.live
-		confirmed := confirmedByOthers(f.session, []string{"orders"}, func(topic string) string { return topic })
-		expect(t, name, len(confirmed), 0)
+		steps := []plans.Step{{ID: 1}, {ID: 2, WaitsFor: []int{1}}, {ID: 3, WaitsFor: []int{1}, Needs: []int{1}}}
+		c.earlier.Step = &steps[0]
+		after := &step.Task{Step: &steps[1], Move: &plans.Move{}}
+		needs := &step.Task{Step: &steps[2], Move: &plans.Move{}}
+		newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
+		Expect(t, name+", comes after it", after.Blocked, c.ifAfter)
+		Expect(t, name+", needs it", needs.Blocked, c.ifNeeded)
 	}
 }

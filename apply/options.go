@@ -1,28 +1,18 @@
 package apply
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
+	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
 	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/plans"
 	"ballast/state"
 )
-
-// Env is what every command works with.
-type Env struct {
-	Cluster Cluster
-	Journal *journal.Journal // not locked yet; a command that writes locks it and leaves it locked
-	Clock   Clock            // nil: WallClock
-	Stop    <-chan struct{}  // closed at the first signal; nil: never
-	Events  func(Event)      // nil: nobody listens. Called from one goroutine
-	Holder  journal.Holder   // who runs, for the lock
-
-	LockTimeout time.Duration // how long to wait for another run's lock
-}
 
 // Options is what Run needs.
 type Options struct {
@@ -74,13 +64,13 @@ type Result struct {
 	Cordoned []state.BrokerID   `json:"cordoned,omitempty"` // brokers whose cordon was set or removed
 
 	Reason      string                      `json:"reason,omitempty"`        // why it stopped
-	Holds       []Hold                      `json:"holds,omitempty"`         // what could not be waited for any longer
+	Holds       []event.Hold                `json:"holds,omitempty"`         // what could not be waited for any longer
 	Left        []Left                      `json:"left,omitempty"`          // parts of the plan that did not begin
 	InFlight    []state.OngoingReassignment `json:"in_flight,omitempty"`     // moves of ours that continue
 	LogDirMoves []plans.LogDirMove          `json:"log_dir_moves,omitempty"` // the same between log dirs
 	Deferred    []Left                      `json:"deferred,omitempty"`      // parts that Holds kept from being done
 	Failed      []Left                      `json:"failed,omitempty"`        // parts that cannot be done any more
-	Throttles   []ThrottleChange            `json:"throttles,omitempty"`     // ours that stay on, with what was Before
+	Throttles   []event.ThrottleChange      `json:"throttles,omitempty"`     // ours that stay on, with what was Before
 	HeldMinISR  []HeldMinISR                `json:"held_min_isr,omitempty"`  // holds that stay
 	CanResume   bool                        `json:"can_resume,omitempty"`    // `apply -resume` continues
 	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` undoes what is in flight
@@ -89,45 +79,19 @@ type Result struct {
 	JournalLost bool `json:"-"` // the journal or its lock was lost, so another run can be at work
 }
 
-// HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
-type HeldMinISR struct {
-	Topic string `json:"topic"`
-	Why   string `json:"why,omitempty"` // a gate that keeps it from being restored; "" if a copy needs it
-	Undo  string `json:"undo"`          // the command that restores it by hand
-}
-
 // MoveCounts are the moves of existing partitions in a plan, and those taken over from earlier runs.
 type MoveCounts struct {
 	All  int `json:"all"`
 	Done int `json:"done"`
 }
 
-// Left is a part of the plan that was not carried out.
-type Left struct {
-	Step       int           `json:"step"`
-	Kind       plans.Kind    `json:"kind"`
-	Address    plans.Address `json:"address,omitempty"`
-	Topic      string        `json:"topic,omitempty"`
-	Partitions []int32       `json:"partitions,omitempty"`
-	Why        string        `json:"why,omitempty"`
-}
-
-// Refusal is the error of a command that has written nothing. Its exit status is 1.
-type Refusal struct {
-	Code    string   // stable, e.g. "stale_plan", "locked", "other_cluster"
-	Summary string   // one line, what is wrong
-	Items   []string // one line each, what exactly
-	Next    string   // what to do, or to type
-}
-
-func (r *Refusal) Error() string {
-	var b strings.Builder
-	b.WriteString(r.Summary)
-	for _, item := range r.Items {
-		fmt.Fprintf(&b, "\n  %s", item)
-	}
-	if r.Next != "" {
-		fmt.Fprintf(&b, "\n%s", r.Next)
-	}
-	return b.String()
-}
+// The types of the packages below that appear in this package's functions and results.
+type (
+	Env        = session.Env
+	Cluster    = session.Cluster
+	Clock      = session.Clock
+	WallClock  = session.WallClock
+	Refusal    = session.Refusal
+	Left       = step.Left
+	HeldMinISR = settings.HeldMinISR
+)

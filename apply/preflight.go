@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"ballast/apply/session"
+	"ballast/apply/step"
 	"ballast/apply/temporary"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -16,9 +19,11 @@ import (
 // new plan, a saved one and a resumed one. They run under the lock, and work from the live
 // cluster instead of what the plan says about itself.
 type preflight struct {
-	*run
+	session *session.Session
+	job     *step.Job
+
 	options Options
-	kinds   []stepKind
+	kinds   []step.Kind
 }
 
 const planAgain = "Plan again, review the new plan, and apply it: ballast plan"
@@ -45,24 +50,24 @@ func (p preflight) check() error {
 }
 
 func (p preflight) sameCluster() error {
-	if p.plan.Cluster.ID == p.view.ClusterID {
+	if p.job.Plan.Cluster.ID == p.session.View.ClusterID {
 		return nil
 	}
 	return &Refusal{
 		Code: "other_cluster",
 		Next: "Check the bootstrap addresses, or plan again: ballast plan",
 		Summary: fmt.Sprintf("This plan is for another cluster: it is for %s, but the brokers belong to %s",
-			p.plan.Cluster.ID, p.view.ClusterID),
+			p.job.Plan.Cluster.ID, p.session.View.ClusterID),
 	}
 }
 
-func (p preflight) valid() error { return CheckPlan(p.plan) }
+func (p preflight) valid() error { return CheckPlan(p.job.Plan) }
 
 // knownKinds refuses a step that the loop would skip, because newKinds lacks its kind.
 func (p preflight) knownKinds() error {
-	known := setOf(mapSlice(p.kinds, func(k stepKind) plans.Kind { return k.info().kind }))
-	unknown := filter(p.plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
-	return refuseIfAny(mapSlice(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
+	known := lists.Set(lists.Map(p.kinds, func(k step.Kind) plans.Kind { return k.Info().Kind }))
+	unknown := lists.Filter(p.job.Plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
+	return session.RefuseIfAny(lists.Map(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
 		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", planAgain)
 }
 
@@ -90,16 +95,9 @@ func CheckPlan(p *plans.Plan) error {
 		}
 		blocks = append(blocks, block)
 	}
-	return refuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
+	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
 		"Nothing was written. If you agree to the loss, add this line to the block of "+phrase.List("%s", blocks)+
 			" and plan again:\n  allow_data_loss = true")
-}
-
-func refuseIfAny(items []string, code, summary, next string) error {
-	if len(items) == 0 {
-		return nil
-	}
-	return &Refusal{Code: code, Summary: summary, Items: items, Next: next}
 }
 
 // approved asks the caller, who has the configuration and its policies.
@@ -107,81 +105,82 @@ func (p preflight) approved() error {
 	if p.options.Approve == nil {
 		return nil
 	}
-	return p.options.Approve(p.plan, p.initial.Snapshot)
+	return p.options.Approve(p.job.Plan, p.job.Initial.Snapshot)
 }
 
 // noContradictingMoves refuses to give a move of ours in flight another target. If only the
 // order of its replicas differs, the plan waits for it. So does a plan with a limited scope,
 // which adds to the earlier plan instead of replacing it.
 func (p preflight) noContradictingMoves() error {
-	if p.plan.Scope.Limited {
+	if p.job.Plan.Scope.Limited {
 		return nil
 	}
 	var items []string
-	for _, c := range p.plan.Changes {
+	for _, c := range p.job.Plan.Changes {
 		for _, a := range c.Assignments {
 			tp := state.TopicPartition{Topic: c.Topic, Partition: a.Partition}
-			ours, started := p.journalState.Moves[tp]
-			if started && isMovingTo(p.view.Partition(tp), ours.After) && !state.SameSet(a.After, ours.After) {
+			ours, started := p.session.Recorded.Moves[tp]
+			if started && p.session.View.Partition(tp).IsMovingTo(ours.After) && !state.SameSet(a.After, ours.After) {
 				items = append(items, fmt.Sprintf("%s is moving to %v, but the plan moves it to %v", tp, ours.After, a.After))
 			}
 		}
 	}
-	return refuseIfAny(items, "moves_in_flight", "Moves of an earlier run are in progress to other brokers than in this plan",
+	return session.RefuseIfAny(items, "moves_in_flight", "Moves of an earlier run are in progress to other brokers than in this plan",
 		"Finish them with `ballast apply -resume`, or cancel them with `ballast cancel`. Then plan again.")
 }
 
 // notStale refuses a plan whose assumptions no longer hold. A min ISR that ballast holds is not
 // a change, unless the plan was made from a snapshot with that value.
 func (p preflight) notStale() error {
-	unknownToPlan := filter(p.journalState.SortedSettings(), func(s temporary.Setting) bool {
-		return !s.IsOurs(new(p.plan.Bound.Overrides[s.Of][s.Name]))
+	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
+		return !s.IsOurs(new(p.job.Plan.Bound.Overrides[s.Of][s.Name]))
 	})
-	items := plans.Stale(p.plan, temporary.WithoutHolds(p.view.Snapshot, unknownToPlan))
-	for _, topic := range slices.Sorted(maps.Keys(p.minISRHolds)) {
-		needed := p.minISRHolds[topic]
-		shown := slices.ContainsFunc(p.plan.MinISRHolds, func(h plans.MinISRHold) bool {
+	items := plans.Stale(p.job.Plan, temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan))
+	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
+		needed := p.job.MinISRHolds[topic]
+		shown := slices.ContainsFunc(p.job.Plan.MinISRHolds, func(h plans.MinISRHold) bool {
 			return h.Topic == topic && h.Value <= needed.Value
 		})
-		live, _ := p.view.Topic(topic).MinISR()
+		live, _ := p.session.View.Topic(topic).MinISR()
 		if !shown && live > needed.Value {
 			items = append(items, fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
 				"The plan does not show that", topic, needed.Before, needed.Value))
 		}
 	}
-	return refuseIfAny(items, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain)
+	return session.RefuseIfAny(items, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain)
 }
 
 // consented refuses configs that would delete more records now than the plan has consent for.
 func (p preflight) consented() error {
 	var items []string
-	for i := range p.plan.Changes {
-		items = append(items, plans.UnconsentedLosses(&p.plan.Changes[i], p.initial.Snapshot)...)
+	for i := range p.job.Plan.Changes {
+		items = append(items, plans.UnconsentedLosses(&p.job.Plan.Changes[i], p.job.Initial.Snapshot)...)
 	}
-	return refuseIfAny(items, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain)
+	return session.RefuseIfAny(items, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain)
 }
 
 // supported refuses a plan if the brokers do not know a request that it needs.
 func (p preflight) supported() error {
 	var missing []string
 	for _, kind := range p.kinds {
-		for _, api := range kind.info().apis {
-			if !p.Cluster.Supports(api) && len(p.stepsOf(kind.info().kind)) > 0 {
+		for _, api := range kind.Info().APIs {
+			if !p.session.Cluster.Supports(api) && len(p.job.StepsOf(kind.Info().Kind)) > 0 {
 				missing = append(missing, api.Name)
 			}
 		}
 	}
-	return refuseIfAny(missing, "unsupported", "This plan needs requests that the brokers do not know",
+	return session.RefuseIfAny(missing, "unsupported", "This plan needs requests that the brokers do not know",
 		"Nothing was written. ballast can still create topics and change configs here.")
 }
 
 // preconditions asks each kind of step that the plan has.
 func (p preflight) preconditions() error {
 	for _, kind := range p.kinds {
-		if len(p.stepsOf(kind.info().kind)) == 0 {
+		kind, ok := kind.(step.Conditional)
+		if !ok || len(p.job.StepsOf(kind.Info().Kind)) == 0 {
 			continue
 		}
-		if err := kind.precondition(); err != nil {
+		if err := kind.Precondition(); err != nil {
 			return err
 		}
 	}
@@ -192,15 +191,15 @@ func (p preflight) preconditions() error {
 func (p preflight) authorized() error {
 	var needed, missing []state.Right
 	for _, kind := range p.kinds {
-		for _, s := range p.stepsOf(kind.info().kind) {
-			needed = append(needed, kind.rights(s)...)
+		for _, s := range p.job.StepsOf(kind.Info().Kind) {
+			needed = append(needed, kind.Rights(s)...)
 		}
 	}
 	if len(needed) == 0 {
 		return nil
 	}
-	err := p.retryRead("the rights of ballast's principal", metadataGracePeriod, func(ctx context.Context) (err error) {
-		missing, err = p.Cluster.MissingRights(ctx, needed)
+	err := p.session.RetryRead("the rights of ballast's principal", session.MetadataGracePeriod, func(ctx context.Context) (err error) {
+		missing, err = p.session.Cluster.MissingRights(ctx, needed)
 		return err
 	})
 	if err != nil || len(missing) == 0 {
@@ -217,9 +216,9 @@ func (p preflight) authorized() error {
 // That is no reason to refuse the rest of the plan: the disk gate holds back those moves.
 func (p preflight) warnOfFullDisks() {
 	growth := map[state.BrokerID]int64{}
-	for _, c := range p.plan.Changes {
+	for _, c := range p.job.Plan.Changes {
 		for _, a := range c.Assignments {
-			live := p.view.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
+			live := p.session.View.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
 			if live == nil {
 				continue
 			}
@@ -231,14 +230,14 @@ func (p preflight) warnOfFullDisks() {
 			}
 		}
 	}
-	for _, b := range p.view.Brokers {
-		dirs := filter(b.LogDirs, func(d state.LogDir) bool { return d.Usable.Known })
+	for _, b := range p.session.View.Brokers {
+		dirs := lists.Filter(b.LogDirs, func(d state.LogDir) bool { return d.Usable.Known })
 		var free int64
 		for _, d := range dirs {
 			free += d.Usable.Bytes
 		}
 		if len(dirs) > 0 && growth[b.ID] > free {
-			p.warn("Broker %d should get %s more, but has only %s free. Moves that do not fit will wait",
+			p.session.Warn("Broker %d should get %s more, but has only %s free. Moves that do not fit will wait",
 				b.ID, phrase.Bytes(growth[b.ID]), phrase.Bytes(free))
 		}
 	}

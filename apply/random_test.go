@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -33,8 +34,8 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 			if len(p.Steps) == 0 {
 				return
 			}
-			l.on = func(e apply.Event) {
-				if e.Kind == apply.EventSubmitted || e.Kind == apply.EventProgress {
+			l.on = func(e event.Event) {
+				if e.Kind == event.Submitted || e.Kind == event.Progressed {
 					l.keepsLimits(d)
 				}
 			}

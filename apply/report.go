@@ -9,95 +9,99 @@ import (
 	"strings"
 	"time"
 
+	"ballast/apply/event"
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/state"
 )
 
 // This file reports what starts, what ends and what is waited for.
 
 // reportSent reports a request. Transient is an error after which the run continues, or nil.
-func reportSent(r *run, info kindInfo, tasks []*task, transient error) {
+func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transient error) {
 	if transient != nil {
-		r.emit(Event{
-			Kind:     EventRetry,
-			StepKind: info.kind,
+		s.Emit(event.Event{
+			Kind:     event.Retry,
+			StepKind: info.Kind,
 			Message:  fmt.Sprintf("Checking the %s again after an error: %v", describeSome(tasks), transient),
 		})
 	}
-	partitions := partitionsOf(filter(tasks, func(t *task) bool { return t.accepted }))
-	if info.started != "" && len(partitions) > 0 {
-		r.emit(Event{
-			Kind:       EventSubmitted,
-			StepKind:   info.kind,
+	partitions := step.PartitionsOf(lists.Filter(tasks, func(t *step.Task) bool { return t.Accepted }))
+	if info.Started != "" && len(partitions) > 0 {
+		s.Emit(event.Event{
+			Kind:       event.Submitted,
+			StepKind:   info.Kind,
 			Partitions: partitions,
-			Message:    fmt.Sprintf("%s %s: %s", info.started, phrase.Count(len(partitions), "partition"), listPartitions(partitions)),
+			Message:    fmt.Sprintf("%s %s: %s", info.Started, phrase.Count(len(partitions), "partition"), phrase.List("%s", partitions)),
 		})
 	}
 }
 
 // reportDone reports the tasks of a kind that have succeeded.
-func reportDone(r *run, info kindInfo, ended []*task) {
-	ours := map[string][]*task{}
-	already := map[string][]*task{}
+func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Task) {
+	ours := map[string][]*step.Task{}
+	already := map[string][]*step.Task{}
 	for _, t := range ended {
 		verb := doneVerb(info, t)
 		switch {
-		case t.status != succeeded, t.step == nil:
-		case t.ours:
+		case t.Status != step.Succeeded, t.Step == nil:
+		case t.Ours:
 			ours[verb] = append(ours[verb], t)
-		case len(t.step.Needs) == 0: // otherwise the step before has done it on its way
+		case len(t.Step.Needs) == 0: // otherwise the step before has done it on its way
 			already[verb] = append(already[verb], t)
 		}
 	}
-	emit := func(kind EventKind, words string, tasks []*task) {
-		e := Event{
+	emit := func(kind event.Kind, words string, tasks []*step.Task) {
+		e := event.Event{
 			Kind:       kind,
-			Step:       tasks[0].step.ID,
-			Steps:      len(r.plan.Steps),
-			StepKind:   info.kind,
-			Partitions: partitionsOf(tasks),
-			Message:    words + " " + phrase.List("%s", mapSlice(tasks, (*task).name)),
+			Step:       tasks[0].Step.ID,
+			Steps:      steps,
+			StepKind:   info.Kind,
+			Partitions: step.PartitionsOf(tasks),
+			Message:    words + " " + phrase.List("%s", lists.Map(tasks, (*step.Task).Name)),
 		}
 		if len(tasks) == 1 {
-			e.Address = tasks[0].address
-			e.Topic = tasks[0].topic
+			e.Address = tasks[0].Address
+			e.Topic = tasks[0].Topic
 		}
 		for _, t := range tasks {
-			if t.step.Broker != nil {
-				e.Brokers = append(e.Brokers, *t.step.Broker)
+			if t.Step.Broker != nil {
+				e.Brokers = append(e.Brokers, *t.Step.Broker)
 			}
 		}
-		r.emit(e)
+		s.Emit(e)
 	}
 	for _, verb := range slices.Sorted(maps.Keys(ours)) {
-		emit(cmp.Or(info.doneEvent, EventStepDone), verb, ours[verb])
+		emit(cmp.Or(info.DoneEvent, event.StepDone), verb, ours[verb])
 	}
 	for _, verb := range slices.Sorted(maps.Keys(already)) {
-		emit(EventAlready, "Already "+strings.ToLower(verb[:1])+verb[1:], already[verb])
+		emit(event.Already, "Already "+strings.ToLower(verb[:1])+verb[1:], already[verb])
 	}
 }
 
 // doneVerb says what a task has done, such as "Created".
-func doneVerb(info kindInfo, t *task) string {
-	if t.step != nil && t.step.Cordon != nil && !*t.step.Cordon {
+func doneVerb(info step.Info, t *step.Task) string {
+	if t.Step != nil && t.Step.Cordon != nil && !*t.Step.Cordon {
 		return "Uncordoned"
 	}
-	return info.done
+	return info.Done
 }
 
 // reportPostponed reports tasks that have waited too long, once per reason.
-func reportPostponed(r *run, tasks []*task) {
-	byHold := map[string][]*task{}
+func reportPostponed(s *session.Session, tasks []*step.Task) {
+	byHold := map[string][]*step.Task{}
 	for _, t := range tasks {
-		byHold[t.hold.key()] = append(byHold[t.hold.key()], t)
+		byHold[t.Hold.Key()] = append(byHold[t.Hold.Key()], t)
 	}
 	for _, key := range slices.Sorted(maps.Keys(byHold)) {
 		alike := byHold[key]
-		r.emit(Event{
-			Kind:       EventDeferred,
-			Holds:      []Hold{*alike[0].hold},
-			Partitions: partitionsOf(alike),
-			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].hold.Why),
+		s.Emit(event.Event{
+			Kind:       event.Deferred,
+			Holds:      []event.Hold{*alike[0].Hold},
+			Partitions: step.PartitionsOf(alike),
+			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].Hold.Why),
 		})
 	}
 }
@@ -111,71 +115,61 @@ type waitReporter struct {
 	holds    map[string]bool
 }
 
-func (w *waitReporter) report(r *run, tasks []*task) {
-	now := r.view.at
-	holds := holdsOf(now, filter(tasks, func(t *task) bool {
-		return t.hold != nil && t.active() && now.Sub(t.heldSince) >= reportWaitsAfter
+func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks []*step.Task) {
+	now := s.View.At
+	holds := holdsOf(now, lists.Filter(tasks, func(t *step.Task) bool {
+		return t.Hold != nil && t.Active() && now.Sub(t.HeldSince) >= reportWaitsAfter
 	}))
-	hasNews := slices.ContainsFunc(holds, func(h Hold) bool { return !w.holds[h.key()] })
+	hasNews := slices.ContainsFunc(holds, func(h event.Hold) bool { return !w.holds[h.Key()] })
 	switch {
 	case len(holds) == 0 && len(w.holds) > 0:
-		r.emit(Event{Kind: EventGateOpen, Message: "No longer waiting"})
-	case len(holds) > 0 && (hasNews || now.Sub(w.reported) >= repeatEvery):
+		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
+	case len(holds) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
 		w.reported = now
-		longest := slices.Max(mapSlice(holds, func(h Hold) float64 { return h.Seconds }))
-		r.emit(Event{
-			Kind:    EventGateWaiting,
+		longest := slices.Max(lists.Map(holds, func(h event.Hold) float64 { return h.Seconds }))
+		s.Emit(event.Event{
+			Kind:    event.GateWaiting,
 			Holds:   holds,
 			Waited:  longest,
-			Timeout: float64(r.limits.GateTimeout),
+			Timeout: float64(timeout),
 			Message: "Waiting: " + phrase.List("%s", holds),
 		})
 	}
-	w.holds = setOf(mapSlice(holds, Hold.key))
+	w.holds = lists.Set(lists.Map(holds, event.Hold.Key))
 }
 
 // holdsOf returns what tasks wait for, each reason once, with how many wait for it.
-func holdsOf(now time.Time, tasks []*task) []Hold {
+func holdsOf(now time.Time, tasks []*step.Task) []event.Hold {
 	index := map[string]int{}
-	out := []Hold{}
+	out := []event.Hold{}
 	for _, t := range tasks {
-		for _, h := range append([]*Hold{t.hold}, t.hold.more...) {
-			i, known := index[h.key()]
+		for _, h := range append([]*event.Hold{t.Hold}, t.Hold.More...) {
+			i, known := index[h.Key()]
 			if !known {
 				i = len(out)
-				index[h.key()] = i
+				index[h.Key()] = i
 				out = append(out, *h)
 			}
 			out[i].Partitions++
-			out[i].Seconds = max(out[i].Seconds, now.Sub(t.heldSince).Seconds())
+			out[i].Seconds = max(out[i].Seconds, now.Sub(t.HeldSince).Seconds())
 		}
 	}
 	return out
 }
 
 // logGate writes the decision of a task's gates to the debug log, if it has changed.
-func logGate(t *task, h *Hold) {
+func logGate(t *step.Task, h *event.Hold) {
 	switch {
-	case h == nil && t.hold != nil:
-		slog.Debug("gate opened", "task", t, "gate", t.hold.Gate)
-	case h != nil && (t.hold == nil || t.hold.Gate != h.Gate):
+	case h == nil && t.Hold != nil:
+		slog.Debug("gate opened", "task", t, "gate", t.Hold.Gate)
+	case h != nil && (t.Hold == nil || t.Hold.Gate != h.Gate):
 		slog.Debug("gate closed", "task", t, "gate", h.Gate, "why", h)
 	}
 }
 
-func describeSome(tasks []*task) string {
+func describeSome(tasks []*step.Task) string {
 	if len(tasks) == 1 {
 		return tasks[0].String()
 	}
-	return phrase.Fold(tasks, 1, (*task).String)
-}
-
-func listPartitions(list []state.TopicPartition) string { return phrase.List("%s", list) }
-
-// round rounds a duration for a message.
-func round(d time.Duration) time.Duration {
-	if d < 10*time.Second {
-		return d.Round(100 * time.Millisecond)
-	}
-	return d.Round(time.Second)
+	return phrase.Fold(tasks, 1, (*step.Task).String)
 }

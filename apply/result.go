@@ -7,7 +7,14 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/moves"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/apply/throttle"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -16,26 +23,27 @@ import (
 // conclude ends a run: it restores temporary settings, writes down how the run ended, and says
 // what is left. Stop is why the loop ended early, or nil.
 func conclude(l *loop, stop error) Result {
-	l.stopping = true
-	writable := !l.journalLost && l.ctx.Err() == nil
+	l.session.Stopping = true
+	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
-		endCleanUp := l.allowCleanUp()
+		endCleanUp := l.session.AllowCleanUp()
 		defer endCleanUp()
-		if stop != nil && l.observe(0) == nil {
+		if stop != nil && l.session.Observe(0) == nil {
 			_ = l.finish() // the first reason to stop counts
 		}
-		stop = cmp.Or(stop, l.approvals.update(), l.settings.secure(l.wantedSettings()), l.settings.releaseAll(l.wantedSettings()))
+		stop = cmp.Or(stop, l.approvals.update(), l.settings.Secure(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
-	if lost := l.settings.lostThrottles(); len(lost) > 0 && stop != nil {
-		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s", lost), stop)
+	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
+		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s",
+			lost), stop)
 	}
-	res := Result{Plan: l.plan, Wrote: l.wrote, Moves: countMoves(l.tasks), WriteDelay: l.writeDelay}
-	res.count(l.view, l.tasks)
+	res := Result{Plan: l.job.Plan, Wrote: l.session.Wrote, Moves: countMoves(l.tasks), WriteDelay: writeDelayOf(l.queues)}
+	res.count(l.session.View, l.tasks)
 	res.listUnfinished(l, stop != nil)
-	res.Throttles, res.HeldMinISR = l.settings.remaining()
+	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
-		l.warn("%s of an earlier run still in progress, with temporary settings. See `ballast status`",
-			phrase.Count(len(filter(l.tasks, isUnfinished)), "move"))
+		l.session.Warn("%s of an earlier run still in progress, with temporary settings. See `ballast status`",
+			phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move"))
 		res.InFlight = nil
 		res.LogDirMoves = nil
 		res.Throttles = nil
@@ -44,61 +52,46 @@ func conclude(l *loop, stop error) Result {
 	if res.reason(stop) == "" {
 		stop = endPlan(l)
 	}
-	res.Elapsed = (l.elapsed() + l.journalState.Spent).Seconds()
-	res.Earlier = l.journalState.Spent.Seconds()
+	res.Elapsed = (l.session.Elapsed() + l.session.Recorded.Spent).Seconds()
+	res.Earlier = l.session.Recorded.Spent.Seconds()
 	if res.Reason = res.reason(stop); res.Reason == "" {
-		l.emit(Event{Kind: EventDone, Message: "The cluster matches the plan"})
+		l.session.Emit(event.Event{Kind: event.Done, Message: "The cluster matches the plan"})
 		return res
 	}
 	res.Exit = ExitStopped
 	res.CanResume = true
 	res.CanCancel = res.moving() > 0
-	if writable && !l.journalLost && l.journalState.Begin != nil {
-		if err := l.record(journal.Record{Kind: journal.KindStop, Holder: &l.Holder, Note: res.Reason}); err != nil {
+	if writable && !l.session.JournalLost && l.session.Recorded.Begin != nil {
+		if err := l.session.Record(journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}); err != nil {
 			res.Reason += "; " + err.Error()
 		}
 	}
-	res.JournalLost = l.journalLost
-	l.emit(Event{Kind: EventStopped, Holds: res.Holds, Message: res.Reason})
+	res.JournalLost = l.session.JournalLost
+	l.session.Emit(event.Event{Kind: event.Stopped, Holds: res.Holds, Message: res.Reason})
 	return res
 }
 
 // endPlan reports drained brokers, and records that the plan is done.
 func endPlan(l *loop) error {
 	wanted := l.wantedSettings()
-	reportDrained(l.run)
+	reportDrained(l.session, l.job.Plan)
 	// That can take seconds, in which a broker can return with its throttle.
-	if err := l.settings.releaseAll(wanted); err != nil {
+	if err := l.settings.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	if left := l.settings.unused(wanted); len(left) > 0 {
-		return fmt.Errorf("%s could not be restored", phrase.List("%s", keysOf(left)))
+	if left := l.settings.Unused(wanted); len(left) > 0 {
+		return fmt.Errorf("%s could not be restored", phrase.List("%s", settings.KeysOf(left)))
 	}
-	if l.journalState.Begin == nil || l.journalState.Complete() {
+	if l.session.Recorded.Begin == nil || l.session.Recorded.Complete() {
 		return nil
 	}
-	return l.recordEnd()
-}
-
-// left describes a task that was not carried out.
-func (t *task) left() Left {
-	l := Left{Step: t.step.ID, Kind: t.step.Kind, Address: t.address, Topic: t.topic, Why: t.failure}
-	if t.hasPartition() {
-		l.Partitions = []int32{t.partition().Partition}
-	}
-	switch {
-	case t.unmetNeed != nil:
-		l.Why = "it needs the " + t.unmetNeed.String()
-	case t.postponed:
-		l.Why = t.hold.Why
-	}
-	return l
+	return recordEnd(l.session)
 }
 
 // listUnfinished says what of the plan is not done, and why.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
-	for _, m := range l.journalState.SortedMoves() {
-		if p := l.view.Partition(m.Key()); isMovingTo(p, m.After) {
+	for _, m := range l.session.Recorded.SortedMoves() {
+		if p := l.session.View.Partition(m.Key()); p.IsMovingTo(m.After) {
 			res.InFlight = append(res.InFlight, state.OngoingReassignment{
 				TopicPartition: m.Key(),
 				Replicas:       p.Replicas,
@@ -108,21 +101,25 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		}
 	}
 	// A broker that is down moves nothing, and takes no cancel. The journal keeps its moves.
-	res.LogDirMoves = filter(l.journalState.SortedLogDirMoves(), func(m plans.LogDirMove) bool { return l.view.alive[m.Broker] })
+	res.LogDirMoves = lists.Filter(l.session.Recorded.SortedLogDirMoves(), func(m plans.LogDirMove) bool {
+		return l.session.View.Alive[m.Broker]
+	})
 	for _, t := range l.tasks {
 		switch {
-		case t.step == nil, t.status == succeeded:
-		case t.failure != "":
-			res.Failed = append(res.Failed, t.left())
-			res.Outdated = res.Outdated || t.outdated
-		case t.unmetNeed != nil && t.unmetNeed.move != nil && t.move != nil: // its partition is named already
-		case t.postponed, t.unmetNeed != nil:
-			res.Deferred = appendLeft(res.Deferred, t.left())
-		case t.status != submitted:
-			res.Left = appendLeft(res.Left, t.left())
+		case t.Step == nil, t.Status == step.Succeeded:
+		case t.Failure != "":
+			res.Failed = append(res.Failed, t.Left())
+			res.Outdated = res.Outdated || t.Outdated
+		case t.UnmetNeed != nil && t.UnmetNeed.Move != nil && t.Move != nil: // its partition is named already
+		case t.Postponed, t.UnmetNeed != nil:
+			res.Deferred = appendLeft(res.Deferred, t.Left())
+		case t.Status != step.Submitted:
+			res.Left = appendLeft(res.Left, t.Left())
 		}
 	}
-	res.Holds = holdsOf(l.view.at, filter(l.tasks, func(t *task) bool { return t.hold != nil && (stoppedEarly || t.postponed) }))
+	res.Holds = holdsOf(l.session.View.At, lists.Filter(l.tasks, func(t *step.Task) bool {
+		return t.Hold != nil && (stoppedEarly || t.Postponed)
+	}))
 }
 
 // appendLeft adds a part to the one before it if they differ only in the partition.
@@ -169,20 +166,20 @@ type topicOutcome struct {
 
 // count fills in what was carried out and what was so already, in the plan's own units. If all
 // was carried out, Counts is the plan's summary.
-func (res *Result) count(v *view, tasks []*task) {
+func (res *Result) count(v *session.View, tasks []*step.Task) {
 	res.Counts.TopicsUnchanged = res.Plan.Summary.TopicsUnchanged
 	res.Counts.TopicsUnmanaged = res.Plan.Summary.TopicsUnmanaged
 	topics := map[string]topicOutcome{}
-	for _, t := range filter(tasks, func(t *task) bool { return t.step != nil }) {
+	for _, t := range lists.Filter(tasks, func(t *step.Task) bool { return t.Step != nil }) {
 		res.countTask(t)
-		topic := topics[t.topic]
-		topic.ours = topic.ours || t.ours
-		if t.status == succeeded {
-			topic.configs += len(t.step.Config)
+		topic := topics[t.Topic]
+		topic.ours = topic.ours || t.Ours
+		if t.Status == step.Succeeded {
+			topic.configs += len(t.Step.Config)
 		} else {
 			topic.unfinished = true
 		}
-		topics[t.topic] = topic
+		topics[t.Topic] = topic
 	}
 	for _, c := range res.Plan.Changes {
 		topic := topics[c.Topic]
@@ -203,35 +200,45 @@ func (res *Result) count(v *view, tasks []*task) {
 	}
 }
 
+// writeDelayOf returns what the moves between brokers have measured, or nil.
+func writeDelayOf(queues []*queue) *throttle.Report {
+	for _, q := range queues {
+		if reassign, ok := q.kind.(*moves.Reassign); ok {
+			return reassign.WriteDelay()
+		}
+	}
+	return nil
+}
+
 // countMoves counts the same moves as the progress events.
-func countMoves(tasks []*task) (moves MoveCounts) {
+func countMoves(tasks []*step.Task) (moves MoveCounts) {
 	for _, t := range tasks {
-		if kind := t.kind.info().kind; kind != plans.Reassign && kind != plans.MoveLogDir {
+		if _, copies := t.Kind.(step.Copier); !copies {
 			continue
 		}
 		moves.All++
-		if t.status == succeeded {
+		if t.Status == step.Succeeded {
 			moves.Done++
 		}
 	}
 	return moves
 }
 
-func (res *Result) countTask(t *task) {
-	if t.status != succeeded {
+func (res *Result) countTask(t *step.Task) {
+	if t.Status != step.Succeeded {
 		return
 	}
 	sum := &res.Already
-	if t.ours {
+	if t.Ours {
 		sum = &res.Counts
 		if res.Applied == nil {
 			res.Applied = map[plans.Kind]int{}
 		}
-		res.Applied[t.step.Kind]++
+		res.Applied[t.Step.Kind]++
 	}
-	countOutsideTopics(sum, t.step)
-	if t.ours && t.step.Cordon != nil {
-		res.Cordoned = append(res.Cordoned, *t.step.Broker)
+	countOutsideTopics(sum, t.Step)
+	if t.Ours && t.Step.Cordon != nil {
+		res.Cordoned = append(res.Cordoned, *t.Step.Broker)
 	}
 }
 
@@ -252,10 +259,10 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 
 // completedAssignments returns the assignments of a change that the cluster has. If the
 // preferred leader does not lead yet, the change of leader is left out.
-func completedAssignments(v *view, c *plans.Change) (out []plans.Assignment) {
+func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
-		if !isOn(p, a.After) {
+		if !p.IsOn(a.After) {
 			continue
 		}
 		if p.Leader != a.After[0] {

@@ -7,122 +7,64 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/apply/event"
+	"ballast/apply/health"
 	"ballast/apply/journal"
-	"ballast/apply/temporary"
-	"ballast/apply/throttle"
-	"ballast/config"
+	"ballast/apply/session"
+	"ballast/apply/step"
 	"ballast/internal/phrase"
 	"ballast/plans"
-	"ballast/state"
 )
-
-// run is what the loop and the kinds of step share while a plan is carried out.
-type run struct {
-	*session
-	plan        *plans.Plan
-	limits      config.Apply                 // the plan's, unless flags or -resume replace them
-	changes     map[string]*plans.Change     // by topic
-	minISRHolds map[string]*plans.MinISRHold // by topic: those that the live cluster needs
-
-	initial *view // the whole cluster before the first write, with configs and sizes
-	withELR *view // a later one, read if a gate needs eligible leader replicas
-
-	health        *health
-	disks         *disks
-	settings      *settings
-	poll          *poller
-	leaderChanges leaderBudget
-
-	writeDelay    *throttle.Report // nil until producers were measured during a copy
-	throttleGiven bool             // by a flag, so it also holds for the moves of earlier runs
-	rateFactors   <-chan float64   // from signals
-	stopping      bool             // no task starts any more
-}
-
-// newRun begins a run on the session's view of the cluster.
-func newRun(s *session, o Options) *run {
-	r := &run{
-		session:       s,
-		plan:          o.Plan,
-		limits:        o.Plan.Apply,
-		changes:       map[string]*plans.Change{},
-		minISRHolds:   map[string]*plans.MinISRHold{},
-		initial:       newView(temporary.WithoutHolds(s.view.Snapshot, s.journalState.SortedSettings()), s.view.at),
-		withELR:       &view{},
-		poll:          newPoller(s.view, o.Plan, o.Foresee),
-		leaderChanges: leaderBudget{limit: o.Plan.Apply.Elections},
-		throttleGiven: o.Throttle != nil,
-		rateFactors:   o.Rate,
-	}
-	if r.throttleGiven {
-		r.limits.Throttle = config.Throttle{BytesPerSecond: *o.Throttle}
-	}
-	unhealthy := baseline(r.initial)
-	if o.Resume {
-		unhealthy = s.journalState.Begin.Baseline
-	}
-	r.health = newHealth(r.initial, unhealthy, r.limits)
-	r.disks = newDisks(r)
-	r.settings = newSettings(r)
-	for i := range r.plan.Changes {
-		c := &r.plan.Changes[i]
-		r.changes[c.Topic] = c
-		if h := plans.MinISRHoldFor(c, r.initial.Snapshot, r.health.minISR[c.Topic]); h != nil {
-			r.minISRHolds[c.Topic] = h
-		}
-	}
-	return r
-}
 
 // Run carries a plan out. An error means that nothing was written (exit 1). A run that
 // leaves something undone has exit 3, no error, and a Reason. If it is killed at any moment
 // and run again, it ends in the same state.
 func Run(ctx context.Context, o Options) (Result, error) {
-	s := newSession(ctx, o.Env)
-	defer s.end()
-	s.began = cmp.Or(o.Began, s.began)
+	s := session.New(ctx, o.Env)
+	defer s.End()
+	s.Began = cmp.Or(o.Began, s.Began)
 	s.LockTimeout = LockTimeoutWithin(o.LockTimeout, o.MaxDuration)
 	l, err := prepare(s, o)
 	if err != nil {
-		return Result{Exit: ExitRefused, Elapsed: s.elapsed().Seconds()}, err
+		return Result{Exit: ExitRefused, Elapsed: s.Elapsed().Seconds()}, err
 	}
-	if o.Resume || !l.plan.Empty() || s.journalState.Outstanding() {
-		s.emit(Event{Kind: EventStarted, Steps: len(l.plan.Steps), Message: l.startMessage()})
+	if o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding() {
+		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
-	return conclude(l, s.limitTo(o.MaxDuration, l.carryOut)), nil
+	return conclude(l, s.LimitTo(o.MaxDuration, l.carryOut)), nil
 }
 
 // prepare does all that comes before the first write to the cluster.
-func prepare(s *session, o Options) (*loop, error) {
-	if err := s.lock(); err != nil {
+func prepare(s *session.Session, o Options) (*loop, error) {
+	if err := s.Lock(); err != nil {
 		return nil, err
 	}
 	if o.Resume {
-		if err := s.resume(&o); err != nil {
+		if err := resume(s, &o); err != nil {
 			return nil, err
 		}
 	}
-	snap, err := s.Cluster.Snapshot(s.readCtx)
+	snap, err := s.Cluster.Snapshot(s.ReadCtx)
 	if err != nil {
-		return nil, cmp.Or(s.stopReason(), err)
+		return nil, cmp.Or(s.StopReason(), err)
 	}
-	s.view = newView(snap, s.Clock.Now())
+	s.View = session.NewView(snap, s.Clock.Now())
 	r := newRun(s, o)
-	kinds := newKinds(r)
-	checks := preflight{run: r, options: o, kinds: kinds}
+	kinds := newKinds(r, o.Rate)
+	checks := preflight{session: s, job: r.job, options: o, kinds: kinds}
 	if err := checks.check(); err != nil {
 		return nil, err
 	}
-	if err := r.recordStart(o); err != nil {
+	if err := recordStart(s, r.job, o); err != nil {
 		return nil, err
 	}
-	return newLoop(r, kinds, s.journalState.Outcomes), nil
+	return newLoop(r, kinds, s.Recorded.Outcomes), nil
 }
 
 // resume takes the plan from the journal. It also takes the journal's throttle, if that is
 // lower than the configuration's and no other one is given.
-func (s *session) resume(o *Options) (err error) {
-	begin := s.journalState.Begin
+func resume(s *session.Session, o *Options) (err error) {
+	begin := s.Recorded.Begin
 	where := []string{"journal: " + s.Journal.Name()}
 	if begin == nil {
 		return &Refusal{
@@ -132,7 +74,7 @@ func (s *session) resume(o *Options) (err error) {
 			Next:    "If it ran elsewhere, resume it there. To see what is in progress: ballast status",
 		}
 	}
-	if !s.journalState.Unfinished() {
+	if !s.Recorded.Unfinished() {
 		return &Refusal{
 			Code:    "nothing_to_resume",
 			Summary: "Nothing to resume: the last apply has finished or was cancelled",
@@ -161,67 +103,39 @@ func (s *session) resume(o *Options) (err error) {
 
 // recordStart writes the first record of a run. A new plan takes over the moves and the
 // temporary settings that an earlier run has left.
-func (r *run) recordStart(o Options) error {
+func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if o.Resume {
-		return r.record(journal.Record{Kind: journal.KindResume, Holder: &r.Holder})
+		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder})
 	}
 	approved := len(o.Approvals) > 0
-	suspended := r.suspendedPlans(approved)
-	if len(r.plan.Steps)+len(suspended) == 0 && !approved && !r.journalState.Outstanding() {
+	suspended := suspendedPlans(s, job.Plan, approved)
+	if len(job.Plan.Steps)+len(suspended) == 0 && !approved && !s.Recorded.Outstanding() {
 		return nil
 	}
-	plan, err := journal.EncodePlan(r.plan)
+	plan, err := journal.EncodePlan(job.Plan)
 	if err != nil {
 		return err
 	}
-	return r.begin(&journal.Begin{
+	return s.Begin(&journal.Begin{
 		Plan:      plan,
-		Outline:   journal.OutlineOf(r.plan, o.LeftOut...),
+		Outline:   journal.OutlineOf(job.Plan, o.LeftOut...),
 		Throttle:  o.Throttle,
-		Baseline:  baseline(r.initial),
+		Baseline:  health.Baseline(job.Initial),
 		Approvals: o.Approvals,
 		Approved:  approved,
 		Suspended: suspended,
 	})
 }
 
-func (r *run) startMessage() string {
-	what := phrase.Count(len(r.plan.Steps), "step")
-	if len(r.plan.Steps) == 0 {
+func startMessage(plan *plans.Plan, h *health.Health) string {
+	what := phrase.Count(len(plan.Steps), "step")
+	if len(plan.Steps) == 0 {
 		what = "what an earlier run has left"
 	}
-	s := fmt.Sprintf("Applying %s to cluster %s", what, r.plan.Cluster.ID)
-	if n := len(r.health.wasOffline) + len(r.health.wasUnderMin); n > 0 {
+	s := fmt.Sprintf("Applying %s to cluster %s", what, plan.Cluster.ID)
+	if n := len(h.WasOffline) + len(h.WasUnderMin); n > 0 {
 		s += fmt.Sprintf(". %s already unhealthy, so apply does not wait for %s",
 			english.Plural(n, "partition is", "partitions are"), english.PluralWord(n, "it", "them"))
 	}
 	return s
 }
-
-// stepsOf returns the plan's steps of a kind.
-func (r *run) stepsOf(kind plans.Kind) (steps []*plans.Step) {
-	for i := range r.plan.Steps {
-		if r.plan.Steps[i].Kind == kind {
-			steps = append(steps, &r.plan.Steps[i])
-		}
-	}
-	return steps
-}
-
-// willRun reports whether a task is in progress, or is expected to start in this run.
-func (r *run) willRun(t *task) bool { return t.status == submitted || (t.active() && !r.stopping) }
-
-var recreated = conflict("it was deleted and created again")
-
-// isRecreated reports whether a topic is another one than in the plan or at the start, by its
-// id (KIP-516).
-func (r *run) isRecreated(t *state.Topic) bool {
-	if c := r.changes[t.Name]; c != nil && c.TopicID != "" && t.ID != "" {
-		return c.TopicID != t.ID
-	}
-	was := r.initial.Topic(t.Name)
-	return was != nil && haveDifferentIDs(was, t)
-}
-
-// haveDifferentIDs reports whether both topics have an id, and not the same.
-func haveDifferentIDs(a, b *state.Topic) bool { return a.ID != "" && b.ID != "" && a.ID != b.ID }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/checker/harness"
@@ -166,7 +167,7 @@ func (s *soak) converge() {
 
 // note adds a line to the story.
 func (s *soak) note(format string, args ...any) {
-	s.events = append(s.events, apply.Event{At: s.clock.Now(), Kind: "TEST", Message: fmt.Sprintf(format, args...)})
+	s.events = append(s.events, event.Event{At: s.clock.Now(), Kind: "TEST", Message: fmt.Sprintf(format, args...)})
 }
 
 func (s *soak) moment() time.Duration {

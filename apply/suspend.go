@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/internal/lists"
 	"ballast/plans"
 )
 
@@ -12,11 +15,11 @@ import (
 
 // suspendedPlans returns the unfinished plans that this run's plan does not replace, oldest
 // first.
-func (r *run) suspendedPlans(approved bool) []journal.Suspended {
-	if !r.plan.Scope.Limited || !r.journalState.Unfinished() {
+func suspendedPlans(s *session.Session, plan *plans.Plan, approved bool) []journal.Suspended {
+	if !plan.Scope.Limited || !s.Recorded.Unfinished() {
 		return nil
 	}
-	begin := r.journalState.Begin
+	begin := s.Recorded.Begin
 	latest := journal.Suspended{
 		Plan:     begin.Plan,
 		Outline:  begin.Outline,
@@ -24,17 +27,18 @@ func (r *run) suspendedPlans(approved bool) []journal.Suspended {
 		Baseline: begin.Baseline,
 		Approved: begin.Approved,
 	}
+	changes := lists.Set(lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
 	var kept []journal.Suspended
 	for _, earlier := range append(slices.Clone(begin.Suspended), latest) {
-		if earlier.Approved && approved && !r.hasTargets() {
+		if earlier.Approved && approved && !hasTargets(plan) {
 			continue // its approvals say what is left of it
 		}
-		p, err := earlier.Begin().DecodePlan(r.Journal.Name())
-		if err != nil || !r.leavesWorkOf(p) {
+		p, err := earlier.Begin().DecodePlan(s.Journal.Name())
+		if err != nil || !leavesWorkOf(plan, p) {
 			continue
 		}
 		for _, c := range p.Changes {
-			if len(c.Config) == 0 && r.changes[c.Topic] != nil {
+			if len(c.Config) == 0 && changes[c.Topic] {
 				delete(p.Bound.Overrides, c.Topic) // this run's configs must not make its moves stale
 			}
 		}
@@ -45,10 +49,10 @@ func (r *run) suspendedPlans(approved bool) []journal.Suspended {
 	return kept
 }
 
-// leavesWorkOf reports whether another plan changes something outside of this run's scope.
-func (r *run) leavesWorkOf(other *plans.Plan) bool {
+// leavesWorkOf reports whether another plan changes something outside of a plan's scope.
+func leavesWorkOf(plan, other *plans.Plan) bool {
 	for address := range other.Work() {
-		if !r.plan.Scope.Has(address) {
+		if !plan.Scope.Has(address) {
 			return true
 		}
 	}
@@ -57,32 +61,32 @@ func (r *run) leavesWorkOf(other *plans.Plan) bool {
 
 // hasTargets reports whether the plan was made with -target. Such a run does not wait for
 // the other moves of earlier runs. They continue, and keep their temporary settings.
-func (r *run) hasTargets() bool { return len(r.plan.Targets) > 0 }
+func hasTargets(plan *plans.Plan) bool { return len(plan.Targets) > 0 }
 
 // onlyUnrelatedRemain reports whether unrelated moves continue, and the run leaves nothing
 // else: no task of its own, and no setting that these moves do not need.
 func (l *loop) onlyUnrelatedRemain() bool {
-	unfinished := filter(l.tasks, isUnfinished)
-	ownRemain := slices.ContainsFunc(unfinished, func(t *task) bool { return !t.unrelated })
-	return len(unfinished) > 0 && !ownRemain && len(l.settings.unused(l.wantedSettings())) == 0
+	unfinished := lists.Filter(l.tasks, isUnfinished)
+	ownRemain := slices.ContainsFunc(unfinished, func(t *step.Task) bool { return !t.Unrelated })
+	return len(unfinished) > 0 && !ownRemain && len(l.settings.Unused(l.wantedSettings())) == 0
 }
 
 // recordEnd records that the plan is done. The latest suspended plan becomes the one that
 // -resume continues.
-func (r *run) recordEnd() error {
-	if err := r.record(journal.Record{Kind: journal.KindEnd, Holder: &r.Holder}); err != nil {
+func recordEnd(s *session.Session) error {
+	if err := s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder}); err != nil {
 		return err
 	}
-	suspended := r.journalState.Begin.Suspended
+	suspended := s.Recorded.Begin.Suspended
 	if len(suspended) == 0 {
 		return nil
 	}
 	last := len(suspended) - 1
 	begin := suspended[last].Begin()
 	begin.Suspended = suspended[:last]
-	if err := r.begin(begin); err != nil {
+	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	r.warn("An earlier apply is not finished. To continue it: ballast apply -resume")
+	s.Warn("An earlier apply is not finished. To continue it: ballast apply -resume")
 	return nil
 }

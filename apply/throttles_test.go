@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/state"
@@ -92,8 +93,8 @@ func TestAThrottleStaysUntilTheLastMove(t *testing.T) {
 	d := limited(5*mb, pinned("first", list(1, 4)), pinned("second", list(1, 4)))
 	d.Apply.MaxMovesPerBroker = 1
 	var after []string
-	l.on = func(e apply.Event) {
-		if e.Kind == apply.EventStepDone {
+	l.on = func(e event.Event) {
+		if e.Kind == event.StepDone {
 			after = append(after, l.throttles())
 		}
 	}
@@ -139,7 +140,7 @@ func TestSomebodyChangesAThrottle(t *testing.T) {
 	l, d := slow(t)
 	rate := state.ConfigResource{Type: state.BrokerResource, Name: "5"}
 	p := l.plan(d)
-	l.on = func(e apply.Event) {
+	l.on = func(e event.Event) {
 		if copying(e) {
 			l.must(l.ForeignConfig(rate, followers, ptr("99999")))
 		}
@@ -183,7 +184,7 @@ func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 		l.interrupted(l.plan(d))
 		l.run = func(o *apply.Options) { o.Throttle = &rate }
 		during := "?"
-		l.once(func(e apply.Event) bool { return e.Kind == apply.EventStepDone }, func() { during = l.throttles() })
+		l.once(func(e event.Event) bool { return e.Kind == event.StepDone }, func() { during = l.throttles() })
 		if res := l.done(nil); !strings.Contains(during, want) || want == "" && during != "" || res.Elapsed > 12 {
 			t.Errorf("at %d bytes per second: %q, took %.0f s\n%s", rate, during, res.Elapsed, l.story())
 		}
@@ -317,7 +318,7 @@ func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
 	l.journal(func(j *journal.Journal) {
 		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		l.must(err)
-		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(apply.EventWarning), "\n"), "of an unfinished apply") {
+		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(event.Warning), "\n"), "of an unfinished apply") {
 			t.Errorf("removed %v\n%s", removed, l.story())
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
@@ -116,7 +117,7 @@ func TestWaitingForALock(t *testing.T) {
 	l.after(3*time.Second, func() { l.must(first.Close()) })
 	l.run = func(o *apply.Options) { o.Journal, o.LockTimeout = l.shared(), time.Minute }
 	l.done(l.plan(limited(0, pinned("orders", list(2)))))
-	if said := l.messages(apply.EventWarning); len(said) != 1 || !strings.Contains(said[0], "by ann") {
+	if said := l.messages(event.Warning); len(said) != 1 || !strings.Contains(said[0], "by ann") {
 		t.Errorf("%q", said)
 	}
 }
@@ -131,7 +132,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	const offsetCommit, unknownMember = 8, 25
 	first := l.shared()
 	l.run = func(o *apply.Options) { o.Journal = first }
-	l.once(func(e apply.Event) bool { return e.Kind == apply.EventSubmitted }, func() { l.Order(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
+	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.Order(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
 	if res := l.stopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
 		t.Fatalf("%s\n%s", res.Reason, l.story())
 	}

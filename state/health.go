@@ -1,5 +1,9 @@
 package state
 
+import (
+	"slices"
+)
+
 // LiveBrokers returns the ids of the brokers that are alive.
 func (s *Snapshot) LiveBrokers() (ids []BrokerID) {
 	for _, b := range s.Brokers {
@@ -36,4 +40,30 @@ func (p *Partition) OutOfSync() []BrokerID {
 func (p *Partition) NeedsElection() bool {
 	stable := p.Leader != NoLeader && !p.InFlight()
 	return stable && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
+}
+
+// IsOn reports whether the partition exists, has exactly these replicas, and is not moving.
+func (p *Partition) IsOn(replicas []BrokerID) bool {
+	return p != nil && !p.InFlight() && slices.Equal(p.Replicas, replicas)
+}
+
+// IsMovingTo reports whether the partition exists and is moving to exactly these replicas.
+func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
+	return p != nil && p.InFlight() && slices.Equal(p.Target(), replicas)
+}
+
+// UnderMinISR reports whether too many of the partition's replicas have fallen out of sync.
+// Replicas that a move is adding do not count, so it does not say whether writes succeed.
+func (p *Partition) UnderMinISR(minISR int) bool {
+	return len(p.ISR) < min(minISR, len(p.Replicas)-len(p.Adding))
+}
+
+// FirstLeaderless returns the first partition without a leader, or -1.
+func (t *Topic) FirstLeaderless() int {
+	return slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Leader == NoLeader })
+}
+
+// IsOtherThan reports whether two topics both have an id (KIP-516), and not the same.
+func (t *Topic) IsOtherThan(other *Topic) bool {
+	return t.ID != "" && other.ID != "" && t.ID != other.ID
 }

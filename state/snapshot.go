@@ -277,6 +277,11 @@ func Without(list, other []BrokerID) []BrokerID {
 	return left
 }
 
+// Union appends the brokers that a list does not have yet.
+func Union(list []BrokerID, more ...BrokerID) []BrokerID {
+	return append(list, Without(more, list)...)
+}
+
 // SameSet reports whether two lists without duplicates hold the same brokers.
 func SameSet(a, b []BrokerID) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(x BrokerID) bool { return !slices.Contains(b, x) })

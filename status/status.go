@@ -369,7 +369,7 @@ func (rep *Report) addThrottles(snap *state.Snapshot, recorded *journal.State) {
 	for _, b := range snap.Brokers {
 		add(temporary.BrokerKey(b.ID, state.FollowerRate), b.Config)
 		add(temporary.BrokerKey(b.ID, state.LeaderRate), b.Config)
-		add(temporary.BrokerKey(b.ID, state.LogDirRate), b.Config)
+		add(temporary.LogDirRateKey(b.ID), b.Config)
 	}
 	for _, t := range snap.Topics {
 		add(temporary.TopicKey(t.Name, state.FollowerList), t.Config)

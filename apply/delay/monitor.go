@@ -138,7 +138,9 @@ func (m *Monitor) limit(id state.BrokerID) time.Duration {
 }
 
 // probe returns the delay of each of some brokers that has a partition to measure.
-func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]time.Duration, error) {
+func (m *Monitor) probe(
+	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
+) (map[state.BrokerID]time.Duration, error) {
 	m.probedAt = m.clock.Now()
 	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
 	if len(partitions) == 0 {

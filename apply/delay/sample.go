@@ -85,7 +85,9 @@ func (s *sampler) note(now time.Time, m measurement) {
 // byBroker returns the longest delay among the partitions of each broker. A write waits for all
 // replicas in sync, so one slow broker shows in the partitions of many. A partition that is slower
 // than a threshold therefore only counts for those of its brokers with the most such partitions.
-func byBroker(m measurement, partitions map[state.TopicPartition]*state.Partition, threshold time.Duration) map[state.BrokerID]time.Duration {
+func byBroker(
+	m measurement, partitions map[state.TopicPartition]*state.Partition, threshold time.Duration,
+) map[state.BrokerID]time.Duration {
 	slow := map[state.BrokerID]int{}
 	for tp, delay := range m.delays {
 		for _, id := range partitions[tp].ISR {

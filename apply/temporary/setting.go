@@ -34,6 +34,9 @@ func TopicKey(topic, name string) Key { return Key{Type: state.TopicResource, Of
 // MinISRKey names the min.insync.replicas of a topic.
 func MinISRKey(topic string) Key { return TopicKey(topic, state.MinISRConfig) }
 
+// LogDirRateKey names the throttle of the moves between a broker's log dirs.
+func LogDirRateKey(id state.BrokerID) Key { return BrokerKey(id, state.LogDirRate) }
+
 // IsMinISR reports whether the key is min.insync.replicas. All other keys are throttles.
 func (k Key) IsMinISR() bool { return k.Name == state.MinISRConfig }
 

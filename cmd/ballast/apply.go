@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
@@ -195,7 +196,7 @@ func throttleOf(c *cli.Context) *config.Throttle {
 
 // warnOfLocalJournal warns once the run has started that another machine cannot
 // continue it, if it runs without a terminal and no journal is declared.
-func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) {
+func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
 	declared := r.Loaded.Desired.Journal.Source != (config.Source{})
 	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
 	if interactive || declared || r.IsRehearsal() {
@@ -204,10 +205,10 @@ func (r *applyRun) warnOfLocalJournal(next func(apply.Event)) func(apply.Event) 
 	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +
 		`To keep it in the cluster, add: journal { backend = "kafka" }`
 	warned := false
-	return func(e apply.Event) {
-		if !warned && e.Kind != apply.EventWarning { // a run that is refused can warn, too
+	return func(e event.Event) {
+		if !warned && e.Kind != event.Warning { // a run that is refused can warn, too
 			warned = true
-			next(apply.Event{Kind: apply.EventWarning, At: e.At, Message: warning})
+			next(event.Event{Kind: event.Warning, At: e.At, Message: warning})
 		}
 		next(e)
 	}

@@ -13,8 +13,8 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/journal apply/temporary state state/sandbox status",
-	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/journal apply/temporary apply/throttle state status",
+	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status",
+	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status",
 	"config":                      "state",
 	"config/importer":             "config state",
 	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
@@ -27,7 +27,17 @@ var layers = map[string]string{
 	"planner/kafkaplacer":         "state",
 	"planner/consumer":            "state",
 	"planner/sizing":              "state",
-	"apply":                       "apply/delay apply/journal apply/temporary apply/throttle config plans planner/schedule state status",
+	"apply":                       "apply/kinds apply/moves apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary apply/throttle config plans state status",
+	"apply/kinds":                 "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/moves":                 "apply/delay apply/throttle apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans planner/schedule state",
+	"apply/internal/fixture":      "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/settings":              "apply/health apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/disks":                 "apply/step apply/session apply/event apply/journal plans state",
+	"apply/health":                "apply/step apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/step":                  "apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/session":               "apply/delay apply/event apply/journal apply/temporary config plans state",
+	"apply/event":                 "apply/throttle plans state",
+	"internal/lists":              "",
 	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"apply/journal":               "apply/temporary apply/throttle plans state",
 	"apply/throttle":              "apply/delay apply/temporary planner/schedule state",
@@ -38,14 +48,14 @@ var layers = map[string]string{
 	"state/kafka/credentials":     "state/kafka",
 	"state/sandbox":               "state",
 	"internal/checker":            "state state/sandbox",
-	"internal/checker/harness":    "internal/checker apply plans state",
+	"internal/checker/harness":    "internal/checker apply apply/event plans state",
 	"internal/runtests":           "",
 	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
 
 	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
-	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/journal apply/temporary config planner plans state state/kafka state/sandbox",
+	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox",
 	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/credentials",
 }
 
@@ -74,7 +84,7 @@ func TestImports(t *testing.T) {
 			t.Errorf("package %s is missing in layers", from)
 		}
 		for _, imported := range fields[1:] {
-			if strings.HasPrefix(imported, "ballast/") && !slices.Contains(strings.Fields(allowed+" internal/phrase"), layer(imported)) {
+			if strings.HasPrefix(imported, "ballast/") && !slices.Contains(strings.Fields(allowed+" internal/phrase internal/lists"), layer(imported)) {
 				t.Errorf("%s imports %s", from, imported)
 			}
 			if imported == "github.com/twmb/franz-go/pkg/kerr" {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/allocation"
 	"ballast/cmd/ballast/internal/check"
 	"ballast/cmd/ballast/internal/consumers"
@@ -32,7 +33,7 @@ func TestNamesInJSONAreSnakeCase(t *testing.T) {
 		consumers.Document{},
 		allocation.Document{},
 		sizing.Report{},
-		apply.Event{},
+		event.Event{},
 		apply.Result{},
 	} {
 		typ := reflect.TypeOf(document)

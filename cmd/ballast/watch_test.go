@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/status"
 )
 
@@ -39,7 +40,7 @@ func TestEventsAsLinesOfJSON(t *testing.T) {
 			t.Errorf("the result is %s", line)
 		}
 	}
-	for _, kind := range []apply.EventKind{apply.EventStarted, apply.EventSubmitted, apply.EventProgress, apply.EventDone} {
+	for _, kind := range []event.Kind{event.Started, event.Submitted, event.Progressed, event.Done} {
 		if !seen[string(kind)] {
 			t.Errorf("no event %s in\n%s", kind, events)
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/internal/checker"
 	"ballast/plans"
 	"ballast/state"
@@ -55,7 +56,7 @@ func run(ctx context.Context, j checkedRun, o apply.Options) (apply.Result, erro
 		return asJSON(j.Approve, &approved)
 	}
 	var unread error
-	watched.Events = func(e apply.Event) {
+	watched.Events = func(e event.Event) {
 		if len(e.Throttles) > 0 {
 			unread = errors.Join(unread, asJSON(j.Event, e))
 		}

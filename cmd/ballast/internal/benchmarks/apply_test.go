@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/planner"
@@ -28,7 +29,7 @@ func BenchmarkClusterLoad(b *testing.B) {
 		ctx, kill := context.WithCancel(b.Context())
 		began := options.Clock.Now()
 		measuredFrom := began
-		options.Events = func(e apply.Event) {
+		options.Events = func(e event.Event) {
 			if e.At.Sub(began) <= warmUp {
 				measuredFrom = e.At
 				box.ForgetRequests()
@@ -61,7 +62,7 @@ func BenchmarkRehearsal(b *testing.B) {
 		box, options := drainOneBroker(b, Cluster{Racks: []int{10, 10, 10}, Topics: 1000, Partitions: 20, RF: 3, Striped: true})
 		options.Foresee = box.UntilNextEvent
 		ctx, kill := context.WithCancel(b.Context())
-		options.Events = func(apply.Event) {
+		options.Events = func(event.Event) {
 			if cpuTime()-before > most {
 				kill()
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/schollz/progressbar/v3"
 
-	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/internal/phrase"
 )
 
@@ -40,10 +40,10 @@ type Events struct {
 func NewEvents(w io.Writer, o EventOptions) *Events { return &Events{EventOptions: o, w: w} }
 
 // Event shows one event.
-func (v *Events) Event(e apply.Event) {
+func (v *Events) Event(e event.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	isProgress := e.Kind == apply.EventProgress
+	isProgress := e.Kind == event.Progressed
 	colour, isImportant := eventColours[e.Kind]
 	switch {
 	case isProgress && v.Bar:
@@ -66,16 +66,16 @@ func (v *Events) Event(e apply.Event) {
 	message := e.Message
 	holds := ""
 	switch e.Kind {
-	case apply.EventDone, apply.EventStopped:
+	case event.Done, event.Stopped:
 		return // the result says it
-	case apply.EventThrottleRestored:
+	case event.ThrottleRestored:
 		v.restored += len(e.Throttles)
 		return
-	case apply.EventProgress:
+	case event.Progressed:
 		message = progressWords(e)
-	case apply.EventWarning:
+	case event.Warning:
 		message = "Warning: " + v.complete(message)
-	case apply.EventGateWaiting:
+	case event.GateWaiting:
 		message, holds = v.waiting(e)
 	default:
 	}
@@ -93,16 +93,16 @@ func (v *Events) line(at time.Time, colour style, message string) {
 }
 
 // routineKinds are the events of moves that go as planned. Progress sums them up.
-var routineKinds = []apply.EventKind{
-	apply.EventSubmitted,
-	apply.EventAdopted,
-	apply.EventAlready,
-	apply.EventStepDone,
-	apply.EventElected,
-	apply.EventThrottleSet,
+var routineKinds = []event.Kind{
+	event.Submitted,
+	event.Adopted,
+	event.Already,
+	event.StepDone,
+	event.Elected,
+	event.ThrottleSet,
 }
 
-func isRoutine(e apply.Event) bool {
+func isRoutine(e event.Event) bool {
 	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
 }
 
@@ -123,25 +123,25 @@ func (v *Events) showsRoutine(at time.Time) bool {
 	return v.routine <= routineLines
 }
 
-const interrupted apply.EventKind = "interrupted"
+const interrupted event.Kind = "interrupted"
 
 // eventColours has the events that are shown with -quiet, too.
-var eventColours = map[apply.EventKind]style{
-	apply.EventFailed:       red,
-	apply.EventStopped:      red,
-	apply.EventDone:         green,
-	apply.EventDrained:      bold,
-	interrupted:             yellow,
-	apply.EventWarning:      yellow,
-	apply.EventGateWaiting:  yellow,
-	apply.EventDeferred:     yellow,
-	apply.EventThrottleLeft: yellow,
-	apply.EventMinISRHeld:   yellow,
+var eventColours = map[event.Kind]style{
+	event.Failed:       red,
+	event.Stopped:      red,
+	event.Done:         green,
+	event.Drained:      bold,
+	interrupted:        yellow,
+	event.Warning:      yellow,
+	event.GateWaiting:  yellow,
+	event.Deferred:     yellow,
+	event.ThrottleLeft: yellow,
+	event.MinISRHeld:   yellow,
 }
 
 // waiting returns what the run waits for: everything if that is new, otherwise
 // only for how long.
-func (v *Events) waiting(e apply.Event) (message, holds string) {
+func (v *Events) waiting(e event.Event) (message, holds string) {
 	var b strings.Builder
 	_ = write(&b, v.Options, func(t *text) { t.holds("            ", e.Holds) })
 	message = "Waiting"
@@ -157,8 +157,8 @@ func (v *Events) waiting(e apply.Event) (message, holds string) {
 
 // holds writes each reason to wait once, with the partitions that it concerns, and
 // what to do.
-func (t *text) holds(indent string, list []apply.Hold) {
-	reasons := groupBy(list, func(h apply.Hold) [2]string { return [2]string{h.Why, h.Do} })
+func (t *text) holds(indent string, list []event.Hold) {
+	reasons := groupBy(list, func(h event.Hold) [2]string { return [2]string{h.Why, h.Do} })
 	n := t.shownCount(len(reasons), foldItems)
 	for i, holds := range reasons[:n] {
 		var names []string
@@ -185,7 +185,7 @@ func (v *Events) encode(document any) {
 
 // Interrupted confirms the first interrupt.
 func (v *Events) Interrupted() {
-	v.Event(apply.Event{
+	v.Event(event.Event{
 		At:      time.Now(),
 		Kind:    interrupted,
 		Message: "Stopping. Moves in progress continue. To end immediately, interrupt again.",
@@ -222,7 +222,7 @@ func (v *Events) clear() {
 
 // isProgressDue reports whether to write progress now: every 5 seconds, and less often the
 // longer a run takes.
-func (v *Events) isProgressDue(e apply.Event) bool {
+func (v *Events) isProgressDue(e event.Event) bool {
 	interval := max(5*time.Second, time.Duration(e.Progress.Elapsed/20*float64(time.Second)))
 	if !v.lastProgress.IsZero() && e.At.Sub(v.lastProgress) < interval {
 		return false
@@ -232,14 +232,14 @@ func (v *Events) isProgressDue(e apply.Event) bool {
 }
 
 // progressWords adds the time that is left to the message of a progress event.
-func progressWords(e apply.Event) string {
+func progressWords(e event.Event) string {
 	if p := e.Progress; p.Left >= 1 && p.MovesDone < p.Moves {
 		return e.Message + ", about " + Seconds(int64(p.Left)) + " left"
 	}
 	return e.Message
 }
 
-func (v *Events) moveBar(e apply.Event) {
+func (v *Events) moveBar(e event.Event) {
 	p := e.Progress
 	done := int64(p.MovesDone)
 	total := int64(p.Moves)

@@ -5,18 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/state"
 )
 
 // waiting returns an event with two reasons to wait, one of them for twelve partitions.
-func waiting(waited float64) apply.Event {
-	var holds []apply.Hold
+func waiting(waited float64) event.Event {
+	var holds []event.Hold
 	for p := range int32(12) {
-		holds = append(holds, apply.Hold{Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
+		holds = append(holds, event.Hold{Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
 	}
-	holds = append(holds, apply.Hold{Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
-	return apply.Event{Kind: apply.EventGateWaiting, At: time.Unix(0, 0), Holds: holds, Waited: waited, Timeout: 1800,
+	holds = append(holds, event.Hold{Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
+	return event.Event{Kind: event.GateWaiting, At: time.Unix(0, 0), Holds: holds, Waited: waited, Timeout: 1800,
 		Message: "Waiting: " + strings.Repeat("long ", 60)}
 }
 
@@ -64,9 +64,9 @@ func TestRoutineEventsAreFolded(t *testing.T) {
 		var b strings.Builder
 		v := NewEvents(&b, *o)
 		for range 1000 {
-			v.Event(apply.Event{Kind: apply.EventStepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
+			v.Event(event.Event{Kind: event.StepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
 		}
-		v.Event(apply.Event{Kind: apply.EventDrained, Message: "Broker 3 is not safe to stop"})
+		v.Event(event.Event{Kind: event.Drained, Message: "Broker 3 is not safe to stop"})
 		if got := strings.Count(b.String(), "\n"); got != want || !strings.Contains(b.String(), "not safe to stop") {
 			t.Errorf("%+v: %d lines, want %d with the verdict", o, got, want)
 		}

@@ -1,0 +1,74 @@
+package health
+
+import (
+	"slices"
+
+	"ballast/apply/event"
+	"ballast/apply/step"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// A gate is a check on the observed cluster. If it is closed, it returns a Hold: why a task has
+// to wait, and what an operator can do. Each kind of step asks its gates in its method Gate.
+
+// MoveGate returns what the move of a partition waits for, or nil. A move that gives its
+// partition more live replicas waits only for what it cannot do without.
+func (h *Health) MoveGate(m plans.Move) *event.Hold {
+	tp := m.Key()
+	p := h.View.Partition(tp)
+	if p.InFlight() {
+		return ForeignMove(tp, p)
+	}
+	if p.Leader == state.NoLeader {
+		return event.PartitionHold("offline", tp, event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from").
+			LastingIf(h.WasOffline[tp])
+	}
+	added := state.Without(m.After, m.Before)
+	if down := h.targetsGate(added); down != nil {
+		return down
+	}
+	addsLiveReplicas := len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
+	if addsLiveReplicas {
+		return nil
+	}
+	// Before Kafka 4.3, a move that keeps a replica out of sync hangs. From 4.3, it can end
+	// with fewer live copies than it began with.
+	kept := state.Without(m.After, added)
+	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
+		return event.PartitionHold("in_sync", tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).
+			LastingIf(h.IsLost(p, behind[0]))
+	}
+	if h.Unhealthy != nil || len(added) == 0 {
+		return h.Unhealthy
+	}
+	for _, id := range append(added, p.Leader) {
+		if busy := h.Busy[id]; busy != nil {
+			return busy
+		}
+	}
+	return nil
+}
+
+// targetsGate closes if a broker that should get a replica is down. Kafka accepts such a
+// broker, and a move then stays in flight until it returns.
+func (h *Health) targetsGate(brokers []state.BrokerID) *event.Hold {
+	for _, id := range brokers {
+		if !h.View.Alive[id] {
+			return event.ClusterHold("targets_alive", id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
+				LastingIf(h.WasDead[id])
+		}
+	}
+	return nil
+}
+
+// NewPartitionsGate waits until every broker of the new partitions is up.
+func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Hold {
+	return h.targetsGate(slices.Concat(step.ReplicaLists(partitions)...))
+}
+
+// ForeignMove returns the hold for a partition that another tool is moving.
+func ForeignMove(tp state.TopicPartition, p *state.Partition) *event.Hold {
+	return event.PartitionHold("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: ballast cancel -all",
+		"another tool is moving it to %v", p.Target())
+}

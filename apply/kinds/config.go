@@ -1,0 +1,185 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"ballast/apply/event"
+	"ballast/apply/health"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// SetConfig sets and deletes overrides of a topic.
+type SetConfig struct {
+	step.Basic
+	session  *session.Session
+	job      *step.Job
+	health   *health.Health
+	settings *settings.Settings
+
+	unfinished []*step.Task
+	shown      map[temporary.Key]session.Reading // in this round
+}
+
+var _ step.Destroyer = (*SetConfig)(nil)
+
+// NewSetConfig returns the kind for one run.
+func NewSetConfig(s *session.Session, job *step.Job, h *health.Health, temp *settings.Settings) *SetConfig {
+	return &SetConfig{session: s, job: job, health: h, settings: temp}
+}
+
+func (*SetConfig) Info() step.Info {
+	return step.Info{
+		Kind:        plans.SetConfig,
+		Noun:        "configs of",
+		Done:        "Changed configs of",
+		WhyReverted: "somebody has changed its configs back",
+	}
+}
+
+func (*SetConfig) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlterConfigs, Topic: s.Topic}}
+}
+
+func (*SetConfig) Destroys(s *plans.Step) bool {
+	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(c.Name) })
+}
+
+func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
+	switch topic := live.Topic(s.Topic); {
+	case topic == nil:
+		return "the metadata no longer shows it"
+	case k.job.IsRecreated(topic):
+		return step.Recreated.Why
+	}
+	return strings.Join(plans.UnconsentedLosses(k.job.Changes[s.Topic], live), "; ")
+}
+
+func (k *SetConfig) Read(tasks []*step.Task) (err error) {
+	k.unfinished = tasks
+	k.shown, err = k.session.ReadConfigs(configKeys(lists.Filter(tasks, func(t *step.Task) bool { return !t.Blocked })), nil)
+	return err
+}
+
+// configKeys returns the configs that some tasks set or delete.
+func configKeys(tasks []*step.Task) (keys []temporary.Key) {
+	for _, t := range tasks {
+		for _, c := range t.Step.Config {
+			keys = append(keys, temporary.TopicKey(t.Topic, c.Name))
+		}
+	}
+	return keys
+}
+
+// sameValue compares two overrides by their meaning: Kafka shows 0.50 as 0.5.
+func sameValue(key string, a, b *string) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return config.SameValue(key, *a, *b)
+}
+
+func configsUnknown(topic string) step.Finding {
+	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
+}
+
+// wasRead reports whether this round has read the configs of a task.
+func (k *SetConfig) wasRead(t *step.Task) bool {
+	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]
+	return asked
+}
+
+func (k *SetConfig) Check(t *step.Task) step.Finding {
+	if k.session.View.Topic(t.Topic) == nil {
+		return step.TopicMissing
+	}
+	if !k.wasRead(t) {
+		return step.NotStarted
+	}
+	result := step.Completed
+	for _, c := range t.Step.Config {
+		key := temporary.TopicKey(t.Topic, c.Name)
+		shown := k.shown[key]
+		has := func(value *string) bool {
+			return sameValue(key.Name, shown.Own, value) || sameValue(key.Name, k.settings.Prior(key, shown.Own), value)
+		}
+		switch {
+		case !shown.Known, shown.Deleted:
+			return configsUnknown(t.Topic)
+		case has(c.After):
+		case has(c.Before):
+			result = step.NotStarted
+		default:
+			return step.Conflict("%s is now %s, but the plan changes it from %s to %s",
+				c.Name, state.QuoteValue(shown.Own), state.QuoteValue(c.Before), state.QuoteValue(c.After))
+		}
+	}
+	return result
+}
+
+func (k *SetConfig) Gate(t *step.Task) *event.Hold {
+	change := t.Step.Changed(state.MinISRConfig)
+	if change == nil || !k.wasRead(t) {
+		return nil
+	}
+	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
+	return k.health.MinISRGate(t.Topic, before, k.minISRAfter(t.Topic, change))
+}
+
+// minISRAfter returns min.insync.replicas after a change, or 0 if that is unknown.
+func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
+	if change.After != nil {
+		return config.IntValue(*change.After)
+	}
+	inherited := k.health.InheritedMinISR(topic)
+	if planned := k.job.Changes[topic].Changed(change.Name).After; inherited == 0 && planned != nil {
+		return config.IntValue(*planned) // without the right to read broker configs, other topics show it
+	}
+	return inherited
+}
+
+func (k *SetConfig) Admit(ready []*step.Task) ([]*step.Task, error) {
+	return lists.Filter(ready, k.wasRead), nil
+}
+
+func (k *SetConfig) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterConfigs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterConfigs {
+		return state.AlterConfigs{
+			Resource: state.ConfigResource{Type: state.TopicResource, Name: t.Topic},
+			Changes: lists.Map(t.Step.Config, func(c plans.StepConfig) state.ConfigChange {
+				return state.ConfigChange{Name: c.Name, Value: c.After}
+			}),
+		}
+	}))
+}
+
+// Temporary keeps a held min ISR until the declared value replaces it, which saves a write.
+func (k *SetConfig) Temporary(wanted temporary.Wanted) {
+	for _, t := range k.unfinished {
+		if t.WillRun(k.session.Stopping) && t.Step.Changed(state.MinISRConfig) != nil {
+			wanted.Keep(temporary.MinISRKey(t.Topic))
+		}
+	}
+}
+
+// Ended drops the holds that a declared min ISR has replaced.
+func (k *SetConfig) Ended(tasks []*step.Task) error {
+	var replaced []temporary.Key
+	for _, t := range tasks {
+		key := temporary.MinISRKey(t.Topic)
+		change := t.Step.Changed(key.Name)
+		if t.Status == step.Succeeded && change != nil && sameValue(key.Name, k.shown[key].Own, change.After) {
+			k.health.MinISR[t.Topic] = k.shown[key].Number()
+			replaced = append(replaced, key)
+		}
+	}
+	return k.settings.Forget(replaced)
+}

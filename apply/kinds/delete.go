@@ -1,0 +1,112 @@
+package kinds
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/dustin/go-humanize"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// DeleteTopic deletes a topic, unless it holds more than the plan allows.
+type DeleteTopic struct {
+	step.Basic
+	session *session.Session
+	job     *step.Job
+}
+
+var _ step.Destroyer = (*DeleteTopic)(nil)
+
+// NewDeleteTopic returns the kind for one run.
+func NewDeleteTopic(s *session.Session, job *step.Job) *DeleteTopic {
+	return &DeleteTopic{session: s, job: job}
+}
+
+func (*DeleteTopic) Info() step.Info {
+	return step.Info{
+		Kind:        plans.DeleteTopic,
+		Noun:        "deletion of",
+		Done:        "Deleted",
+		WhyReverted: "it was deleted, but exists again",
+		AlreadyErr:  kerr.UnknownTopicOrPartition,
+	}
+}
+
+func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpDelete, Topic: s.Topic}}
+}
+
+func (k *DeleteTopic) Check(t *step.Task) step.Finding {
+	topic := k.session.View.Topic(t.Topic)
+	if topic == nil || (t.Ours && k.job.IsRecreated(topic)) { // a client can create it again at once
+		return step.Completed
+	}
+	return step.NotStarted
+}
+
+func (k *DeleteTopic) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.DeleteTopics(ctx, lists.Map(tasks, func(t *step.Task) string { return t.Topic }))
+}
+
+func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
+
+func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
+	if why := k.whyKept(s, live.Topic(s.Topic)); why != "" {
+		return "not deleted, because " + why
+	}
+	return ""
+}
+
+// whyKept says why a topic must not be deleted, or "". Records in tiered storage are in no
+// log dir, so they cannot be measured.
+func (k *DeleteTopic) whyKept(s *plans.Step, t *state.Topic) string {
+	switch {
+	case s.MaxBytes == nil:
+		return "the plan has no max_bytes for it"
+	case t == nil:
+		return "the metadata no longer shows it"
+	case k.job.IsRecreated(t):
+		return step.Recreated.Why
+	case !s.AllowRemote && t.Config == nil:
+		return "its configs cannot be read, so it may use tiered storage"
+	case !s.AllowRemote && t.Tiered():
+		return "it uses tiered storage, whose size is unknown. To delete it anyway, set allow_remote = true"
+	case t.FirstLeaderless() >= 0:
+		return fmt.Sprintf("partition %d has no leader, so its size is unknown", t.FirstLeaderless())
+	case !t.Size().Known:
+		return "its size cannot be read"
+	case t.Size().Bytes > *s.MaxBytes:
+		return fmt.Sprintf("it holds %s bytes, more than max_bytes = %s", humanize.Comma(t.Size().Bytes), humanize.Comma(*s.MaxBytes))
+	case *s.MaxBytes == 0:
+		return k.whyNotEmpty(t)
+	}
+	return ""
+}
+
+// whyNotEmpty checks the offsets, because the log dirs can show a record late.
+func (k *DeleteTopic) whyNotEmpty(t *state.Topic) string {
+	var offsets map[int32]state.Offsets
+	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, func(ctx context.Context) (err error) {
+		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
+		return err
+	})
+	if err != nil {
+		return err.Error()
+	}
+	for i := range t.Partitions {
+		o, known := offsets[int32(i)]
+		if !known {
+			return fmt.Sprintf("the offsets of partition %d cannot be read, so it may hold records", i)
+		}
+		if o.Earliest != o.Latest {
+			return fmt.Sprintf("partition %d has records %d to %d, and max_bytes is 0", i, o.Earliest, o.Latest-1)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,85 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/health"
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// ElectLeaders makes the preferred leaders of partitions lead. It is never an unclean election.
+type ElectLeaders struct {
+	step.Basic
+	session       *session.Session
+	health        *health.Health
+	leaderChanges *step.LeaderBudget
+}
+
+// NewElectLeaders returns the kind for one run.
+func NewElectLeaders(s *session.Session, h *health.Health, leaders *step.LeaderBudget) *ElectLeaders {
+	return &ElectLeaders{session: s, health: h, leaderChanges: leaders}
+}
+
+func (*ElectLeaders) Info() step.Info {
+	return step.Info{
+		Kind:        plans.ElectLeaders,
+		APIs:        []state.API{state.ElectLeadersAPI},
+		Noun:        "election of a leader of",
+		Done:        "Elected the preferred leader of",
+		DoneEvent:   event.Elected,
+		WhyReverted: "its preferred leader was elected, but does not lead",
+		AlreadyErr:  kerr.ElectionNotNeeded,
+		RetryErr:    kerr.PreferredLeaderNotAvailable,
+		FailsAlone:  true,
+	}
+}
+
+func (*ElectLeaders) Tasks(steps []*plans.Step) []*step.Task { return step.PartitionTasks(steps) }
+
+func (*ElectLeaders) Rights(*plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlter}}
+}
+
+func (k *ElectLeaders) Check(t *step.Task) step.Finding {
+	p := k.session.View.Partition(t.Partition())
+	switch {
+	case p == nil:
+		return step.TopicMissing
+	case p.Leader == t.Move.After[0] && p.IsOn(t.Move.After):
+		return step.Completed
+	case t.Blocked, p.InFlight(), p.IsOn(t.Move.After):
+		return step.NotStarted
+	}
+	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
+}
+
+func (k *ElectLeaders) Gate(t *step.Task) *event.Hold {
+	p := k.session.View.Partition(t.Partition())
+	preferred := t.Move.After[0]
+	if !p.IsOn(t.Move.After) {
+		return health.ForeignMove(t.Partition(), p)
+	}
+	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
+		return event.PartitionHold("in_sync", t.Partition(), preferred, event.CheckReplica,
+			"its preferred leader, broker %d, is out of sync", preferred).
+			LastingIf(k.health.IsLost(p, preferred))
+	}
+	return nil
+}
+
+func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
+	ready = ready[:min(len(ready), k.leaderChanges.Left(k.session.View.At))]
+	k.leaderChanges.Used += len(ready)
+	return ready, nil
+}
+
+func (k *ElectLeaders) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.ElectPreferred(ctx, step.PartitionsOf(tasks))
+}

@@ -1,0 +1,93 @@
+package kinds
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/disks"
+	"ballast/apply/event"
+	"ballast/apply/health"
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// AddPartitions adds partitions to a topic.
+type AddPartitions struct {
+	step.Basic
+	session *session.Session
+	health  *health.Health
+	disks   *disks.Disks
+}
+
+// NewAddPartitions returns the kind for one run.
+func NewAddPartitions(s *session.Session, h *health.Health, d *disks.Disks) *AddPartitions {
+	return &AddPartitions{session: s, health: h, disks: d}
+}
+
+func (*AddPartitions) Info() step.Info {
+	return step.Info{
+		Kind:        plans.AddPartitions,
+		Noun:        "new partitions of",
+		Done:        "Added partitions to",
+		WhyReverted: "Kafka accepted its new partitions, but does not show them",
+		AlreadyErr:  kerr.InvalidPartitions,
+	}
+}
+
+func (*AddPartitions) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlter, Topic: s.Topic}}
+}
+
+func (k *AddPartitions) Check(t *step.Task) step.Finding {
+	topic := k.session.View.Topic(t.Topic)
+	if topic == nil || len(topic.Partitions) == 0 {
+		return step.TopicMissing
+	}
+	if len(topic.Partitions) == int(t.Step.Moves[0].Partition) {
+		return step.NotStarted
+	}
+	if why := differsFrom(topic, t.Step.Moves); why != "" {
+		return step.Conflict("%s. Somebody else has changed it", why)
+	}
+	return awaitLeaders(topic, t.Step.Moves)
+}
+
+// Gate waits for the topic's moves. Kafka takes the number of replicas from the list of
+// partition 0, in which a move in flight has both the adding and the removing ones.
+func (k *AddPartitions) Gate(t *step.Task) *event.Hold {
+	topic := k.session.View.Topic(t.Topic)
+	for i := range topic.Partitions {
+		p := &topic.Partitions[i]
+		if !p.InFlight() {
+			continue
+		}
+		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
+		if _, ours := k.session.Recorded.Moves[tp]; !ours {
+			return health.ForeignMove(tp, p)
+		}
+		return event.PartitionHold("topic_still", tp, event.NoBroker, "Wait, or cancel the move: ballast cancel",
+			"it is moving to %v, and new partitions have to wait for that", p.Target())
+	}
+	has := len(topic.Partitions[0].Replicas)
+	if planned := len(t.Step.Moves[0].After); has != planned {
+		return event.PartitionHold("topic_still", state.TopicPartition{Topic: t.Topic}, event.NoBroker, "Check why it was not moved.",
+			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
+			LastingIf(t.Hold != nil && k.session.View.At.Sub(t.HeldSince) >= session.MetadataGracePeriod)
+	}
+	return k.health.NewPartitionsGate(t.Step.Moves)
+}
+
+func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
+	return ready, k.disks.AssignNewPartitions(ready)
+}
+
+func (k *AddPartitions) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AddPartitions(ctx, lists.Map(tasks, func(t *step.Task) state.NewPartitions {
+		return state.NewPartitions{Topic: t.Topic, Count: partitionsAfter(t.Step.Moves), Assignments: step.ReplicaLists(t.Step.Moves)}
+	}))
+}

@@ -1,0 +1,206 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/journal"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// cancelPoll is the time between two checks of a cancel.
+const cancelPoll = 200 * time.Millisecond
+
+// Cancel cancels moves in flight with a null list (KIP-455). Once that shows, it restores
+// the old order of the replicas, which Kafka does not.
+func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
+	c := cancellation{
+		session: s,
+		pending: moves,
+		sentAt:  map[cancelRequest]time.Time{},
+		showsBy: map[state.TopicPartition]time.Time{},
+	}
+	if err := c.carryOut(); err != nil || len(c.cancelled) == 0 {
+		return c.cancelled, c.refused, err
+	}
+	slices.SortFunc(c.cancelled, func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
+	partitions := lists.Map(c.cancelled, plans.Move.Key)
+	err = s.RecordMoves(journal.KindLost, c.cancelled)
+	message := fmt.Sprintf("Cancelled %s: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
+	s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
+	return c.cancelled, c.refused, err
+}
+
+// cancellation is the state of one call of Cancel.
+type cancellation struct {
+	session *session.Session
+
+	pending   []plans.Move
+	cancelled []plans.Move
+	refused   []step.Left
+
+	sentAt  map[cancelRequest]time.Time
+	showsBy map[state.TopicPartition]time.Time // for requests that Kafka may have carried out
+}
+
+type cancelRequest struct {
+	stage     cancelStage
+	partition state.TopicPartition
+}
+
+// carryOut runs rounds until no move is pending, or CancelTimeout has passed.
+func (c *cancellation) carryOut() error {
+	began := c.session.Clock.Now()
+	for len(c.pending) > 0 {
+		if err := ObserveMoves(c.session); err != nil {
+			return err
+		}
+		due := c.update()
+		if len(c.pending) > 0 && c.session.View.At.Sub(began) > CancelTimeout {
+			partitions := lists.Map(c.pending, plans.Move.Key)
+			return fmt.Errorf("the moves of %s were cancelled, but the cluster still shows them", phrase.List("%s", partitions))
+		}
+		for _, stage := range []cancelStage{sendCancel, sendReorder} {
+			if err := c.send(stage, due[stage]); err != nil {
+				return err
+			}
+		}
+		if len(c.pending) == 0 {
+			break
+		}
+		if err := c.session.Sleep(cancelPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// update compares the pending moves with the cluster, and returns those whose request is due.
+func (c *cancellation) update() map[cancelStage][]plans.Move {
+	now := c.session.View.At
+	due := map[cancelStage][]plans.Move{}
+	var pending []plans.Move
+	for _, m := range c.pending {
+		switch stage := stageOfCancel(c.session.View, m); stage {
+		case undone:
+			c.cancelled = append(c.cancelled, m)
+		case wouldLoseData:
+			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
+			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
+		case tooLate:
+			// Old metadata of a cancelled move can look like its end.
+			if c.session.View.Partition(m.Key()) != nil && now.Before(c.showsBy[m.Key()]) {
+				pending = append(pending, m)
+			}
+		case waitForEnd:
+			pending = append(pending, m)
+		case sendCancel, sendReorder:
+			pending = append(pending, m)
+			request := cancelRequest{stage: stage, partition: m.Key()}
+			if now.Sub(c.sentAt[request]) >= session.MetadataGracePeriod/2 {
+				c.sentAt[request] = now
+				due[stage] = append(due[stage], m)
+			}
+		}
+	}
+	c.pending = pending
+	return due
+}
+
+// send cancels moves, or puts their replicas back in order. It gives up those that Kafka refuses.
+func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	write := journal.Write{Op: journal.OpCancel, Moves: moves}
+	requests := lists.Map(moves, func(m plans.Move) state.Reassignment { return state.Reassignment{TopicPartition: m.Key()} })
+	if stage == sendReorder {
+		write.Op = journal.OpReorder
+		for i, m := range moves {
+			requests[i].Replicas = m.Before
+		}
+	}
+	errs, err := c.session.Write(write, len(moves), func(ctx context.Context) ([]error, error) {
+		return c.session.Cluster.Reassign(ctx, requests)
+	})
+	if err != nil {
+		return err
+	}
+	for i, m := range moves {
+		switch answer := errs[i]; {
+		case session.OutcomeOf(answer) != session.Rejected:
+			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
+		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
+			// The move is over. The next round shows how it ended.
+		default:
+			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
+			c.pending = slices.DeleteFunc(c.pending, func(other plans.Move) bool { return other.Key() == m.Key() })
+		}
+	}
+	return nil
+}
+
+func refusedCancel(m plans.Move, why string) step.Left {
+	return step.Left{Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
+}
+
+// stageOfCancel is how far the cancellation of a move is.
+type cancelStage int
+
+const (
+	sendCancel    cancelStage = iota // it is in flight
+	sendReorder                      // it was cancelled, and its replicas are in another order than before
+	waitForEnd                       // its end does not show yet
+	undone                           // the replicas are as before
+	tooLate                          // it ended before the cancel came, or its topic was deleted
+	wouldLoseData                    // to cancel it would leave the partition without a live replica
+)
+
+// stageOfCancel returns the stage of a move. The old list is never submitted for a partition in
+// flight, because that would begin a second move.
+func stageOfCancel(v *session.View, m plans.Move) cancelStage {
+	p := v.Partition(m.Key())
+	switch {
+	case p == nil:
+		return tooLate
+	case v.Unconfirmed[m.Topic]:
+		return waitForEnd
+	case p.InFlight() && len(v.Online(p, m.Before)) == 0:
+		return wouldLoseData
+	case p.InFlight():
+		return sendCancel
+	case slices.Equal(p.Replicas, m.Before):
+		return undone
+	case state.SameSet(p.Replicas, m.Before):
+		return sendReorder
+	case slices.Equal(p.Replicas, m.After):
+		return tooLate
+	}
+	return waitForEnd
+}
+
+// CancelTimeout is how long a cancel may take to show.
+const CancelTimeout = 2 * time.Minute
+
+// ObserveMoves reads the metadata until it has the moves in flight.
+func ObserveMoves(s *session.Session) error {
+	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
+		err := s.Observe(0)
+		if err == nil && s.View.MovesUnknown {
+			return errors.New("the controller does not list them. Check that it runs, and that ballast has Describe on the cluster")
+		}
+		return err
+	})
+}

@@ -1,0 +1,421 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"ballast/apply/disks"
+	"ballast/apply/event"
+	"ballast/apply/health"
+	"ballast/apply/journal"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/schedule"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// MoveLogDir moves replicas between the log dirs of their brokers (KIP-113). Only
+// DescribeLogDirs shows such a move: as a future replica in the target log dir.
+type MoveLogDir struct {
+	step.Basic
+	session  *session.Session
+	job      *step.Job
+	health   *health.Health
+	disks    *disks.Disks
+	settings *settings.Settings
+
+	reassign *Reassign // has the throttle's limit, which signals change
+	moves    []*dirMove
+	byTask   map[*step.Task]*dirMove
+	brokers  map[state.BrokerID]*dirBroker
+	measured time.Time
+	progress progressReporter
+}
+
+var _ step.Copier = (*MoveLogDir)(nil)
+
+// NewMoveLogDir returns the kind for one run. It shares the throttle of reassign.
+func NewMoveLogDir(
+	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, reassign *Reassign,
+) *MoveLogDir {
+	return &MoveLogDir{session: s, job: job, health: h, disks: d, settings: temp, reassign: reassign}
+}
+
+// DirMove is a task of MoveLogDir.
+type dirMove struct {
+	*step.Task
+	replica   disks.Replica
+	size      int64       // of the replica, as last read
+	source    sample      // its size at the start of the present trafficWindow
+	writeRate int64       // bytes per second. Retention stops during the move, so the size shows it
+	leastLeft int64       // the least that was left to copy so far
+	stuck     *event.Hold // why it must be cancelled, if Kafka refuses that
+}
+
+// dirBroker is the state of a broker's moves. They share one throttle, and can wait for their turn.
+type dirBroker struct {
+	answered  bool        // in the last reading
+	askAgain  time.Time   // after it gave no answer
+	advanced  time.Time   // when one of the moves last started or got closer to its end
+	stalled   *event.Hold // of a move in flight, for which the next ones wait
+	throttled bool        // a move has started, or is about to
+	produced  int64       // the part of the throttle that producers use up
+}
+
+func (*MoveLogDir) Info() step.Info {
+	return step.Info{
+		Kind:        plans.MoveLogDir,
+		APIs:        []state.API{state.AlterLogDirsAPI},
+		Noun:        "log dir move of",
+		Started:     "Changing the log dir of",
+		Done:        "Changed the log dir of",
+		WhyReverted: "somebody has cancelled its move to another log dir",
+		FailsAlone:  true,
+	}
+}
+
+func (k *MoveLogDir) Rights(*plans.Step) []state.Right {
+	rights := []state.Right{{Operation: state.OpAlter}}
+	if k.job.Limits.BytesPerSecond > 0 {
+		rights = append(rights, state.Right{Operation: state.OpAlterConfigs})
+	}
+	return rights
+}
+
+// Tasks also takes over the moves of earlier runs, which keep their throttle until they end.
+func (k *MoveLogDir) Tasks(steps []*plans.Step) []*step.Task {
+	k.byTask = map[*step.Task]*dirMove{}
+	k.brokers = map[state.BrokerID]*dirBroker{}
+	planned := map[state.AlterLogDir]bool{}
+	for _, s := range steps {
+		for i := range s.LogDirMoves {
+			k.add(&step.Task{Step: s, DirMove: &s.LogDirMoves[i]})
+			planned[s.LogDirMoves[i].Request()] = true
+		}
+	}
+	for _, m := range k.session.Recorded.SortedLogDirMoves() {
+		if !planned[m.Request()] {
+			k.add(&step.Task{DirMove: &m, Status: step.Submitted, Accepted: true})
+		}
+	}
+	return lists.Map(k.moves, func(m *dirMove) *step.Task { return m.Task })
+}
+
+func (k *MoveLogDir) add(t *step.Task) {
+	planned := t.DirMove
+	t.Address = planned.Cause
+	t.Topic = planned.Topic
+	if planned.InFlight || k.session.Recorded.HasLogDirMove(planned.Request()) {
+		t.SetStatus(step.Submitted) // it needs its throttle and its guard now, whatever its step waits for
+	}
+	m := &dirMove{Task: t, replica: disks.ReplicaOf(planned.TopicPartition, planned.Broker), size: planned.Size().Bytes}
+	k.moves = append(k.moves, m)
+	k.byTask[t] = m
+	k.brokers[planned.Broker] = &dirBroker{advanced: k.session.View.At}
+}
+
+func (k *MoveLogDir) Read(tasks []*step.Task) error {
+	now := k.session.Clock.Now()
+	if len(tasks) == 0 || now.Sub(k.measured) < time.Second {
+		return nil
+	}
+	k.measured = now
+	for _, b := range k.brokers {
+		b.answered = false
+		b.stalled = nil
+	}
+	ask := map[state.BrokerID][]state.TopicPartition{}
+	for _, t := range tasks {
+		id := t.DirMove.Broker
+		if k.session.View.Alive[id] && !t.Blocked && !now.Before(k.brokers[id].askAgain) {
+			ask[id] = append(ask[id], t.Partition())
+		}
+	}
+	answers := k.disks.Read(ask)
+	took := k.session.Clock.Now().Sub(now)
+	for id := range ask {
+		b := k.brokers[id]
+		if _, b.answered = answers[id]; !b.answered {
+			b.askAgain = now.Add(2 * took) // a broker that hangs must not hold up the run
+		}
+	}
+	for _, t := range tasks {
+		if k.brokers[t.DirMove.Broker].answered {
+			k.measure(k.byTask[t])
+		}
+	}
+	return k.session.StopReason()
+}
+
+// measure updates a move by the last reading.
+func (k *MoveLogDir) measure(m *dirMove) {
+	log := k.disks.Logs[m.replica]
+	if log.Dir != nil {
+		m.size = log.Bytes
+	}
+	k.disks.Claim(m.replica, log.Future, m.size)
+	if log.Future == nil {
+		return
+	}
+	if left := m.size - log.FutureBytes; left < m.leastLeft || m.source.at.IsZero() {
+		m.leastLeft = left
+		k.brokers[m.replica.Broker].advanced = k.measured
+	}
+	if passed := k.measured.Sub(m.source.at); passed >= trafficWindow {
+		if !m.source.at.IsZero() {
+			m.writeRate = max(0, m.size-m.source.bytes) / int64(passed/time.Second)
+		}
+		m.source = sample{k.measured, m.size}
+	}
+}
+
+func (k *MoveLogDir) Check(t *step.Task) step.Finding {
+	m := k.byTask[t]
+	id := m.replica.Broker
+	p := k.session.View.Partition(t.Partition())
+	log := k.disks.Logs[m.replica]
+	to := k.disks.Dir(id, t.DirMove.To)
+	switch {
+	case p == nil:
+		return step.TopicMissing
+	case !slices.Contains(p.Replicas, id):
+		return step.Conflict("it is no longer on this broker")
+	case t.Blocked:
+		return step.NotStarted // the gate waits for a reading
+	case t.Step == nil && !k.session.View.Alive[id]:
+		down := event.ClusterHold(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
+		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
+	case !k.brokers[id].answered:
+		return step.Unreadable("broker %d does not report its log dirs", id)
+	case to == nil || to.Offline:
+		return step.Conflict("log dir %q has failed or was removed", t.DirMove.To)
+	case log.Future == to:
+		h := cmp.Or(m.stuck, k.stall(m))
+		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, h)
+		return step.InProgress(h)
+	case log.Future != nil:
+		return step.Conflict("another tool is moving it to %q", log.Future.Path)
+	case log.Dir == to:
+		return step.Completed
+	case log.Dir == nil:
+		return step.Conflict("no working log dir has it")
+	case log.Dir.Path != t.DirMove.From:
+		return step.Conflict("it is now in %q, but the plan moves it from %q", log.Dir.Path, t.DirMove.From)
+	case t.DirMove.InFlight:
+		return step.Conflict("%s", k.Info().WhyReverted)
+	}
+	return step.NotStarted
+}
+
+// stall returns a hold if none of a broker's moves gets closer to its end.
+func (k *MoveLogDir) stall(m *dirMove) *event.Hold {
+	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
+	timeout := k.session.Poll.Every(k.job.Limits.StallTimeout.Duration(), 4) + 2*trafficWindow
+	if k.job.Limits.StallTimeout == 0 || idle < timeout {
+		return nil
+	}
+	return event.PartitionHold(stallGate, m.Partition(), m.replica.Broker,
+		"Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
+		"its move to %q has made no progress for %s", m.DirMove.To, phrase.Round(idle)).LastingIf(true)
+}
+
+func (k *MoveLogDir) startedByUs(m *dirMove) bool {
+	return k.session.Recorded.HasLogDirMove(m.DirMove.Request())
+}
+
+func (k *MoveLogDir) Ended(tasks []*step.Task) error {
+	ended := map[step.Status][]plans.LogDirMove{}
+	for _, t := range tasks {
+		k.disks.Release(k.byTask[t].replica)
+		if k.startedByUs(k.byTask[t]) {
+			ended[t.Status] = append(ended[t.Status], *t.DirMove)
+		}
+	}
+	k.reportProgress()
+	if err := recordLogDirMoves(k.session, journal.KindEnded, ended[step.Succeeded]); err != nil {
+		return err
+	}
+	return recordLogDirMoves(k.session, journal.KindLost, ended[step.Failed])
+}
+
+// reportProgress takes over the progress bar once no move between brokers has it.
+func (k *MoveLogDir) reportProgress() {
+	if len(k.moves) == 0 || slices.ContainsFunc(k.reassign.moves, func(m *move) bool { return m.Active() }) {
+		return
+	}
+	var p event.Progress
+	for _, m := range k.moves {
+		addProgress(&p, m.Status, m.size, k.disks.Logs[m.replica].FutureBytes)
+	}
+	k.progress.report(k.session, p)
+}
+
+func (k *MoveLogDir) Gate(t *step.Task) *event.Hold {
+	m := k.byTask[t]
+	id := m.replica.Broker
+	to := k.disks.Dir(id, t.DirMove.To)
+	switch p := k.session.View.Partition(t.Partition()); {
+	case to == nil || !k.brokers[id].answered:
+		return event.ClusterHold("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
+	case p.InFlight():
+		return health.ForeignMove(t.Partition(), p)
+	case to.Cordoned:
+		return event.ClusterHold(disks.Gate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
+	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
+		return k.disks.NoSpaceHold(to, t.Partition(), m.size)
+	}
+	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.Busy[id], k.settings.Gate(throttleGate,
+		temporary.LogDirRateKey(id), id))
+}
+
+// Admit starts one move per broker, or several small ones. Retention stops for each replica
+// that moves, so none should wait for its turn in Kafka.
+func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
+	k.addProducers()
+	inFlight := lists.Filter(k.moves, func(m *dirMove) bool { return m.Status == step.Submitted })
+	queued := map[state.BrokerID]time.Duration{}
+	for _, m := range inFlight {
+		queued[m.replica.Broker] += k.timeToCopy(m)
+	}
+	for _, t := range ready {
+		m := k.byTask[t]
+		id := m.replica.Broker
+		to := k.disks.Dir(id, t.DirMove.To)
+		t.TooLong = k.session.TimeLeft() > 0 && queued[id]+k.timeToCopy(m) > k.session.TimeLeft()
+		isBusy := queued[id] >= k.session.Poll.Every(time.Second, 1) || len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
+		if t.TooLong || isBusy || !k.disks.Fits(to, m.size) {
+			continue
+		}
+		k.brokers[id].throttled = true
+		if k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.rateOf(id), id) {
+			continue
+		}
+		queued[id] += k.timeToCopy(m)
+		k.disks.Claim(m.replica, to, m.size)
+		start = append(start, t)
+	}
+	return start, nil
+}
+
+func (k *MoveLogDir) timeToCopy(m *dirMove) time.Duration {
+	left := max(0, m.size-k.disks.Logs[m.replica].FutureBytes)
+	const longest = 1e9 // seconds that a Duration can hold
+	seconds := min(longest, schedule.CopySeconds(left, k.limit(), m.writeRate))
+	return max(session.ShortestWait, time.Duration(seconds*float64(time.Second)))
+}
+
+func (*MoveLogDir) Annotate(w *journal.Write, tasks []*step.Task) {
+	w.LogDirMoves = lists.Map(tasks, func(t *step.Task) plans.LogDirMove { return *t.DirMove })
+}
+
+func (k *MoveLogDir) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterLogDirs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterLogDir { return t.DirMove.Request() }))
+}
+
+// WhyUnsafe says why a move in flight must be cancelled, or returns "".
+func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
+	log := k.disks.Logs[m.replica]
+	if log.Dir == nil || log.Future == nil || log.Future.Path != m.DirMove.To {
+		return ""
+	}
+	if why := k.disks.WhyUnsafe(log.Future); why != "" {
+		return why
+	}
+	// After a cancel, retention can take five minutes to run (log.retention.check.interval.ms).
+	const horizon = 2 * 5 * 60 // seconds
+	seconds := min(horizon, (m.size-log.FutureBytes)/cmp.Or(k.limit(), schedule.Unthrottled))
+	if growth := m.writeRate * seconds; log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
+		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
+			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
+	}
+	if h := k.stall(m); h != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
+		return h.Why
+	}
+	return ""
+}
+
+// CancelUnsafe cancels the moves of ballast's that would fill a disk. If Kafka refuses that,
+// the throttle pauses the move, and the run stops waiting for it.
+func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
+	for _, m := range k.moves {
+		canCancel := m.Status == step.Submitted && k.startedByUs(m) && m.stuck == nil
+		if !canCancel || !k.brokers[m.replica.Broker].answered {
+			continue
+		}
+		why := k.whyUnsafe(m)
+		if why == "" {
+			continue
+		}
+		tried = true
+		k.session.Warn("Cancelling the %s: %s", m.Task, why)
+		cancelled, refused, err := CancelLogDirMoves(k.session, []plans.LogDirMove{*m.DirMove})
+		if err != nil {
+			return true, err
+		}
+		k.disks.Release(m.replica)
+		if len(cancelled) > 0 {
+			m.Fail(why + ", so its move was cancelled")
+		}
+		if len(refused) > 0 {
+			m.stuck = event.PartitionHold(disks.Gate, m.Partition(), m.replica.Broker,
+				"Act now: the move is throttled to a minimum, but not stopped.",
+				"%s, and %s", why, refused[0].Why).LastingIf(true)
+		}
+	}
+	return tried, nil
+}
+
+// limit returns the throttle in bytes per second, or 0 if there is none.
+func (k *MoveLogDir) limit() int64 { return k.reassign.throttles.ceiling() }
+
+func (k *MoveLogDir) rateOf(id state.BrokerID) string {
+	return strconv.FormatInt(k.limit()+k.brokers[id].produced, 10)
+}
+
+// addProducers raises each throttle by what producers write to the moving replicas, since the
+// copy has to read that, too.
+func (k *MoveLogDir) addProducers() {
+	produced := map[state.BrokerID]int64{}
+	for _, m := range k.moves {
+		if m.Status == step.Submitted {
+			produced[m.replica.Broker] += m.writeRate
+		}
+	}
+	for id, b := range k.brokers {
+		noise := k.limit() / 10 // not worth a write
+		if change := produced[id] - b.produced; change > noise || change < -noise {
+			b.produced = produced[id]
+		}
+	}
+}
+
+func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
+	for _, m := range k.moves {
+		id := m.replica.Broker
+		inFlight := m.Status == step.Submitted && k.startedByUs(m)
+		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
+		raisedForProducers := k.brokers[id].produced > 0 && k.limit() > 0
+		hasNewRate := k.job.ThrottleGiven || k.brokers[id].throttled || raisedForProducers
+		switch {
+		case inFlight && !hasNewRate:
+			wanted.Keep(temporary.LogDirRateKey(id)) // the rate of the earlier run that started it
+		case (inFlight || next) && k.limit() > 0:
+			wanted[temporary.LogDirRateKey(id)] = temporary.Want{Value: k.rateOf(id)}
+		}
+	}
+	for _, m := range k.moves {
+		if m.stuck != nil && m.Status == step.Submitted {
+			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"} // the lowest rate: almost a pause
+		}
+	}
+}

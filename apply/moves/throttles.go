@@ -1,0 +1,253 @@
+package moves
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+
+	"ballast/apply/event"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+	"ballast/apply/temporary"
+	"ballast/apply/throttle"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// throttles asks for the throttles that package throttle chooses, and keeps each move from starting
+// before its own are in place. Every copy gets one, since a partition that is empty now can fill
+// at any time.
+type throttles struct {
+	session     *session.Session
+	job         *step.Job
+	settings    *settings.Settings
+	rateFactors <-chan float64
+
+	moves   []*move
+	rates   *throttle.Rates         // nil if the run has no throttle
+	earlier map[temporary.Key]int64 // rates of an earlier run, which are not raised until this one starts a move
+
+	next   map[*move]bool           // moves that start once their throttle shows
+	listed map[*move]*throttle.Copy // those that the last round has asked a throttle for
+	asked  map[temporary.Key]string // the values that it has asked for
+}
+
+// newThrottles takes over the throttles of the moves that earlier runs have started.
+func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, moves []*move) *throttles {
+	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves, earlier: map[temporary.Key]int64{}}
+	if job.Limits.BytesPerSecond > 0 {
+		t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
+	}
+	for key, record := range s.Recorded.Settings {
+		if value := record.Latest(); value != nil && key.Type == state.BrokerResource && !job.ThrottleGiven {
+			t.earlier[key] = int64(config.IntValue(*value))
+		}
+	}
+	return t
+}
+
+func (t *throttles) bothSides() bool { return t.job.Limits.ThrottleSide == config.BothSides }
+
+// ceiling returns the throttle in bytes per second and broker, or 0 if there is none.
+func (t *throttles) ceiling() int64 {
+	if t.rates == nil {
+		return 0
+	}
+	return t.rates.Ceiling()
+}
+
+// followSignal changes the ceiling if a signal has asked for that.
+func (t *throttles) followSignal() {
+	select {
+	case factor := <-t.rateFactors:
+		before := t.ceiling()
+		if before == 0 {
+			t.session.Emit(event.Event{Kind: event.Skipped, Message: "Signal ignored: this run has no throttle"})
+			return
+		}
+		t.rates.SetCeiling(max(1, int64(float64(before)*factor)))
+		clear(t.earlier)
+		t.session.Warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(t.ceiling()))
+	default:
+	}
+}
+
+// applies reports whether a move needs a throttle, now or when it starts. The moves of other
+// tools get none.
+func (t *throttles) applies(m *move) bool {
+	switch p := t.session.View.Partition(m.Partition()); {
+	case t.rates == nil, len(m.receivers) == 0, p == nil:
+		return false
+	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
+		return true
+	case p.IsMovingTo(m.Move.After):
+		return startedByBallast(t.session, m.Task)
+	case m.Status == step.Pending:
+		return !t.session.Stopping && !p.InFlight() // our list would slow the move that it waits for
+	}
+	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
+}
+
+// copyOf returns what a move still has to copy, or nil if its new replicas are in sync.
+func (t *throttles) copyOf(m *move) *throttle.Copy {
+	p := t.session.View.Partition(m.Partition())
+	c := &throttle.Copy{
+		TopicPartition: m.Partition(),
+		Leader:         m.sender(p),
+		Sources:        m.sources,
+		Receivers:      state.Without(m.receivers, p.ISR),
+		Followers:      max(len(p.ISR)-1, 0),
+		WriteRate:      m.writeRate,
+	}
+	if len(c.Receivers) == 0 {
+		return nil
+	}
+	if c.Leader != state.NoLeader {
+		c.Sources = state.Union(slices.Clone(m.sources), c.Leader)
+	}
+	c.Stalled = lists.Filter(c.Receivers, func(id state.BrokerID) bool { return m.stalled() || !t.session.View.Alive[id] })
+	return c
+}
+
+// prepare notes the moves that are about to start. Those that wait for their throttle keep it.
+func (t *throttles) prepare(chosen []*move) {
+	next := lists.Set(chosen)
+	for m := range t.next {
+		if m.Hold != nil && m.Hold.Gate == throttleGate {
+			next[m] = true
+		}
+	}
+	t.next = next
+	if len(chosen) > 0 {
+		clear(t.earlier)
+	}
+}
+
+// listCapacity returns the bytes that a list has left beside the entries of other tools. At
+// least half of it is ours.
+func (t *throttles) listCapacity(key temporary.Key) int {
+	used := 0
+	if topic := t.job.Initial.Topic(key.Of); topic != nil {
+		if prior := t.settings.Prior(key, key.OwnValue(topic.Config)); prior != nil {
+			used = min(len(*prior), state.MaxConfigBytes/2)
+		}
+	}
+	return state.MaxConfigBytes - used
+}
+
+// settingsOf returns the settings of a listed move, each with the brokers that have to show it.
+func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerID] {
+	return func(yield func(temporary.Key, []state.BrokerID) bool) {
+		if t.listed[m] == nil {
+			return
+		}
+		for _, s := range t.listed[m].Sides(t.bothSides()) {
+			if !yield(s.List, s.Brokers) {
+				return
+			}
+			for _, id := range s.Brokers {
+				if !yield(temporary.BrokerKey(id, s.Rate), []state.BrokerID{id}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// InPlace reports whether all live brokers of a move have just confirmed its throttle.
+func (t *throttles) inPlace(m *move) bool {
+	if !t.applies(m) {
+		return true
+	}
+	for key, brokers := range t.settingsOf(m) {
+		if !t.settings.InPlace(key, t.asked[key], brokers...) {
+			return false
+		}
+	}
+	return t.listed[m] != nil
+}
+
+const throttleGate = "throttle"
+
+// gate closes if the throttle of a move takes long to show.
+func (t *throttles) gate(m *move) (h *event.Hold) {
+	for key, brokers := range t.settingsOf(m) {
+		h = cmp.Or(h, t.settings.Gate(throttleGate, key, brokers...))
+	}
+	return h
+}
+
+// temporary asks for the throttles of the copies in flight, and of those that start next. A broker
+// keeps its rate until its last copy has ended.
+func (t *throttles) temporary(wanted temporary.Wanted) {
+	values := t.choose()
+	for _, m := range t.moves {
+		brokers := slices.Concat(m.sources, m.receivers)
+		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven
+		switch applies := t.applies(m); {
+		case isInherited, applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
+			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // as the earlier run has set them
+		case applies:
+			wanted.Keep(rateKeys(brokers)...)
+		}
+		for key, brokers := range t.settingsOf(m) {
+			isAwaited := m.Status == step.Pending
+			_, isRate := key.Broker()
+			if last := t.asked[key]; isRate && isAwaited && last != "" && !t.settings.InPlace(key, last, brokers...) {
+				values[key] = last // a rate that changed in every round would never show
+			}
+			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
+		}
+	}
+	for key, value := range values {
+		w := wanted[key]
+		w.Value = value
+		wanted[key] = w
+	}
+	t.asked = values
+}
+
+// choose lists as many copies as the lists hold, first those in flight. It returns the lists
+// and the rates.
+func (t *throttles) choose() map[temporary.Key]string {
+	t.listed = map[*move]*throttle.Copy{}
+	if t.rates == nil {
+		return nil
+	}
+	inFlight := lists.Filter(t.moves, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
+	next := lists.Filter(t.moves, func(m *move) bool {
+		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)
+	})
+	var copies []*throttle.Copy
+	moveOf := map[*throttle.Copy]*move{}
+	for _, m := range lists.Filter(slices.Concat(inFlight, next), t.applies) {
+		if c := t.copyOf(m); c != nil {
+			copies = append(copies, c)
+			moveOf[c] = m
+		}
+	}
+	values, listed := throttle.Lists(copies, t.bothSides(), t.listCapacity)
+	for _, c := range listed {
+		t.listed[moveOf[c]] = c
+	}
+	for key, rate := range t.rates.Throttles(t.session.View.At, listed) {
+		values[key] = strconv.FormatInt(min(rate, cmp.Or(t.earlier[key], rate)), 10)
+	}
+	return values
+}
+
+// ThrottleKeys returns all throttles that a copy between some brokers can depend on.
+func ThrottleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
+	return append(rateKeys(brokers), temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList))
+}
+
+func rateKeys(brokers []state.BrokerID) (keys []temporary.Key) {
+	for _, id := range brokers {
+		keys = append(keys, temporary.BrokerKey(id, state.FollowerRate), temporary.BrokerKey(id, state.LeaderRate))
+	}
+	return keys
+}

@@ -1,0 +1,58 @@
+package apply
+
+import (
+	"ballast/apply/disks"
+	"ballast/apply/health"
+	"ballast/apply/kinds"
+	"ballast/apply/moves"
+	"ballast/apply/session"
+	"ballast/apply/settings"
+	"ballast/apply/step"
+)
+
+// run has the parts of a run. It only serves to hand each kind of step and the loop the ones
+// that they need.
+type run struct {
+	session       *session.Session
+	job           *step.Job
+	health        *health.Health
+	disks         *disks.Disks
+	settings      *settings.Settings
+	leaderChanges *step.LeaderBudget
+}
+
+// newRun begins a run on the session's view of the cluster.
+func newRun(s *session.Session, o Options) run {
+	job := step.NewJob(s, o.Plan, o.Throttle)
+	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)
+	unhealthy := health.Baseline(job.Initial)
+	if o.Resume {
+		unhealthy = s.Recorded.Begin.Baseline
+	}
+	h := health.New(s, job, unhealthy)
+	return run{
+		session:       s,
+		job:           job,
+		health:        h,
+		disks:         disks.New(s, job),
+		settings:      settings.New(s, h),
+		leaderChanges: &step.LeaderBudget{Limit: job.Limits.Elections},
+	}
+}
+
+// newKinds returns all kinds of step, in the order in which they start within a round.
+func newKinds(r run, rateFactors <-chan float64) []step.Kind {
+	reassign := moves.NewReassign(r.session, r.job, r.health, r.disks, r.settings, r.leaderChanges, rateFactors)
+	return []step.Kind{
+		kinds.NewGrant(r.session, r.job),
+		kinds.NewCordon(r.session, r.disks),
+		kinds.NewCreateTopic(r.session, r.health, r.disks, r.settings),
+		kinds.NewSetConfig(r.session, r.job, r.health, r.settings),
+		reassign,
+		moves.NewMoveLogDir(r.session, r.job, r.health, r.disks, r.settings, reassign),
+		kinds.NewAddPartitions(r.session, r.health, r.disks),
+		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges),
+		kinds.NewDeleteTopic(r.session, r.job),
+		kinds.NewRevoke(r.session, r.job),
+	}
+}

@@ -1,0 +1,128 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"ballast/apply/event"
+	. "ballast/apply/internal/fixture"
+	"ballast/apply/journal"
+	"ballast/apply/step"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+func TestPreflight(t *testing.T) {
+	inFlight := func(live, target string, scope plans.Scope) func(*Fixture) {
+		return func(f *Fixture) {
+			f.SetPartitions(live)
+			f.Plan.Scope = scope
+			f.Plan.Changes[0].Assignments[0].Before = ParseBrokers(target)
+			f.Recorded.Moves[Orders0] = StepTo("1", target).Moves[0]
+		}
+	}
+	needsHold := func(shown ...plans.MinISRHold) func(*Fixture) {
+		return func(f *Fixture) {
+			f.MinISRHolds["orders"] = &plans.MinISRHold{Topic: "orders", Value: 1, Before: 2}
+			f.Plan.MinISRHolds = shown
+		}
+	}
+	for name, c := range map[string]struct {
+		change  func(*Fixture)
+		refusal string
+	}{
+		"as planned":            {func(*Fixture) {}, ""},
+		"another cluster":       {func(f *Fixture) { f.Plan.Cluster.ID = "other" }, "other_cluster"},
+		"errors":                {func(f *Fixture) { f.Plan.Errored = true }, "errored_plan"},
+		"no consent":            {func(f *Fixture) { f.Plan.Changes[0].Config = []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}} }, "data_loss"},
+		"moving elsewhere":      {inFlight("1,3 adding=3", "1,3", plans.Scope{}), "moves_in_flight"},
+		"moving, other order":   {inFlight("2,1 adding=2", "2,1", plans.Scope{}), ""},
+		"moving, limited scope": {inFlight("1,3 adding=3", "1,3", plans.Only()), ""},
+		"no longer moving":      {inFlight("1,3", "1,3", plans.Scope{}), ""},
+		"moved by somebody":     {func(f *Fixture) { f.SetPartitions("4") }, "stale_plan"},
+		"hold is shown":         {needsHold(plans.MinISRHold{Topic: "orders", Value: 1}), ""},
+		"hold is not shown":     {needsHold(plans.MinISRHold{Topic: "other", Value: 1}), "stale_plan"},
+		"hold is lower now":     {needsHold(plans.MinISRHold{Topic: "orders", Value: 2}), "stale_plan"},
+		"old brokers":           {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
+		"missing right":         {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
+	} {
+		f := NewFixture(t, "1")
+		f.Plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}
+		f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update,
+			Assignments: []plans.Assignment{{Before: ParseBrokers("1"), After: ParseBrokers("1,2")}}}}
+		f.Plan.Bound.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		c.change(f)
+		code := ""
+		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}).check(); err != nil {
+			code = err.(*Refusal).Code
+		}
+		Expect(t, name, code, c.refusal)
+	}
+}
+
+func TestTheStateOfAnApprovalFollowsItsTasks(t *testing.T) {
+	for name, c := range map[string]struct {
+		address plans.Address
+		task    step.Task
+		want    journal.ApprovalState
+	}{
+		"succeeded":       {"topic.a", step.Task{Status: step.Succeeded}, journal.ApprovalDone},
+		"accepted":        {"topic.a", step.Task{Status: step.Submitted, Accepted: true}, journal.ApprovalDone},
+		"unanswered":      {"topic.a", step.Task{Status: step.Submitted}, journal.ApprovalOpen},
+		"moving":          {"topic.a", step.Task{Status: step.Submitted, Accepted: true, Move: &plans.Move{}}, journal.ApprovalOpen},
+		"failed":          {"topic.a", step.Task{Status: step.Failed, Failure: "no"}, journal.ApprovalRefused},
+		"a failed move":   {"topic.a", step.Task{Status: step.Failed, Failure: "no", Move: &plans.Move{}}, journal.ApprovalOpen},
+		"a failed cordon": {"broker.1", step.Task{Status: step.Failed, Failure: "no"}, journal.ApprovalOpen},
+	} {
+		Expect(t, name, approvalState(c.address, []*charge{{task: &c.task}}), c.want)
+	}
+}
+
+func TestPreflightWarnsOfABrokerThatWouldBeFull(t *testing.T) {
+	for free, want := range map[state.Size]string{state.KnownSize(100): "", state.KnownSize(99): "Broker 2 should get 100 B more", {}: ""} {
+		f := NewFixture(t, "1", "1", "2")
+		f.View.Broker(2).LogDirs[0].Usable = free
+		f.Plan.Changes = []plans.Change{{Topic: "orders", Assignments: []plans.Assignment{
+			{Partition: 0, Before: ParseBrokers("1"), After: ParseBrokers("2")},
+			{Partition: 1, Before: ParseBrokers("1"), After: ParseBrokers("2")},
+			{Partition: 2, Before: ParseBrokers("2"), After: ParseBrokers("1")},
+			{Partition: 3, After: ParseBrokers("2")}, // a new one
+		}}}
+		f.Plan.Bound.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		f.Must(preflight{session: f.Session, job: f.Job}.check())
+		ExpectText(t, fmt.Sprint(free), f.Said(event.Warning), want)
+	}
+}
+
+func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
+	f := NewFixture(t, "1")
+	f.Stub.Old = true
+	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
+	f.MinISRHolds["orders"] = &plans.MinISRHold{Value: 2, Before: 3} // already in effect
+	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}
+	f.Must(p.check())
+	p.options.Approve = func(*plans.Plan, *state.Snapshot) error { return errors.New("a policy fails") }
+	ExpectText(t, "the caller's check", p.check(), "a policy fails")
+}
+
+func TestARefusalSaysWhatToChange(t *testing.T) {
+	p := &plans.Plan{Errored: true}
+	ExpectText(t, "only errors", CheckPlan(p), "Correct the errors first")
+	p.Changes = []plans.Change{{Topic: "a", Source: &config.Source{File: "a.hcl", Line: 3},
+		Config: []plans.ConfigChange{{}, {Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}}}
+	ExpectText(t, "errors and changes", CheckPlan(p), "-target")
+	p.Errored = false
+	ExpectText(t, "a loss", CheckPlan(p), `topic "a" (a.hcl:3)`)
+	Expect(t, "losses", len(CheckPlan(p).(*Refusal).Items), 1)
+}
+
+func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {
+	f := NewFixture(t, "1")
+	f.Plan.Bound.Overrides = map[string]map[string]string{"orders": f.Orders.Overrides()}
+	f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, AllowDataLoss: true,
+		Config: []plans.ConfigChange{{Name: state.RetentionMs, After: new("1"), AfterSource: state.SourceTopic}}}}
+	ExpectText(t, "refusal", preflight{session: f.Session, job: f.Job}.check(), "without consent")
+}

@@ -1,0 +1,32 @@
+package session
+
+import (
+	"context"
+	"time"
+)
+
+// Clock is the source of time for a run: real time for a real cluster, and simulated time
+// for rehearsals and tests.
+type Clock interface {
+	Now() time.Time
+	// Sleep waits for d, or until ctx is done and then returns its error.
+	Sleep(ctx context.Context, d time.Duration) error
+}
+
+// WallClock is the real time.
+type WallClock struct{}
+
+// Now is time.Now.
+func (WallClock) Now() time.Time { return time.Now() }
+
+// Sleep waits for d of real time.
+func (WallClock) Sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.C:
+		return nil
+	}
+}

@@ -1,0 +1,3 @@
+package session
+
+var ContradictsISRs = contradictsISRs

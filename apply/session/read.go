@@ -1,0 +1,216 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"ballast/apply/event"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// This file reads the cluster. A read gives a value, "not there" or "unknown".
+
+// Observe reads brokers and all partitions, with the moves in flight, into s.view. It retries
+// until the timeout has passed; with 0, it tries once.
+func (s *Session) Observe(timeout time.Duration) error {
+	var meta *state.Snapshot
+	err := s.RetryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
+		meta, err = s.Cluster.Metadata(ctx, nil)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	previous := s.View
+	s.View = NewView(meta, s.Clock.Now())
+	if previous == nil {
+		return nil
+	}
+	s.View.markEndingMoves(previous, s.Recorded.Moves)
+	return s.confirmDeletions(previous)
+}
+
+// confirmDeletions asks other brokers about topics that have left the metadata. If they do
+// not confirm that, the view keeps the topic as it was, marked as unconfirmed.
+func (s *Session) confirmDeletions(previous *View) error {
+	missing := lists.Filter(previous.Topics, func(t state.Topic) bool { return s.View.Topic(t.Name) == nil })
+	if len(missing) == 0 {
+		return nil
+	}
+	shown, err := s.ReadConfigs(lists.Map(missing, func(t state.Topic) temporary.Key { return temporary.MinISRKey(t.Name) }), nil)
+	for _, t := range missing {
+		if !shown[temporary.MinISRKey(t.Name)].Deleted {
+			s.View.Topics = append(s.View.Topics, t)
+			s.View.Unconfirmed[t.Name] = true
+		}
+	}
+	slices.SortFunc(s.View.Topics, func(a, b state.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return err
+}
+
+// MeasureTimeout is how long apply tries to read the size of a topic.
+const MeasureTimeout = 20 * time.Second
+
+// SnapshotOf reads the whole cluster. It tries for a while to get the configs and sizes of
+// the named topics, and then returns what it has.
+func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
+	var last *state.Snapshot
+	err := s.RetryRead("the cluster", MeasureTimeout, func(ctx context.Context) (err error) {
+		if last, err = s.Cluster.Snapshot(ctx); err != nil {
+			return err
+		}
+		hasSizes := slices.ContainsFunc(last.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
+		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && t.FirstLeaderless() < 0 }
+		for _, name := range topics {
+			t := last.Topic(name)
+			if t == nil || t.Config == nil || sizeIsLate(t) {
+				return fmt.Errorf("the brokers do not show all of topic %q", name)
+			}
+		}
+		return nil
+	})
+	if last != nil {
+		return last, s.StopReason()
+	}
+	return nil, err
+}
+
+// Reading is a config as some brokers show it. It is known if all that answer agree.
+type Reading struct {
+	temporary.Observed
+	Brokers []state.BrokerID // that have answered
+}
+
+// Number returns the effective value as a whole number, or 0 if it is unknown.
+func (r Reading) Number() int { return config.IntValue(r.Effective.Value) }
+
+// add adds the answer of a broker.
+func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
+	deleted := errors.Is(err, kerr.UnknownTopicOrPartition)
+	if err != nil && !deleted {
+		return r
+	}
+	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.OwnValue(configs), Effective: configs[key.Name]}
+	switch {
+	case len(r.Brokers) == 0:
+		r.Observed = seen
+	case !r.Known, r.Deleted != deleted, !state.SameOverride(r.Own, seen.Own):
+		r.Observed = temporary.Observed{}
+	case config.IntValue(seen.Effective.Value) > r.Number():
+		r.Effective = seen.Effective // brokers can have different defaults; the strictest min ISR counts
+	}
+	r.Brokers = append(r.Brokers, from)
+	return r
+}
+
+// ReadConfigs reads configs once, and returns a reading for every key. A broker's config
+// comes from that broker. A topic's comes from the live brokers that ask has for its key, or
+// else from a few others. The error is only set if the run has to stop.
+func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) (map[temporary.Key]Reading, error) {
+	readings := map[temporary.Key]Reading{}
+	if len(keys) == 0 {
+		return readings, nil
+	}
+	for _, key := range keys {
+		readings[key] = Reading{}
+	}
+	var mu sync.Mutex
+	var readers errgroup.Group
+	readers.SetLimit(ParallelReads)
+	for id, keys := range s.keysByBroker(keys, ask) {
+		readers.Go(func() error {
+			resources := slices.Compact(lists.Map(keys, temporary.Key.Resource))
+			names := lists.SortedUnique(lists.Map(keys, func(k temporary.Key) string { return k.Name }))
+			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
+			mu.Lock()
+			defer mu.Unlock()
+			i := 0 // keys and resources have the same order
+			for _, key := range keys {
+				if resources[i] != key.Resource() {
+					i++
+				}
+				readings[key] = readings[key].add(id, key, configs[i], errs[i])
+			}
+			return nil
+		})
+	}
+	s.configReads++
+	return readings, cmp.Or(readers.Wait(), s.StopReason())
+}
+
+// keysByBroker returns the sorted keys that ReadConfigs asks each live broker for.
+func (s *Session) keysByBroker(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) map[state.BrokerID][]temporary.Key {
+	byBroker := map[state.BrokerID][]temporary.Key{}
+	fallback := s.SomeBrokers()
+	sorted := slices.SortedFunc(slices.Values(keys), temporary.Key.Compare)
+	for _, key := range slices.Compact(sorted) {
+		from := s.View.Live(ask[key])
+		if id, ofBroker := key.Broker(); ofBroker {
+			from = s.View.Live([]state.BrokerID{id})
+		} else if len(from) == 0 {
+			from = fallback
+		}
+		for _, id := range from {
+			byBroker[id] = append(byBroker[id], key)
+		}
+	}
+	return byBroker
+}
+
+const (
+	ParallelReads  = 32
+	brokersPerRead = 2
+)
+
+// SomeBrokers returns a few live brokers, and others after each read. So one broker that
+// lags can neither mislead a run nor hold it up.
+func (s *Session) SomeBrokers() []state.BrokerID {
+	live := s.View.LiveBrokers()
+	random := rand.New(rand.NewPCG(s.configReads, 0))
+	random.Shuffle(len(live), reflect.Swapper(live))
+	return live[:min(len(live), brokersPerRead)]
+}
+
+// RepeatEvery is the time between two messages about the same problem.
+const RepeatEvery = 30 * time.Second
+
+// RetryRead asks the cluster until it answers or the timeout has passed. An error that
+// another try cannot change is returned at once.
+func (s *Session) RetryRead(what string, timeout time.Duration, ask func(ctx context.Context) error) error {
+	began := s.Clock.Now()
+	var reported time.Time
+	for wait := 100 * time.Millisecond; ; wait = min(wait*2, 5*time.Second) {
+		err := ask(s.ReadCtx)
+		if err == nil {
+			return nil
+		}
+		if stop := s.StopReason(); stop != nil {
+			return stop
+		}
+		now := s.Clock.Now()
+		permanent := OutcomeOf(err) == Rejected && !errors.Is(err, kerr.UnknownServerError)
+		if permanent || now.Sub(began) >= timeout {
+			return fmt.Errorf("cannot read %s: %w", what, err)
+		}
+		if now.Sub(reported) >= RepeatEvery {
+			reported = now
+			s.Emit(event.Event{Kind: event.Retry, Message: fmt.Sprintf("Cannot read %s, trying again: %v", what, err)})
+		}
+		if err := s.Sleep(wait); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,13 @@
+package settings
+
+import (
+	"ballast/apply/temporary"
+)
+
+const (
+	VerifyEvery    = verifyEvery
+	ReleaseEvery   = releaseEvery
+	RestoreTimeout = restoreTimeout
+)
+
+func (s *Settings) Track(wanted temporary.Wanted) { s.track(wanted) }
