@@ -1,8 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -21,7 +25,8 @@ const (
 	expressionCost  = 8
 	setElementCost  = 60
 	configCost      = 8 // of each config of each topic
-	diagnosticCost  = 200
+	diagnosticCost  = 400
+	fileCost        = 1000   // of each call of file, beside its bytes
 	instanceCost    = 40     // of each element of a for_each
 	sourceAllowance = 4      // added per byte of a file, so that literal values always fit
 	policyAllowance = 10_000 // added per evaluation of a policy
@@ -85,13 +90,34 @@ func (b *budget) evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 	return v, diags
 }
 
+// add reports a diagnostic, and takes the work of making it from the budget.
+func (l *loader) add(d Diagnostic) {
+	_ = l.budget.spend(diagnosticCost) // the next expression reports it
+	d.Address = cmp.Or(d.Address, l.address)
+	l.findings.add(d)
+}
+
 // reportBudget reports, once, that the budget was used up at a place.
 func (l *loader) reportBudget(at hcl.Range) {
 	if !l.budget.reported {
-		l.add(errorAt("too_expensive", "The configuration is too large to evaluate",
+		l.findings.add(errorAt("too_expensive", "The configuration is too large to evaluate",
 			sentence(l.budget.err)+" Use smaller values and fewer nested loops.", at))
 	}
 	l.budget.reported = true
+}
+
+// comparisonCost is the cost of checking the lists of a topic against each other.
+func comparisonCost(t *Topic) int {
+	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
+	const inherited = 100 // bytes of keys and racks from defaults
+	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
+	racks := bytesOf(t.Leaders.Racks, slices.Collect(maps.Keys(t.Replicas.PerRack)))
+	brokers := len(t.Leaders.Brokers)
+	for _, pin := range t.Replicas.Pin {
+		brokers += len(pin)
+	}
+	const comparisonsPerUnit = 16
+	return (bytesOf(t.IgnoreConfig)*keys + racks*(bytesOf(t.Replicas.Racks)+inherited) + brokers*len(t.Replicas.Brokers)) / comparisonsPerUnit
 }
 
 // valueSize adds up the cost of a value.
@@ -160,7 +186,7 @@ func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 // meter makes the expressions below a node pay for their operands. hcl has no hook
 // for that, so meter wraps them in the syntax tree.
 func (b *budget) meter(root hclsyntax.Node) {
-	b.left += sourceAllowance * (root.Range().End.Byte - root.Range().Start.Byte)
+	b.left += sourceAllowance * lengthOf(root)
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
 		for _, operand := range operands(node) {
 			if e := *operand; e != nil {
@@ -170,6 +196,9 @@ func (b *budget) meter(root hclsyntax.Node) {
 		return nil
 	})
 }
+
+// lengthOf returns the bytes of a node's source.
+func lengthOf(node hclsyntax.Node) int { return node.Range().End.Byte - node.Range().Start.Byte }
 
 // operands returns pointers to the operands that a node reads in full. Picking one element of
 // a variable costs nothing, however large the variable is.

@@ -20,7 +20,7 @@ type Pattern struct {
 	layer
 }
 
-// namedDefaults is the key of such blocks in namespace.blocks.
+// namedDefaults is the key of such blocks in loader.blocks.
 const namedDefaults = "named defaults"
 
 // readDefaults reads all defaults blocks.

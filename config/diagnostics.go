@@ -81,11 +81,15 @@ func (d Diagnostic) evaluating(e hcl.Expression, ctx *hcl.EvalContext) Diagnosti
 	return d
 }
 
+// isGeneralError reports whether d is an error without an address. In the top folder it stops
+// every plan, and in a team's folder that team.
+func isGeneralError(d Diagnostic) bool { return d.Severity == SeverityError && d.Address == "" }
+
 // findings collects diagnostics, each once.
 type findings struct {
-	diagnostics    []Diagnostic
-	seen           map[string]bool
-	hasGlobalError bool // an error is not about one topic, so it stops every plan
+	diagnostics     []Diagnostic
+	seen            map[string]bool
+	hasGeneralError bool // see isGeneralError
 }
 
 func (f *findings) add(d Diagnostic) {
@@ -97,9 +101,7 @@ func (f *findings) add(d Diagnostic) {
 		f.seen = map[string]bool{}
 	}
 	f.seen[key] = true
-	if d.Severity == SeverityError && d.Topic == "" {
-		f.hasGlobalError = true
-	}
+	f.hasGeneralError = f.hasGeneralError || isGeneralError(d)
 	f.diagnostics = append(f.diagnostics, d)
 }
 

@@ -10,7 +10,7 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md. A test compares the two.
 //
-// teams.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
+// team_folders.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
 // settings that contradict each other. kafka.go knows the topic configs of Kafka.
 //
 // A configuration can come from a stranger's pull request. paths.go keeps it inside its

@@ -24,6 +24,10 @@ type scope struct {
 // value evaluates an expression, and reports its errors. It returns false unless the
 // whole value is known.
 func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
+	if l.budget.err != nil {
+		l.reportBudget(e.Range())
+		return cty.NilVal, false
+	}
 	references := e.Variables()
 	if !l.checkReach(e, references, in) || !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
@@ -44,7 +48,7 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	}
 	known := v.IsWhollyKnown()
 	// A variable or local with an error is unknown, too, but one message about it is enough.
-	if !known && !in.allowsUnknown && !l.hasGlobalError {
+	if !known && !in.allowsUnknown && !l.hasGeneralError {
 		const detail = "It passes null to a function. Give that input a value."
 		l.add(errorAt("invalid_expression", "The expression has no value", detail, e.Range()).about(in.topic))
 	}
@@ -60,12 +64,18 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		if name == "" {
 			continue
 		}
+		if l.budget.err != nil {
+			return false
+		}
 		var missing *Diagnostic
 		switch t.RootName() {
 		case "var":
 			missing = unknownName(l.variables, "variable", "variable", name, t.SourceRange())
 		case "local":
 			missing = unknownName(l.locals, "local", "locals", name, t.SourceRange())
+		}
+		if missing != nil {
+			_ = l.budget.spend((len(l.variables) + len(l.locals)) * (expressionCost + len(name)*len(name)/16)) // for the suggestion
 		}
 		if missing != nil && !l.partial {
 			l.add(missing.about(topic))

@@ -17,11 +17,6 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	"replace": func(args []cty.Value) int {
 		return strings.Count(textOf(args[0]), textOf(args[1])) * len(textOf(args[2])) / bytesPerUnit
 	},
-	"regexreplace": func(args []cty.Value) int {
-		return matchCost(args[1], args[0]) + costOf(args[0])*len(textOf(args[2]))
-	},
-	"regex":    func(args []cty.Value) int { return matchCost(args[0], args[1]) },
-	"regexall": func(args []cty.Value) int { return expressionCost * matchCost(args[0], args[1]) },
 	"split":    func(args []cty.Value) int { return expressionCost * strings.Count(textOf(args[1]), textOf(args[0])) },
 	"join":     func(args []cty.Value) int { return costOf(args[0]) * countElements(args[1:]...) },
 	"indent":   func(args []cty.Value) int { return strings.Count(textOf(args[1]), "\n") * maxPadding / bytesPerUnit },
@@ -56,9 +51,6 @@ func conversionCost(args []cty.Value) int {
 	}
 	return countElements(args[0]) * countElements(args[0]) / comparisonsPerUnit
 }
-
-// matchCost is the cost of searching a text for a regular expression.
-func matchCost(pattern, text cty.Value) int { return costOf(pattern) * costOf(text) }
 
 // formatCost is the cost of format: each verb can repeat the largest argument, or pad it.
 func formatCost(args []cty.Value) int {

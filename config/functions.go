@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -83,9 +84,10 @@ var standardFunctions = map[string]function.Function{
 }
 
 // functions returns all functions of the language but env, which only the cluster block has.
-func (l *loader) functions() map[string]function.Function {
+// file reads within a folder, as in fileFunction.
+func (l *loader) functions(folder string) map[string]function.Function {
 	out := map[string]function.Function{
-		"file":           l.fileFunction("", noSecrets),
+		"file":           l.fileFunction(folder, noSecrets),
 		"partitions_for": partitionsFor,
 		"startswith":     stringPredicate(strings.HasPrefix),
 		"endswith":       stringPredicate(strings.HasSuffix),
@@ -94,6 +96,9 @@ func (l *loader) functions() map[string]function.Function {
 	maps.Copy(out, standardFunctions)
 	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return l.budget.spend(cost(args)) })
+	}
+	for name, call := range regexCalls {
+		out[name] = withCost(out[name], func(args []cty.Value) error { return l.budget.spendOnRegex(call, args) })
 	}
 	return out
 }
@@ -105,12 +110,15 @@ func (l *loader) fileFunction(folder string, r reach) function.Function {
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.String),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			if err := l.budget.spend(fileCost); err != nil {
+				return cty.NilVal, err
+			}
 			path, err := l.resolvePath(folder, args[0].AsString())
 			if err != nil {
 				return cty.NilVal, err
 			}
 			src, err := readRegular(path)
-			if err != nil {
+			if err = cmp.Or(err, l.budget.spend(len(src)/2)); err != nil {
 				return cty.NilVal, err
 			}
 			if r != allSecrets && credentialText.Match(src) {
@@ -200,6 +208,21 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 			return f.ReturnTypeForValues(args)
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return f.Call(args) },
+	})
+}
+
+// withCost is withCheck for a check that is expensive itself: it runs once per call.
+func withCost(f function.Function, pay func([]cty.Value) error) function.Function {
+	return function.New(&function.Spec{
+		Params:   f.Params(),
+		VarParam: f.VarParam(),
+		Type:     function.StaticReturnType(cty.DynamicPseudoType),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			if err := pay(args); err != nil {
+				return cty.NilVal, err
+			}
+			return f.Call(args)
+		},
 	})
 }
 

@@ -24,13 +24,17 @@ type Options struct {
 	// from its default.
 	InRepository func(varFile string) bool
 
+	// Blocks is nil, or has the only kinds of blocks to read from the top folder, such as "cluster".
+	// Errors in other blocks are then not reported, and cost nothing.
+	Blocks []string
+
 	edited map[string][]byte // see Loaded.With
 }
 
 // Loaded is a configuration that has been read.
 type Loaded struct {
-	// Desired is nil if a file could not be parsed or evaluated. Topics with errors are not
-	// in Topics but in Broken.
+	// Desired is nil if a file of the top folder could not be parsed or evaluated. Topics with
+	// errors are not in Topics but in Broken. Principals and teams have a field Broken.
 	Desired     *Desired
 	Diagnostics []Diagnostic // in file order
 
@@ -77,6 +81,9 @@ func Load(dir string, o Options) *Loaded {
 	for _, name := range names {
 		files = append(files, l.readFile(name))
 	}
+	if o.Blocks != nil {
+		return l.load(l.onlyNeeded(files))
+	}
 	l.subfolders = listSubfolders(dir)
 	return l.load(files)
 }
@@ -98,39 +105,36 @@ func (l *loader) readFile(name string) *file {
 	return newFile(name, src)
 }
 
-// namespace is what a group of files declares and sees: those at the top of the
-// directory, or those of one team.
-type namespace struct {
-	blocks map[string][]*hcl.Block // by type
-	locals map[string]*local
-	hidden map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
-	ctx    *hcl.EvalContext // the functions, var and local
-}
-
-// loader is the state of one Load.
+// loader reads the files of the top folder, or those of one team.
 type loader struct {
 	findings
-	namespace
-	dir          string
-	options      Options
-	files        map[string]*file
-	subfolders   subfolders
-	partial      bool // a file could not be parsed, so declarations can be missing
-	variables    map[string]*variable
-	defaults     *layer // the defaults block without a name
-	ownPrincipal string // that of ballast, if it is known without secrets
-	budget       *budget
+	address       string                  // of the principal block that is being read, or ""
+	blocks        map[string][]*hcl.Block // by type
+	locals        map[string]*local
+	hidden        map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
+	ctx           *hcl.EvalContext // the functions, var and local
+	dir           string
+	options       Options
+	files         map[string]*file
+	subfolders    subfolders
+	partial       bool // a file could not be parsed, so declarations can be missing
+	variables     map[string]*variable
+	defaults      *layer               // the defaults block without a name
+	ownPrincipal  string               // that of ballast, if it is known without secrets
+	skipped       map[string]*variable // those that Options.Blocks do not need
+	policyBudgets map[string]budget    // what is left for the topics of each team
+	budget        *budget
 }
 
 func newLoader(dir string, o Options) *loader {
 	if o.Env == nil {
 		o.Env = func(string) (string, bool) { return "", false }
 	}
-	l := &loader{dir: dir, options: o, files: map[string]*file{}}
+	l := &loader{dir: dir, options: o, files: map[string]*file{}, skipped: map[string]*variable{}, policyBudgets: map[string]budget{}}
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}
 	l.budget = &budget{left: totalBudget}
-	l.ctx = &hcl.EvalContext{Functions: l.functions(), Variables: map[string]cty.Value{}}
+	l.ctx = &hcl.EvalContext{Functions: l.functions(""), Variables: map[string]cty.Value{}}
 	return l
 }
 
@@ -152,9 +156,9 @@ func (l *loader) load(files []*file) *Loaded {
 	d.Balance = l.readBalance()
 	d.Policies = l.readPolicies()
 	d.Builtin = l.readBuiltinPolicies()
-	d.Teams = l.readTeams()
+	d.Teams = l.readTeams(d.Journal)
 	l.readDefaults(d)
-	l.readPrincipals(d, nil)
+	d.Principals = l.readPrincipals(nil)
 	l.readTopics(d)
 	if l.budget.err != nil {
 		l.reportBudget(hcl.Range{}) // unless an expression has done so
@@ -163,7 +167,7 @@ func (l *loader) load(files []*file) *Loaded {
 	if l.partial || l.budget.err != nil {
 		d = nil
 	} else {
-		l.warnOfUnreadFiles()
+		l.warnOfUnreadFiles(d.Teams)
 	}
 	return &Loaded{Desired: d, Diagnostics: l.sorted(), files: l.files, dir: l.dir, options: l.options, loader: l}
 }

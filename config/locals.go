@@ -1,19 +1,23 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/internal/phrase"
 )
 
 // local is a named expression.
 type local struct {
 	name    string
 	attr    *hclsyntax.Attribute
-	visited bool      // its evaluation has started
+	started bool
+	done    bool
 	value   cty.Value // unknown if it has an error
 }
 
@@ -27,7 +31,6 @@ func (l *loader) localOf(name string) *local {
 
 // readLocals evaluates the locals blocks, each local after what it needs.
 func (l *loader) readLocals() {
-	l.locals = maps.Clone(l.locals) // a team's locals stay in its namespace
 	for _, b := range l.blocks["locals"] {
 		body := b.Body.(*hclsyntax.Body)
 		for _, inner := range body.Blocks {
@@ -50,33 +53,29 @@ func (l *loader) readLocals() {
 	l.ctx.Variables["local"] = l.withoutHidden("local", values)
 }
 
-// evaluateLocal evaluates a local after those that it uses. path has the locals
-// that wait for it.
+// evaluateLocal evaluates a local after those that it uses. path has the locals that wait for it.
+// It reports at most one cycle per local, since a few locals can form very many.
 func (l *loader) evaluateLocal(current *local, path []string) {
-	if i := slices.Index(path, current.name); i >= 0 {
-		l.add(errorAt("cycle", "Locals depend on each other in a cycle",
-			"Each of these uses the next: local."+strings.Join(append(path[i:], current.name), ", local."), current.attr.SrcRange))
+	if current.started || l.budget.err != nil {
 		return
 	}
-	if current.visited {
-		return
-	}
-	current.visited = true
+	current.started = true
+	defer func() { current.done = true }()
+	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
-		if t.RootName() != "local" {
+		other := l.locals[cmp.Or(referencedName(t), current.name)] // local as a whole has this one, too
+		if t.RootName() != "local" || other == nil {
 			continue
 		}
-		names := []string{referencedName(t)}
-		if names[0] == "" { // the object as a whole
-			names = slices.Sorted(maps.Keys(l.locals))
+		if other.started && !other.done {
+			cycle := path[slices.Index(path, "local."+other.name):]
+			l.add(errorAt("cycle", "Locals depend on each other in a cycle",
+				"Each of these uses the next, and the last uses the first: "+phrase.List("%s", cycle)+".", other.attr.SrcRange))
+			return
 		}
-		for _, name := range names {
-			if other := l.locals[name]; other != nil {
-				l.evaluateLocal(other, append(path, current.name))
-				needs[name] = other.value
-			}
-		}
+		l.evaluateLocal(other, path)
+		needs[other.name] = other.value
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}

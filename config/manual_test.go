@@ -90,7 +90,7 @@ func TestManualsExamplesWork(t *testing.T) {
 func TestManualHasEveryName(t *testing.T) {
 	text := manual(t)
 	var names []string
-	for name := range (&loader{}).functions() {
+	for name := range (&loader{}).functions("") {
 		names = append(names, name)
 	}
 	for object, value := range (PolicyInput{}).values() {

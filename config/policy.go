@@ -159,13 +159,24 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = in.values()
+	// Each team has its own budget, so that its topics cannot make the policies of others fail.
+	outer := *l.budget
+	left, known := l.policyBudgets[in.Topic.Team]
+	if !known || p.OfPlan {
+		left = budget{left: totalBudget}
+	}
+	*l.budget = budget{left: left.left + policyAllowance, err: left.err} // a policy that cannot be evaluated never passes
+	defer func() {
+		if !p.OfPlan {
+			l.policyBudgets[in.Topic.Team] = *l.budget
+		}
+		*l.budget = outer
+	}()
 	if p.usesEdits && in.Plan.Edits != nil {
 		l.budget.slack = in.Plan.Edits.addTo(ctx.Variables) // a large drain has more edits than any declared value
 		l.budget.left += l.budget.slack
 	}
-	l.budget.left += policyAllowance
-	l.budget.reported = false // a policy that cannot be evaluated never passes
-	evaluation := *l          // a copy, so that it collects only the diagnostics of this evaluation
+	evaluation := *l // a copy, so that it collects only the diagnostics of this evaluation
 	evaluation.findings = findings{}
 	if text := evaluation.condition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
 		violation := newDiagnostic(p.Severity, "policy", "Policy "+quote(p.Name), text, condition.Range())

@@ -79,27 +79,28 @@ func AttributeOf(acl state.ACL) string {
 	return Activities[i].Attribute
 }
 
-// readPrincipals reads the principal blocks of the present namespace: that of a team, or
-// the top one if the team is nil.
-func (l *loader) readPrincipals(d *Desired, team *Team) {
+// readPrincipals reads the principal blocks of a team's loader, or of the top one if the team is nil.
+func (l *loader) readPrincipals(team *Team) (principals []Principal) {
+	defer func() { l.address = "" }()
 	for _, syntax := range l.blocks["principal"] {
-		b := l.open(syntax, l.ctx)
 		p := Principal{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
-		for _, activity := range Activities {
-			p.ACLs = append(p.ACLs, readActivity(b, p.Name, activity, team)...)
-		}
 		if team != nil {
 			p.Folder = team.Name
 		}
-		p.Broken = *b.failed
-		if checkPrincipal(b, &p, syntax.LabelRanges[0]) {
-			d.Principals = append(d.Principals, p)
+		l.address = Grantee{Principal: p.Name, Team: p.Folder}.Address()
+		b := l.open(syntax, l.ctx)
+		for _, activity := range Activities {
+			p.ACLs = append(p.ACLs, readActivity(b, p.Name, activity, team)...)
 		}
+		checkPrincipal(b, &p, syntax.LabelRanges[0])
+		p.Broken = *b.failed
+		principals = append(principals, p)
 	}
+	return principals
 }
 
-// checkPrincipal reports whether a block can have its label, and adds an error if not.
-func checkPrincipal(b *block, p *Principal, label hcl.Range) bool {
+// checkPrincipal reports a label that the block cannot have.
+func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	switch {
 	case !isName(p.Name, principalName):
 		b.fail("invalid_name", "Invalid principal "+quote(p.Name),
@@ -110,10 +111,7 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) bool {
 	case p.Folder != "" && p.Name == b.loader.ownPrincipal:
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
 			"It is ballast's own. Move the block to the top of the configuration.", label)
-	default:
-		return true
 	}
-	return false
 }
 
 func readActivity(b *block, principal string, activity Activity, team *Team) []state.ACL {
@@ -128,6 +126,10 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 			b.fail("invalid_value", "Invalid name "+quote(name)+" in "+activity.Attribute,
 				`Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
 			return nil
+		case team != nil && team.reachesJournal(acl.Resource):
+			b.fail("not_allowed_in_team", fmt.Sprintf("Team %s does not own %s", quote(team.Name), acl.Words()),
+				"It includes ballast's journal, which belongs to no team. Use a longer prefix, or whole names.", at)
+			return nil
 		case team != nil && !team.owns(acl.Resource):
 			detail := fmt.Sprintf("Files in %s can grant access only within %s. "+
 				"Ask the owner to grant it, or add the name to the team's topics.",
@@ -138,14 +140,6 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 		acls = append(acls, acl)
 	}
 	return acls
-}
-
-// owns reports whether every name of a resource matches one of the team's globs.
-func (t *Team) owns(r state.Resource) bool {
-	name, isPrefix := r.Prefix()
-	return slices.ContainsFunc(t.Topics, func(glob string) bool {
-		return MatchGlob(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
-	})
 }
 
 // Grantee is a principal on the resources of one team, or on all those that no team owns.
@@ -159,6 +153,14 @@ type Grantee struct {
 // Compare orders by principal, and then by team.
 func (g Grantee) Compare(other Grantee) int {
 	return cmp.Or(cmp.Compare(g.Principal, other.Principal), cmp.Compare(g.Team, other.Team))
+}
+
+// Address returns "principal.User:app", or "team.payments.principal.User:app".
+func (g Grantee) Address() string {
+	if g.Team == "" {
+		return "principal." + g.Principal
+	}
+	return "team." + g.Team + ".principal." + g.Principal
 }
 
 // GranteeOf returns whom an ACL belongs to.
@@ -177,7 +179,7 @@ type Access struct {
 	Declared []state.ACL // by all its blocks; sorted
 	Live     []state.ACL // those that a block can express; sorted
 	Block    *Principal  // its first block in the team's folder, or else at the top
-	Broken   bool        // one of its blocks has errors
+	Broken   bool        // one of its blocks has errors, or its team is Broken
 }
 
 // Access returns what the principal blocks manage, sorted by Grantee. A block at the top
@@ -214,13 +216,21 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for g, a := range all {
 		top := all[Grantee{Principal: g.Principal}]
-		a.Broken = a.Broken || (top != nil && top.Broken)
+		ofBrokenTeam := slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.Name == g.Team })
+		a.Broken = a.Broken || (top != nil && top.Broken) || ofBrokenTeam
 		a.Declared = state.SortedACLs(a.Declared)
 		a.Live = state.SortedACLs(a.Live)
 		inexpressible := slices.DeleteFunc(a.Surplus(), func(acl state.ACL) bool { return AttributeOf(acl) != "" })
 		a.Live = state.ACLsWithout(a.Live, inexpressible)
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *Access) int { return a.Compare(b.Grantee) })
+}
+
+// Implies reports whether ALLOW rule a makes b unnecessary, as Read does Describe. Both have the
+// same principal, resource and host. A rule does not imply itself.
+func Implies(a, b state.ACL) bool {
+	sameTarget := a.Principal == b.Principal && a.Resource == b.Resource && a.Host == b.Host
+	return sameTarget && a != b && !b.Deny && a.Allows(b.Operation, b.Resource)
 }
 
 // Missing returns the ACLs to grant, sorted.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -237,7 +238,7 @@ func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	return names
 }
 
-// withoutHidden returns the object var or local without the names that the namespace cannot use.
+// withoutHidden returns the object var or local without the names that the loader cannot use.
 func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.Value {
 	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[object+"."+name] })
 	return cty.ObjectVal(values)
@@ -250,6 +251,6 @@ func (l *Loaded) CanShowVariable(name string) bool {
 	if l.loader == nil || l.loader.partial {
 		return false
 	}
-	v := l.loader.variables[name]
+	v := cmp.Or(l.loader.variables[name], l.loader.skipped[name])
 	return v != nil && !v.sensitive && !credentialName.MatchString(name) && !l.loader.credentialInputs()["var."+name]
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"ballast/state"
 )
 
 const twoTeams = `team "a" { topics = ["a.*"] }
@@ -68,6 +70,81 @@ func TestATeamCannotReachBeyondItsTopics(t *testing.T) {
 	}
 }
 
+func TestABrokenFolderStopsOnlyItsTeam(t *testing.T) {
+	var cycles strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&cycles, "a%d = [local, local.a%d]\n", i, 999-i)
+	}
+	for text, code := range map[string]string{
+		`topic "a.y" {`:                        "syntax_error",
+		`topic "b.y" {}`:                       "not_allowed_in_team",
+		"locals { n = 1 }\nlocals { n = 2 }":   "duplicate_local",
+		"locals {\n" + cycles.String() + "}":   "cycle",
+		`locals { n = env("PASSWORD") }`:       "env_not_allowed",
+		`locals { n = file("teams/b/x.hcl") }`: "invalid_call",
+		`locals { n = setproduct(range(999), [format("%999s", "")], range(99)) }`:         "too_expensive",
+		`locals { n = regexall("(.{0,999}x)|.", format("%999s%999s%999s", "", "", "")) }`: "too_expensive",
+	} {
+		l := Load(write(t, "main.hcl", twoTeams+"principal \"User:x\" {}",
+			"teams/a/good.hcl", `topic "a.x" {}`, "teams/a/x.hcl", text,
+			"teams/b/x.hcl", "locals { n = [for i in range(999) : i] }\ntopic \"b.x\" { partitions = local.n[2] }"), Options{})
+		if len(l.Diagnostics) > maxTeamErrors || l.Diagnostics[0].Code != code || l.Diagnostics[0].Address != "team.a" {
+			t.Fatalf("%.80s gives %.500s", text, printed(t, l))
+		}
+		d := l.Desired
+		if !d.Teams[0].Broken || d.Teams[1].Broken || len(d.Topics) != 1 || d.Topic("b.x").Partitions != 2 || !d.Mentions("a.any") {
+			t.Errorf("%.80s gives %+v", text, d)
+		}
+		granted := state.ACL{Principal: "User:x", Resource: state.Resource{Kind: state.OnTopic, Name: "a.x"}, Operation: state.OpRead, Host: "*"}
+		if access := d.Access([]state.ACL{granted}); access[0].Broken || !access[1].Broken {
+			t.Errorf("%.80s: the team's ACLs can be revoked", text)
+		}
+	}
+}
+
+func TestABrokenTeamCanCountAsItWas(t *testing.T) {
+	const before = "topic \"a.x\" {}\ntopic \"a.moved\" {}\nabsent_topic \"a.old\" {}\nprincipal \"User:x\" { reads = [\"a.x\"] }"
+	older := Load(write(t, "main.hcl", twoTeams, "teams/a/x.hcl", before, "teams/b/x.hcl", `topic "b.old" {}`), Options{}).Desired
+	now := Load(write(t, "main.hcl", twoTeams+`topic "a.moved" { partitions = 7 }`, "teams/a/x.hcl", "{"), Options{}).Desired
+	d := now.WithTeamFrom("a", older)
+	if d.Teams[0].Broken || !now.Teams[0].Broken || len(d.Topics) != 2 || d.Topic("a.moved").Partitions != 7 || len(d.Absent)+len(d.Principals) != 2 {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestOneTeamCannotBreakTheTopicsOrPoliciesOfAnother(t *testing.T) {
+	l := Load(write(t, "main.hcl", `team "a" { topics = ["x_*"] }
+team "b" { topics = ["x.*"] }
+policy "p" {
+  condition     = length(regexall(".{0,200}z|.", lookup(topic.config, "v", ""))) == 0
+  error_message = "no"
+}`, "teams/a/x.hcl", `topic "x_1" {}`, "teams/b/x.hcl", `topic "x.1" {}`), Options{})
+	if HasErrors(l.Diagnostics) || len(l.Desired.Topics) != 2 || codesAt(l) != "topic_name_collision teams/b/x.hcl:1" {
+		t.Error(printed(t, l))
+	}
+	policy := l.Desired.Policies[0]
+	costly := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
+	if other := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !HasErrors(costly) || other != nil {
+		t.Errorf("%v, then %v", costly, other)
+	}
+}
+
+func TestTheJournalBelongsToNoTeam(t *testing.T) {
+	const top = "team \"b\" { topics = [\"b*\"] }\njournal {\n backend = \"kafka\"\n topic = \"books\"\n}"
+	for text, allowed := range map[string]bool{
+		`principal "User:x" { owns = ["ballast-journal"] }`: false,
+		`principal "User:x" { owns = ["b*"] }`:              false,
+		`principal "User:x" { groups = ["books"] }`:         false,
+		`absent_topic "ballast-journal" {}`:                 false,
+		`principal "User:x" { owns = ["books.*", "bi*"] }`:  true,
+	} {
+		l := Load(write(t, "main.hcl", top, "teams/b/x.hcl", text), Options{})
+		if HasErrors(l.Diagnostics) == allowed || l.Desired.TeamOf("books") != "" {
+			t.Errorf("%s gives %s", text, printed(t, l))
+		}
+	}
+}
+
 func TestInvalidTeamsAndPatterns(t *testing.T) {
 	for text, code := range map[string]string{
 		`team "c" { topics = ["*.dlq"] }`:  "teams_overlap",
@@ -92,7 +169,7 @@ func TestNoFileIsSkippedSilently(t *testing.T) {
 	if err := os.Symlink("../old", filepath.Join(dir, "teams/a")); err != nil {
 		t.Fatal(err)
 	}
-	if l := Load(dir, Options{}); l.Desired != nil || !strings.Contains(printed(t, l), "symbolic link") {
+	if l := Load(dir, Options{}); !l.Desired.Teams[0].Broken || !strings.Contains(printed(t, l), "symbolic link") {
 		t.Error(printed(t, l))
 	}
 }

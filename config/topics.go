@@ -27,15 +27,13 @@ type declaration struct {
 	broken bool
 }
 
-// readDeclarations reads the topic and absent_topic blocks of the present namespace.
+// readDeclarations reads the topic and absent_topic blocks of the loader's files.
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
 	for _, syntax := range l.blocks["topic"] {
 		for _, t := range l.instances(syntax) {
-			reported := len(l.diagnostics)
 			l.readTopic(t, d)
-			cost := len(t.topic.Config)*configCost + (len(l.diagnostics)-reported)*diagnosticCost
-			if l.budget.spend(cost) != nil {
+			if l.budget.spend(len(t.topic.Config)*configCost) != nil {
 				l.reportBudget(syntax.DefRange)
 				return nil
 			}
@@ -57,10 +55,11 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 // go to d.Broken.
 func (l *loader) readTopics(d *Desired) {
 	all := l.readDeclarations(d)
+	hidden := l.credentialInputs()
 	for i := range d.Teams {
-		all = append(all, l.readTeamFolder(d, &d.Teams[i])...)
+		all = append(all, l.readTeamFolder(d, &d.Teams[i], hidden)...)
 	}
-	l.checkTopicNames(all, d.Journal)
+	l.checkTopicNames(all, d)
 	for _, t := range all {
 		switch {
 		case CheckTopicName(t.name) != nil: // reported, and no live topic has such a name
@@ -72,6 +71,10 @@ func (l *loader) readTopics(d *Desired) {
 			d.Absent = append(d.Absent, *t.absent)
 		}
 	}
+	d.sortTopics()
+}
+
+func (d *Desired) sortTopics() {
 	slices.SortFunc(d.Topics, func(a, b Topic) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(d.Absent, func(a, b AbsentTopic) int { return strings.Compare(a.Name, b.Name) })
 	slices.Sort(d.Broken)
@@ -83,6 +86,9 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	var allowDataLoss bool
 	read(t.block, "allow_data_loss", &allowDataLoss, asBool)
 	own := readLayer(t.block)
+	if l.budget.spend(comparisonCost(&own.Settings)) != nil {
+		own = &layer{}
+	}
 	matches := d.patternsOf(t.name)
 
 	topic := overlay(inheritedBy(t.name, matches.over(l.defaults.Settings)), own)
@@ -126,8 +132,9 @@ func (l *loader) instances(syntax *hcl.Block) []*declaration {
 		return []*declaration{t}
 	}
 	var topics []*declaration
+	repeatedBytes := lengthOf(syntax.Body.(*hclsyntax.Body)) - lengthOf(forEach)
 	for _, each := range elements {
-		if l.budget.spend(instanceCost) != nil {
+		if l.budget.spend(instanceCost+repeatedBytes/bytesPerUnit) != nil {
 			l.reportBudget(forEach.Expr.Range())
 			return nil
 		}
@@ -216,8 +223,9 @@ func CheckTopicName(name string) error {
 
 // checkTopicNames reports names that Kafka refuses, names that are declared twice,
 // and the journal's topic. Two topics cannot differ only in '.' and '_', since
-// Kafka's metrics could not tell them apart.
-func (l *loader) checkTopicNames(all []*declaration, j Journal) {
+// Kafka's metrics could not tell them apart. A team can cause these errors, so they cost no budget.
+func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
+	j := d.Journal
 	byName := map[string]*declaration{}
 	byMetricName := map[string]*declaration{}
 	for _, t := range all {
@@ -226,7 +234,7 @@ func (l *loader) checkTopicNames(all []*declaration, j Journal) {
 		}
 		report := func(code, summary, detail string) {
 			t.broken = true
-			l.add(errorAt(code, summary, detail, t.nameAt).about(t.name))
+			l.findings.add(errorAt(code, summary, detail, t.nameAt).about(t.name))
 		}
 		if err := CheckTopicName(t.name); err != nil {
 			report("invalid_topic_name", "Invalid topic name", sentence(err))
@@ -248,12 +256,23 @@ func (l *loader) checkTopicNames(all []*declaration, j Journal) {
 		byName[t.name] = t
 		key := strings.ReplaceAll(t.name, ".", "_")
 		if first := byMetricName[key]; t.topic != nil && first != nil {
-			first.broken = true
-			report("topic_name_collision", "Conflicting topic names",
-				fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. Rename one of them.",
-					quote(t.name), quote(first.name), place(first.block.at)))
+			l.reportCollision(d, first, t)
 		} else if t.topic != nil {
 			byMetricName[key] = t
 		}
 	}
+}
+
+// reportCollision reports two topics whose names differ only in '.' and '_'. Between teams it is a
+// warning: one team must not stop the other, and only the cluster knows which topic came first.
+func (l *loader) reportCollision(d *Desired, first, second *declaration) {
+	severity := SeverityWarning
+	if d.TeamOf(first.name) == d.TeamOf(second.name) {
+		severity = SeverityError
+		first.broken = true
+		second.broken = true
+	}
+	detail := fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. Rename one of them.",
+		quote(second.name), quote(first.name), place(first.block.at))
+	l.findings.add(newDiagnostic(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt).about(second.name))
 }

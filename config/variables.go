@@ -197,7 +197,7 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 
 // reportUndeclared reports a value for a variable that has no block.
 func (l *loader) reportUndeclared(severity Severity, name string, at hcl.Range) {
-	if !l.partial {
+	if !l.partial && l.skipped[name] == nil {
 		detail := cmp.Or(didYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
 		l.add(newDiagnostic(severity, "undeclared_variable", "Undeclared variable "+quote(name), detail, at))
 	}

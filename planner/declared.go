@@ -106,7 +106,7 @@ func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
 	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
 	switch {
 	case t.want == nil: // without rules, replicas can only leave brokers that drain
-		canMove := t.role == roleLeavesDraining || t.role == roleLeavesDead || t.role == roleAbsent
+		canMove := t.role == roleLeavesDraining || t.role == roleLeavesDead || t.role == roleAbsent || t.role == roleBroken
 		if !canMove || len(added) != len(removed) || !slices.ContainsFunc(removed, isBeingEmptied) {
 			return "moves replicas of"
 		}

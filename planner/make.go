@@ -22,7 +22,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Scope = scope
 	c, topics := newScoped(d, s, scope)
 	if !checkCluster(c, r) {
-		return finish(p, o, r)
+		return finish(p, d, o, r)
 	}
 	r.list = append(r.list, unknownTargets...)
 	validate(c, topics, o.Refused, r)
@@ -67,7 +67,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	for _, t := range topics {
 		r.list = append(r.list, t.errors...)
 	}
-	return finish(p, o, r)
+	return finish(p, d, o, r)
 }
 
 // Options has the other input of Make.
@@ -91,7 +91,7 @@ type Options struct {
 // Errored returns the plan of a run that could not even begin: nothing was loaded,
 // and the diagnostics say why. Its digest is that of a plan without changes.
 func Errored(o Options, diags []config.Diagnostic) *plans.Plan {
-	return finish(newPlan(nil, nil, o), o, &report{list: diags})
+	return finish(newPlan(nil, nil, o), nil, o, &report{list: diags})
 }
 
 // newPlan returns a plan without changes. Its lists are empty, not null.
@@ -144,9 +144,9 @@ func checkCluster(c *cluster, r *report) bool {
 }
 
 // finish adds the diagnostics, and the digest over the changes.
-func finish(p *plans.Plan, o Options, r *report) *plans.Plan {
-	for _, d := range o.ConfigDiagnostics {
-		if reportsOn(p, &d) && !r.supersedes(&d) {
+func finish(p *plans.Plan, desired *config.Desired, o Options, r *report) *plans.Plan {
+	for _, d := range DiagnosticsIn(p.Scope, desired, o.ConfigDiagnostics) {
+		if !r.supersedes(&d) {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}

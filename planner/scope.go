@@ -26,6 +26,11 @@ func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 	for _, b := range d.Brokers {
 		all[plans.BrokerAddress(b.ID)] = b
 	}
+	for _, team := range d.Teams {
+		if team.Broken {
+			all[plans.Address(team.Address())] = team
+		}
+	}
 	if d.Balance != nil {
 		all[plans.BalanceAddress] = d.Balance
 	}
@@ -210,9 +215,33 @@ func leaveCordons(c *cluster, t *topic) (again bool) {
 	return again
 }
 
-// reportsOn reports whether the plan shows a diagnostic of the configuration.
-func reportsOn(p *plans.Plan, d *config.Diagnostic) bool {
-	return d.Topic == "" || p.Scope.Has(plans.TopicAddress(d.Topic))
+// DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
+// d is nil if it could not be read.
+func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []config.Diagnostic) []config.Diagnostic {
+	affected := affectedBy(d, scope)
+	return slices.DeleteFunc(slices.Clone(diags), func(diag config.Diagnostic) bool {
+		return diag.Address != "" && !affected.Has(plans.Address(diag.Address))
+	})
+}
+
+// affectedBy returns the addresses whose errors stop a plan with a limited scope: its own, their
+// teams, and the top blocks of their principals.
+func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
+	if d == nil || !scope.Limited {
+		return scope
+	}
+	addresses := slices.Clone(scope.Addresses)
+	for _, address := range scope.Addresses {
+		team := config.Team{}
+		if topic, ok := address.Topic(); ok {
+			team.Name = d.TeamOf(topic)
+		} else if g, ok := address.Grantee(); ok {
+			team.Name = g.Team
+			addresses = append(addresses, plans.AccessAddress(config.Grantee{Principal: g.Principal}))
+		}
+		addresses = append(addresses, plans.Address(team.Address()))
+	}
+	return plans.Only(addresses...)
 }
 
 // warnPartial says what a plan with targets leaves out.

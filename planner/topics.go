@@ -136,6 +136,8 @@ func (t *topic) assignRole(d *config.Desired) {
 	switch {
 	case isJournal:
 		t.role = roleJournal
+	case t.role == roleUnmanaged && d.IsOfBrokenTeam(t.name):
+		t.role = roleBroken
 	case t.role == roleUnmanaged && !config.MatchesAny(d.Unmanaged.Exclude, t.name):
 		t.useUndeclaredRules(d)
 	}

@@ -19,12 +19,7 @@ type AccessChange struct {
 }
 
 // AccessAddress returns "principal.User:app", or "team.payments.principal.User:app".
-func AccessAddress(g config.Grantee) Address {
-	if g.Team == "" {
-		return Address("principal." + g.Principal)
-	}
-	return Address("team." + g.Team + ".principal." + g.Principal)
-}
+func AccessAddress(g config.Grantee) Address { return Address(g.Address()) }
 
 // Grantee is the reverse of AccessAddress. It returns false for other addresses.
 func (a Address) Grantee() (g config.Grantee, ok bool) {

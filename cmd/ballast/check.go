@@ -56,6 +56,7 @@ func runCheck(c *cli.Context) error {
 		o.WithoutBrokers = append(o.WithoutBrokers, state.BrokerID(id))
 	}
 	ws := newWorkspace(c, pathArgument(c))
+	ws.NeedOnly("broker")
 	makeReport := checkLive
 	if c.String("snapshot") != "" {
 		makeReport = checkSnapshot

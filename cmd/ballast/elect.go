@@ -34,7 +34,7 @@ func electCommand() *cli.Command {
 }
 
 func runElect(c *cli.Context) error {
-	ws, err := openWorkspace(c, pathArgument(c))
+	ws, err := openWorkspace(c, pathArgument(c), "apply")
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ func runSnapshot(c *cli.Context) error {
 		return err
 	}
 	ws := newWorkspace(c, pathArgument(c))
+	ws.NeedOnly()
 	defer ws.Close()
 	snap, err := ws.TakeSnapshot(c.Context)
 	if err != nil {

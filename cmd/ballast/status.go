@@ -55,6 +55,7 @@ func runStatus(c *cli.Context) error {
 		return err
 	}
 	ws := newWorkspace(c, pathArgument(c))
+	ws.NeedOnly()
 	defer ws.Close()
 	if c.String("snapshot") != "" {
 		return savedStatus(c, ws)

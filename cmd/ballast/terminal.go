@@ -15,9 +15,18 @@ import (
 	"ballast/config"
 )
 
+// fileOf returns the file behind a stream, or nil.
+func fileOf(stream any) *os.File {
+	if filter, ok := stream.(*commandFilter); ok {
+		stream = filter.stream
+	}
+	f, _ := stream.(*os.File)
+	return f
+}
+
 func isTerminal(stream any) bool {
-	f, isFile := stream.(*os.File)
-	return isFile && term.IsTerminal(int(f.Fd()))
+	f := fileOf(stream)
+	return f != nil && term.IsTerminal(int(f.Fd()))
 }
 
 // terminalWidth returns the columns of a terminal, or 0 for another kind of stream.
@@ -25,7 +34,7 @@ func terminalWidth(stream any) int {
 	if !isTerminal(stream) {
 		return 0
 	}
-	width, _, err := term.GetSize(int(stream.(*os.File).Fd()))
+	width, _, err := term.GetSize(int(fileOf(stream).Fd()))
 	if err != nil || width <= 0 {
 		return render.DefaultWidth
 	}

@@ -49,9 +49,11 @@ func newPlanning(c *cli.Context, dir string) *flow.Planning {
 	return &flow.Planning{Workspace: newWorkspace(c, dir)}
 }
 
-// openWorkspace loads the configuration in a directory, and opens its cluster and journal.
-func openWorkspace(c *cli.Context, dir string) (*flow.Workspace, error) {
+// openWorkspace opens the cluster and the journal of the configuration in a directory. Of the
+// other blocks, it reads only those of the given kinds.
+func openWorkspace(c *cli.Context, dir string, kinds ...string) (*flow.Workspace, error) {
 	ws := newWorkspace(c, dir)
+	ws.NeedOnly(kinds...)
 	if err := ws.Open(c.Context); err != nil {
 		ws.Close()
 		return nil, err

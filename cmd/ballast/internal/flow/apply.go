@@ -64,6 +64,7 @@ func (r *Apply) PlanNow(ctx context.Context, makePlan func(context.Context)) err
 // UseSavedPlan reads and checks a saved plan, and opens its cluster and its journal.
 func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	r.source = saved
+	r.scope = plans.Only() // approve checks the addresses of the plan
 	if r.Plan, err = files.ReadPlan(file); err != nil {
 		return err
 	}
@@ -82,6 +83,7 @@ func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 // UseJournalsPlan connects to the cluster. Run then continues the plan in the journal.
 func (r *Apply) UseJournalsPlan(ctx context.Context) error {
 	r.source = resumed
+	r.scope = plans.Only() // approve checks the addresses of the plan
 	return r.Connect(ctx)
 }
 

@@ -26,7 +26,7 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 		r.View.Resuming(p)
 	case saved:
 	}
-	if err := cmp.Or(r.CheckPlan(), r.checkDeclared()); err != nil {
+	if err := cmp.Or(r.CheckPlan(), r.checkCauses(), r.checkDeclared()); err != nil {
 		return err
 	}
 	return r.checkPolicies(live)
@@ -50,6 +50,20 @@ func (r *Apply) digestAsDeclared() string {
 	p := *r.Plan
 	p.Apply.Throttle = *cmp.Or(r.declaredThrottle, &p.Apply.Throttle)
 	return plans.Digest(&p)
+}
+
+// checkCauses refuses a plan if the declarations that ask for it have errors now.
+func (r *Apply) checkCauses() error {
+	var causes []plans.Address
+	for e := range r.Plan.Edits() {
+		causes = append(causes, e.Causes...)
+	}
+	diags := planner.DiagnosticsIn(plans.Only(causes...), r.Loaded.Desired, r.Loaded.Diagnostics)
+	if !config.HasErrors(diags) {
+		return nil
+	}
+	r.View.Diagnostics(r.Loaded, diags)
+	return failure.New("The configuration of this plan has errors", "Nothing was written. Correct them, and run the command again.")
 }
 
 // checkDeclared refuses a journal's plan that does what the configuration does not ask for.

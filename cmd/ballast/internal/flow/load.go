@@ -7,17 +7,41 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/planner"
+	"ballast/plans"
 )
 
 // Load reads the configuration. It shows nothing: Loaded has the diagnostics.
-func (ws *Workspace) Load() { ws.Loaded = config.Load(ws.Options.Dir, ws.Options.Config) }
+func (ws *Workspace) Load() {
+	o := ws.Options.Config
+	if o.Blocks != nil { // brokers are useful to every command, but their errors must not stop it
+		o.Blocks = append([]string{"broker"}, o.Blocks...)
+	}
+	ws.Loaded = config.Load(ws.Options.Dir, o)
+	if o.Blocks != nil && config.HasErrors(ws.Loaded.Diagnostics) {
+		ws.Loaded = config.Load(ws.Options.Dir, ws.Options.Config)
+	}
+}
+
+// NeedOnly makes the workspace read only the cluster and journal blocks, and those of more kinds.
+// Errors elsewhere then do not stop the command.
+func (ws *Workspace) NeedOnly(kinds ...string) {
+	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
+}
 
 // LoadValid is Load for commands that need a valid configuration. It shows all
 // diagnostics, and returns failure.ErrShown if there are errors.
 func (ws *Workspace) LoadValid() error {
 	ws.Load()
-	ws.View.Diagnostics(ws.Loaded, ws.Loaded.Diagnostics)
-	if ws.Loaded.Desired == nil || config.HasErrors(ws.Loaded.Diagnostics) {
+	return ws.checkLoaded(ws.scope)
+}
+
+// checkLoaded shows the diagnostics that matter to a scope, and returns failure.ErrShown if
+// there are errors.
+func (ws *Workspace) checkLoaded(scope plans.Scope) error {
+	diags := planner.DiagnosticsIn(scope, ws.Loaded.Desired, ws.Loaded.Diagnostics)
+	ws.View.Diagnostics(ws.Loaded, diags)
+	if ws.Loaded.Desired == nil || config.HasErrors(diags) {
 		return failure.ErrShown
 	}
 	return nil

@@ -61,6 +61,8 @@ type Workspace struct {
 	Loaded  *config.Loaded   // nil until it is loaded
 	Client  *kafka.Client    // nil until it is connected
 	Journal *journal.Journal // nil until it is opened
+
+	scope plans.Scope // LoadValid ignores errors at other addresses
 }
 
 // Close closes whatever is open.

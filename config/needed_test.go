@@ -1,0 +1,37 @@
+package config
+
+import (
+	"testing"
+)
+
+func TestOnlyErrorsInNeededBlocksCount(t *testing.T) {
+	const needed = `variable "port" { default = 1 }
+locals { address = "kafka:${var.port}" }
+cluster "a" {
+  bootstrap = [local.address]
+}
+`
+	for text, counts := range map[string]bool{
+		`topic "a" { partitions = nope }`:         false,
+		`locals { other = local.other }`:          false,
+		`variable "unset" {}`:                     false,
+		`tpoic "a" {}`:                            false,
+		"<<<<<<< HEAD\ntopic \"a {\n":             false,
+		"/*\njournal {\n}\n*/\ntopic \"a\" { = }": false,
+		`locals { address = "twice" }`:            true,
+		`variable "port" {}`:                      true,
+		`journl { backend = "kafka" }`:            true,
+		`journal "a" {}`:                          true,
+		"journal {\n backend: kafka\n}":           true,
+		"topic \"a\" {\n  journal {}\n":           true,
+	} {
+		for _, files := range [][]string{{"main.hcl", needed + text}, {"main.hcl", needed, "other.hcl", text}} {
+			l := Load(write(t, files...), Options{Blocks: []string{"cluster", "journal"}})
+			if HasErrors(l.Diagnostics) != counts {
+				t.Errorf("%s gives %s", text, printed(t, l))
+			} else if !counts && (l.Desired.Cluster.Bootstrap[0] != "kafka:1" || l.Desired.Journal.Source.Line != 0) {
+				t.Errorf("%s gives %+v", text, l.Desired)
+			}
+		}
+	}
+}

@@ -1,0 +1,237 @@
+package config
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// A team's folder is evaluated alone, by a loader of its own. That loader gets the values of the
+// top folder, and has its own locals, budget and diagnostics. So nothing that a team writes
+// changes what others declare, or whether their files can be read.
+
+// teamBlocks are the blocks that the files of a team can have.
+var teamBlocks = []string{"topic", "absent_topic", "principal", "locals"}
+
+// maxTeamErrors is how many errors are reported for a folder that cannot be read.
+const maxTeamErrors = 20
+
+// readTeamFolder returns the topics that a team's files declare, and adds their principals to d.
+// An error that is not about one topic or principal makes the team Broken: it then declares nothing.
+func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) []*declaration {
+	own := l.loaderFor(team, hidden)
+	d.Files = append(d.Files, own.addTeamFiles(team)...)
+	own.readLocals()
+	principals := own.readPrincipals(team)
+	topics := slices.DeleteFunc(own.readDeclarations(d), func(t *declaration) bool { return !own.checkOwner(d, team, t) })
+
+	found := own.sorted()
+	if own.budget.err != nil { // the other errors can be its consequences
+		own.reportBudget(team.Source.asRange())
+		found = slices.DeleteFunc(own.sorted(), func(d Diagnostic) bool { return d.Code != "too_expensive" })
+	}
+	team.Broken = own.partial || own.budget.err != nil || slices.ContainsFunc(found, isGeneralError)
+	if team.Broken {
+		found = firstErrors(found)
+	}
+	for _, diag := range found {
+		if diag.Address == "" || team.Broken {
+			diag.Address = team.Address()
+		}
+		l.findings.add(diag) // the team has paid for it
+	}
+	if team.Broken {
+		return nil
+	}
+	d.Principals = append(d.Principals, principals...)
+	return topics
+}
+
+// firstErrors returns up to maxTeamErrors errors, with those that are about no address first.
+func firstErrors(diags []Diagnostic) []Diagnostic {
+	var general, others []Diagnostic
+	for _, d := range diags {
+		if isGeneralError(d) {
+			general = append(general, d)
+		} else if d.Severity == SeverityError {
+			others = append(others, d)
+		}
+	}
+	all := slices.Concat(general, others)
+	return all[:min(len(all), maxTeamErrors)]
+}
+
+// loaderFor returns the loader of a team's folder, which cannot use the hidden variables and locals.
+func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
+	own := *l
+	own.findings = findings{hasGeneralError: l.hasGeneralError}
+	own.budget = &budget{left: totalBudget}
+	own.blocks = map[string][]*hcl.Block{}
+	own.locals = maps.Clone(l.locals)
+	own.hidden = hidden
+	own.ctx = &hcl.EvalContext{
+		Functions: own.functions(team.Folder()),
+		Variables: map[string]cty.Value{"var": own.withoutHidden("var", l.ctx.Variables["var"].AsValueMap())},
+	}
+	return &own
+}
+
+// addTeamFiles reads the files in a team's folder, and returns their names.
+func (l *loader) addTeamFiles(team *Team) (names []string) {
+	for _, folder := range l.subfolders.skipped {
+		if strings.HasPrefix(folder, team.Folder()) || folder == TeamsFolder {
+			l.partial = true
+			l.add(errorAt("unreadable", "Cannot read the folder "+quote(folder),
+				"The folders of teams must be readable directories, not symbolic links.", hcl.Range{}))
+		}
+	}
+	const bytesPerFile = 200 // so that there cannot be any number of empty ones
+	size := 0
+	for _, name := range l.subfolders.files {
+		if !strings.HasPrefix(name, team.Folder()) {
+			continue
+		}
+		if size > maxFileBytes {
+			l.partial = true
+			l.add(errorAt("file_too_large", "The folder "+quote(team.Folder())+" is too large",
+				fmt.Sprintf("The files of a team can have %d bytes in all. Use for_each, or split the team.", maxFileBytes), startOfFile(name)))
+			break
+		}
+		f := l.readFile(name)
+		size += bytesPerFile + len(f.src)
+		l.addFile(f)
+		names = append(names, name)
+	}
+	for kind, blocks := range l.blocks {
+		if slices.Contains(teamBlocks, kind) {
+			continue
+		}
+		for _, syntax := range blocks {
+			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. Move it to the top of the configuration.",
+				quote(team.Name), strings.Join(teamBlocks, ", "))
+			l.add(errorAt("not_allowed_in_team", "The "+syntax.Type+" block is not allowed in a team's folder", detail, syntax.DefRange))
+		}
+	}
+	return names
+}
+
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error
+// has no Topic, because it must stop this team and not the owner.
+func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
+	if team.Topics == nil { // the team block has the error
+		t.broken = true
+		return true
+	}
+	if (t.name == "" && t.broken) || team.ownsTopic(t.name) {
+		return true
+	}
+	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.place())
+	switch owner := d.TeamOf(t.name); {
+	case owner != "":
+		detail += fmt.Sprintf(" Move the block to the folder of team %s.", quote(owner))
+	case slices.Contains(team.journals, t.name):
+		detail = "The names of ballast's journal belong to no team. Rename the topic."
+	default:
+		detail += " Rename the topic, or add it to the team's topics."
+	}
+	summary := fmt.Sprintf("Topic %s does not belong to team %s", quote(t.name), quote(team.Name))
+	l.add(errorAt("not_allowed_in_team", summary, detail, t.nameAt))
+	return false
+}
+
+// WithTeamFrom returns a copy of the configuration in which the folder of a Broken team declares
+// what it did in an older one. It leaves out what the team no longer owns, and topics that the
+// top folder now declares.
+func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
+	out := *d
+	out.Teams = slices.Clone(d.Teams)
+	team, err := out.Team(name)
+	if err != nil || !team.Broken {
+		return d
+	}
+	team.Broken = false
+	keeps := func(topic string) bool { return team.ownsTopic(topic) && !d.declares(topic) }
+	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return team.declares(t.Source) && keeps(t.Name) }))
+	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return team.declares(t.Source) && keeps(t.Name) }))
+	out.Broken = slices.Concat(d.Broken, filter(older.Broken, keeps))
+	out.sortTopics()
+	out.Principals = slices.Clone(d.Principals)
+	for _, p := range filter(older.Principals, func(p Principal) bool { return p.Folder == name }) {
+		p.ACLs = filter(p.ACLs, func(acl state.ACL) bool { return team.owns(acl.Resource) })
+		out.Principals = append(out.Principals, p)
+	}
+	out.Digest = digest(out)
+	return &out
+}
+
+// filter returns a new list with the items for which keep is true.
+func filter[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
+}
+
+// subfolders lists the content of a configuration's subfolders. Paths are relative to its
+// directory, with slashes.
+type subfolders struct {
+	files   []string // *.hcl
+	skipped []string // links to folders, and folders that cannot be read; each ends in a slash
+}
+
+// listSubfolders walks the subfolders of a directory, except hidden ones.
+func listSubfolders(dir string) subfolders {
+	var found subfolders
+	root := os.DirFS(dir)
+	_ = fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			found.skipped = append(found.skipped, name+"/")
+		case name != "." && strings.HasPrefix(entry.Name(), "."):
+			if entry.IsDir() {
+				return fs.SkipDir
+			}
+		case !entry.IsDir() && strings.HasSuffix(name, ".hcl") && strings.Contains(name, "/"):
+			found.files = append(found.files, name)
+		case entry.Type() == fs.ModeSymlink:
+			if target, err := fs.Stat(root, name); err == nil && target.IsDir() {
+				found.skipped = append(found.skipped, name+"/")
+			}
+		}
+		return nil
+	})
+	return found
+}
+
+// TeamFiles returns the *.hcl files below the TeamsFolder of a directory, relative to the
+// directory and with slashes.
+func TeamFiles(dir string) []string {
+	return slices.DeleteFunc(listSubfolders(dir).files, func(name string) bool { return !strings.HasPrefix(name, TeamsFolder) })
+}
+
+// warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team.
+func (l *loader) warnOfUnreadFiles(teams []Team) {
+	const maxWarnings = 20
+	unread := slices.DeleteFunc(slices.Clone(l.subfolders.files), func(name string) bool {
+		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
+		isOfTeam := slices.ContainsFunc(teams, func(t Team) bool { return strings.HasPrefix(name, t.Folder()) })
+		return isOfTeam || isVarFile
+	})
+	warned := min(len(unread), maxWarnings)
+	others := unread[warned:]
+	for i, name := range unread[:warned] {
+		detail := "Its declarations have no effect. The only subfolders that ballast reads are teams/NAME/, for each team block. " +
+			"Move the file, or declare the team."
+		if i == warned-1 && len(others) > 0 {
+			detail += " The same applies to " + phrase.List("%q", others) + "."
+		}
+		l.add(warningAt("file_not_read", "File "+quote(name)+" is not read", detail, hcl.Range{Filename: name}))
+	}
+}
