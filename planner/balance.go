@@ -145,9 +145,7 @@ func summarizeBalance(c *cluster, topics []*topic, result *placement.BalanceRepo
 	out := &plans.Balance{TolerancePercent: percentOf(block.Tolerance), Measures: []plans.MeasureBalance{}}
 	if len(result.PausedFor) > 0 {
 		out.PausedFor = c.ids(result.PausedFor)
-		r.warn("balance_paused", "", block.Source,
-			fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", out.PausedFor)),
-			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
+		warnBalancePaused(c, out.PausedFor, r)
 	}
 	for _, t := range topics {
 		for id, change := range t.balanced {
@@ -165,6 +163,18 @@ func summarizeBalance(c *cluster, topics []*topic, result *placement.BalanceRepo
 	}
 	warnBeyondTolerance(c, topics, result.Measures, r)
 	return out
+}
+
+// warnBalancePaused names the brokers that are down, or else those that are refilling.
+func warnBalancePaused(c *cluster, awaited []state.BrokerID, r *report) {
+	at := c.config.Balance.Source
+	if down := state.Without(awaited, c.alive(awaited)); len(down) > 0 {
+		r.warn("balance_paused", "", at, fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", down)),
+			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
+		return
+	}
+	r.warn("balance_paused", "", at, fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", awaited)),
+		"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 }
 
 // percentOf returns the magnitude of a fraction in percent, to one decimal place.

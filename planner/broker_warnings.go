@@ -61,8 +61,17 @@ var brokerWarnings = []struct {
 	detail  string // a format for their names
 }{
 	{
+		code:  "broker_unregistered",
+		about: (*broker).isAwaitedInVain,
+		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
+			return t.planned() && slices.Contains(t.after[p], b.ID)
+		},
+		summary: "Broker %d is not registered, so ballast cannot change %s",
+		detail: "It has a replica of %s, and Kafka refuses every list that names it. " +
+			"To rebuild its replicas on other brokers, declare dead = true for it. Or start it again.",
+	}, {
 		code:  "rack_unknown",
-		about: func(b *broker) bool { return b.hasUnknownRack() && !b.drains },
+		about: func(b *broker) bool { return b.hasUnknownRack() && !b.drains && !b.Unregistered },
 		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
 			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
 		},

@@ -107,6 +107,9 @@ func reasonsFor(c *cluster, t *topic, p *state.Partition, before, after []state.
 			reasons = append(reasons, reason)
 		}
 	}
+	if balanced.Failover && p.Leader == after[0] {
+		return []plans.Reason{plans.ReasonFailover}
+	}
 	addIf(p.InFlight(), plans.ReasonInFlight)
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)

@@ -15,6 +15,7 @@ import (
 type cluster struct {
 	*topology
 	config    *config.Desired
+	declared  *config.Desired // config, with what is outside of the scope
 	snapshot  *state.Snapshot
 	scope     plans.Scope // config has no drains and no balance outside of it
 	configs   configResolver
@@ -25,6 +26,7 @@ func newCluster(d *config.Desired, s *state.Snapshot) *cluster {
 	return &cluster{
 		topology:  newTopology(d, s),
 		config:    d,
+		declared:  d,
 		snapshot:  s,
 		configs:   configResolver{inheritance: state.NewInheritance(s)},
 		shownKeys: sync.OnceValue(s.ShownConfigKeys),
@@ -55,7 +57,7 @@ func (c *cluster) allows(want *config.Topic, b *broker) bool {
 // instance. "" means that it can.
 func (c *cluster) unusable(want *config.Topic, b *broker) string {
 	switch {
-	case !b.registered:
+	case b.Unregistered:
 		return "not registered"
 	case b.dead:
 		return "dead"

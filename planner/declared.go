@@ -120,7 +120,7 @@ func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
 		return "changes the number of replicas of"
 	}
 	for _, id := range added {
-		if b := c.broker(id); !b.registered || b.drains || !c.allows(t.want, b) {
+		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}

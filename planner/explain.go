@@ -61,6 +61,9 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 // and what every other broker would have cost. It returns an error if the plan does not place it.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	r := &report{}
+	if o.WhatIf {
+		s, _ = withFutureBrokers(d, s)
+	}
 	scope, _ := ScopeOf(d, s, o)
 	c, topics := newScoped(d, s, scope)
 	if !checkCluster(c, r) {
@@ -113,7 +116,7 @@ func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *E
 		}
 	}
 	loadIfMoved := replicaCountsIfMoved(topics, t)
-	if balanced, ok := t.balanced[partition]; ok {
+	if balanced, ok := t.balanced[partition]; ok && !balanced.Failover {
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
@@ -121,7 +124,7 @@ func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *E
 		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
 		for i := range c.brokers {
 			other := &c.brokers[i]
-			if !other.registered || slices.Contains(e.After, other.ID) {
+			if other.Unregistered || slices.Contains(e.After, other.ID) {
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)

@@ -7,9 +7,9 @@ import (
 	"ballast/state"
 )
 
-// addFindings warns of what the plan makes worse, and of what is broken in its scope. d is the whole
-// configuration. A finding about a topic that changes is one of its risks, too, so that policies see it.
-func addFindings(c *cluster, d *config.Desired, p *plans.Plan, after *state.Snapshot, r *report) {
+// addFindings warns of what the plan makes worse, and of what is broken in its scope. A finding about
+// a topic that changes is one of its risks, too, so that policies see it.
+func addFindings(c *cluster, p *plans.Plan, after *state.Snapshot, r *report) {
 	changes := map[plans.Address]*plans.Change{}
 	for i := range p.Changes {
 		changes[plans.TopicAddress(p.Changes[i].Topic)] = &p.Changes[i]
@@ -24,7 +24,7 @@ func addFindings(c *cluster, d *config.Desired, p *plans.Plan, after *state.Snap
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
 	}
-	for _, f := range findings.Compare(d, effect) {
+	for _, f := range findings.Compare(c.declared, effect) {
 		r.list = append(r.list, f.Warning())
 		if change := changes[f.Address]; change != nil {
 			change.Risks = append(change.Risks, plans.Risk{Code: f.Code, Severity: config.SeverityWarning, Message: f.Summary + ". " + f.Detail})

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
@@ -57,6 +59,8 @@ func whyFrozen(topo *topology, t *topic, partition int32) string {
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."
+	case topo.namesUnregistered(p.Target()):
+		return "one of its brokers is not registered. Start that broker, or declare dead = true for it."
 	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
 		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`
 	case slices.ContainsFunc(p.Target(), isCordoned):
@@ -102,8 +106,8 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 const spreadLess = "declare rack_spread = \"none\", change replication_factor, or add brokers"
 
 // rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
-// can use, and how to relax the rule.
-func rejectInfeasible(c *cluster, t *topic, in *placement.Infeasible) {
+// can use. It says which brokers to wait for, or else how to relax the rule.
+func rejectInfeasible(c *cluster, t *topic, in *placement.Infeasible, awaited []state.BrokerID) {
 	rule := infeasibleRules[in.Rule]
 	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
 	if limits := limitsOf(t.want); fitsWithoutLimits && len(limits) > 0 {
@@ -126,11 +130,39 @@ func rejectInfeasible(c *cluster, t *topic, in *placement.Infeasible) {
 			unusable += fmt.Sprintf(", %d %s", n, why)
 		}
 	}
+	advice := "To fix this, " + rule.fix + "."
+	if len(awaited) > 0 {
+		rule.problem = nounAndList("broker", "%d", awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
+		advice = waitAdvice(awaited)
+	}
 	t.reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
 			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
-		fmt.Sprintf("Eligible: %s (%s)%s. Nothing is planned for this topic. To fix this, %s.",
-			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, rule.fix))
+		fmt.Sprintf("Eligible: %s (%s)%s. Nothing is planned for this topic. %s",
+			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice))
+}
+
+// brokersToWaitFor returns the restarting brokers that a topic can use, if it could be placed with
+// them. One whose rack is unknown may be in any rack that the topic needs.
+func brokersToWaitFor(c *cluster, problem *placement.Problem, t *topic) []state.BrokerID {
+	restarting := c.where(func(b *broker) bool { return b.isRestarting() && (b.hasUnknownRack() || c.allows(t.want, b)) })
+	if len(restarting) == 0 {
+		return nil
+	}
+	brokers := slices.Clone(problem.Brokers)
+	for _, at := range restarting {
+		brokers[at].Alive = true
+	}
+	rules := *t.rules
+	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, restarting)))
+	if len(c.rackless(restarting)) > 0 {
+		rules.Spread = placement.SpreadNone
+		rules.LeaderRequired = false
+	}
+	if !placement.Feasible(brokers, problem.Racks, &rules) {
+		return nil
+	}
+	return c.ids(restarting)
 }
 
 // limitsOf returns the attributes that keep a topic off brokers.

@@ -1,10 +1,13 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/state"
 )
 
 // warnLeaderPlaces warns of partitions without a replica on the brokers or racks that should lead.
@@ -30,6 +33,44 @@ func warnLeaderPlaces(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 					preferredPlaces(&t.want.Leaders), phrase.List("%s", names)))
 		}
 	}
+}
+
+// warnLaggingLeaders warns of partitions whose pin or leader preference asks for a replica that is
+// out of sync. Another one leads for now.
+func warnLaggingLeaders(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
+	for _, t := range topics {
+		if !t.planned() || !t.hasSettings() || (t.rules.LeaderRank == nil && len(t.want.Replicas.Pin) == 0) {
+			continue
+		}
+		var lagging []state.BrokerID
+		names := t.partitionsWhere(func(i int) bool {
+			id := declaredLeader(c.topology, t, i)
+			waits := id != t.after[i][0] && i < len(t.livePartitions()) && c.broker(id).ReplicaState(&t.live.Partitions[i]) == state.Lagging
+			if waits && !slices.Contains(lagging, id) {
+				lagging = append(lagging, id)
+			}
+			return waits
+		})
+		if len(names) > 0 {
+			r.warn("leader_lags", t.name, t.source(""),
+				fmt.Sprintf("Topic %q: the declared leader of %s is out of sync", t.name, phrase.Count(len(names), "partition")),
+				fmt.Sprintf("Replicas in sync lead them for now: %s. Wait for %s to catch up, and plan again.",
+					phrase.List("%s", names), nounAndList("broker", "%d", lagging)))
+		}
+	}
+}
+
+// declaredLeader returns the replica that should lead a partition after the plan, by its pin or the
+// leader preference.
+func declaredLeader(topo *topology, t *topic, partition int) state.BrokerID {
+	if pin := t.want.Replicas.Pin[int32(partition)]; pin != nil {
+		return pin[0]
+	}
+	if t.rules.LeaderRank == nil {
+		return t.after[partition][0]
+	}
+	rank := func(id state.BrokerID) int16 { return t.rules.LeaderRank[topo.indexOf[id]] }
+	return slices.MinFunc(t.after[partition], func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
 // warnRequiredLeadersLost warns of partitions outside of the scope that lose their last replica where

@@ -10,22 +10,23 @@ import (
 )
 
 // withAllowedLeader moves another replica to the front of a list if a broker with
-// leaders = false would lead the partition, or if a new list begins with a replica on a failed disk.
-// Kafka elects only replicas in sync, and new ones are in sync after the move.
+// leaders = false would lead the partition, or if a new list begins with a replica that Kafka cannot
+// elect. A list that Kafka would refuse stays as it is.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	online := func(id state.BrokerID) bool { return topo.broker(id).Alive && !slices.Contains(p.Offline, id) }
-	canLead := func(id state.BrokerID) bool {
-		inSyncAfterMove := slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) || !slices.Contains(p.Replicas, id)
-		return online(id) && topo.broker(id).acceptsLeaders() && inSyncAfterMove
-	}
 	first := topo.broker(topo.firstAlive(list))
-	onFailedDisk := first.Alive && !online(first.ID) && !slices.Equal(list, p.Target())
-	if !topo.broker(p.Leader).noLeaders && !first.noLeaders && !onFailedDisk {
+	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
+	if (!topo.broker(p.Leader).noLeaders && !first.noLeaders && !cannotBeElected) || topo.namesUnregistered(list) {
 		return list
 	}
-	i := slices.IndexFunc(list, canLead)
-	if i < 0 && onFailedDisk {
-		i = slices.IndexFunc(list, online)
+	firstThat := func(holds func(*broker) bool) int {
+		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.broker(id)) })
+	}
+	i := firstThat(func(b *broker) bool { return b.canLead(p) })
+	if i < 0 && cannotBeElected {
+		i = firstThat(func(b *broker) bool { return b.ReplicaState(p).CanLead() })
+	}
+	if i < 0 && cannotBeElected {
+		i = firstThat(func(b *broker) bool { return b.ReplicaState(p).Online() })
 	}
 	if i <= 0 {
 		return list
@@ -48,9 +49,7 @@ func needsElection(topo *topology, t *topic, p *state.Partition) bool {
 		leader = topo.firstAlive(target)
 	}
 	wanted := t.choosesLeaders() || topo.broker(leader).noLeaders
-	online := topo.broker(first).Alive && !slices.Contains(p.Offline, first)
-	inSyncAfterMove := p.InFlight() || slices.Contains(p.ISR, first)
-	return wanted && online && inSyncAfterMove && p.Leader != first && leader != first
+	return wanted && topo.broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
 }
 
 // choosesLeaders reports whether the topic's leaders block asks for balance or a place.

@@ -68,7 +68,8 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 				canLead := func(b state.BrokerID) bool {
 					return b != 0 && slices.Contains(part.Replicas, b) && slices.Contains(was.Partitions[part.ID].ISR, b)
 				}
-				if was != nil && int(part.ID) < len(was.Partitions) && part.Leader == 0 && slices.ContainsFunc(part.ISR, canLead) {
+				canChange := !slices.Contains(part.Replicas, 90) // which is not registered
+				if was != nil && int(part.ID) < len(was.Partitions) && canChange && part.Leader == 0 && slices.ContainsFunc(part.ISR, canLead) {
 					t.Fatalf("broker 0 leads %s-%d on %v", topic.Name, part.ID, part.Replicas)
 				}
 			}

@@ -18,6 +18,9 @@ import (
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
 	r := &report{}
+	if o.WhatIf {
+		s, p.WhatIf = withFutureBrokers(d, s)
+	}
 	scope, unknownTargets := ScopeOf(d, s, o)
 	p.Scope = scope
 	c, topics := newScoped(d, s, scope)
@@ -25,6 +28,9 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		return finish(p, d, o, r)
 	}
 	r.list = append(r.list, unknownTargets...)
+	if o.WhatIf {
+		checkWhatIf(p.WhatIf, r)
+	}
 	validate(c, topics, o.Refused, r)
 
 	solution, balance := place(c, topics, r)
@@ -55,14 +61,14 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Bound = basis(c, topics)
 
 	warnSlowCopies(c, sim, r)
-	failDiskFull(c, sim, r)
+	failDiskFull(c, topics, sim, r)
 	checkDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, layouts, p, r)
 	warnings(c, topics, p, r)
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
-	addFindings(c, d, p, after, r)
+	addFindings(c, p, after, r)
 	checkPolicies(c, topics, p, after, r)
 	for _, t := range topics {
 		r.list = append(r.list, t.errors...)
@@ -77,6 +83,8 @@ type Options struct {
 	Scope plans.Scope
 	// Targets are globs of addresses. They add to a limited Scope, and replace an unlimited one.
 	Targets []string
+	// WhatIf takes declared brokers that do not exist as new and empty. Such a plan cannot be applied.
+	WhatIf bool
 	// ConfigDiagnostics are what loading the configuration and the snapshot
 	// found; they come first in the plan's diagnostics.
 	ConfigDiagnostics []config.Diagnostic

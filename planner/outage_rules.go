@@ -12,8 +12,25 @@ import (
 // isDown reports whether a broker does not run, and is expected back.
 func (b *broker) isDown() bool { return !b.Alive && !b.drains }
 
+// isRestarting reports whether a broker is down, and can be waited for.
+func (b *broker) isRestarting() bool { return b.isDown() && !b.closed && !b.Unregistered }
+
+// waitAdvice says what to do about brokers that are restarting.
+func waitAdvice(ids []state.BrokerID) string {
+	return "Wait for " + nounAndList("broker", "%d", ids) + " to come back, and plan again."
+}
+
+// isAwaitedInVain reports whether a broker keeps its replicas although it is not registered.
+func (b *broker) isAwaitedInVain() bool { return b.Unregistered && !b.drains }
+
 // hasUnknownRack reports whether a broker does not run, and neither Kafka nor the configuration has its rack.
 func (b *broker) hasUnknownRack() bool { return !b.Alive && b.Rack == "" }
+
+// namesUnregistered reports whether a list has a broker that is not registered. Kafka refuses to
+// assign such a list, even if the replica is already there.
+func (t *topology) namesUnregistered(list []state.BrokerID) bool {
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return t.broker(id).Unregistered })
+}
 
 // canAwaitRack reports whether a rack that the cluster does not show can be that of a
 // broker that is down, and the topic needs no new replicas until it is back.

@@ -45,7 +45,7 @@ func place(c *cluster, topics []*topic, r *report) (*placement.Solution, *plans.
 		solution := placement.Solve(problem)
 		accepted := true
 		for i, t := range placing {
-			if !acceptPlacement(c, t, &solution.Topics[i]) {
+			if !acceptPlacement(c, problem, t, &solution.Topics[i]) {
 				accepted = false
 			}
 		}
@@ -75,11 +75,11 @@ func unmovedReplicas(topo *topology, t *topic) (out [][]state.BrokerID) {
 }
 
 // acceptPlacement stores the solution for a topic. It returns false if it discards the solution.
-func acceptPlacement(c *cluster, t *topic, s *placement.TopicSolution) bool {
+func acceptPlacement(c *cluster, problem *placement.Problem, t *topic, s *placement.TopicSolution) bool {
 	t.balanced = s.Balanced
 	t.noRoom = s.NoRoom
 	if t.planned() && s.Infeasible != nil {
-		rejectInfeasible(c, t, s.Infeasible)
+		rejectInfeasible(c, t, s.Infeasible, brokersToWaitFor(c, problem, t))
 	}
 	if !t.planned() {
 		t.after = unmovedReplicas(c.topology, t)

@@ -12,7 +12,7 @@ import (
 
 // placementBrokers returns the brokers as placement sees them.
 func placementBrokers(c *cluster, topics []*topic) []placement.Broker {
-	disks := placementDisks(c, topics)
+	uses := diskUses(c.topology, topics)
 	out := make([]placement.Broker, len(c.brokers))
 	for i := range c.brokers {
 		b := &c.brokers[i]
@@ -23,7 +23,8 @@ func placementBrokers(c *cluster, topics []*topic) []placement.Broker {
 			NoLeaders:    !b.acceptsLeaders(),
 			KeepsLeaders: b.noNewLeaders,
 			Weight:       b.weight,
-			Disk:         disks[i],
+			Disk:         placementDisk(c, b, uses[i]),
+			Refills:      !b.drains && spaceOf(c, b).isRefilling(uses[i]),
 		}
 		if b.Rack == "" {
 			out[i].Rack = -1
@@ -138,7 +139,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID) bool {
 	before := live.Target()
 	canStay := func(id state.BrokerID) bool { return !in.mustLeave(live, id) }
-	isUnknown := func(id state.BrokerID) bool { return !in.cluster.broker(id).registered }
+	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
 	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
 	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)
 	return len(pin) == len(before) && keepsLeader && keepsOthers && !slices.ContainsFunc(state.Without(pin, before), isUnknown)
@@ -178,7 +179,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	} else {
 		p.Frozen = blocked
 	}
-	if p.Frozen || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
+	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, func(at int16) bool { return c.brokers[at].isAwaitedInVain() })
+	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
 		p.Frozen = true
 		p.Replicas = c.indexes(withAllowedLeader(c.topology, live, live.Target()))
 	}
@@ -254,12 +256,10 @@ func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) plac
 		if id == p.Leader && topo.brokers[at].Alive {
 			out.Leader = at
 		}
-		offline := slices.Contains(p.Offline, id)
-		if offline {
+		if slices.Contains(p.Offline, id) {
 			out.Offline = append(out.Offline, at)
 		}
-		inSyncAfterMove := slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id)
-		if offline || !inSyncAfterMove {
+		if !topo.brokers[at].ReplicaState(p).CanLead() {
 			out.OutOfISR = append(out.OutOfISR, at)
 		}
 	}

@@ -54,6 +54,16 @@ func withOnlyReplicasOnDisks(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
+// keepLagging takes the replicas that lagged before a plan out of sync again. Replay lets them catch
+// up, and then they could get the leaderships that the plan had to keep from them.
+func keepLagging(before, after *state.Snapshot) {
+	for name, was := range before.Partitions {
+		if p := after.Partition(name); p != nil && p != was {
+			p.ISR = state.Without(p.ISR, state.Without(was.OutOfSync(), on(p.Leader)))
+		}
+	}
+}
+
 func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := withOnlyReplicasOnDisks(drawCluster(t))
@@ -64,6 +74,7 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		for _, step := range p.Steps {
 			end = planner.Replay(end, step)
 		}
+		keepLagging(s, end)
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
 		noProofFailed(t, again)
 		if len(again.Changes) > 0 {

@@ -126,6 +126,7 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []co
 func newScoped(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*cluster, []*topic) {
 	c := newCluster(withinScope(d, scope), s)
 	c.scope = scope
+	c.declared = d
 	for _, block := range d.Brokers {
 		if b := c.broker(block.ID); !scope.Has(plans.BrokerAddress(b.ID)) {
 			b.closed = block.Drain || block.Dead

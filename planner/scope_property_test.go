@@ -123,7 +123,7 @@ func (in scoped) causesLeader(live *state.Partition, after []state.BrokerID) boo
 		if in.blockInScope(id).NoLeaders {
 			return true
 		}
-		if b := in.snapshot.Broker(id); b != nil && b.Alive && !slices.Contains(live.Offline, id) {
+		if b := in.snapshot.Broker(id); b.ReplicaState(live).CanLead() {
 			return moves && (id != before[0] || id == after[0] || !slices.Contains(after, id))
 		}
 	}

@@ -11,28 +11,24 @@ import (
 // This file has the disk space of brokers. Placement and space_checks.go count it
 // in the same way. log_dirs.go checks whether each copy also fits into one log dir.
 
-// placementDisks returns the disk space of each broker, or nil for one whose space is unknown.
-func placementDisks(c *cluster, topics []*topic) []*placement.Disk {
-	out := make([]*placement.Disk, len(c.brokers))
-	for i, use := range diskUses(c.topology, topics) {
-		space := spaceOf(c, &c.brokers[i])
-		free, known := space.freeAfterArrivals(use)
-		if !known {
-			continue
-		}
-		if space.capacity > 0 {
-			free = min(free, space.capacity-use.held) // replicas that lag will catch up
-		}
-		disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving, Scattered: space.scattered}
-		disk.Cordoned = c.brokers[i].cordonedCapacity()
-		if c.config.Apply.ReclaimFirst {
-			disk.Free += use.deleted
-		} else {
-			disk.Released += use.deleted
-		}
-		out[i] = disk
+// placementDisk returns the disk space of a broker, or nil if it is unknown.
+func placementDisk(c *cluster, b *broker, use diskUse) *placement.Disk {
+	space := spaceOf(c, b)
+	free, known := space.freeAfterArrivals(use)
+	if !known {
+		return nil
 	}
-	return out
+	if space.capacity > 0 {
+		free = min(free, space.capacity-use.held)
+	}
+	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving, Scattered: space.scattered}
+	disk.Cordoned = b.cordonedCapacity()
+	if c.config.Apply.ReclaimFirst {
+		disk.Free += use.deleted
+	} else {
+		disk.Released += use.deleted
+	}
+	return disk
 }
 
 // cordonedCapacity returns the bytes of the log dirs that are cordoned, but not being emptied.
@@ -105,13 +101,13 @@ func sumOfLogDirs(c *cluster, b *broker, size func(state.LogDir) state.Size) (su
 	return sum, slices.Max(sizes)
 }
 
-// freeAfterArrivals returns the free bytes once the copies in flight have arrived, negative if
-// they do not fit. Bytes that have already arrived count once.
+// freeAfterArrivals returns the free bytes once the copies in flight have arrived and all replicas
+// are in sync, negative if they do not fit. Bytes that have already arrived count once.
 func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 	if !s.free.Known {
 		return s.capacity - use.held, s.capacity > 0
 	}
-	free = s.free.Bytes - use.arriving
+	free = s.free.Bytes - use.arriving - s.toRefill(use)
 	// If a copy's progress is not reported, used space that no other replica explains is that
 	// copy. More than the copy's size must be other data, and then nothing can be concluded.
 	unexplained := s.capacity - use.held - free
@@ -121,11 +117,26 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 	return free, true
 }
 
+// toRefill returns the bytes that replicas out of sync must still fetch. Those without a reported
+// size lack at least the bytes that the used space does not explain.
+func (s brokerSpace) toRefill(use diskUse) int64 {
+	if !s.free.Known || s.capacity == 0 {
+		return use.behind
+	}
+	missing := use.held - use.arriving - use.behind - (s.capacity - s.free.Bytes)
+	return use.behind + min(use.lagging, max(0, missing))
+}
+
+// isRefilling reports whether a broker lacks more than a tenth of its data, as after it has lost a disk.
+func (s brokerSpace) isRefilling(use diskUse) bool { return s.toRefill(use)*10 > use.held }
+
 // diskUse is the bytes of the replicas on one broker.
 type diskUse struct {
 	held       int64 // all, once the copies in flight have arrived
 	arriving   int64 // that copies in flight still lack
 	unreported int64 // the part of arriving that is of copies without a reported progress
+	behind     int64 // that replicas out of sync still lack, as far as they report their size
+	lagging    int64 // of the other replicas out of sync
 	leaving    int64 // that moves in flight remove
 	deleted    int64 // of topics that the plan deletes
 }
@@ -140,7 +151,7 @@ func diskUses(topo *topology, topics []*topic) []diskUse {
 				at := topo.indexOf[id]
 				dir := topo.brokers[at].LogDir(p.LogDirs.On(id))
 				if !slices.Contains(p.Offline, id) && (dir == nil || dir.AcceptsReplicas()) {
-					uses[at].add(p, id, t.isDeleted())
+					uses[at].add(p, &topo.brokers[at].Broker, t.isDeleted())
 				}
 			}
 		}
@@ -149,13 +160,21 @@ func diskUses(topo *topology, topics []*topic) []diskUse {
 }
 
 // add counts the replica of a partition on a broker.
-func (u *diskUse) add(p *state.Partition, id state.BrokerID, deleted bool) {
+func (u *diskUse) add(p *state.Partition, b *state.Broker, deleted bool) {
 	u.held += p.Size.Bytes
-	u.arriving += p.LeftToCopy(id)
-	if p.Copied[id] == 0 {
-		u.unreported += p.LeftToCopy(id)
+	copied, reported := p.Copied[b.ID]
+	switch lags := b.ReplicaState(p) == state.Lagging; {
+	case lags && reported:
+		u.behind += p.LeftToCopy(b.ID)
+	case lags:
+		u.lagging += p.Size.Bytes
+	default:
+		u.arriving += p.LeftToCopy(b.ID)
+		if copied == 0 {
+			u.unreported += p.LeftToCopy(b.ID)
+		}
 	}
-	if slices.Contains(p.Removing, id) {
+	if slices.Contains(p.Removing, b.ID) {
 		u.leaving += p.Size.Bytes
 	} else if deleted {
 		u.deleted += p.Size.Bytes

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"ballast/config"
@@ -32,32 +31,84 @@ func warnNoRoom(c *cluster, topics []*topic, _ *plans.Plan, r *report) {
 
 // failDiskFull reports the first broker that lacks the disk space for its copies, in any order of
 // the moves.
-func failDiskFull(c *cluster, sim *simulation, r *report) {
-	headroom := c.config.Apply.DiskHeadroom
-	full := int32(schedule.None)
-	smallest := int64(math.MaxInt64)
-	var blocked []string
-	for _, i := range sim.Blocked {
-		m := sim.moves[i]
-		needs := int64(float64(m.Bytes) * headroom)
-		for _, to := range m.To {
-			fits := sim.Free[to] < 0 || sim.Free[to] >= needs
-			isAnother := full != schedule.None && full != to
-			if fits || isAnother {
-				continue
+func failDiskFull(c *cluster, topics []*topic, sim *simulation, r *report) {
+	full := firstFullBroker(sim, c.config.Apply.DiskHeadroom)
+	if full == schedule.None {
+		return
+	}
+	b := &c.brokers[full]
+	var bytes int64
+	var names []string
+	var heldInRack []*topic
+	for _, m := range sim.moves {
+		if m.Bytes > 0 && slices.Contains(m.To, full) {
+			bytes += m.Bytes
+			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
+			if !slices.Contains(heldInRack, m.topic) && onlyRackRulePrevents(c, m, b) {
+				heldInRack = append(heldInRack, m.topic)
 			}
-			full = to
-			smallest = min(smallest, needs)
-			blocked = append(blocked, partitionName(m.topic.name, m.assignment.Partition))
 		}
 	}
-	if full != schedule.None {
-		r.fail("disk_full", "", config.Source{},
-			fmt.Sprintf("Broker %d has too little disk space for this plan", c.brokers[full].ID),
-			fmt.Sprintf("It has %s free, but the smallest copy needs %s (disk_headroom = %g), in any order of the moves. "+
-				"Blocked: %s. Free some space, or allow other brokers.",
-				phrase.Bytes(sim.Free[full]), phrase.Bytes(smallest), headroom, phrase.List("%s", blocked)))
+	r.fail("disk_full", "", config.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID),
+		fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers.%s",
+			describeFree(spaceOf(c, b), diskUses(c.topology, topics)[full]), phrase.Bytes(bytes), c.config.Apply.DiskHeadroom,
+			phrase.List("%s", names), fewerRacksAdvice(b, heldInRack)))
+}
+
+// firstFullBroker returns the index of a broker that blocks a move for lack of space, or schedule.None.
+func firstFullBroker(sim *simulation, headroom float64) int32 {
+	for _, i := range sim.Blocked {
+		m := sim.moves[i]
+		for _, to := range m.To {
+			if free := sim.Free[to]; free >= 0 && free < int64(float64(m.Bytes)*headroom) {
+				return to
+			}
+		}
 	}
+	return schedule.None
+}
+
+// describeFree says how much space a broker has now, and what is already on its way there.
+func describeFree(space brokerSpace, use diskUse) string {
+	if !space.free.Known {
+		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.capacity-use.held))
+	}
+	words := fmt.Sprintf("It has %s free", phrase.Bytes(space.free.Bytes))
+	if after, _ := space.freeAfterArrivals(use); after < space.free.Bytes {
+		words += fmt.Sprintf(" and must still fetch %s for the replicas that it has", phrase.Bytes(space.free.Bytes-after))
+	}
+	return words
+}
+
+// onlyRackRulePrevents reports whether a copy could go to a broker in another rack without the rack rule.
+func onlyRackRulePrevents(c *cluster, m *move, receiver *broker) bool {
+	p := &m.topic.rules.Partitions[m.assignment.Partition]
+	inOtherRack := func(at int16) bool {
+		return c.brokers[at].Rack != receiver.Rack && !slices.Contains(m.assignment.After, c.brokers[at].ID)
+	}
+	hasRule := rackBounds(c.topology, m.topic, p, int(p.RF)) != nil
+	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.rules.Eligible, inOtherRack)
+}
+
+// fewerRacksAdvice says how some topics can do without the rack of a full broker, or returns "".
+func fewerRacksAdvice(full *broker, topics []*topic) string {
+	if len(topics) == 0 {
+		return ""
+	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.name)
+	}
+	slices.Sort(names)
+	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q. To place them in fewer racks for now, "+
+		"declare replicas { rack_spread = \"none\" } in defaults, or for %s.", full.Rack, phrase.List("%q", names))
+	if slices.ContainsFunc(topics, func(t *topic) bool { return t.want == nil }) {
+		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
+	}
+	if slices.ContainsFunc(topics, func(t *topic) bool { return t.want != nil && t.want.Replicas.PerRack != nil }) {
+		advice += " Remove their per_rack, too."
+	}
+	return advice
 }
 
 // lowSpacePercent is the share of a broker's capacity below which its free space is a risk.

@@ -126,6 +126,7 @@ func TestBrokersWithoutARackAreNamed(t *testing.T) {
 
 func TestAPartitionWaitsForTheRackOfADeadBroker(t *testing.T) {
 	s := cluster(4, 2, topic("t", on(1, 5)), topic("u", on(1, 2)))
+	s.Brokers = append(s.Brokers, state.Broker{ID: 5})
 	s.Topics[0].Partitions[0].ISR = on(1)
 	d := desired(want("t", 1, 3), want("u", 1, 3))
 	p := planOf(d, s)
@@ -181,7 +182,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 	s.Brokers[1].Alive = false
 	s.Topics[0].Partitions[0].ISR = on(1)
 	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
-	if d := diagnostic(t, p, "infeasible_enough_brokers"); d.Summary != `Cannot place 1 replica of t-0: too few eligible brokers (1 needed, 0 possible)` {
+	if d := diagnostic(t, p, "infeasible_enough_brokers"); d.Summary != `Cannot place 1 replica of t-0: broker 2 is down (1 needed, 0 possible)` {
 		t.Error(d.Summary)
 	}
 	unchanged(t, p, "t")

@@ -23,7 +23,6 @@ type topology struct {
 type broker struct {
 	state.Broker       // as in the snapshot, with the declared rack if that has none
 	rackIndex    int16 // into racks; len(racks) without one
-	registered   bool  // false if only replica lists name it
 	drains       bool  // all replicas must leave it
 	dead         bool  // it never comes back, so it drains even undeclared topics
 	noLeaders    bool  // it leads nothing
@@ -62,12 +61,12 @@ func newTopology(d *config.Desired, s *state.Snapshot) *topology {
 func knownBrokers(s *state.Snapshot) []broker {
 	known := map[state.BrokerID]broker{}
 	for _, b := range s.Brokers {
-		known[b.ID] = broker{Broker: b, registered: true, weight: 1}
+		known[b.ID] = broker{Broker: b, weight: 1}
 	}
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
 			if _, ok := known[id]; !ok {
-				known[id] = broker{Broker: state.Broker{ID: id}, weight: 1}
+				known[id] = broker{Broker: state.Broker{ID: id, Unregistered: true}, weight: 1}
 			}
 		}
 	}
@@ -116,12 +115,17 @@ func (b *broker) declare(d *config.Broker) {
 // acceptsLeaders reports whether no block, in or outside of the scope, has leaders = false for the broker.
 func (b *broker) acceptsLeaders() bool { return !b.noLeaders && !b.noNewLeaders }
 
+// canLead reports whether the broker can and should lead a partition that it has, or gets.
+func (b *broker) canLead(p *state.Partition) bool {
+	return b.acceptsLeaders() && b.ReplicaState(p).CanLead()
+}
+
 // broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
 func (t *topology) broker(id state.BrokerID) *broker {
 	if i, ok := t.indexOf[id]; ok {
 		return &t.brokers[i]
 	}
-	return &broker{Broker: state.Broker{ID: id}}
+	return &broker{Broker: state.Broker{ID: id, Unregistered: true}}
 }
 
 // rackIndex returns a rack's index in racks, or len(racks).
@@ -209,7 +213,7 @@ func (t *topology) countRacks(indexes []int16) []int16 {
 // online returns those of a partition's replicas in a list that can be in sync: their broker is
 // alive, and their log dir has not failed.
 func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	return slices.DeleteFunc(t.alive(list), func(id state.BrokerID) bool { return slices.Contains(p.Offline, id) })
+	return slices.DeleteFunc(slices.Clone(list), func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() })
 }
 
 // byRack counts brokers for a message: `rack "r1": 2, rack "r2": 0`.

@@ -92,7 +92,7 @@ func (n nameList) checkBroker(c *cluster, t *topic, id state.BrokerID, r *report
 }
 
 func listBrokers(topo *topology) string {
-	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.where(func(b *broker) bool { return b.registered }))) + "."
+	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.where(func(b *broker) bool { return !b.Unregistered }))) + "."
 }
 
 // listRacks lists the cluster's racks and suggests one.

@@ -17,6 +17,7 @@ func validate(c *cluster, topics []*topic, refused map[string]string, r *report)
 	checkPlanSize(topics, r)
 	checkBrokers(c, r)
 	checkCollisions(c, topics)
+	warnFutureBrokers(c, r)
 	for _, t := range topics {
 		if !t.hasSettings() && t.role != roleAbsent {
 			continue
@@ -68,7 +69,7 @@ func checkBrokers(c *cluster, r *report) {
 					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
 					b.ID, why))
 		}
-		if _, known := c.indexOf[b.ID]; !known && (b.Drain || b.Dead || b.NoLeaders) {
+		if _, known := c.indexOf[b.ID]; !known && (b.Drain || b.Dead) {
 			r.warn("broker_not_registered", "", b.Source, fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
 				listBrokers(c.topology)+" If the broker is gone for good, remove its block.")
 		}
@@ -218,9 +219,13 @@ func checkPins(c *cluster, t *topic) {
 		}
 	}
 	for _, b := range slices.Sorted(maps.Keys(unusable)) {
+		advice := "Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class."
+		if c.broker(b).isRestarting() {
+			advice = waitAdvice([]state.BrokerID{b})
+		}
 		t.reject("pin_not_eligible", at,
 			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.unusable(t.want, c.broker(b))),
-			"Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class.")
+			advice)
 	}
 }
 

@@ -104,7 +104,7 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 	}
 	ended := *t
 	ended.live = end
-	if changeOf(c, &ended) != nil {
+	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.topology, t, rest) {
 		return "after its steps, the topic is not as declared"
 	}
 	if t.planned() {
@@ -115,6 +115,9 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 		}
 	}
 	for _, a := range t.assignments() {
+		if why := unfitBroker(c.topology, t, &a); why != "" {
+			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
+		}
 		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
 		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
@@ -129,9 +132,40 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 	return ""
 }
 
+// onlyElectsLagging reports whether all that a change does is to elect replicas that lagged before
+// the plan. The replay lets them catch up during a move, but a plan does not count on that.
+func onlyElectsLagging(topo *topology, t *topic, change *plans.Change) bool {
+	doesMore := func(a plans.Assignment) bool {
+		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
+		return !isElection || topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) != state.Lagging
+	}
+	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
+}
+
+// unfitBroker says why Kafka would refuse the list of an assignment, or could not elect its leader
+// although it could elect another one. It returns "" if neither is the case.
+func unfitBroker(topo *topology, t *topic, a *plans.Assignment) string {
+	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
+		return ""
+	}
+	if topo.namesUnregistered(a.After) {
+		return "with a broker that is not registered"
+	}
+	canLead := func(id state.BrokerID) bool {
+		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
+	}
+	if !canLead(a.LeaderAfter) && slices.ContainsFunc(a.After, canLead) {
+		return "led by a replica that is out of sync"
+	}
+	return ""
+}
+
 // brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or
 // "". A wrong leader counts only if another replica could lead.
 func brokenLeaderRule(topo *topology, t *topic, end *state.Partition) string {
+	if topo.namesUnregistered(end.Replicas) {
+		return "" // its list cannot change
+	}
 	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
 		return "which has leaders = false"
 	}
@@ -155,14 +189,11 @@ func brokenLeaderRule(topo *topology, t *topic, end *state.Partition) string {
 // electable returns the replicas that can lead a partition after the plan. The replay assumes that
 // lagging replicas catch up, but a plan need not count on that.
 func electable(topo *topology, t *topic, end *state.Partition) []state.BrokerID {
-	var lagging []state.BrokerID
+	before := &state.Partition{}
 	if live := t.livePartitions(); int(end.ID) < len(live) {
-		p := &live[end.ID]
-		lagging = slices.Concat(p.Offline, state.Without(p.Replicas, slices.Concat(p.ISR, p.Adding)))
+		before = &live[end.ID]
 	}
-	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool {
-		return slices.Contains(lagging, id) || !topo.broker(id).acceptsLeaders()
-	})
+	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) })
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can

@@ -21,6 +21,7 @@ var warningRules = []func(c *cluster, topics []*topic, p *plans.Plan, r *report)
 	warnIncompleteDrains,
 	warnStayingPartitions,
 	warnLeaderPlaces,
+	warnLaggingLeaders,
 	warnRequiredLeadersLost,
 	warnUnread,
 	warnUnknownSizes,

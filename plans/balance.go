@@ -12,7 +12,7 @@ type Balance struct {
 	Copies           int              `json:"copies"`               // replicas copied beyond those that rules need
 	Bytes            int64            `json:"bytes"`                // of these, of known sizes
 	Measures         []MeasureBalance `json:"measures"`             // those that are asked for and known; none if paused
-	PausedFor        []state.BrokerID `json:"paused_for,omitempty"` // brokers that are down and have replicas
+	PausedFor        []state.BrokerID `json:"paused_for,omitempty"` // brokers that are down and have replicas, or are refilling
 }
 
 // MeasureBalance is how even one kind of load is. Its percentages are the largest distance of

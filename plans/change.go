@@ -79,6 +79,7 @@ const (
 	ReasonDrain             Reason = "drain"
 	ReasonBalance           Reason = "balance"
 	ReasonLeader            Reason = "leader"
+	ReasonFailover          Reason = "failover" // only followers are reordered, for an even load after a failure
 	ReasonPin               Reason = "pin"
 	ReasonInFlight          Reason = "in_flight" // a move has to end before this one
 )

@@ -69,6 +69,9 @@ func decode(r io.Reader) (*Plan, error) {
 	if _, err := dec.Token(); err != io.EOF {
 		return nil, errors.New("something follows the document's end")
 	}
+	if len(p.WhatIf) > 0 {
+		return nil, errors.New("the plan was made with -what-if, for brokers that do not exist")
+	}
 	return p, checkSeal(p)
 }
 

@@ -36,6 +36,7 @@ type Plan struct {
 	InFlight    []InFlight          `json:"in_flight"`
 	Brokers     []Broker            `json:"brokers"`
 	Takeover    *Takeover           `json:"takeover,omitempty"` // nil if fewer than two brokers are alive
+	WhatIf      []state.BrokerID    `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
 	Targets     []string            `json:"targets,omitempty"`  // as given with -target
 	Scope       Scope               `json:"scope,omitzero"`
 	Outside     Outside             `json:"outside_scope,omitzero"`

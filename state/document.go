@@ -32,6 +32,8 @@ type brokerDocument struct {
 	Cordoned bool                   `json:"cordoned,omitempty"`
 	LogDirs  []logDirDocument       `json:"log_dirs,omitzero"`
 	Config   map[string]ConfigValue `json:"config,omitzero"`
+
+	Unregistered bool `json:"unregistered,omitempty"`
 }
 
 type logDirDocument struct {
@@ -98,6 +100,7 @@ func convertAll[From, To any](list []From, convert func(*From) To) []To {
 
 func (b *Broker) document() brokerDocument {
 	doc := brokerDocument{ID: &b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: &b.Alive, Cordoned: b.Cordoned, Config: b.Config}
+	doc.Unregistered = b.Unregistered
 	if b.LogDirs != nil {
 		doc.LogDirs = convertAll(b.LogDirs, (*LogDir).document)
 	}
@@ -185,6 +188,7 @@ func (doc *snapshotDocument) snapshot() (*Snapshot, error) {
 
 func (b *brokerDocument) broker() Broker {
 	out := Broker{ID: *b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: *b.Alive, Cordoned: b.Cordoned, Config: b.Config}
+	out.Unregistered = b.Unregistered && !out.Alive
 	if b.LogDirs != nil {
 		out.LogDirs = convertAll(b.LogDirs, (*logDirDocument).logDir)
 	}

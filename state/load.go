@@ -47,7 +47,7 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	case slices.Contains(p.Adding, broker):
 		l.Bytes += p.Copied[broker]
 	case p.Size.Known:
-		l.Bytes += p.Size.Bytes
+		l.Bytes += p.Size.Bytes - p.LeftToCopy(broker)
 	default:
 		l.UnknownSizes++
 	}

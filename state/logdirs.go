@@ -123,7 +123,9 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	if r.Broker == p.Leader {
 		p.Size = KnownSize(r.Bytes)
 	}
-	if slices.Contains(p.Adding, r.Broker) && r.Bytes > 0 {
+	isAdded := slices.Contains(p.Adding, r.Broker)
+	lags := !isAdded && !slices.Contains(p.ISR, r.Broker)
+	if lags || (isAdded && r.Bytes > 0) {
 		if p.Copied == nil {
 			p.Copied = map[BrokerID]int64{}
 		}
@@ -144,10 +146,12 @@ func (b *Broker) LogDirOf(p *Partition) string {
 	return p.LogDirs.On(b.ID)
 }
 
-// LeftToCopy returns the bytes that a reassignment in flight must still copy to a broker, as far
-// as the partition's size is known.
+// LeftToCopy returns the bytes that a broker must still fetch, for a reassignment in flight or
+// because its replica is out of sync. That is 0 if the partition's size is unknown, or that of
+// a replica out of sync.
 func (p *Partition) LeftToCopy(broker BrokerID) int64 {
-	if !slices.Contains(p.Adding, broker) || slices.Contains(p.ISR, broker) {
+	_, reported := p.Copied[broker]
+	if (!reported && !slices.Contains(p.Adding, broker)) || slices.Contains(p.ISR, broker) {
 		return 0
 	}
 	return max(0, p.Size.Bytes-p.Copied[broker])

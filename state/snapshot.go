@@ -87,7 +87,7 @@ type Unread struct {
 	Reason string `json:"reason"` // such as "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"
 }
 
-// Broker is a registered broker, alive or dead.
+// Broker is a broker, alive or dead.
 type Broker struct {
 	ID      BrokerID
 	Rack    string // "" if the broker has none, or is dead and its rack is unknown
@@ -98,6 +98,9 @@ type Broker struct {
 	Config  map[string]ConfigValue // nil if unreadable; only throttles, cordons, min ISR and RetentionDefaults
 
 	Cordoned bool // all its log dirs are cordoned (KIP-1066): it must not get new replicas
+	// Unregistered means that only replica lists still name it. Kafka refuses new lists that do.
+	// Before Kafka 4.0, it cannot be told from a broker that is down, and is false.
+	Unregistered bool
 }
 
 // Topic is a topic with all its partitions.
@@ -125,7 +128,7 @@ type Partition struct {
 	ELR      []BrokerID // eligible leader replicas (KIP-966)
 	Size     Size       // of the leader's replica
 
-	Copied  map[BrokerID]int64         // bytes that replicas in Adding already have, if reported
+	Copied  map[BrokerID]int64         // bytes that replicas in Adding or out of sync already have, if reported
 	LogDirs ReplicaDirs                // only of replicas that a broker with several log dirs reports
 	Future  map[BrokerID]FutureReplica // moves between log dirs that are in flight
 

@@ -72,8 +72,8 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	case !slices.Equal(live.Target(), a.After):
 	case live.InFlight():
 		var copied int64
-		for _, bytes := range live.Copied {
-			copied += bytes
+		for _, id := range live.Adding {
+			copied += live.Copied[id]
 		}
 		p.BytesDone += min(copied, planned)
 	default:

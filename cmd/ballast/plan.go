@@ -44,6 +44,7 @@ func planCommand() *cli.Command {
 			stringFlag("base", "plan only what differs from the configuration in `DIR`, and the targets"),
 			targetFlag(),
 			stringFlag("explain", "explain the placement of `topic.NAME[PARTITION]`"),
+			boolFlag("what-if", "take declared brokers that do not exist as new and empty"),
 			trafficFlag(),
 			snapshotFlag(),
 			maxSnapshotAgeFlag(),
@@ -54,11 +55,12 @@ func planCommand() *cli.Command {
 
 func runPlan(c *cli.Context) error {
 	out := c.String("out")
-	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c)); err != nil {
+	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c), checkWhatIf(c)); err != nil {
 		return err
 	}
 	m := newPlanning(c, pathArgument(c))
 	defer m.Close()
+	m.Options.WhatIf = c.Bool("what-if")
 	m.Options.Config.Offline = m.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
 	if base := c.String("base"); base != "" {
 		planFromBase(c.Context, m, base)
@@ -138,6 +140,14 @@ func nextAfterSaving(m *flow.Planning, file string) string {
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
 	}
 	return "To apply exactly this plan: " + m.SuggestApplyOf(file)
+}
+
+// checkWhatIf refuses to save a plan for brokers that do not exist.
+func checkWhatIf(c *cli.Context) error {
+	if c.Bool("what-if") && c.String("out") != "" {
+		return fail("A plan with -what-if cannot be saved", "Leave out -out. To keep its figures, use -json or -format html.")
+	}
+	return nil
 }
 
 // checkExplain refuses flags that -explain would ignore.

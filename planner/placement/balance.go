@@ -13,11 +13,12 @@ const maxPasses = 5
 // spread its leaders better. So balance plans again on its result, as the user's next plan
 // would, and adds what that finds until it finds nothing.
 func (m *model) balance() *BalanceReport {
-	if down := m.downWithReplicas(); len(down) > 0 || len(m.usable) == 0 {
-		return &BalanceReport{PausedFor: down}
+	if absent := m.awaitedBrokers(); len(absent) > 0 || len(m.usable) == 0 {
+		return &BalanceReport{PausedFor: absent}
 	}
 	b := newBalancer(m)
 	overBudget := b.run(m.Balance.MaxCopy)
+	b.redirectForFailures()
 	for pass := 1; pass <= maxPasses && b.changesAnyList(); pass++ {
 		budget := m.Balance.MaxCopy - m.balanceBytes()
 		next := m.afterPlan()
@@ -35,15 +36,15 @@ func (m *model) balance() *BalanceReport {
 	return b.report(m, overBudget)
 }
 
-// downWithReplicas returns the brokers that are down and keep replicas. Other brokers do their
-// work meanwhile, so it is a bad time to copy, and shares would change with their return.
-func (m *model) downWithReplicas() (down []int16) {
+// awaitedBrokers returns the brokers that keep replicas, and are down or refilling. Other brokers do
+// their work meanwhile, so it is a bad time to copy, and shares would change with their return.
+func (m *model) awaitedBrokers() (awaited []int16) {
 	for b, n := range m.replicas {
-		if n > 0 && m.isDown(int16(b)) {
-			down = append(down, int16(b))
+		if n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills) {
+			awaited = append(awaited, int16(b))
 		}
 	}
-	return down
+	return awaited
 }
 
 func (m *model) changesAnyList() bool {
@@ -100,7 +101,7 @@ func (p *partition) afterPlan() Partition {
 	if p.keepsList() {
 		return out
 	}
-	out.Replicas = p.orderedReplicas(none)
+	out.Replicas = p.orderedReplicas()
 	out.Leader = p.leader
 	if p.isNew() {
 		out.Size = 0

@@ -42,13 +42,16 @@ type gauges [measureCount]gauge
 // distance returns how far a load is outside of the band, as a fraction of the share.
 func (g *gauge) distance(load float64) float64 { return g.band.outside(load) * g.perShare }
 
+// negligibleRate is traffic that is too little to start a plan, in bytes per second.
+const negligibleRate = 100_000
+
 // negligible returns a difference from the share that is too small to start a plan.
 func (b *balancer) negligible(broker int16, m Measure) float64 {
 	switch {
 	case m.isCount():
 		return 0.999 // a share can be rounded up or down
 	case m.isTraffic():
-		return 100_000 // bytes per second
+		return negligibleRate
 	case b.disks[broker].capacity() == 0:
 		return 1_000_000 // bytes
 	}

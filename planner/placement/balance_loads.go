@@ -32,9 +32,14 @@ func (p *Partition) loadWith(replicas int) loads {
 		DiskUse:      float64(p.bytes()),
 		NetworkIn:    float64(p.WriteRate),
 		ReplicaCount: 1,
-		NetworkOut:   float64(p.ReadRate) + float64(p.WriteRate)*float64(replicas-1),
+		NetworkOut:   p.networkOut(replicas),
 		LeaderCount:  1,
 	}
+}
+
+// networkOut returns the bytes per second that the leader sends, with so many live replicas.
+func (p *Partition) networkOut(replicas int) float64 {
+	return float64(p.ReadRate) + float64(p.WriteRate)*float64(replicas-1)
 }
 
 // LoadOn returns what the partition puts on a broker if it has this replica list. The unit is that

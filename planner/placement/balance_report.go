@@ -7,7 +7,7 @@ import (
 
 // BalanceReport is what the second stage achieved.
 type BalanceReport struct {
-	PausedFor []int16         // brokers that are down and have replicas; if there are any, nothing was balanced
+	PausedFor []int16         // brokers that have replicas, and are down or refilling; if there are any, nothing was balanced
 	Measures  []MeasureReport // as Balance.Measures; none if paused
 }
 

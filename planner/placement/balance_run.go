@@ -293,7 +293,7 @@ func (b *balancer) save() checkpoint {
 }
 
 // brokers returns the brokers that a partition had at the checkpoint.
-func (c *checkpoint) brokers(p *partition) []int16 { return c.brokerOf[p.firstSlot:][:len(p.brokers)] }
+func (c *checkpoint) brokers(p *partition) []int16 { return p.in(c.brokerOf) }
 
 func (b *balancer) restore(c checkpoint) {
 	for i := range b.items {

@@ -24,6 +24,9 @@ func drawLoaded(t *rapid.T) *Problem {
 			part.Movable = true
 			part.OutOfISR = nil
 			part.Size = 0
+			if at := slices.IndexFunc(part.Replicas, func(b int16) bool { return p.Brokers[b].Alive }); at >= 0 {
+				part.Leader = part.Replicas[at]
+			}
 			if part.Replicas != nil {
 				part.Size = rapid.Int64Range(0, 20).Draw(t, "GB") * 1e9
 				part.WriteRate = rapid.Int64Range(0, 20).Draw(t, "MB/s written") * 1e6
@@ -150,8 +153,8 @@ func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 			part.ReadRate = part.ReadRate * (95 + random.Int64N(11)) / 100
 		}
 	}
-	if second := Solve(next); second.Copies+second.LeaderMoves > 0 {
-		t.Errorf("a second plan copies %d replicas and moves %d leaders", second.Copies, second.LeaderMoves)
+	if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
+		t.Errorf("a second plan changes lists: it copies %d replicas and moves %d leaders", second.Copies, second.LeaderMoves)
 	}
 }
 

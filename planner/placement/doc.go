@@ -21,9 +21,9 @@
 //  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
 //     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
 //     could stay, the smallest first.
-//  4. exchange.go swaps copies between receivers, so that these get about the same bytes.
+//  4. level.go chooses among equally good receivers, by their bytes and traffic.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
-//     chooses among 2, 3 and 4, for an even number of leaders.
+//     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
 //
 // bound.go computes a lower bound for the copies, independently of these steps.
 //
@@ -43,6 +43,8 @@
 //	balance_constraints.go  which steps are allowed
 //	balance_report.go       what remains uneven, and why
 //
-// Last, failover.go chooses the second replica of each list that changes. That replica
-// takes over if the leader fails.
+// # Last: the order of followers
+//
+// failover.go orders the followers of each list that changes, so that the load stays even if a
+// broker or a rack fails. With a Balance, it also reorders other lists.
 package placement

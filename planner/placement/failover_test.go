@@ -100,3 +100,94 @@ func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
 		}
 	}
 }
+
+// worstAfterRackLoss returns what the busiest broker sends once any one rack has failed, as a multiple
+// of an even spread.
+func worstAfterRackLoss(p *Problem, s *Solution) (worst float64) {
+	for rack := range int16(p.Racks) {
+		failed := func(b int16) bool { return p.Brokers[b].Rack == rack }
+		sends := make([]float64, len(p.Brokers))
+		total := 0.0
+		for i, topic := range s.Topics {
+			for j, list := range topic.Replicas {
+				part := &p.Topics[i].Partitions[j]
+				left := slices.DeleteFunc(slices.Clone(list), failed)
+				rate := float64(part.ReadRate + part.WriteRate*int64(len(left)-1))
+				sends[left[0]] += rate
+				total += rate
+			}
+		}
+		survivors := slices.DeleteFunc(upTo(len(p.Brokers)), failed)
+		worst = max(worst, slices.Max(sends)*float64(len(survivors))/total)
+	}
+	return worst
+}
+
+func TestBalanceEvensOutTheTrafficAfterARackFails(t *testing.T) {
+	p := loaded(expansion)
+	if worst := worstAfterRackLoss(p, Solve(p)); worst > 1.12 {
+		t.Errorf("a broker sends %.2f times an even share", worst)
+	}
+}
+
+// inCircle returns a balanced cluster in which the next broker takes over all partitions of a broker.
+func inCircle(brokers int) *Problem {
+	p := created(brokers, 0, 1, 4*brokers)
+	p.Balance = balanceAll()
+	for i := range p.Topics[0].Partitions {
+		list := append(upTo(brokers)[i%brokers:], upTo(i%brokers)...)
+		p.Topics[0].Partitions[i] = Partition{RF: int16(brokers), Replicas: list, Leader: list[0], Movable: true, ReadRate: 1e6}
+	}
+	return p
+}
+
+func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
+	for name, measures := range map[string][]Measure{"traffic": {NetworkOut}, "counts": {LeaderCount}} {
+		p := inCircle(3)
+		p.Balance.Measures = measures
+		s := Solve(p)
+		if most := mostLeaders(p, s); most != 6 || s.Copies+s.LeaderMoves > 0 || len(s.Topics[0].Balanced) != 6 {
+			t.Errorf("%s: a broker leads %d after a failure: %+v", name, most, s)
+		}
+		if second := Solve(after(p, s)); len(second.Topics[0].Balanced) > 0 {
+			t.Errorf("%s: a second plan changes %v", name, second.Topics[0].Balanced)
+		}
+	}
+}
+
+func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
+	p := inCircle(4)
+	p.Racks = 2
+	for b := range p.Brokers {
+		p.Brokers[b].Rack = int16(b / 2)
+	}
+	for i := range p.Topics[0].Partitions {
+		leader := int16(i % 4)
+		otherRack := 2 - leader/2*2
+		p.Topics[0].Partitions[i].Replicas = []int16{leader, leader ^ 1, otherRack, otherRack + 1}
+	}
+	if worst := worstAfterRackLoss(p, Solve(p)); worst != 1 {
+		t.Errorf("a broker sends %.2f times an even share", worst)
+	}
+}
+
+func TestSomeListsAreNeverReordered(t *testing.T) {
+	for name, change := range map[string]func(*Problem, *Partition){
+		"no balance":       func(p *Problem, _ *Partition) { p.Balance = nil },
+		"only disk":        func(p *Problem, _ *Partition) { p.Balance.Measures = []Measure{DiskUse} },
+		"little traffic":   func(_ *Problem, part *Partition) { part.ReadRate = 1000 },
+		"pinned":           func(_ *Problem, part *Partition) { part.Pin, part.Movable = part.Replicas, false },
+		"out of sync":      func(_ *Problem, part *Partition) { part.OutOfISR = part.Replicas[2:] },
+		"another leads":    func(_ *Problem, part *Partition) { part.Leader = part.Replicas[1] },
+		"not allowed to":   func(_ *Problem, part *Partition) { part.Movable = false },
+		"a broker refills": func(p *Problem, _ *Partition) { p.Brokers[0].Refills = true },
+	} {
+		p := inCircle(3)
+		for i := range p.Topics[0].Partitions {
+			change(p, &p.Topics[0].Partitions[i])
+		}
+		if changed := Solve(p).Topics[0].Balanced; len(changed) > 0 {
+			t.Errorf("%s: %v", name, changed)
+		}
+	}
+}

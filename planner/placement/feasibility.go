@@ -1,5 +1,11 @@
 package placement
 
+// Feasible reports whether a topic can meet its rules on some brokers.
+func Feasible(brokers []Broker, racks int, t *Topic) bool {
+	m := newBrokerModel(&Problem{Brokers: brokers, Racks: racks})
+	return m.firstInfeasible(&topic{Topic: t, brokerSet: m.newBrokerSet(t)}) == nil
+}
+
 // firstInfeasible returns the first partition of a topic that cannot meet its rules, or nil.
 func (m *model) firstInfeasible(t *topic) *Infeasible {
 	if t.Fixed {

@@ -3,9 +3,9 @@ package placement
 import "slices"
 
 // flow solves a min-cost flow problem with convex costs. Its nodes are brokers, and an arc
-// moves one unit between two of them. Units are replicas (spreader), preferred leaders
-// (leaderChooser), or second places in a list (failover). Each further unit costs a broker more
-// than the one before, so an even placement is the cheapest.
+// moves one unit between two of them. Units are replicas (spreader) or preferred leaders
+// (leaderChooser). Each further unit costs a broker more than the one before, so an even
+// placement is the cheapest.
 //
 // An augmenting path is a series of arcs. Say A has 3 replicas, B has 2 and C has 1, and the
 // rules allow none of A's on C. No single move helps, but the path A -> B -> C does: A gives a

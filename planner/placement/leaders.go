@@ -29,6 +29,7 @@ func (m *model) chooseLeaders() {
 			l.spread(&m.topics[i], partitions)
 		}
 	}
+	l.levelLeaders()
 }
 
 // leaderChooser moves leadership between the replicas of each partition. It is a network whose
@@ -58,8 +59,18 @@ func (m *model) leaderRank(t *topic, b int16) int16 {
 	return t.rank(b)
 }
 
-// canBecomeLeader reports whether a replica on b can be made the preferred leader.
-func (p *partition) canBecomeLeader(b int16) bool { return p.allows(b) && !has(p.Offline, b) }
+// canBecomeLeader reports whether a replica on b can be made the preferred leader. One that is
+// out of sync can only if no other is in sync, or will be after its copy.
+func (p *partition) canBecomeLeader(b int16) bool {
+	if !has(p.OutOfISR, b) {
+		return p.allows(b)
+	}
+	return p.allows(b) && !has(p.Offline, b) && !p.hasReplicaInSync()
+}
+
+func (p *partition) hasReplicaInSync() bool {
+	return slices.ContainsFunc(p.brokers, func(b int16) bool { return !has(p.OutOfISR, b) })
+}
 
 // keepLeader keeps a partition's preferred leader, or else its live leader, unless another
 // replica has a better rank. A preferred leader that is down keeps its place, too. It reports
@@ -103,6 +114,10 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // canKeepLeading reports whether a present leader can stay, if the best replica has bestRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToNoLeaders(p) {
+		return false
+	}
+	// A new list comes with an election, which would have to wait for the replica.
+	if l.Brokers[b].Alive && has(p.OutOfISR, b) && !p.keepsBrokers() && p.hasReplicaInSync() {
 		return false
 	}
 	rank := l.rankFor(p, b)

@@ -71,17 +71,9 @@ type partition struct {
 	serves     Measure // and did so for this measure
 }
 
-// newModel builds the model of a problem. Partitions that are not fixed have no brokers yet.
-func newModel(in *Problem) *model {
-	m := &model{
-		Problem:     in,
-		rackCount:   in.Racks + 1,
-		topics:      make([]topic, len(in.Topics)),
-		replicas:    make([]int32, len(in.Brokers)),
-		disks:       newDisks(in),
-		shared:      newPairCounts(len(in.Brokers)),
-		knownBounds: map[string][]Bound{},
-	}
+// newBrokerModel returns a model with only the brokers of a problem.
+func newBrokerModel(in *Problem) *model {
+	m := &model{Problem: in, rackCount: in.Racks + 1}
 	for b, broker := range in.Brokers {
 		if broker.Rack == none {
 			broker.Rack = int16(in.Racks)
@@ -91,6 +83,17 @@ func newModel(in *Problem) *model {
 			m.usable = append(m.usable, int16(b))
 		}
 	}
+	return m
+}
+
+// newModel builds the model of a problem. Partitions that are not fixed have no brokers yet.
+func newModel(in *Problem) *model {
+	m := newBrokerModel(in)
+	m.topics = make([]topic, len(in.Topics))
+	m.replicas = make([]int32, len(in.Brokers))
+	m.disks = newDisks(in)
+	m.shared = newPairCounts(len(in.Brokers))
+	m.knownBounds = map[string][]Bound{}
 	m.reserve()
 	sets := map[string]*brokerSet{}
 	for i := range m.topics {

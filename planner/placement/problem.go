@@ -16,6 +16,7 @@ type Broker struct {
 	Rack         int16 // -1 if it has none or it is unknown
 	Alive        bool
 	Drains       bool  // no replica may stay on it, except those in Partition.Stays
+	Refills      bool  // it still has to fetch much of its data
 	NoLeaders    bool  // it may hold replicas, but others should lead
 	KeepsLeaders bool  // with NoLeaders: it gets no new leaders, but rules take none away
 	Weight       int64 // its share compared with others, from 1 to 10,000
@@ -73,15 +74,15 @@ type Partition struct {
 	Frozen    bool    // rules must not change its list
 	Movable   bool    // balance can change its list, even if it is Frozen; never set with Pin
 	Replicas  []int16 // in order; nil for a new partition. Moves in flight count as done
-	OutOfISR  []int16 // those of Replicas that are out of sync or offline
+	OutOfISR  []int16 // those of Replicas that are out of sync or offline; they lead only if no other can
 	Offline   []int16 // those of Replicas that cannot become the leader, because their disk failed
 	Lost      []int16 // those of Replicas that must be rebuilt on another broker
 	Stays     []int16 // those of Replicas that can stay, although their broker is not eligible
 	Pin       []int16 // exactly this list; nil if not pinned
 	Bounds    []Bound // by rack, instead of what Topic.Spread says; nil for most
 	Size      int64   // bytes of one replica, -1 if unknown
-	WriteRate int64   // bytes per second that producers write; only balance uses it
-	ReadRate  int64   // bytes per second that consumers read; only balance uses it
+	WriteRate int64   // bytes per second that producers write
+	ReadRate  int64   // bytes per second that consumers read
 }
 
 // Bound is the fewest and the most replicas of a partition that a rack can hold.
@@ -130,8 +131,9 @@ type TopicSolution struct {
 
 // Balanced is what balance changed in a partition.
 type Balanced struct {
-	Serves Measure // the measure that gained most
-	Copies int     // beyond those that the rules need
+	Serves   Measure // the measure that gained most
+	Copies   int     // beyond those that the rules need
+	Failover bool    // only the order of its followers changes, for an even load after a failure; Serves is not set
 }
 
 // Infeasible names the first partition of a topic that cannot be placed, and the

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// after is the problem once a solution has been carried out.
+// after is the problem once a solution has been carried out. Replicas that lagged still do.
 func after(p *Problem, s *Solution) *Problem {
 	out := *p
 	out.Topics = slices.Clone(p.Topics)
@@ -16,9 +16,10 @@ func after(p *Problem, s *Solution) *Problem {
 		parts := slices.Clone(out.Topics[t].Partitions)
 		for i := range parts {
 			list := s.Topics[t].Replicas[i]
+			lagging := parts[i].OutOfISR
 			parts[i].Replicas, parts[i].OutOfISR, parts[i].Leader = list, nil, -1
 			for _, b := range list {
-				if !p.Brokers[b].Alive {
+				if !p.Brokers[b].Alive || slices.Contains(lagging, b) {
 					parts[i].OutOfISR = append(parts[i].OutOfISR, b)
 				} else if parts[i].Leader < 0 {
 					parts[i].Leader = b

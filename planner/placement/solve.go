@@ -12,7 +12,7 @@ func Solve(in *Problem) *Solution {
 	if in.Balance != nil {
 		out.Balance = m.balance()
 	}
-	nextLeaders := m.chooseNextLeaders()
+	lists := m.orderFollowers()
 	for i := range m.topics {
 		t := &m.topics[i]
 		out.Topics[i] = TopicSolution{
@@ -23,7 +23,7 @@ func Solve(in *Problem) *Solution {
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.orderedReplicas(nextLeaders[i])
+		list := p.in(lists)
 		out.Topics[p.topic.index].add(p, list)
 		out.count(m, p, list)
 	}
@@ -39,7 +39,7 @@ func (m *model) followRules() {
 	for i := range m.topics {
 		s.spread(&m.topics[i])
 	}
-	m.evenOutReceivedBytes()
+	m.levelReceivers()
 	s.useReleasedSpace()
 	m.chooseLeaders()
 	for i := range m.partitions {
@@ -48,9 +48,9 @@ func (m *model) followRules() {
 	}
 }
 
-// orderedReplicas returns the replica list of a partition: the preferred leader, the next
-// leader (unless that is none), replicas that stay in their old order, then new ones.
-func (p *partition) orderedReplicas(nextLeader int16) []int16 {
+// orderedReplicas returns the replica list of a partition: the preferred leader, replicas that
+// stay in their old order, then new ones.
+func (p *partition) orderedReplicas() []int16 {
 	if p.pinned {
 		return slices.Clone(p.Pin)
 	}
@@ -58,7 +58,7 @@ func (p *partition) orderedReplicas(nextLeader int16) []int16 {
 		return slices.Clone(p.Replicas)
 	}
 	out := make([]int16, 0, len(p.brokers))
-	for _, list := range [][]int16{{p.leader, nextLeader}, p.Replicas, p.brokers} {
+	for _, list := range [][]int16{{p.leader}, p.Replicas, p.brokers} {
 		for _, b := range list {
 			if has(p.brokers, b) && !has(out, b) {
 				out = append(out, b)
@@ -68,24 +68,33 @@ func (p *partition) orderedReplicas(nextLeader int16) []int16 {
 	return out
 }
 
+// in returns the partition's part of an array by slot, or nil if it has no replicas.
+func (p *partition) in(bySlot []int16) []int16 {
+	if len(p.brokers) == 0 {
+		return nil
+	}
+	return bySlot[p.firstSlot:][:len(p.brokers):len(p.brokers)]
+}
+
+// keepsBrokers reports whether a partition stays on the same brokers.
+func (p *partition) keepsBrokers() bool { return len(p.Replicas) == len(p.brokers) && p.copies() == 0 }
+
 // keepsList reports whether a partition keeps its brokers and its preferred leader.
 func (p *partition) keepsList() bool {
-	if len(p.Replicas) != len(p.brokers) || p.copies() > 0 {
-		return false
-	}
-	return p.leader == none || p.leader == p.Replicas[0]
+	return p.keepsBrokers() && (p.leader == none || p.leader == p.Replicas[0])
 }
 
 // add records the result for a partition.
 func (s *TopicSolution) add(p *partition, list []int16) {
 	s.Replicas[p.id] = list
-	if !p.balanced || p.keepsList() {
+	onlyReordered := !p.pinned && p.keepsList() && !slices.Equal(list, p.Replicas)
+	if !onlyReordered && (!p.balanced || p.keepsList()) {
 		return
 	}
 	if s.Balanced == nil {
 		s.Balanced = map[int32]Balanced{}
 	}
-	s.Balanced[p.id] = Balanced{Serves: p.serves, Copies: p.balanceCopies()}
+	s.Balanced[p.id] = Balanced{Serves: p.serves, Copies: p.balanceCopies(), Failover: onlyReordered}
 }
 
 // count adds the copies and the leader change of a partition's new list.

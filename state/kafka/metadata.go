@@ -183,6 +183,7 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 			s.Brokers = append(s.Brokers, b)
 		}
 	}
+	listsFenced := false
 	req := kmsg.NewPtrDescribeClusterRequest()
 	if c.apis[req.Key()] {
 		req.IncludeFencedBrokers = true
@@ -193,13 +194,14 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 		if err := kafkaError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 			s.Unread = append(s.Unread, state.Unread{What: "fenced_brokers", Reason: err.Error()})
 		}
+		listsFenced = resp.Version >= 2 && resp.ErrorCode == 0
 		for _, b := range resp.Brokers {
 			add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 		}
 	}
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
-			add(state.Broker{ID: id})
+			add(state.Broker{ID: id, Unregistered: listsFenced})
 		}
 	}
 	return nil

@@ -70,6 +70,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 		dynamic: map[string]string{},
 		static:  map[string]string{},
 	}
+	b.unlisted = from.Unregistered
 	if b.id < 0 || c.byID[b.id] != nil {
 		return fmt.Errorf("sandbox: broker id %d is negative or listed twice", b.id)
 	}
@@ -231,14 +232,14 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 }
 
 // loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. A
-// replica that is being added has the bytes that it has copied. Any other has all bytes, since
-// a snapshot does not show its lag.
+// replica has the bytes that the snapshot shows as copied. Without a figure, one that is being
+// added has none, and any other has all.
 func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	c.updateFollowers(p, float64(p.size))
 	for _, f := range p.followers {
 		f.visibleAt = time.Time{}
 		f.startAt = time.Time{}
-		if slices.Contains(p.adding, f.broker) {
+		if _, shown := copied[state.BrokerID(f.broker)]; shown || slices.Contains(p.adding, f.broker) {
 			f.bytes = float64(min(copied[state.BrokerID(f.broker)], p.size))
 		}
 	}
@@ -266,11 +267,7 @@ func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID
 		d = b.nextDir()
 	}
 	d.add(p)
-	if slices.Contains(from.Adding, id) && !slices.Contains(from.ISR, id) {
-		d.used += float64(min(from.Copied[id], p.size))
-	} else {
-		d.used += float64(p.size)
-	}
+	d.used += float64(p.size - from.LeftToCopy(id))
 	if to := b.dirAt(from.Future[id].Path); to != nil && to != d && !to.offline {
 		f := &future{p: p, to: to, bytes: float64(min(from.Future[id].Bytes, p.size))}
 		to.used += f.bytes

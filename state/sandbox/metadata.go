@@ -105,7 +105,7 @@ func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.Descr
 	resp.ClusterID = c.id
 	resp.ControllerID = c.controller
 	for _, b := range c.brokers {
-		if !b.fenced || req.IncludeFencedBrokers {
+		if !b.fenced || (req.IncludeFencedBrokers && !b.isUnregistered()) {
 			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{
 				NodeID:   b.id,
 				Host:     b.host,

@@ -24,6 +24,7 @@ type broker struct {
 	port       int32
 	running    bool
 	fenced     bool
+	unlisted   bool      // it was unregistered, and only replica lists name it
 	fenceAt    time.Time // when the session of a killed broker expires
 	joinAt     time.Time // when a restarted broker is unfenced
 	changedAt  time.Time // when it last stopped or was unfenced
@@ -251,3 +252,6 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	}
 	p.size += bytes
 }
+
+// isUnregistered reports whether the controller does not know the broker. It registers when it starts.
+func (b *broker) isUnregistered() bool { return b.unlisted && b.fenced }

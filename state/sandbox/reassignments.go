@@ -190,7 +190,7 @@ func (c *cluster) checkAssignment(list []int32, rf int) error {
 	sorted := slices.Clone(list)
 	slices.Sort(sorted)
 	for i, id := range sorted {
-		if c.byID[id] == nil {
+		if b := c.byID[id]; b == nil || b.isUnregistered() {
 			return refuse(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}

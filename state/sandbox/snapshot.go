@@ -57,6 +57,7 @@ func (s *Sandbox) Snapshot() *state.Snapshot {
 
 func (c *cluster) brokerState(b *broker) state.Broker {
 	out := state.Broker{ID: state.BrokerID(b.id), Rack: b.rack, Host: b.host, Port: int(b.port), Alive: !b.fenced}
+	out.Unregistered = b.isUnregistered()
 	if !b.running || b.fenced {
 		return out
 	}

@@ -66,6 +66,7 @@ func (m *Planning) Start() {
 	m.TrafficWindow = defaultTrafficWindow
 	m.Planner = planner.Options{
 		Tool:              m.Options.Tool,
+		WhatIf:            m.Options.WhatIf,
 		ConfigDiagnostics: slices.Clone(m.Loaded.Diagnostics),
 	}
 }

@@ -10,7 +10,7 @@ import (
 // refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics and configs.
 // Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
 func (m *Planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
-	if m.Client == nil {
+	if m.Client == nil || m.Options.WhatIf { // the cluster would refuse the brokers that it lacks
 		return nil
 	}
 	var topics []state.NewTopic

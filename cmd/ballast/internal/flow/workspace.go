@@ -33,6 +33,7 @@ type Options struct {
 	Targets      []string         // globs of the addresses to plan; none for all
 	Throttle     *config.Throttle // replaces the configured one, unless it is nil
 	ThrottleFlag string           // the same as it was typed, or ""
+	WhatIf       bool             // see planner.Options
 
 	// HasFlag reports whether a command has a flag. Suggested commands inherit only those.
 	HasFlag func(command, flag string) bool

@@ -19,9 +19,38 @@ func deletesData(c plans.Change) bool { return c.Action == plans.Delete || c.Los
 // those that delete data, new settings, new topics, and topics that only move. A drain can
 // have thousands of the last kind.
 func sortedChanges(p *plans.Plan) []plans.Change {
-	out := slices.Clone(p.Changes)
+	out := withoutReorderings(p.Changes)
 	slices.SortStableFunc(out, func(a, b plans.Change) int { return cmp.Compare(changeRank(a), changeRank(b)) })
 	return out
+}
+
+// withoutReorderings returns the changes without the partitions whose followers are only reordered.
+// One line below the plan counts these.
+func withoutReorderings(changes []plans.Change) (out []plans.Change) {
+	for _, c := range changes {
+		if slices.ContainsFunc(c.Assignments, isReordering) {
+			c.Assignments = slices.DeleteFunc(slices.Clone(c.Assignments), isReordering)
+			if len(c.Assignments)+len(c.Config) == 0 {
+				continue
+			}
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+func isReordering(a plans.Assignment) bool { return slices.Contains(a.Reasons, plans.ReasonFailover) }
+
+// reorderings counts the partitions whose followers are only reordered.
+func reorderings(p *plans.Plan) (n int) {
+	for _, c := range p.Changes {
+		for _, a := range c.Assignments {
+			if isReordering(a) {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 func changeRank(c plans.Change) int {

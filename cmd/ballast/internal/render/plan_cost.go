@@ -37,6 +37,10 @@ func facts(p *plans.Plan) (out []fact) {
 	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
 		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m))
 	}
+	if n := reorderings(p); n > 0 {
+		add("Order", fmt.Sprintf("The followers of %s are reordered, for an even load after a failure. "+
+			"That copies nothing and moves no leader", phrase.Count(n, "partition")))
+	}
 	if p.Balance != nil && len(p.Balance.Measures) > 0 {
 		add("Balance", balanceWords(p.Balance))
 	}

@@ -80,6 +80,7 @@ func Changes(p *plans.Plan) string {
 		}
 	}
 	does := append(nonEmpty(countIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does = append(does, nonEmpty(countIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {
 		if b.Cordons != nil && *b.Cordons {

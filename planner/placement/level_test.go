@@ -1,0 +1,51 @@
+package placement
+
+import "testing"
+
+// draining returns a cluster whose broker 0 drains, with one topic for each partition.
+func draining(brokers int, partitions ...Partition) *Problem {
+	p := created(brokers, 0, 0, 0)
+	p.Brokers[0].Drains = true
+	for _, part := range partitions {
+		part.RF = int16(len(part.Replicas))
+		part.Leader = part.Replicas[0]
+		p.Topics = append(p.Topics, Topic{Eligible: upTo(brokers)[1:], Partitions: []Partition{part}})
+	}
+	return p
+}
+
+// Broker 1 has four idle partitions, and broker 2 has none. Counts alone would give it all four heavy ones.
+func TestADrainSharesBytesAndTraffic(t *testing.T) {
+	idle := Partition{Replicas: []int16{1}}
+	for name, heavy := range map[string]Partition{"bytes": {Size: 1e12}, "writes": {WriteRate: 1e7}} {
+		heavy.Replicas = []int16{0}
+		onEmpty := 0
+		for _, topic := range Solve(draining(3, heavy, heavy, heavy, heavy, idle, idle, idle, idle)).Topics {
+			onEmpty += int(topic.Replicas[0][0]) - 1
+		}
+		if onEmpty != 2 {
+			t.Errorf("%s: the empty broker gets %d of 4", name, onEmpty)
+		}
+	}
+}
+
+func TestADrainSharesTheTrafficOfLeaders(t *testing.T) {
+	idle := Partition{Replicas: []int16{1}}
+	busy := Partition{Replicas: []int16{0, 1}, ReadRate: 1e7}
+	ledByEmpty := 0
+	for _, topic := range Solve(draining(3, busy, busy, busy, busy, idle, idle, idle, idle)).Topics {
+		ledByEmpty += int(topic.Replicas[0][0]) - 1
+	}
+	if ledByEmpty != 2 {
+		t.Errorf("the empty broker leads %d of 4", ledByEmpty)
+	}
+}
+
+func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
+	idle := Partition{Replicas: []int16{1}}
+	p := draining(3, idle, idle, idle, Partition{Replicas: []int16{2}, Size: 1e12})
+	p.Topics = append(p.Topics, Topic{Eligible: []int16{1, 2}, Partitions: []Partition{{RF: 1, Leader: none, Size: -1}}})
+	if list := Solve(p).Topics[4].Replicas[0]; list[0] != 1 {
+		t.Errorf("it is on %v", list)
+	}
+}

@@ -1,0 +1,220 @@
+package planner_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"ballast/config"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// troubles are the ways in which a broker can be unwell.
+var troubles = map[string]func(s *state.Snapshot, id state.BrokerID){
+	"down":    takeDown,
+	"lagging": fallBehind,
+	"refilling": func(s *state.Snapshot, id state.BrokerID) {
+		fallBehind(s, id)
+		for _, p := range s.Partitions {
+			p.AddReplica(state.ReplicaSize{Broker: id}, 1)
+		}
+	},
+	"cordoned": func(s *state.Snapshot, id state.BrokerID) { s.Broker(id).Cordoned = true },
+	"unregistered": func(s *state.Snapshot, id state.BrokerID) {
+		takeDown(s, id)
+		*s.Broker(id) = state.Broker{ID: id, Unregistered: true}
+	},
+	"failed disk": func(s *state.Snapshot, id state.BrokerID) {
+		fallBehind(s, id)
+		for _, p := range s.Partitions {
+			if slices.Contains(p.OutOfSync(), id) {
+				p.Offline = append(p.Offline, id)
+			}
+		}
+	},
+}
+
+// fallBehind takes a broker out of every ISR that has another replica.
+func fallBehind(s *state.Snapshot, id state.BrokerID) {
+	for _, p := range s.Partitions {
+		if others := state.Without(p.ISR, on(id)); len(others) > 0 {
+			p.ISR = others
+			if p.Leader == id {
+				p.Leader = others[0]
+			}
+		}
+	}
+}
+
+// drawUnwell draws any change to a cluster in which up to three brokers are unwell.
+func drawUnwell(t *rapid.T) (*config.Desired, *state.Snapshot) {
+	s := drawHealthyCluster(t, 6)
+	d := drawDesired(t, s)
+	for _, id := range rapid.Permutation(brokerIDs(s)).Draw(t, "unwell")[:rapid.IntRange(1, 3).Draw(t, "how many")] {
+		kinds := []string{"down", "lagging", "refilling", "cordoned", "unregistered", "failed disk"}
+		troubles[rapid.SampledFrom(kinds).Draw(t, "trouble")](s, id)
+	}
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		block := d.DeclaredBroker(b.ID)
+		block.NoLeaders = sometimes(t, "no leaders")
+		block.Dead = !b.Alive && sometimes(t, "dead")
+		setBlock(d, block)
+		if b.Alive {
+			load := s.Loads()[b.ID]
+			total := int64(100*load.Replicas) + rapid.Int64Range(1, 2000).Draw(t, "spare")
+			free := total - load.Bytes
+			b.LogDirs = []state.LogDir{{Path: "/d", Total: state.KnownSize(total), Usable: state.KnownSize(free), Cordoned: b.Cordoned}}
+		}
+	}
+	for i := range d.Topics {
+		drawPlaces(t, s, &d.Topics[i])
+	}
+	if rapid.Bool().Draw(t, "balance") {
+		balanced(d)
+	}
+	logInput(t, d, s)
+	return d, s
+}
+
+func TestUnwellBrokersGetNothingThatTheyCannotTake(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d, s := drawUnwell(t)
+		p := planOf(d, s)
+		noProofFailed(t, p)
+		for _, c := range p.Changes {
+			for _, a := range c.Assignments {
+				if problem := overtaxes(s, c.Topic, a); problem != "" {
+					t.Fatalf("%s-%d goes from %v to %v: %s", c.Topic, a.Partition, a.Before, a.After, problem)
+				}
+			}
+		}
+		for _, b := range p.Brokers {
+			if dirs := s.Broker(b.ID).LogDirs; !p.Errored && b.BytesIn > 0 && b.After.Bytes > dirs[0].Total.Bytes {
+				t.Fatalf("broker %d ends with %d of %d bytes", b.ID, b.After.Bytes, dirs[0].Total.Bytes)
+			}
+		}
+	})
+}
+
+// overtaxes says what an assignment asks of a broker that cannot do it, or returns "".
+func overtaxes(s *state.Snapshot, topic string, a plans.Assignment) string {
+	inSync := state.Without(a.After, a.Before) // new replicas are, once the move has ended
+	for _, id := range a.After {
+		b := s.Broker(id)
+		switch {
+		case b.Unregistered && !slices.Equal(a.Before, a.After):
+			return fmt.Sprintf("broker %d is not registered", id)
+		case slices.Contains(inSync, id) && (!b.Alive || b.Cordoned):
+			return fmt.Sprintf("broker %d takes no replicas", id)
+		}
+	}
+	if live := s.Partition(state.TopicPartition{Topic: topic, Partition: a.Partition}); live != nil {
+		inSync = append(inSync, live.ISR...)
+	}
+	if !slices.Contains(inSync, a.LeaderAfter) && len(state.Without(a.After, inSync)) < len(a.After) {
+		return fmt.Sprintf("leader %d is out of sync", a.LeaderAfter)
+	}
+	return ""
+}
+
+func mentions(t *testing.T, d config.Diagnostic, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(d.Summary+"\n"+d.Detail, part) {
+			t.Errorf("%q is missing in: %s\n%s", part, d.Summary, d.Detail)
+		}
+	}
+}
+
+// sized gives all partitions of a topic so many gigabytes.
+func sized(t state.Topic, gigabytes int64) state.Topic {
+	for i := range t.Partitions {
+		t.Partitions[i].Size = state.KnownSize(gigabytes * gigabyte)
+	}
+	return t
+}
+
+func TestWhatABrokerMustStillFetchCounts(t *testing.T) {
+	for _, trouble := range []string{"lagging", "refilling"} { // without and with the sizes of its replicas
+		s := withFreeSpace(cluster(3, 0, sized(topic("logs", on(1, 2)), 800), sized(topic("t", on(1, 3)), 150)), 50, 1000, 850)
+		troubles[trouble](s, 2)
+		s.Topics[1].Partitions[0].Size = state.KnownSize(200 * gigabyte)
+		full := diagnostic(t, planOf(drain(desired(want("t", 1, 2)), 3), s), "disk_full")
+		mentions(t, full, "Broker 2", "has 1.0 TB free and must still fetch 800 GB", "copies 200 GB")
+		mentions(t, diagnostic(t, planOf(balanced(desired(want("t", 1, 2))), s), "balance_paused"), "broker 2 refills")
+	}
+}
+
+func TestABrokerThatLagsALittleKeepsItsFreeSpace(t *testing.T) {
+	s := withFreeSpace(cluster(3, 0, sized(topic("logs", on(1, 2)), 600), sized(topic("t", on(1, 3)), 200)), 200, 350, 800)
+	fallBehind(s, 2)
+	endsWith(t, planOf(drain(desired(want("t", 1, 2)), 3), s), 800, 800, 0)
+}
+
+func TestARestartingBrokerIsWhatToWaitFor(t *testing.T) {
+	s := cluster(3, 3)
+	takeDown(s, 3)
+	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 3)), s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
+	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 4)), s), "infeasible_enough_brokers"), "lower replication_factor")
+}
+
+func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
+	s := cluster(4, 0, topic("t", on(1, 2)))
+	troubles["unregistered"](s, 2)
+	d := drain(desired(want("t", 1, 2)), 1)
+	p := planOf(d, s)
+	unchanged(t, p, "t")
+	mentions(t, diagnostic(t, p, "broker_unregistered"), "Broker 2", "t-0", "dead = true")
+	setBlock(d, config.Broker{ID: 2, Dead: true})
+	if after := change(t, planOf(d, s), "t").Assignments[0].After; !state.SameSet(after, on(3, 4)) {
+		t.Errorf("t-0 ends on %v", after)
+	}
+}
+
+func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
+	s := withFreeSpace(cluster(6, 3, sized(topic("t", on(1, 2, 3), on(2, 3, 1)), 200)), 600, 600, 600, 300, 1000, 1000)
+	takeDown(s, 1)
+	d := desired(want("t", 2, 3))
+	setBlock(d, config.Broker{ID: 1, Dead: true})
+	mentions(t, diagnostic(t, planOf(d, s), "disk_full"), "Broker 4", "has 300 GB free", "copies 400 GB", `rack_spread = "none"`)
+	d.Topics[0].Replicas.RackSpread = config.SpreadNone
+	noErrors(t, planOf(d, s))
+}
+
+func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1, 2)))
+	fallBehind(s, 2)
+	pinned, preferring := want("t", 1, 2), want("t", 1, 2)
+	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
+	preferring.Leaders.Brokers = on(2)
+	for _, w := range []config.Topic{pinned, preferring} {
+		p := planOf(desired(w), s)
+		unchanged(t, p, "t")
+		mentions(t, diagnostic(t, p, "leader_lags"), "t-0", "Wait for broker 2")
+	}
+}
+
+func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
+	s := cluster(1, 0, storedOn("t", 1, 9, 9))
+	d := balanced(desired(want("t", 2, 1)), config.ByDisk)
+	diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if_no_brokers")
+
+	setBlock(d, config.Broker{ID: 13})
+	mentions(t, diagnostic(t, planOf(d, s), "broker_not_registered"), "broker 13", "-what-if")
+	p := planner.Make(d, s, planner.Options{WhatIf: true})
+	endsWith(t, p, 9, 9)
+	var saved bytes.Buffer
+	if err := plans.Encode(&saved, p); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := plans.Decode(&saved, "p"); err == nil || !strings.Contains(err.Error(), "-what-if") {
+		t.Errorf("reading it back: %v", err)
+	}
+}
