@@ -28,9 +28,10 @@ RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
 
 PREFIX      ?= /usr/local
 TIME        := 1m
+HISTORIES   := 2000
 SEED        := $(shell date +%s)000
 
-.PHONY: build install release demo check lint test test-stories test-versions race soak fuzz vulncheck bench bench-kafka clean
+.PHONY: build install release demo check lint test test-stories test-versions race soak histories fuzz vulncheck bench bench-kafka clean
 
 build:
 	$(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
@@ -78,6 +79,9 @@ race:
 
 soak:
 	cd apply && $(GO) test -timeout 0 -run '^TestSoak$$' -soak.time $(TIME) -soak.seed $(SEED)
+
+histories:
+	cd cmd/ballast && $(GO) test -timeout 0 -run '^TestRandomHistories$$' -histories $(HISTORIES) -histories.seed $(SEED)
 
 fuzz:
 	GO=$(GO) scripts/fuzz.sh $(TIME)

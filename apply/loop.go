@@ -30,7 +30,6 @@ type loop struct {
 	queues       []*queue
 	tasks        []*step.Task // all of them
 	dependencies dependencies
-	approvals    *approvalTracker
 	waiting      waitReporter
 	changed      time.Time // when a task last started, ended or was postponed
 	busy         time.Time // when a task was last seen in progress
@@ -71,7 +70,6 @@ func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outco
 		l.tasks = append(l.tasks, tasks...)
 		l.queues = append(l.queues, &queue{kind: kind, tasks: lists.Filter(tasks, isUnfinished)})
 	}
-	l.approvals = newApprovalTracker(r, l.tasks)
 	l.dependencies = newDependencies(r.job.Plan.Steps, l.tasks)
 	l.dependencies.update()
 	return l
@@ -83,7 +81,7 @@ func isUnfinished(t *step.Task) bool { return !t.Finished() }
 // returns why it stopped before that, or nil.
 func (l *loop) carryOut() error {
 	for {
-		for _, phase := range []func() error{l.observeAll, l.finish, l.start, l.approvals.update} {
+		for _, phase := range []func() error{l.observeAll, l.finish, l.start} {
 			if err := phase(); err != nil {
 				return err
 			}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"ballast/apply/event"
-	"ballast/apply/journal"
 	"ballast/apply/session"
 	"ballast/apply/settings"
 	"ballast/apply/step"
@@ -17,16 +16,15 @@ import (
 // Options is what Run needs.
 type Options struct {
 	Env
-	Plan        *plans.Plan        // nil with Resume: the journal holds it
-	Approvals   []journal.Approval // that the plan carries out or closes, for the journal
-	LeftOut     []plans.Address    // that were refused or postponed, for the history
-	Resume      bool               // continue with the journal's plan
-	Settings    *config.Apply      // with Resume: the limits that hold instead of the plan's; nil: the plan's
-	Principal   string             // for the command that grants a missing right: "User:NAME", quoted for a shell
-	Rate        <-chan float64     // factors that change the throttle of a run at work; nil: never
-	Throttle    *int64             // bytes per second instead of the plan's; 0: none
-	MaxDuration time.Duration      // the run ends by then, and starts no move that would not; 0: no limit
-	Began       time.Time          // from when MaxDuration counts, if the caller has waited for the lock; zero: now
+	Plan        *plans.Plan     // nil with Resume: the journal holds it
+	LeftOut     []plans.Address // whose keys conflict or stay open, for the history
+	Resume      bool            // continue with the journal's plan
+	Settings    *config.Apply   // with Resume: the limits that hold instead of the plan's; nil: the plan's
+	Principal   string          // for the command that grants a missing right: "User:NAME", quoted for a shell
+	Rate        <-chan float64  // factors that change the throttle of a run at work; nil: never
+	Throttle    *int64          // bytes per second instead of the plan's; 0: none
+	MaxDuration time.Duration   // the run ends by then, and starts no move that would not; 0: no limit
+	Began       time.Time       // from when MaxDuration counts, if the caller has waited for the lock; zero: now
 
 	// Foresee is set in a rehearsal whose clock only advances in Sleep. It returns the time until the
 	// cluster next changes by itself, or 0 if it does not. The run skips most rounds until then.

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -47,6 +48,18 @@ func (p preflight) check() error {
 	}
 	p.warnOfFullDisks()
 	return nil
+}
+
+// CheckCluster returns a *Refusal if a cluster lacks a request, a right or a precondition that a
+// plan needs. It is the part of Run's preflight that the planner does not foresee. It needs no
+// lock, and writes nothing. live is the snapshot that the plan was made from.
+func CheckCluster(ctx context.Context, o Options, live *state.Snapshot) error {
+	s := session.New(ctx, o.Env)
+	defer s.End()
+	s.View = session.NewView(live, s.Clock.Now())
+	r := newRun(s, o)
+	p := preflight{session: s, job: r.job, options: o, kinds: newKinds(r, nil)}
+	return cmp.Or(p.supported(), p.authorized(), p.preconditions())
 }
 
 func (p preflight) sameCluster() error {

@@ -7,8 +7,6 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
-	"ballast/apply/journal"
-	"ballast/apply/step"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/plans"
@@ -60,24 +58,6 @@ func TestPreflight(t *testing.T) {
 			code = err.(*Refusal).Code
 		}
 		Expect(t, name, code, c.refusal)
-	}
-}
-
-func TestTheStateOfAnApprovalFollowsItsTasks(t *testing.T) {
-	for name, c := range map[string]struct {
-		address plans.Address
-		task    step.Task
-		want    journal.ApprovalState
-	}{
-		"succeeded":       {"topic.a", step.Task{Status: step.Succeeded}, journal.ApprovalDone},
-		"accepted":        {"topic.a", step.Task{Status: step.Submitted, Accepted: true}, journal.ApprovalDone},
-		"unanswered":      {"topic.a", step.Task{Status: step.Submitted}, journal.ApprovalOpen},
-		"moving":          {"topic.a", step.Task{Status: step.Submitted, Accepted: true, Move: &plans.Move{}}, journal.ApprovalOpen},
-		"failed":          {"topic.a", step.Task{Status: step.Failed, Failure: "no"}, journal.ApprovalRefused},
-		"a failed move":   {"topic.a", step.Task{Status: step.Failed, Failure: "no", Move: &plans.Move{}}, journal.ApprovalOpen},
-		"a failed cordon": {"broker.1", step.Task{Status: step.Failed, Failure: "no"}, journal.ApprovalOpen},
-	} {
-		Expect(t, name, approvalState(c.address, []*charge{{task: &c.task}}), c.want)
 	}
 }
 

@@ -31,7 +31,7 @@ func conclude(l *loop, stop error) Result {
 		if stop != nil && l.session.Observe(0) == nil {
 			_ = l.finish() // the first reason to stop counts
 		}
-		stop = cmp.Or(stop, l.approvals.update(), l.settings.Secure(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
+		stop = cmp.Or(stop, l.settings.Secure(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
 		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s",

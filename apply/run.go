@@ -107,9 +107,8 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if o.Resume {
 		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder})
 	}
-	approved := len(o.Approvals) > 0
-	suspended := suspendedPlans(s, job.Plan, approved)
-	if len(job.Plan.Steps)+len(suspended) == 0 && !approved && !s.Recorded.Outstanding() {
+	suspended := suspendedPlans(s, job.Plan)
+	if len(job.Plan.Steps)+len(suspended) == 0 && !s.Recorded.Outstanding() {
 		return nil
 	}
 	plan, err := journal.EncodePlan(job.Plan)
@@ -121,8 +120,6 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 		Outline:   journal.OutlineOf(job.Plan, o.LeftOut...),
 		Throttle:  o.Throttle,
 		Baseline:  health.Baseline(job.Initial),
-		Approvals: o.Approvals,
-		Approved:  approved,
 		Suspended: suspended,
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 // suspendedPlans returns the unfinished plans that this run's plan does not replace, oldest
 // first.
-func suspendedPlans(s *session.Session, plan *plans.Plan, approved bool) []journal.Suspended {
+func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	if !plan.Scope.Limited || !s.Recorded.Unfinished() {
 		return nil
 	}
@@ -25,16 +25,12 @@ func suspendedPlans(s *session.Session, plan *plans.Plan, approved bool) []journ
 		Outline:  begin.Outline,
 		Throttle: begin.Throttle,
 		Baseline: begin.Baseline,
-		Approved: begin.Approved,
 	}
 	changes := lists.Set(lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
 	var kept []journal.Suspended
 	for _, earlier := range append(slices.Clone(begin.Suspended), latest) {
-		if earlier.Approved && approved && !hasTargets(plan) {
-			continue // its approvals say what is left of it
-		}
 		p, err := earlier.Begin().DecodePlan(s.Journal.Name())
-		if err != nil || !leavesWorkOf(plan, p) {
+		if err != nil || replaces(plan, p) {
 			continue
 		}
 		for _, c := range p.Changes {
@@ -49,14 +45,18 @@ func suspendedPlans(s *session.Session, plan *plans.Plan, approved bool) []journ
 	return kept
 }
 
-// leavesWorkOf reports whether another plan changes something outside of a plan's scope.
-func leavesWorkOf(plan, other *plans.Plan) bool {
-	for address := range other.Work() {
+// replaces reports whether a plan leaves no work of an earlier one. The open keys of a merge say
+// what is left of the merge before it.
+func replaces(plan, earlier *plans.Plan) bool {
+	if plan.Scope.ByKeys {
+		return earlier.Scope.ByKeys
+	}
+	for address := range earlier.Work() {
 		if !plan.Scope.Has(address) {
-			return true
+			return false
 		}
 	}
-	return false
+	return true
 }
 
 // hasTargets reports whether the plan was made with -target. Such a run does not wait for

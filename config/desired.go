@@ -192,8 +192,7 @@ type Topic struct {
 // At returns where an attribute is declared, or else where the block begins.
 func (t *Topic) At(attribute string) Source { return lineOf(t.Lines, attribute, t.Source) }
 
-// Replicas are the placement rules of a topic. Plans list them under their JSON names, so that
-// an approval notices a change.
+// Replicas are the placement rules of a topic. Plans list them under their JSON names.
 type Replicas struct {
 	Racks      []string                   `json:"racks,omitempty"`   // nil: all
 	Brokers    []state.BrokerID           `json:"brokers,omitempty"` // nil: all

@@ -143,7 +143,7 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 }
 
 // Grantee is a principal on the resources of one team, or on all those that no team owns.
-// Plans, approvals and drift divide ACLs by it. Only the resource decides the team, not the
+// Plans and drift divide ACLs by it. Only the resource decides the team, not the
 // file that grants the ACL, so no edit of a team can reach beyond its resources.
 type Grantee struct {
 	Principal string `json:"principal"`

@@ -13,9 +13,7 @@ import (
 
 // planAccess compares the principal blocks with the ACLs of the snapshot, and sets p.Access.
 func planAccess(c *cluster, p *plans.Plan, r *report) {
-	inScope := slices.DeleteFunc(c.config.Access(c.snapshot.ACLs()), func(a *config.Access) bool {
-		return a.Broken || !c.scope.Has(plans.AccessAddress(a.Grantee))
-	})
+	inScope := accessInScope(c)
 	if len(inScope) == 0 {
 		return
 	}

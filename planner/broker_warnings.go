@@ -73,7 +73,7 @@ var brokerWarnings = []struct {
 		code:  "rack_unknown",
 		about: func(b *broker) bool { return b.hasUnknownRack() && !b.drains && !b.Unregistered },
 		stays: func(_ *cluster, t *topic, p int, b *broker) bool {
-			return t.planned() && t.hasSettings() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
+			return t.planned() && t.startsMoves() && t.rules.Partitions[p].Frozen && slices.Contains(t.after[p], b.ID)
 		},
 		summary: "Broker %d is down and its rack is unknown, so ballast cannot move %s",
 		detail:  "It has a replica of %s. Declare the broker's rack, or dead = true if it never comes back.",

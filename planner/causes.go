@@ -7,7 +7,7 @@ import (
 	"ballast/state"
 )
 
-// This file says why partitions change. Causes are addresses, for scopes and approvals. Reasons are
+// This file says why partitions change. Causes are addresses, for scopes. Reasons are
 // rules, for the readers of a plan.
 
 // causesOf charges each copy of an assignment to its first cause: a broker, then the topic,
@@ -34,7 +34,7 @@ func causesOf(c *cluster, t *topic, a *plans.Assignment) []plans.Address {
 		}
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, balanced.Copies)...)
 	}
-	for len(causes) < charges && !t.hasSettings() {
+	for len(causes) < charges && !t.startsMoves() {
 		causes = append(causes, otherCause(c, t, causes))
 	}
 	return causes[:min(len(causes), charges)]
@@ -67,7 +67,7 @@ func causeInFlight(c *cluster, t *topic, p *state.Partition, ours bool) plans.Ad
 	switch {
 	case servesOtherDrain && onlyReplaces:
 		return ""
-	case t.hasSettings():
+	case t.startsMoves():
 		return plans.TopicAddress(t.name)
 	case c.config.Balance != nil && ours && onlyReplaces:
 		return plans.BalanceAddress

@@ -73,7 +73,6 @@ func changeOf(c *cluster, t *topic) *plans.Change {
 	}
 	if t.live == nil {
 		out.Action = plans.Create
-		out.Stated = statedAttributes(c.config, t.want)
 		out.Partitions = &plans.BeforeAfter{After: t.want.Partitions}
 		out.ReplicationFactor = &plans.BeforeAfter{After: t.want.ReplicationFactor}
 		return out

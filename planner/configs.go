@@ -71,7 +71,7 @@ func (r configResolver) changes(t *topic) []plans.ConfigChange {
 	}
 	for key, now := range live {
 		_, isDeclared := t.want.Config[key]
-		if isDeclared || now.Source != state.SourceTopic || config.IsForeignKey(key, t.ignoredKeys()) {
+		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic || config.IsForeignKey(key, t.ignoredKeys()) {
 			continue
 		}
 		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}

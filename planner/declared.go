@@ -89,7 +89,7 @@ func undeclaredChange(c *cluster, t *topic, change *plans.Change) string {
 		}
 	}
 	for i := range change.Assignments {
-		if what := undeclaredMove(c, t, &change.Assignments[i]); what != "" {
+		if what := undeclaredMove(c, t, change.Action, &change.Assignments[i]); what != "" {
 			return what
 		}
 	}
@@ -97,7 +97,7 @@ func undeclaredChange(c *cluster, t *topic, change *plans.Change) string {
 }
 
 // undeclaredMove says what a change of a partition does that the topic's rules do not allow.
-func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
+func undeclaredMove(c *cluster, t *topic, action plans.Action, a *plans.Assignment) string {
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
 	if len(added)+len(removed) == 0 {
@@ -115,7 +115,7 @@ func undeclaredMove(c *cluster, t *topic, a *plans.Assignment) string {
 			return "does not follow the pins of"
 		}
 		return ""
-	case len(a.Before) == 0 && t.want.ReplicationFactor == 0: // a new partition follows partition 0
+	case len(a.Before) == 0 && action == plans.Update: // Kafka makes an added partition follow partition 0
 	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}

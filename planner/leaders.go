@@ -54,7 +54,7 @@ func needsElection(topo *topology, t *topic, p *state.Partition) bool {
 
 // choosesLeaders reports whether the topic's leaders block asks for balance or a place.
 func (t *topic) choosesLeaders() bool {
-	if !t.hasSettings() {
+	if !t.choosesOrder() {
 		return false
 	}
 	leaders := &t.want.Leaders

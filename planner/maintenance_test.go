@@ -196,8 +196,8 @@ func TestADrainingBrokerIsCordoned(t *testing.T) {
 	}
 	before := planOf(desired(), s)
 	drained := planOf(maintain(desired(), config.Broker{ID: 3, Drain: true}), s)
-	if texts := refused(drained, before); len(texts) != 1 || texts[0] != "broker 3 would also be cordoned" || drained.Empty() || drained.Digest == before.Digest {
-		t.Errorf("%q", texts)
+	if drained.Empty() || drained.Digest == before.Digest {
+		t.Error("a cordon is not a change")
 	}
 	s.Brokers[2].Cordoned = true
 	if got := cordons(config.Broker{ID: 3, Undrain: true}); got != "3 false" {

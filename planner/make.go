@@ -59,6 +59,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	estimateLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
 	p.Bound = basis(c, topics)
+	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
 	warnSlowCopies(c, sim, r)
 	failDiskFull(c, topics, sim, r)
@@ -126,7 +127,7 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	if d != nil {
 		p.Cluster.Name = d.Cluster.Name
 		p.Journal = d.Journal
-		p.Config = plans.ConfigRef{Digest: d.Digest, Files: append([]string{}, d.Files...), Defaults: defaultValues(d)}
+		p.Config = plans.ConfigRef{Digest: d.Digest, Files: append([]string{}, d.Files...)}
 		p.Apply = d.Apply
 	}
 	return p

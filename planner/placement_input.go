@@ -68,7 +68,7 @@ func newTopicInput(c *cluster, t *topic, balance *placement.Balance) *topicInput
 		in.want = &config.Topic{}
 	}
 	in.rules = placement.Topic{
-		Passive:      !t.hasSettings(),
+		Passive:      !t.startsMoves(),
 		Eligible:     c.eligible(t.want),
 		EvenReplicas: in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:  in.want.Leaders.Balance == config.BalanceTopic,
@@ -92,7 +92,7 @@ func newTopicInput(c *cluster, t *topic, balance *placement.Balance) *topicInput
 	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {
 		in.rules.LeaderRank = leaderRanks(c.brokers, leaders)
 		in.rules.LeaderRanks = int16(len(leaders.Brokers) + len(leaders.Racks))
-		in.rules.LeaderRequired = leaders.Required && !in.rules.Passive
+		in.rules.LeaderRequired = leaders.Required && (t.startsMoves() || t.grows())
 	}
 	return in
 }
@@ -104,7 +104,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
-		awaitsScope := pinned && in.rules.Passive && !in.onlyEvacuates(&live[id], pin)
+		awaitsScope := pinned && !in.topic.choosesBrokers(int32(id)) && !in.onlyEvacuates(&live[id], pin)
 		if awaitsBroker || awaitsScope || in.topic.awaitsRack {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
@@ -128,7 +128,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks():
 		p.Bounds = keptRackBounds(topo, &p, in.rules.Eligible)
-	case in.rules.Passive && !p.Frozen && in.rules.Spread != placement.SpreadNone:
+	case p.Replicas != nil && !in.topic.choosesBrokers(int32(id)) && !p.Frozen && in.rules.Spread != placement.SpreadNone:
 		p.Bounds = in.relaxedRackBounds(&p)
 	}
 	return p
@@ -162,7 +162,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	c := in.cluster
 	replicas := live.Target()
 	rf := len(replicas)
-	if in.want.ReplicationFactor > 0 && !pinned {
+	if in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID) {
 		rf = in.want.ReplicationFactor
 		replicas = withoutSurplusDead(c.topology, live, replicas, rf)
 	}
@@ -174,7 +174,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 		}
 	}
 	blocked := !pinned && slices.ContainsFunc(p.Replicas, in.blocksChanges)
-	if in.rules.Passive {
+	if !in.topic.choosesOrder() && !in.topic.choosesBrokers(live.ID) {
 		p.Frozen = !slices.ContainsFunc(replicas, func(id state.BrokerID) bool { return in.mustLeave(live, id) })
 	} else {
 		p.Frozen = blocked
@@ -187,7 +187,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	for _, at := range p.Replicas {
 		b := &c.brokers[at]
 		leavesCordon := b.Cordoned && in.topic.leavesCordons[live.ID]
-		if in.staysOn(b) && !leavesCordon {
+		if in.staysOn(b, live.ID) && !leavesCordon {
 			p.Stays = append(p.Stays, at)
 		}
 	}
@@ -203,7 +203,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.Spread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
-	canLeave := b.closed && in.topic.hasSettings() // see leaveCordons
+	canLeave := b.closed && in.topic.startsMoves() // see leaveCordons
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
 }
@@ -219,11 +219,11 @@ func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
 
 // staysOn reports whether a replica stays on a broker that is not eligible, because the
 // declaration against it is outside of the scope.
-func (in *topicInput) staysOn(b *broker) bool {
+func (in *topicInput) staysOn(b *broker, partition int32) bool {
 	if b.closed {
 		return true
 	}
-	return in.rules.Passive && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
+	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
 }
 
 // relaxedRackBounds returns the bounds of the topic's rack rule, widened to include a

@@ -1,10 +1,7 @@
 package planner
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -38,58 +35,6 @@ func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 		all[plans.AccessAddress(a.Grantee)] = []any{a.Declared, a.Broken, a.Block.Folder}
 	}
 	return all
-}
-
-// Changed returns the addresses that a pull request touches, sorted: those whose evaluated
-// declaration differs between two configurations, and the drains and the balance that
-// depend on a changed block. The snapshot has the undeclared topics that rules apply to.
-func Changed(base, head *config.Desired, s *state.Snapshot) []plans.Address {
-	before := declarations(base, s)
-	after := declarations(head, s)
-	var changed []plans.Address
-	for address := range after {
-		if !sameJSON(before[address], after[address]) {
-			changed = append(changed, address)
-		}
-		delete(before, address)
-	}
-	changed = slices.AppendSeq(changed, maps.Keys(before)) // no longer declared
-
-	movesOtherTopics := base.Unmanaged.Replicas != head.Unmanaged.Replicas ||
-		!slices.Equal(base.Unmanaged.Exclude, head.Unmanaged.Exclude)
-	for _, b := range head.Brokers {
-		drains := b.Drain || slices.ContainsFunc(b.LogDirs, func(dir config.LogDir) bool { return dir.Drain })
-		if movesOtherTopics && drains {
-			changed = append(changed, plans.BrokerAddress(b.ID))
-		}
-	}
-	if head.Balance != nil && (movesOtherTopics || sharesDiffer(base.Brokers, head.Brokers)) {
-		changed = append(changed, plans.BalanceAddress)
-	}
-	return plans.Only(changed...).Addresses
-}
-
-func sameJSON(a, b any) bool {
-	first, firstErr := json.Marshal(a)
-	second, secondErr := json.Marshal(b)
-	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
-}
-
-// sharesDiffer reports whether a broker block is new, or a broker gets a different share of the
-// load.
-func sharesDiffer(base, head []config.Broker) bool {
-	blocks := map[state.BrokerID]config.Broker{}
-	for _, b := range head {
-		blocks[b.ID] = b
-	}
-	for _, before := range base {
-		after := blocks[before.ID]
-		delete(blocks, before.ID)
-		if max(1, before.Weight) != max(1, after.Weight) || before.Disk != after.Disk || before.NoLeaders != after.NoLeaders {
-			return true
-		}
-	}
-	return len(blocks) > 0
 }
 
 // ScopeOf returns the scope that Make uses: o.Scope, with the addresses that o.Targets
@@ -128,17 +73,17 @@ func newScoped(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*cluste
 	c.scope = scope
 	c.declared = d
 	for _, block := range d.Brokers {
-		if b := c.broker(block.ID); !scope.Has(plans.BrokerAddress(b.ID)) {
-			b.closed = block.Drain || block.Dead
-			b.noNewLeaders = block.NoLeaders
-			b.closeLogDirs(block.LogDirs)
-		}
+		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
+		b.closed = b.closed || ((block.Drain || block.Dead) && !within.Drain && !within.Dead)
+		b.noNewLeaders = block.NoLeaders && !within.NoLeaders
+		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }))
 	}
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		if !scope.Has(plans.TopicAddress(t.name)) {
 			leaveOut(c, t)
 		}
+		limitToKeys(scope, t)
 	}
 	findOverflow(c, topics)
 	return c, topics
@@ -153,13 +98,7 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	}
 	within.Brokers = slices.Clone(d.Brokers)
 	for i := range within.Brokers {
-		if b := &within.Brokers[i]; !scope.Has(plans.BrokerAddress(b.ID)) {
-			b.Drain = false
-			b.Undrain = false
-			b.Dead = false
-			b.LogDirs = nil
-			b.NoLeaders = false
-		}
+		within.Brokers[i] = brokerWithin(scope, d.Brokers[i])
 	}
 	return &within
 }

@@ -1,7 +1,9 @@
 package planner_test
 
 import (
+	"maps"
 	"slices"
+	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -25,7 +27,7 @@ func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawEverything(t)
 		isLeftOut := func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) }
-		addresses := slices.DeleteFunc(planner.Changed(desired(), d, s), isLeftOut)
+		addresses := slices.DeleteFunc(declaredAddresses(d, s), isLeftOut)
 		in := scoped{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
 		t.Logf("scope: %v", addresses)
 		p := planner.Make(d, s, planner.Options{Scope: in.scope})
@@ -56,6 +58,65 @@ func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
 			t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
 		}
 	})
+}
+
+func declaredAddresses(d *config.Desired, s *state.Snapshot) []plans.Address {
+	all, _ := planner.ScopeOf(d, s, planner.Options{Targets: []string{"*"}})
+	return all.Addresses
+}
+
+// A plan by keys changes no other value, and moves nothing for a key that is not about placement.
+func TestOnlyKeysInScopeStartChanges(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d, s := drawEverything(t)
+		var keys []plans.Key
+		for _, key := range declaredKeys(d, s) {
+			if rapid.Bool().Draw(t, key.Words()) {
+				keys = append(keys, key)
+			}
+		}
+		scope := plans.OnlyKeys(keys)
+		p := planner.Make(d, s, planner.Options{Scope: scope})
+		noProofFailed(t, p)
+		for e := range p.Edits() {
+			a := e.Assignment
+			changesFactor := a != nil && len(a.Before) > 0 && len(a.Before) != len(a.After)
+			hasFactor := scope.HasKey(plans.TopicKey(e.Topic(), plans.FieldReplicationFactor, e.Item)) ||
+				scope.HasKey(plans.TopicKey(e.Topic(), plans.FieldReplicas, "")) // with a pin
+			isOfPartitions := e.Field == plans.FieldReplicationFactor
+			if (!scope.Covers(&e) && !isOfPartitions) || (changesFactor && !hasFactor) {
+				t.Fatalf("no key of %v asks for %+v", keys, e)
+			}
+		}
+		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
+			t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
+		}
+	})
+}
+
+// declaredKeys returns the keys of brokers and of existing topics, with one for each partition's factor.
+func declaredKeys(d *config.Desired, s *state.Snapshot) (keys []plans.Key) {
+	for _, b := range d.Brokers {
+		for _, field := range []plans.Field{plans.FieldDrain, plans.FieldDead, plans.FieldLeaders} {
+			keys = append(keys, plans.BrokerKey(b.ID, field, ""))
+		}
+	}
+	for _, t := range d.Topics {
+		live := s.Topic(t.Name)
+		if live == nil {
+			continue
+		}
+		for _, field := range []plans.Field{plans.FieldPartitions, plans.FieldReplicas, plans.FieldLeaders} {
+			keys = append(keys, plans.TopicKey(t.Name, field, ""))
+		}
+		for _, name := range slices.Sorted(maps.Keys(t.Config)) {
+			keys = append(keys, plans.TopicKey(t.Name, plans.FieldConfig, name))
+		}
+		for i := range live.Partitions {
+			keys = append(keys, plans.TopicKey(t.Name, plans.FieldReplicationFactor, strconv.Itoa(i)))
+		}
+	}
+	return keys
 }
 
 func (in scoped) checkChange(c plans.Change) {
@@ -138,7 +199,7 @@ func (in scoped) blockInScope(id state.BrokerID) config.Broker {
 	return in.desired.DeclaredBroker(id)
 }
 
-// Topics that are as declared do not change for a broker block that still awaits its approval.
+// Topics that are as declared do not change for a broker block outside of the scope.
 func TestABrokerOutsideOfTheScopeChangesNoTopicInScope(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawApplied(t)
@@ -150,7 +211,7 @@ func TestABrokerOutsideOfTheScopeChangesNoTopicInScope(t *testing.T) {
 		block.NoLeaders = !block.Drain
 		setBlock(d, block)
 		logInput(t, d, s)
-		scope := plans.Only(slices.DeleteFunc(planner.Changed(desired(), d, s), func(a plans.Address) bool {
+		scope := plans.Only(slices.DeleteFunc(declaredAddresses(d, s), func(a plans.Address) bool {
 			return a == plans.BrokerAddress(block.ID)
 		})...)
 		p := planner.Make(d, s, planner.Options{Scope: scope})

@@ -1,7 +1,6 @@
 package planner_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,29 +10,6 @@ import (
 	"ballast/plans"
 	"ballast/state"
 )
-
-func TestWhatAChangeTouches(t *testing.T) {
-	const common = "balance {}\nbroker \"1\" { drain = true }\ntopic \"a\" {}\ntopic \"b\" { partitions = 2 }\n"
-	const inClass = "topic \"c\" {\n replicas { class = \"fast\" }\n}\n"
-	for _, test := range []struct{ base, head, want string }{
-		{"", "# a comment", "[]"},
-		{"", "defaults { partitions = 3 }", "[topic.a]"},
-		{"", `broker "2" {}`, "[balance broker.2]"},
-		{`broker "2" {}`, `broker "2" { drain = true }`, "[broker.2]"},
-		{`broker "2" {}`, `broker "2" { weight = 2 }`, "[balance broker.2]"},
-		{`broker "2" { leaders = false }`, "", "[balance broker.2]"},
-		{"", `unmanaged { replicas = "drain" }`, "[balance broker.1]"},
-		{"", `unmanaged { expected = ["x"] }`, "[]"},
-		{"", `team "t" { topics = ["a"] }`, "[]"},
-		{inClass + `broker_class "fast" { brokers = [2] }`, inClass + `broker_class "fast" { brokers = [3] }`, "[topic.c]"},
-		{"", "defaults \"apps\" {\n topics = [\"app*\"]\n undeclared = true\n replication_factor = 2\n}", "[topic.app-1]"},
-	} {
-		got := planner.Changed(loaded(t, common+test.base), loaded(t, common+test.head), cluster(3, 0, topic("app-1", on(1))))
-		if fmt.Sprint(got) != test.want {
-			t.Errorf("from %q to %q: got %v, want %s", test.base, test.head, got, test.want)
-		}
-	}
-}
 
 func TestEachCopyIsChargedToItsFirstCause(t *testing.T) {
 	d := drain(desired(want("a", 1, 3)), 1)
@@ -80,14 +56,6 @@ func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
 	if a := change(t, p, "a").Assignments[0]; a.LeaderAfter != 3 || len(p.Diagnostics) > 0 {
 		t.Errorf("broker %d leads, with %v", a.LeaderAfter, codes(p))
-	}
-}
-
-func TestAChangeOfUnmanagedTouchesTheDrainOfALogDir(t *testing.T) {
-	const base = "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n"
-	got := planner.Changed(loaded(t, base), loaded(t, base+`unmanaged { replicas = "drain" }`), cluster(3, 0))
-	if fmt.Sprint(got) != "[broker.1]" {
-		t.Errorf("got %v", got)
 	}
 }
 

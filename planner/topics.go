@@ -19,6 +19,7 @@ type topic struct {
 	want       *config.Topic       // its block, or the rules for undeclared topics; nil without either
 	absent     *config.AbsentTopic // nil without an absent_topic block
 	outOfScope bool                // its declaration is outside of the scope
+	keys       *topicKeys          // nil if the scope has its whole declaration
 
 	// Set by validate. Later stages can add errors.
 	errors     []config.Diagnostic // the plan does not change a topic with errors
@@ -190,10 +191,10 @@ func (t *topic) factor() int {
 // newFactor returns the replication factor of new partitions. If none is declared, it is
 // that of partition 0, as Kafka demands.
 func (t *topic) newFactor() int {
-	if t.want == nil || t.want.ReplicationFactor > 0 || len(t.livePartitions()) == 0 {
+	if t.want == nil || (t.want.ReplicationFactor > 0 && t.changesFactor(0)) || len(t.livePartitions()) == 0 {
 		return t.factor()
 	}
-	if pin, ok := t.want.Replicas.Pin[0]; ok {
+	if pin, ok := t.want.Replicas.Pin[0]; ok && (t.keys == nil || t.choosesBrokers(0)) {
 		return len(pin)
 	}
 	return len(t.live.Partitions[0].Target())

@@ -40,9 +40,11 @@ func validate(c *cluster, topics []*topic, refused map[string]string, r *report)
 			checkConfigConflicts(c, t)
 			checkRefusal(t, refused[t.name])
 			checkMinISR(c, t)
-			checkPins(c, t)
-			checkPinnedMinISR(c, t)
-			checkRacks(c, t)
+			if t.startsMoves() || t.grows() {
+				checkPins(c, t)
+				checkPinnedMinISR(c, t)
+				checkRacks(c, t)
+			}
 		}
 	}
 }

@@ -53,15 +53,6 @@ func checkAccess(changes []AccessChange) error {
 	return nil
 }
 
-func (r Requests) addAccess(c *AccessChange) {
-	for _, acl := range c.Revocations {
-		r.addAction(AccessAddress(c.Grantee), "lose "+acl.String())
-	}
-	for _, acl := range c.Grants {
-		r.addAction(AccessAddress(c.Grantee), "get "+acl.String())
-	}
-}
-
 // grants come first, so that a new topic can be used at once.
 func (o *order) grants(changes []AccessChange) {
 	for _, c := range changes {

@@ -8,7 +8,7 @@ import (
 )
 
 // Address names something that a plan can change, such as "topic.orders" or "broker.4".
-// Steps, targets, approvals and the journal all use addresses.
+// Steps, targets, keys and the journal all use addresses.
 type Address string
 
 // BalanceAddress is the balance of load over the cluster.
@@ -22,6 +22,13 @@ func BrokerAddress(id state.BrokerID) Address { return Address("broker." + strco
 
 // Topic returns the name in a topic's address. It returns false for other addresses.
 func (a Address) Topic() (string, bool) { return strings.CutPrefix(string(a), "topic.") }
+
+// Broker returns the id in a broker's address. It returns false for other addresses.
+func (a Address) Broker() (state.BrokerID, bool) {
+	text, isBroker := strings.CutPrefix(string(a), "broker.")
+	id, err := strconv.ParseInt(text, 10, 32)
+	return state.BrokerID(id), isBroker && err == nil
+}
 
 // IsBroker reports whether the address is that of a broker.
 func (a Address) IsBroker() bool { return strings.HasPrefix(string(a), "broker.") }

@@ -35,8 +35,6 @@ type Change struct {
 	// Rules are the declared placement rules, as HCL attributes
 	// with JSON values: "replicas.racks": `["r1","r2"]`.
 	Rules map[string]string `json:"rules,omitempty"`
-	// Stated names the attributes in which a new topic differs from its defaults.
-	Stated []string `json:"stated,omitempty"`
 	// AllowDataLoss is the consent of the topic's block to the records that Config
 	// deletes. It is false if Config deletes none.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`

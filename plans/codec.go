@@ -162,7 +162,6 @@ func decisionOf(c Change) Change {
 	c.Source = nil
 	c.Risks = nil
 	c.Rules = nil
-	c.Stated = nil
 	c.HeldBytes = 0
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {

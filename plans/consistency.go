@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// checkChanges refuses changes that contradict themselves. Approvals and -resume compare a
+// checkChanges refuses changes that contradict themselves. -resume compares a
 // change's counts with the configuration, but its steps follow from its assignments.
 func checkChanges(changes []Change) error {
 	seen := map[string]bool{}

@@ -31,6 +31,18 @@ const (
 	FieldCordon            Field = "cordon"             // of a broker: Absent or Present
 	FieldLogDir            Field = "log_dir"            // of a broker; the item is a replica such as "orders-0", and the value a path
 	FieldACL               Field = "acl"                // of a principal; the item is the rule, and the value Absent or Present
+
+	// These are only declared. Edits of other fields carry them out.
+	FieldDrain    Field = "drain"    // of a broker; the item is a log dir, or ""
+	FieldDead     Field = "dead"     // of a broker; the item is a log dir, or ""
+	FieldBalance  Field = "balance"  // see BalanceKey
+	FieldThrottle Field = "throttle" // see ThrottleKey
+)
+
+// The keys of the balance block, and of the throttle in the apply block.
+var (
+	BalanceKey  = Key{Address: BalanceAddress, Field: FieldBalance}
+	ThrottleKey = Key{Address: "apply", Field: FieldThrottle}
 )
 
 // Values of edits that are not numbers, lists or configs.
@@ -43,6 +55,26 @@ const (
 // TopicKey returns the key of a value of a topic.
 func TopicKey(topic string, field Field, item string) Key {
 	return Key{Address: TopicAddress(topic), Field: field, Item: item}
+}
+
+// BrokerKey returns the key of a value of a broker, or of one of its log dirs.
+func BrokerKey(id state.BrokerID, field Field, logDir string) Key {
+	return Key{Address: BrokerAddress(id), Field: field, Item: logDir}
+}
+
+// Words returns the key for a sentence: `topic "orders": retention.ms`.
+func (k Key) Words() string {
+	switch {
+	case k == BalanceKey, k == ThrottleKey:
+		return string(k.Field)
+	case k.Field == FieldExists, k.Field == "":
+		return k.Address.Words()
+	case k.Field == FieldConfig, k.Field == FieldACL:
+		return k.Address.Words() + ": " + k.Item
+	case k.Item != "":
+		return k.Address.Words() + ": " + string(k.Field) + " of " + strconv.Quote(k.Item)
+	}
+	return k.Address.Words() + ": " + string(k.Field)
 }
 
 // ACLKey returns the key of an ACL. Its address has no team, so the key stays the same if the

@@ -106,10 +106,3 @@ func (p *Plan) LogDirBytes() int64 {
 	}
 	return sum
 }
-
-func (r Requests) addLogDirMove(m *LogDirMove) {
-	r.at(m.Cause) // a move in flight is a request, too, but copies nothing new
-	if !m.InFlight {
-		r.addCopy(m.Cause, m.Size())
-	}
-}

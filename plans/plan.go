@@ -61,8 +61,6 @@ type Cluster struct {
 type ConfigRef struct {
 	Digest string   `json:"digest"`
 	Files  []string `json:"files"`
-	// Defaults has the values of the defaults blocks, by attribute: "config.retention.ms".
-	Defaults map[string][]string `json:"defaults,omitempty"`
 }
 
 // Optimality compares the work of the plan with the least that any plan needs.

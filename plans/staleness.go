@@ -180,3 +180,12 @@ func (s *staleCheck) checkBrokers() {
 		}
 	}
 }
+
+// keysOf returns the keys of some maps, sorted.
+func keysOf[V any](all ...map[string]V) []string {
+	keys := map[string]V{}
+	for _, m := range all {
+		maps.Copy(keys, m)
+	}
+	return slices.Sorted(maps.Keys(keys))
+}

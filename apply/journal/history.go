@@ -41,7 +41,7 @@ type Result string
 // The results.
 const (
 	Done       Result = "done"
-	Incomplete Result = "incomplete" // the plan was applied, but -approved has left changes out of it
+	Incomplete Result = "incomplete" // the plan was applied, but merged changes conflict or stay open
 	Stopped    Result = "stopped"    // part of the plan is left
 	Cancelled  Result = "cancelled"
 	Aborted    Result = "aborted" // it recorded no end: it was killed, or lost its journal
@@ -54,7 +54,7 @@ type Outline struct {
 	Summary      plans.Summary   `json:"summary"`
 	Addresses    []plans.Address `json:"addresses"` // the first that it changes, sorted
 	AddressCount int             `json:"address_count"`
-	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first that -approved has refused or postponed, sorted
+	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first whose keys conflict or stay open, sorted
 }
 
 // OutlineOf returns the outline of a plan, with the addresses that were left out of it.

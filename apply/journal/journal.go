@@ -42,6 +42,8 @@ type Journal struct {
 	cluster string
 	last    int64 // Seq of the last record, or unknown
 	locked  bool
+
+	declaredMinISR DeclaredMinISR // nil: restores have no limit
 }
 
 const unknown = -1
@@ -117,6 +119,7 @@ func (j *Journal) Records(ctx context.Context) ([]Record, error) {
 		if err != nil {
 			return nil, &DamagedError{Name: j.Name(), Line: i + 1, Why: err.Error(), Topic: j.log.Topic()}
 		}
+		j.limitRestores(ctx, &r)
 		out = append(out, r)
 	}
 	j.last = int64(len(out))

@@ -22,18 +22,18 @@ type Kind string
 
 // The kinds of records.
 const (
-	KindBegin     Kind = "begin"     // the first: the plan, and what an earlier run has left
-	KindResume    Kind = "resume"    // another run continues
-	KindWrite     Kind = "write"     // a write to the cluster is about to be sent
-	KindAnswer    Kind = "answer"    // what the cluster answered to it
-	KindEnded     Kind = "ended"     // moves of ours have ended
-	KindLost      Kind = "lost"      // moves of ours are over, but not as this plan wants them
-	KindReleased  Kind = "released"  // temporary settings are restored, or no longer ours
-	KindCordons   Kind = "cordons"   // a drain is about to extend somebody else's cordons
-	KindApprovals Kind = "approvals" // approvals were used or closed
-	KindPace      Kind = "pace"      // how fast the copies are, for status
-	KindStop      Kind = "stop"      // a run stopped before its end
-	KindEnd       Kind = "end"       // the plan is carried out, or cancelled
+	KindBegin    Kind = "begin"    // the first: the plan, and what an earlier run has left
+	KindResume   Kind = "resume"   // another run continues
+	KindWrite    Kind = "write"    // a write to the cluster is about to be sent
+	KindAnswer   Kind = "answer"   // what the cluster answered to it
+	KindEnded    Kind = "ended"    // moves of ours have ended
+	KindLost     Kind = "lost"     // moves of ours are over, but not as this plan wants them
+	KindReleased Kind = "released" // temporary settings are restored, or no longer ours
+	KindCordons  Kind = "cordons"  // a drain is about to extend somebody else's cordons
+	KindCursor   Kind = "cursor"   // `apply -changed` has moved a cursor, or has changed its open keys
+	KindPace     Kind = "pace"     // how fast the copies are, for status
+	KindStop     Kind = "stop"     // a run stopped before its end
+	KindEnd      Kind = "end"      // the plan is carried out, or cancelled
 )
 
 // Record is one entry of a journal.
@@ -48,7 +48,7 @@ type Record struct {
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // of ended and lost
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
 	Released    []temporary.Key           `json:"released,omitempty"`
-	Approvals   []Approval                `json:"approvals,omitempty"`
+	Cursors     map[string]Cursor         `json:"cursors,omitempty"` // see State.Cursors
 	Pace        *throttle.Pace            `json:"pace,omitempty"`
 	Note        string                    `json:"note,omitempty"` // of stop: why
 	Holder      *Holder                   `json:"holder,omitempty"`
@@ -69,10 +69,9 @@ type Begin struct {
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // like Moves
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
 
-	Approvals []Approval  `json:"approvals,omitempty"` // of this run and of earlier ones
-	Approved  bool        `json:"approved,omitempty"`  // the plan carries out open approvals
-	Suspended []Suspended `json:"suspended,omitempty"` // oldest first
-	Waiting   bool        `json:"waiting,omitempty"`   // no run begins: the plan was suspended, and waits for -resume
+	Cursors   map[string]Cursor `json:"cursors,omitempty"`   // see State.Cursors
+	Suspended []Suspended       `json:"suspended,omitempty"` // oldest first
+	Waiting   bool              `json:"waiting,omitempty"`   // no run begins: the plan was suspended, and waits for -resume
 }
 
 // Baseline is what was unhealthy before the first write. No gate waits for it.

@@ -25,7 +25,7 @@ type State struct {
 
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // of ours, that may be in flight
 	Cordons     map[state.BrokerID]string              // cordoned.log.dirs before the last drain that extended it
-	Approvals   []Approval                             // oldest first
+	Cursors     map[string]Cursor                      // by the path of a directory in its repository
 
 	Outcomes map[Request]Outcome // what became of each part of the plan; none: it was not asked for
 	Last     Record              // the last one
@@ -40,7 +40,7 @@ type State struct {
 
 // Request is a kind of write for one part of a plan.
 type Request struct {
-	Op
+	Op `json:"op"`
 	Item
 }
 
@@ -78,6 +78,7 @@ func Replay(records []Record) *State {
 
 		LogDirMoves: map[state.AlterLogDir]plans.LogDirMove{},
 		Cordons:     map[state.BrokerID]string{},
+		Cursors:     map[string]Cursor{},
 	}
 	for _, r := range records {
 		s.Add(r)
@@ -103,7 +104,6 @@ func (s *State) Add(r Record) {
 	switch r.Kind {
 	case KindBegin:
 		s.Begin = r.Begin
-		s.Approvals = r.Begin.Approvals
 		s.since = r.At
 		s.ended = false
 		for _, move := range r.Begin.Moves {
@@ -132,24 +132,23 @@ func (s *State) Add(r Record) {
 		for _, move := range r.Moves {
 			delete(s.Moves, move.Key())
 			delete(s.Cancels, move.Key())
-			delete(s.Outcomes, Request{opReassign, Item{Address: plans.TopicAddress(move.Topic), N: move.Partition}})
+			delete(s.Outcomes, MoveRequest(plans.Reassign, move.Topic, move.Partition))
 		}
 	case KindReleased:
 		for _, key := range r.Released {
 			delete(s.Settings, key)
 		}
-	case KindApprovals:
-		s.Approvals = WithUpdates(s.Approvals, r.Approvals)
 	case KindPace:
 		s.Pace = r.Pace
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:
 		s.ended = true
-	case KindCordons: // see addLogDirs
+	case KindCordons, KindCursor: // see below
 	}
 	s.history.add(r)
 	s.addLogDirs(r)
+	s.addCursors(r)
 	s.Last = r
 }
 

@@ -9,10 +9,9 @@ type Suspended struct {
 	Outline  *Outline        `json:"outline,omitempty"`
 	Throttle *int64          `json:"throttle,omitempty"`
 	Baseline Baseline        `json:"baseline"`
-	Approved bool            `json:"approved,omitempty"`
 }
 
 // Begin returns the beginning of a journal from which the plan can be resumed.
 func (s Suspended) Begin() *Begin {
-	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Approved: s.Approved, Waiting: true}
+	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Waiting: true}
 }

@@ -216,10 +216,10 @@ func (s *Session) Record(r journal.Record) error {
 // that an earlier run has left.
 func (s *Session) Begin(b *journal.Begin) error {
 	b.History = s.Recorded.History()
-	b.Approvals = journal.Recent(journal.WithUpdates(s.Recorded.Approvals, b.Approvals))
 	b.Moves = s.Recorded.SortedMoves()
 	b.LogDirMoves = s.Recorded.SortedLogDirMoves()
 	b.Cordons = s.Recorded.Cordons
+	b.Cursors = s.Recorded.Cursors
 	b.Settings = s.Recorded.SortedSettings()
 	r, err := s.Journal.Begin(context.WithoutCancel(s.Ctx), journal.Record{At: s.Clock.Now().UTC(), Holder: &s.Holder, Begin: b})
 	if err != nil {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"time"
+	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,7 +13,6 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/review"
 	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
 	"ballast/state/sandbox"
@@ -27,19 +24,21 @@ func applyCommand() *cli.Command {
 		Usage:     "change the cluster as planned",
 		UsageText: "ballast apply [flags] [DIR|PLAN_FILE]",
 		Description: "Plans, asks for confirmation and applies the plan. With a PLAN_FILE it applies exactly that plan.\n" +
-			"With -approved REVIEWED.plan it plans again within the scope of that review, and does not ask.\n" +
-			"It leaves out each address that needs more than was approved, and then exits with 3 or 1.\n\n" +
+			"With -changed it applies what git shows as changed since its last run, and never asks. It exits\n" +
+			"with 3 if one of these changes conflicts with a change by hand, or must wait for a later run.\n\n" +
 			"After Ctrl-C it starts nothing new and exits with 3. Moves in progress continue, throttled. The\n" +
 			"journal in DIR/.ballast lets -resume and `ballast cancel` find the run. A journal block can keep it\n" +
 			"in the cluster.\n\n" +
 			"Examples:\n" +
 			"  ballast apply\tplan, ask for confirmation, apply\n" +
 			"  ballast apply prod.plan\tapply exactly the plan that was reviewed\n" +
+			"  ballast apply -changed prod\tapply what was merged\n" +
 			"  ballast apply -resume\tcontinue a run that stopped\n" +
 			"  ballast apply -sandbox prod.json\trehearse on an embedded cluster",
 		Flags: writeFlags(
 			configFlag(),
-			listFlag("approved", "apply only what the reviewed plan in `FILE` approves (repeatable)"),
+			boolFlag("changed", "apply only what has changed in git since the last run with -changed"),
+			stringFlag("since", "start -changed from `COMMIT`, for its first run or after a force push"),
 			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…"),
 			withCheck(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none"), func(text string) error {
 				_, err := config.ParseThrottle(text)
@@ -72,9 +71,6 @@ var (
 type applyRun struct {
 	*flow.Apply
 	c *cli.Context
-
-	decision *review.Decision // of -approved, or nil
-	began    time.Time        // when -approved began to wait for the lock, or zero
 }
 
 func runApply(c *cli.Context) error {
@@ -92,6 +88,13 @@ func runApply(c *cli.Context) error {
 	defer r.Close()
 	if err != nil {
 		return r.endRefused(err)
+	}
+	if err := checkApplyFlags(c, file); err != nil {
+		return r.endRefused(err)
+	}
+	r.Options.RepairFlags = repairFlags(c, file)
+	if c.Bool("changed") {
+		return r.applyChanged()
 	}
 	result, err := r.execute(file)
 	if err != nil {
@@ -111,7 +114,6 @@ func (r *applyRun) execute(file string) (apply.Result, error) {
 	}
 	result, err := runInterruptibly(r.c, r.Workspace, eventOptions(r.c), r.applyPlan)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
-		r.printDifferences()
 		refusal.Next = "Plan again, review the new plan, and apply it: " + r.PlanAgain(file)
 	}
 	return result, err
@@ -120,23 +122,20 @@ func (r *applyRun) execute(file string) (apply.Result, error) {
 // prepare connects to the cluster and gets the plan. Only a new plan needs confirmation.
 func (r *applyRun) prepare(file string) error {
 	c := r.c
-	if err := checkApplyFlags(c, file); err != nil {
-		return err
-	}
-	r.Options.RepairFlags = repairFlags(c, file)
 	switch {
 	case c.Bool("resume"):
 		return r.UseJournalsPlan(c.Context)
 	case file != "":
 		return r.UseSavedPlan(c.Context, file)
-	case usesApprovals(c):
-		return r.prepareNewPlan(r.planApproved)
 	}
-	return r.prepareNewPlan(r.MakePlan)
+	if err := r.showNewPlan(r.MakePlan); err != nil || r.Plan.Empty() || r.IsRehearsal() || c.Bool("auto-approve") {
+		return err
+	}
+	return confirm(c, "Apply this plan to cluster "+strconv.Quote(r.Plan.Cluster.ID)+"?")
 }
 
-// prepareNewPlan plans from the configuration, shows the plan, and gets its approval.
-func (r *applyRun) prepareNewPlan(makePlan func(context.Context)) error {
+// showNewPlan plans from the configuration, shows the plan, and checks it.
+func (r *applyRun) showNewPlan(makePlan func(context.Context)) error {
 	c := r.c
 	if err := r.PlanNow(c.Context, makePlan); err != nil {
 		return err
@@ -150,24 +149,19 @@ func (r *applyRun) prepareNewPlan(makePlan func(context.Context)) error {
 	}
 	fmt.Fprintln(c.App.Writer)
 	printErrors(c, r.Planning)
-	if err := r.CheckPlan(); err != nil {
-		return err
-	}
-	return r.checkApproval()
+	return r.CheckPlan()
 }
 
 // applyPlan applies the plan, or the journal's.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
+	return r.Run(ctx, r.options(ctx, env))
+}
+
+// options returns those options of a run that come from the command line and its terminal.
+func (r *applyRun) options(ctx context.Context, env apply.Env) apply.Options {
 	env.Events = r.warnOfLocalJournal(env.Events)
 	env.Holder.Commit = r.commit()
-	o := apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
-	if r.decision != nil {
-		o.Began = r.began
-		o.Approvals = r.decision.Approvals
-		o.LeftOut = slices.AppendSeq(slices.Clone(r.decision.Postponed), maps.Keys(r.decision.Refused))
-		o.Throttle = r.decision.Throttle
-	}
-	return r.Run(ctx, o)
+	return apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
 }
 
 // repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
@@ -178,7 +172,7 @@ func repairFlags(c *cli.Context, file string) (flags []string) {
 		}
 	}
 	// Confirmation is skipped only if the suggested command does the same as this one.
-	plansTheSame := file == "" && !c.Bool("resume") && !usesApprovals(c)
+	plansTheSame := file == "" && !c.Bool("resume") && !c.Bool("changed")
 	if plansTheSame && c.Bool("auto-approve") {
 		flags = append(flags, "-auto-approve")
 	}
@@ -228,9 +222,6 @@ func checkApplyFlags(c *cli.Context, file string) error {
 		return fail("-link needs -sandbox", "Leave it out for a live cluster.")
 	case resumes && rehearses:
 		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
-	case resumes && given(c, "approved"):
-		return fail("-resume and -approved cannot be used together",
-			"-resume continues a plan that was approved when it began. To plan again, leave out -resume.")
 	case resumes && hasTargets:
 		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
 	case resumes && file != "":
@@ -238,12 +229,9 @@ func checkApplyFlags(c *cli.Context, file string) error {
 	case given(c, "traffic") && (resumes || file != ""):
 		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
 			"The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
-	case file != "" && given(c, "approved"):
-		return fail("-approved cannot be used with a PLAN_FILE",
-			"A saved plan is applied unchanged. To plan again within its approval: ballast apply -approved %s DIR", shell.Word(file))
 	case file != "" && hasTargets:
 		return fail("-target cannot be used with a PLAN_FILE",
 			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shell.Word(file))
 	}
-	return nil
+	return checkChangedFlags(c, file)
 }

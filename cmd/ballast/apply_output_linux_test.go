@@ -7,17 +7,19 @@ import (
 )
 
 func TestALostReportDoesNotClaimThatNothingWasWritten(t *testing.T) {
-	r := newReviews(t)
-	r.apply(exitPartWay, "Cannot write -report", topicC, "-auto-approve", "-report", "/dev/full")
+	r := newBranch(t, "")
+	r.write("main.hcl", topicC)
+	r.ballast(exitPartWay, "Cannot write -report", "apply", "-auto-approve", "-report", "/dev/full")
 }
 
 func TestARunSurvivesTheReaderOfItsEvents(t *testing.T) {
-	r := newReviews(t)
+	r := newBranch(t, "")
+	r.write("main.hcl", topicC)
 	reader, writer, err := os.Pipe()
 	r.ok(err)
 	defer writer.Close()
 	r.ok(reader.Close())
-	cmd := exec.Command(os.Args[0], "apply", "-auto-approve", r.write(r.main, topicC))
+	cmd := exec.Command(os.Args[0], "apply", "-auto-approve", r.dir)
 	cmd.Stderr = writer
 	r.ok(cmd.Run())
 }

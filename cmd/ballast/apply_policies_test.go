@@ -24,13 +24,14 @@ func TestPoliciesLimitMovesBetweenDisks(t *testing.T) {
 		LogDirs:  state.ReplicaDirs{{Broker: 1, Path: "/a"}},
 	}
 	snap.Topics = []state.Topic{{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{partition}}}
-	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
-	r := &reviews{T: t, box: box, main: t.TempDir()}
+	r := startBranch(t, snap)
 
 	drain := topicA + "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n"
 	policy := "policy \"small\" {\n condition = plan.bytes_to_copy < 1000\n error_message = \"Copy less.\"\n}\n"
 	saved := filepath.Join(t.TempDir(), "drain.plan")
-	r.ballast(exitDone, "", "plan", "-out", saved, r.write(r.main, drain))
-	r.apply(exitError, "Copy less.", drain+policy, "-auto-approve", "-target", "broker.1")
-	r.ballast(exitError, "Copy less.", "apply", "-config", r.main, saved)
+	r.write("main.hcl", drain)
+	r.ballast(exitDone, "", "plan", "-out", saved)
+	r.write("main.hcl", drain+policy)
+	r.ballast(exitError, "Copy less.", "apply", "-auto-approve", "-target", "broker.1")
+	r.ballast(exitError, "Copy less.", "apply", saved, "-config")
 }

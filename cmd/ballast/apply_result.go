@@ -8,9 +8,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/plans"
 )
 
 // This file reports how an apply has ended.
@@ -21,14 +19,7 @@ func (r *applyRun) end(result apply.Result) error {
 		result.CanResume = false
 		result.CanCancel = false
 	}
-	leftOut := r.leftOut(result.Wrote)
-	switch {
-	case leftOut == nil:
-		return afterWrites(r.c, result.Exit, r.writeReport(result, nil), r.printResult(result))
-	case result.Exit == apply.ExitDone && !result.Wrote:
-		return r.endRefused(leftOut)
-	}
-	return afterWrites(r.c, apply.ExitStopped, r.printResult(result), leftOut, r.writeReport(result, leftOut))
+	return afterWrites(r.c, result.Exit, r.writeReport(result, nil), r.printResult(result))
 }
 
 // endRefused reports why nothing was written. Every refusal replaces the file of -report, which
@@ -61,25 +52,6 @@ func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
 		return render.Report(w, r.Plan, result, failed, textOptions(r.c))
 	})
-}
-
-// printDifferences shows how a new plan would differ from the reviewed one.
-func (r *applyRun) printDifferences() {
-	m := &flow.Planning{Workspace: &flow.Workspace{Options: r.Options, View: r.View}}
-	defer m.Close()
-	m.Start()
-	m.Planner.Scope = r.Plan.Scope
-	if !m.Observe(r.c.Context) {
-		return
-	}
-	m.Plan = m.PlanWithin(r.c.Context, m.Loaded.Desired, r.Plan.Scope)
-	differences := plans.Compare(r.Plan, m.Plan)
-	if m.Plan.Errored || len(differences) == 0 {
-		return
-	}
-	fmt.Fprintln(r.c.App.ErrWriter, "How a plan made now differs from the reviewed one:")
-	_ = render.Differences(r.c.App.ErrWriter, differences)
-	fmt.Fprintln(r.c.App.ErrWriter)
 }
 
 // rehearsalSummary says what a rehearsal means for the real cluster.

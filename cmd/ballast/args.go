@@ -123,7 +123,7 @@ func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 
 // safeguards are the flags without which a command changes more, or checks less.
 var safeguards = []string{
-	"approved", "base", "config", "expect-digest", "max-duration", "max-snapshot-age",
+	"base", "changed", "config", "expect-digest", "max-duration", "max-snapshot-age",
 	"sandbox", "target", "throttle", "without-broker",
 }
 

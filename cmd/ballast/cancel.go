@@ -18,7 +18,8 @@ func cancelCommand() *cli.Command {
 		Name:  "cancel",
 		Usage: "cancel moves in progress",
 		Description: "Cancels the moves that ballast started and restores the throttles. The journal in DIR lists\n" +
-			"them. Incomplete copies are deleted. Finished moves are not undone.\n\n" +
+			"them. Incomplete copies are deleted. Finished moves are not undone. A merged change that it\n" +
+			"stops counts as drift: the next `apply -changed` does not start it again.\n\n" +
 			"Examples:\n" +
 			"  ballast cancel prod\tcancel the moves of ballast\n" +
 			"  ballast cancel -all prod\tcancel moves of other tools, too",
@@ -46,7 +47,9 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.CancelResult(c.App.Writer, result, textOptions(c)))
+	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
+	closed, err := ws.CloseStartedKeys(context.WithoutCancel(c.Context))
+	return afterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.

@@ -70,7 +70,6 @@ func TestADeletionDoesNotReachTheNextTopicOfThatName(t *testing.T) {
 	if out := l.run(exitError, absent, "apply", "-config", l.dir, saved); !strings.Contains(out, "another topic of that name") {
 		t.Error(out)
 	}
-	l.run(exitError, absent, "apply", "-approved", saved, l.dir)
 }
 
 func TestALivePlanShowsWhatTheBrokersPolicyRefuses(t *testing.T) {

@@ -4,16 +4,13 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/drift"
 	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/planner"
 	"ballast/plans"
 )
 
@@ -23,16 +20,14 @@ func driftCommand() *cli.Command {
 		Usage: "report differences between the cluster and its configuration",
 		Description: "Exits with 0 if the cluster matches, 2 if it differs, and 1 on an error, for use in cron jobs.\n" +
 			"Temporary differences, such as a broker that is down, and leftovers, such as a throttle without a\n" +
-			"move, count only with -include transient.\n\n" +
+			"move, count only with -include transient. So do merged changes that are still pending.\n\n" +
 			"Examples:\n" +
 			"  ballast drift prod\n" +
-			"  ballast drift -metrics ballast.prom prod\texport metrics from cron\n" +
-			"  ballast drift -against approved.json prod\tfind out which side has changed",
+			"  ballast drift -metrics ballast.prom prod\texport metrics from cron",
 		Flags: clusterFlags(
 			jsonFlag(),
 			stringFlag("metrics", "write Prometheus metrics to `FILE`"),
 			oneOf(stringFlag("include", "count `transient` differences and leftovers, too"), "transient"),
-			stringFlag("against", "show which side has changed since the snapshot or plan in `FILE`"),
 			targetFlag(),
 			trafficFlag(),
 			snapshotFlag(),
@@ -68,21 +63,17 @@ func runDrift(c *cli.Context) error {
 		return exit(exitError)
 	}
 	r.AddOwners(m.Loaded.Desired, m.Snapshot, targets(c))
+	r.ExcusePending(m.PendingKeys(c.Context), time.Now())
 	if unfinished, runs := m.UnfinishedPlan(c.Context); runs {
 		r.ExcuseWorkOf(unfinished)
 	} else if unfinished != nil {
 		r.SuggestResume(unfinished)
 	}
-	if file := c.String("against"); file != "" {
-		if err := compareDrift(m, r, file); err != nil {
-			return err
-		}
-	}
 	err := printDocument(c, r, render.Drift)
 	if err := errors.Join(err, writeMetrics(c, r, err == nil)); err != nil {
 		return err
 	}
-	othersCount := c.String("include") != "" && len(r.Transient)+len(r.Leftovers) > 0
+	othersCount := c.String("include") != "" && len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
 	switch {
 	case r.Errored:
 		return exit(exitError)
@@ -102,43 +93,4 @@ func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 		success = drift.LastSuccess(metrics)
 	}
 	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, success) })
-}
-
-// compareDrift compares a report with the snapshot or plan in a file.
-func compareDrift(m *flow.Planning, r *drift.Report, file string) error {
-	isPlan, err := files.Plan.MatchesFile(file)
-	if err != nil {
-		return fail("Cannot read -against "+strconv.Quote(file), "%v", err)
-	}
-	if isPlan {
-		earlier, err := files.ReadPlan(file)
-		if err != nil {
-			return err
-		}
-		if err := checkCluster(m, file, earlier.Cluster.ID); err != nil {
-			return err
-		}
-		r.CompareWithPlan(file, m.Plan, earlier)
-		return nil
-	}
-	earlier, _, err := files.ReadSnapshot(file)
-	if err != nil {
-		return err
-	}
-	if err := checkCluster(m, file, earlier.ClusterID); err != nil {
-		return err
-	}
-	planned := planner.Make(m.Loaded.Desired, earlier, planner.Options{Tool: toolName(), Targets: m.Planner.Targets})
-	r.CompareWithState(file, m.Plan, planned)
-	return nil
-}
-
-// checkCluster refuses the file of -against if it is from another cluster.
-func checkCluster(m *flow.Planning, file, cluster string) error {
-	if cluster == m.Snapshot.ClusterID {
-		return nil
-	}
-	return fail(strconv.Quote(file)+" is from another cluster",
-		"It is from cluster %s, not %s.\nUse -against with an earlier snapshot or plan of the same cluster.",
-		strconv.Quote(cluster), strconv.Quote(m.Snapshot.ClusterID))
 }

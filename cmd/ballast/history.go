@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"os/exec"
-	"path"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/merge/git"
 	"ballast/state"
 )
 
@@ -74,45 +71,16 @@ func (r *applyRun) commit() string {
 }
 
 // gitCommit returns the commit that is checked out in dir, or "". It ends in "-dirty" if
-// configuration files in dir are not committed.
+// files in dir are not committed.
 func gitCommit(ctx context.Context, dir string) string {
-	root, below := gitRoot(dir)
-	if root == "" {
-		return ""
-	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	git := func(args ...string) (string, error) {
-		out, err := exec.CommandContext(ctx, "git", append([]string{"-C", root, "--no-optional-locks"}, args...)...).Output()
-		return strings.TrimSpace(string(out)), err
-	}
-	commit, err := git("rev-parse", "--verify", "HEAD")
+	checkout, err := git.Open(ctx, dir)
 	if err != nil {
 		return ""
 	}
-	changed, err := git("status", "--porcelain", "--", path.Join(below, "*.hcl"), path.Join(below, "*.hclvars"))
-	if err != nil || changed != "" {
-		return commit + "-dirty"
+	if changed, _, err := checkout.Uncommitted(ctx); err != nil || len(changed) > 0 {
+		return checkout.Head + "-dirty"
 	}
-	return commit
-}
-
-// gitRoot returns the directory at or above dir that has a .git, or "", and the path of dir in it.
-// Git must not search by itself: a pull request can make dir look like a bare repository,
-// whose configuration runs commands.
-func gitRoot(dir string) (root, below string) {
-	root, err := filepath.Abs(dir)
-	if err != nil {
-		return "", ""
-	}
-	for {
-		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
-			return root, below
-		}
-		if root == filepath.Dir(root) {
-			return "", ""
-		}
-		below = path.Join(filepath.Base(root), below)
-		root = filepath.Dir(root)
-	}
+	return checkout.Head
 }

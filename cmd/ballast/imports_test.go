@@ -13,8 +13,8 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status",
-	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status",
+	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status merge merge/git",
+	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
 	"config":                      "state",
 	"config/importer":             "config state",
 	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
@@ -39,6 +39,8 @@ var layers = map[string]string{
 	"apply/event":                 "apply/throttle plans state",
 	"internal/lists":              "",
 	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
+	"merge":                       "apply/journal config plans state",
+	"merge/git":                   "merge config",
 	"apply/journal":               "apply/temporary apply/throttle plans state",
 	"apply/throttle":              "apply/delay apply/temporary planner/schedule state",
 	"apply/delay":                 "state",
@@ -55,7 +57,7 @@ var layers = map[string]string{
 	"state/clustertest/realkafka": "state",
 
 	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
-	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox",
+	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox merge merge/git",
 	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/credentials",
 }
 
@@ -95,7 +97,7 @@ func TestImports(t *testing.T) {
 					t.Errorf("%s imports %s", from, imported)
 				}
 			}
-			if strings.HasPrefix(from, "plan") && slices.Contains([]string{"os", "net", "math/rand", "math/rand/v2"}, imported) {
+			if (strings.HasPrefix(from, "plan") || from == "merge") && slices.Contains([]string{"os", "net", "math/rand", "math/rand/v2"}, imported) {
 				t.Errorf("%s imports %s", from, imported)
 			}
 		}
@@ -124,7 +126,7 @@ func TestArchitectureIsTrue(t *testing.T) {
 			t.Errorf("%s is not in %s", m[1], m[2])
 		}
 	}
-	path := regexp.MustCompile("`((?:apply|cmd|config|docs|planner|plans|state|status)/[a-z_/.]+)`")
+	path := regexp.MustCompile("`((?:apply|cmd|config|docs|merge|planner|plans|state|status)/[a-z_/.]+)`")
 	for _, m := range path.FindAllStringSubmatch(string(doc), -1) {
 		if _, err := os.Stat(filepath.Join("../..", m[1])); err != nil {
 			t.Error(err)

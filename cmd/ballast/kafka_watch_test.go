@@ -38,7 +38,7 @@ func (s *story) reviewedDeployedWatched(c storyConfig) {
 	s.tool(realkafka.ConfigCommand, "--alter", "--entity-type", "topics", "--entity-name", "payments", "--add-config", "retention.ms=60000")
 	s.movedByHand("audit", 0)
 	var report drift.Report
-	if err := json.Unmarshal([]byte(s.ballast(exitChanges, "drift", "-json", "-against", snapshot)), &report); err != nil {
+	if err := json.Unmarshal([]byte(s.ballast(exitChanges, "drift", "-json")), &report); err != nil {
 		s.Fatal(err)
 	}
 	for _, want := range []drift.Item{
@@ -46,7 +46,7 @@ func (s *story) reviewedDeployedWatched(c storyConfig) {
 		{Kind: drift.Placement, Topic: "audit"},
 	} {
 		if !slices.ContainsFunc(report.Durable, func(i drift.Item) bool {
-			return i.Kind == want.Kind && i.Topic == want.Topic && i.Name == want.Name && i.Origin == drift.FromCluster
+			return i.Kind == want.Kind && i.Topic == want.Topic && i.Name == want.Name
 		}) {
 			s.Errorf("drift does not name %+v: %+v", want, report.Durable)
 		}

@@ -154,7 +154,9 @@ func (k *kindTest) checkDocument(p *plans.Plan) {
 // checkScope checks that a plan has the step only if its address is in the scope.
 func (k *kindTest) checkScope() {
 	k.expect(k.hasStep(k.plan("-target", string(k.key.Address))), "-target does not select it")
-	k.expect(k.hasStep(k.plan("-base", k.TempDir())), "a review does not have it")
+	base := &kindTest{T: k.T, dir: k.TempDir()}
+	base.put("main.hcl", `principal "User:old" { reads = ["orders"] }`) // a merge revokes only what was declared
+	k.expect(k.hasStep(k.plan("-base", base.dir)), "a review does not have it")
 	k.expect(k.plan("-base", k.dir).Empty(), "a review of no change has it")
 }
 

@@ -46,7 +46,7 @@ func newApp() *cli.App {
 		Description: "`ballast help COMMAND` has examples and flags. Every flag can also be set by an environment\n" +
 			"variable: -lock-timeout by BALLAST_LOCK_TIMEOUT. BALLAST_LOG=debug logs requests and gates.\n\n" +
 			"Exit codes: 0 done or nothing to do; 1 failed, refused or declined, nothing partially applied;\n" +
-			"2 changes or problems found (check, drift, plan -detailed-exitcode, show -against);\n" +
+			"2 changes or problems found (check, drift, plan -detailed-exitcode);\n" +
 			"3 stopped partway, to be resumed.",
 		Commands:                  commands(),
 		Version:                   version,

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -16,7 +17,6 @@ import (
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
-	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/plans"
 )
@@ -40,8 +40,7 @@ func planCommand() *cli.Command {
 			fullFlag(),
 			quietFlag(),
 			boolFlag("detailed-exitcode", "exit with 2 if there are changes"),
-			boolFlag("check", "exit with 1 also if the plan deletes records without allow_data_loss"),
-			stringFlag("base", "plan only what differs from the configuration in `DIR`, and the targets"),
+			stringFlag("base", "review a pull request: plan only what differs from the configuration in `DIR`"),
 			targetFlag(),
 			stringFlag("explain", "explain the placement of `topic.NAME[PARTITION]`"),
 			boolFlag("what-if", "take declared brokers that do not exist as new and empty"),
@@ -63,7 +62,7 @@ func runPlan(c *cli.Context) error {
 	m.Options.WhatIf = c.Bool("what-if")
 	m.Options.Config.Offline = m.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
 	if base := c.String("base"); base != "" {
-		planFromBase(c.Context, m, base)
+		m.Review(c.Context, base)
 	} else {
 		m.MakePlan(c.Context)
 	}
@@ -92,9 +91,7 @@ func runPlan(c *cli.Context) error {
 	switch {
 	case m.Plan.Errored:
 		return exit(exitError)
-	case c.Bool("check") && len(plans.Unconfirmed(m.Plan)) > 0:
-		return missingConsent(m.Plan)
-	case c.Bool("detailed-exitcode") && !m.Plan.Empty():
+	case c.Bool("detailed-exitcode") && (!m.Plan.Empty() || len(m.Plan.ReviewedKeys()) > 0):
 		return exit(exitChanges)
 	}
 	return nil
@@ -155,7 +152,7 @@ func checkExplain(c *cli.Context) error {
 	if c.String("explain") == "" {
 		return nil
 	}
-	for _, name := range []string{"out", "check", "detailed-exitcode"} {
+	for _, name := range []string{"out", "base", "detailed-exitcode"} {
 		if given(c, name) {
 			return fail("-"+name+" has no effect with -explain", "Leave out one of them.")
 		}
@@ -207,13 +204,18 @@ func printPlan(c *cli.Context, p *plans.Plan, o render.Options) error {
 	return render.Text(c.App.Writer, p, o)
 }
 
-// missingConsent returns the error of -check for a plan that deletes records.
-func missingConsent(p *plans.Plan) error {
-	var topics []string
-	for _, change := range plans.Unconfirmed(p) {
-		topics = append(topics, change.Topic)
+// checkBase refuses a -base that is not a directory: a typo must not widen the scope.
+func checkBase(c *cli.Context) error {
+	dir := c.String("base")
+	if dir == "" {
+		return nil
 	}
-	return fail("Apply would refuse this plan",
-		"It deletes records of %s. If you agree to the loss, add allow_data_loss = true to the block of each topic.",
-		phrase.List("%q", topics))
+	if len(targets(c)) > 0 {
+		return fail("-base and -target cannot be used together", "A review shows what the merge applies: all that differs, and no more.")
+	}
+	if _, err := os.ReadDir(dir); err != nil {
+		return fail("Cannot read -base "+strconv.Quote(dir),
+			"Use the directory with the configuration before the change. For a new cluster, use an empty directory.")
+	}
+	return nil
 }

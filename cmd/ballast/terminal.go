@@ -89,8 +89,8 @@ func confirm(c *cli.Context, question string) error {
 func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
 		instead := "-auto-approve"
-		if findFlag(c.Command, "approved") != nil {
-			instead += ", or -approved with a reviewed plan"
+		if findFlag(c.Command, "changed") != nil {
+			instead += ", or -changed to apply what was merged"
 		}
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
 			"To go ahead without asking, add %s.", instead)

@@ -349,7 +349,6 @@ func TestCronWatches(t *testing.T) {
 	env := map[string]string{
 		"BALLAST_BOOTSTRAP":     strings.Join(box.Bootstrap(), ","),
 		"BALLAST_CONFIGURATION": dir,
-		"BALLAST_STATE":         kept,
 		"BALLAST_METRICS_FILE":  metrics,
 	}
 	run := func(want int, script string) string {
@@ -363,9 +362,6 @@ func TestCronWatches(t *testing.T) {
 	run(exitChanges, script)
 	run(exitDone, "ballast apply -auto-approve")
 	run(exitDone, script)
-	if out := run(exitDone, script); !strings.Contains(out, "Compared with") {
-		t.Errorf("it does not compare with the last state:\n%s", out)
-	}
 	if text := read(metrics); !strings.Contains(text, `ballast_drift{cluster="quickstart"} 0`) {
 		t.Errorf("the metrics are:\n%s", text)
 	}

@@ -27,7 +27,7 @@ func BenchmarkReview(b *testing.B) {
 	}
 	var used Used
 	for b.Loop() {
-		used, err = run(time.Minute, head, binary, "plan", "-check", "-base", base,
+		used, err = run(time.Minute, head, binary, "plan", "-base", base,
 			"-snapshot", filepath.Join(base, SnapshotFile), "-out", "reviewed.plan", "-format", "markdown")
 		if err != nil {
 			b.Fatal(err)

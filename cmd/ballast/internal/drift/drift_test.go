@@ -85,79 +85,6 @@ func TestTemporaryDifferencesAreNotDrift(t *testing.T) {
 	}
 }
 
-// retention is a plan of one config of one topic.
-func retention(digest, before, after string) *plans.Plan {
-	p := &plans.Plan{Config: plans.ConfigRef{Digest: digest}, Bound: plans.Bound{Overrides: map[string]map[string]string{"orders": {"flush.ms": "7"}}}}
-	if before != after {
-		p.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, Config: []plans.ConfigChange{
-			{Name: "retention.ms", Before: new(before), BeforeSource: state.SourceTopic, After: new(after), AfterSource: state.SourceTopic}}}}
-	}
-	return p
-}
-
-func TestCompareWithPlan(t *testing.T) {
-	planned := retention("a", "1", "2")
-	for _, of := range []struct {
-		what         string
-		now, earlier *plans.Plan
-		want         Origin
-	}{
-		{"the plan was applied, and the declaration edited", retention("b", "2", "3"), planned, FromDeclaration},
-		{"the plan was applied, and the cluster changed", retention("a", "9", "2"), planned, FromCluster},
-		{"the cluster changed, and a comment was edited", retention("b", "9", "2"), planned, FromCluster},
-		{"both changed", retention("b", "9", "3"), planned, FromBoth},
-		{"the plan was not applied", retention("a", "1", "2"), planned, Pending},
-		{"the plan was not applied, and the declaration edited", retention("b", "1", "3"), planned, FromDeclaration},
-		{"nothing was to do, and the cluster changed", retention("a", "9", "2"), retention("a", "2", "2"), FromCluster},
-	} {
-		if of.earlier.Changes == nil {
-			of.earlier.Bound.Overrides["orders"]["retention.ms"] = "2"
-		}
-		r := Make("ballast test", of.now, unhealthy(), &config.Desired{})
-		r.CompareWithPlan("earlier.plan", of.now, of.earlier)
-		if got := r.Durable[0].Origin; got != of.want {
-			t.Errorf("%s: %q, want %q", of.what, got, of.want)
-		}
-	}
-	r, earlier := Make("ballast test", drifted(), unhealthy(), &config.Desired{}), &plans.Plan{Config: plans.ConfigRef{Digest: "other"}}
-	if r.CompareWithPlan("earlier.plan", drifted(), earlier); r.Durable[0].Origin != Unknown {
-		t.Errorf("a plan without the topic: %q", r.Durable[0].Origin)
-	}
-}
-
-func TestCompareWithUnchangedOverrides(t *testing.T) {
-	now := retention("b", "7", "8")
-	now.Changes[0].Config[0].Name = "flush.ms"
-	r := Make("ballast test", now, unhealthy(), &config.Desired{})
-	if r.CompareWithPlan("earlier.plan", now, retention("a", "1", "2")); r.Durable[0].Origin != FromDeclaration {
-		t.Errorf("%q", r.Durable[0].Origin)
-	}
-}
-
-func TestCompareWithState(t *testing.T) {
-	now := retention("", "9", "2")
-	for _, of := range []struct {
-		what, then string
-		want       Origin
-	}{
-		{"the cluster changed", "2", FromCluster},
-		{"the declaration changed", "9", FromDeclaration},
-		{"both changed", "5", FromBoth},
-	} {
-		r := Make("ballast test", now, unhealthy(), &config.Desired{})
-		if r.CompareWithState("last.json", now, retention("", of.then, "2")); r.Durable[0].Origin != of.want {
-			t.Errorf("%s: %q, want %q", of.what, r.Durable[0].Origin, of.want)
-		}
-	}
-	unset, created := retention("", "", "2"), retention("", "", "2")
-	unset.Changes[0].Config[0].BeforeSource, created.Changes[0].Config[0].BeforeSource = state.SourceDefault, ""
-	created.Changes[0].Action = plans.Create
-	r := Make("ballast test", unset, unhealthy(), &config.Desired{})
-	if r.CompareWithState("last.json", unset, created); r.Durable[0].Origin != FromBoth {
-		t.Errorf("the topic did not exist: %q", r.Durable[0].Origin)
-	}
-}
-
 func TestReportWithoutSnapshotHasTheErrors(t *testing.T) {
 	p := &plans.Plan{Errored: true, Diagnostics: []config.Diagnostic{{Severity: config.SeverityWarning, Code: "w"}, {Severity: config.SeverityError, Code: "e"}}}
 	r := Make("ballast test", p, nil, &config.Desired{})
@@ -263,14 +190,5 @@ func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
 		if got := describeConfig(c); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-	}
-}
-
-func TestTheDrainOfALogDirComesFromTheDeclaration(t *testing.T) {
-	p := &plans.Plan{LogDirMoves: []plans.LogDirMove{{Broker: 1, From: "/a", To: "/b", Cause: plans.BrokerAddress(1)}}}
-	r := Make("ballast test", p, unhealthy(), &config.Desired{})
-	r.CompareWithState("earlier.json", p, p)
-	if got := r.Durable[0].Origin; got != FromDeclaration {
-		t.Errorf("got %q", got)
 	}
 }

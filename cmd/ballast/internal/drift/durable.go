@@ -87,7 +87,7 @@ func partitionsItem(kind Kind, topic string, assignments []plans.Assignment) Ite
 		return fmt.Sprintf("partition %d is on %v, declared %v", a.Partition, a.Before, a.After)
 	})
 	for _, a := range assignments {
-		item.partitions = append(item.partitions, a.Partition)
+		item.causes = append(item.causes, a.ChargedTo(topic)...)
 	}
 	return item
 }

@@ -25,6 +25,7 @@ func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
 		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(success.Unix()))
 	}
 	m.addDrift(r)
+	m.addPending(r.Pending)
 	m.addHealth(r.Transient)
 	m.addLeftovers(r.Leftovers)
 	m.addBrokers(r.Brokers)
@@ -92,6 +93,15 @@ func (m metrics) addDrift(r *Report) {
 	for _, t := range r.Undeclared {
 		undeclared.WithLabelValues(t.Team).Inc()
 	}
+}
+
+func (m metrics) addPending(keys []Pending) {
+	var oldest int64
+	for _, key := range keys {
+		oldest = max(oldest, key.AgeSeconds)
+	}
+	m.gauge("ballast_pending_keys", "Merged changes that are not applied yet.", float64(len(keys)))
+	m.gauge("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest))
 }
 
 func (m metrics) addHealth(transient []Item) {

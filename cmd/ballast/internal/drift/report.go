@@ -27,18 +27,12 @@ type Report struct {
 	Unmanaged   int                   `json:"topics_unmanaged"`               // topics that are not declared
 	Undeclared  []UndeclaredTopic     `json:"undeclared,omitempty"`           // those of them that are not expected
 	Principals  []UndeclaredPrincipal `json:"undeclared_principals,omitzero"` // nil if the ACLs are unknown
-	Against     *Against              `json:"against,omitempty"`              // the earlier state to compare with
+	Pending     []Pending             `json:"pending,omitempty"`              // merged changes that are not applied yet
 	Brokers     []Broker              `json:"brokers"`
 	Diagnostics []config.Diagnostic   `json:"diagnostics,omitempty"` // the errors
 	Warnings    []config.Diagnostic   `json:"warnings,omitempty"`    // findings and policies; they are not drift
 
 	withLogDirs []state.Broker // those with several log dirs or a failed one, for metrics
-}
-
-// Against is the earlier snapshot or plan that a report was compared with.
-type Against struct {
-	File    string `json:"file"`
-	TakenAt string `json:"taken_at"`
 }
 
 // Item is one difference.
@@ -51,11 +45,10 @@ type Item struct {
 	Broker    *state.BrokerID `json:"broker,omitempty"` // if it is about one
 	Count     int             `json:"count"`            // of partitions, if the kind is about partitions
 	Detail    string          `json:"detail"`
-	Fix       string          `json:"fix,omitempty"`    // a command that removes it, if a plain apply is not the best one
-	Origin    Origin          `json:"origin,omitempty"` // only after a comparison
+	Fix       string          `json:"fix,omitempty"` // a command that removes it, if a plain apply is not the best one
 
-	partitions []int32   // for Placement and Order
-	acl        state.ACL // for ACLMissing and ACLSurplus
+	causes []plans.Address // for Placement and Order
+	acl    state.ACL       // for ACLMissing and ACLSurplus
 }
 
 // Kind is the kind of a difference.

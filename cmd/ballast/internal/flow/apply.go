@@ -104,9 +104,7 @@ func (r *Apply) UseJournal(ctx context.Context) error {
 func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) {
 	o.Plan = r.Plan
 	o.Approve = r.approve
-	if own := r.Client.Principals(ctx); len(own) > 0 {
-		o.Principal = shell.Word(own[0])
-	}
+	o.Principal = r.principal(ctx)
 	o.Resume = r.source == resumed
 	if o.Resume && len(r.Loaded.Desired.Files) > 0 {
 		o.Settings = &r.Loaded.Desired.Apply
@@ -126,6 +124,14 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 		r.Client.AwaitAgreement(ctx, changedTopics(r.Plan)) // so that a plan made now has no changes
 	}
 	return result, err
+}
+
+// principal returns ballast's own principal, quoted for a shell, or "" if it is unknown.
+func (r *Apply) principal(ctx context.Context) string {
+	if own := r.Client.Principals(ctx); len(own) > 0 {
+		return shell.Word(own[0])
+	}
+	return ""
 }
 
 // changedTopics returns the topics that a plan changes.

@@ -59,6 +59,34 @@ func (ws *Workspace) setJournal(log journal.Log) {
 		ws.Journal.Close()
 	}
 	ws.Journal = journal.Open(log, ws.Client.ClusterID())
+	ws.Journal.LimitRestores(ws.declaredMinISR())
+}
+
+// declaredMinISR returns the limit of restores. It reads the cluster at most once, and only if a topic
+// that should inherit its min ISR has a held override.
+func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
+	var inheritance *state.Inheritance
+	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
+		d := ws.Loaded.Desired
+		t := d.Topic(topic)
+		if t == nil && !d.Mentions(topic) {
+			t, _ = d.UndeclaredRules(topic)
+		}
+		if t == nil {
+			return state.ConfigValue{}, false
+		}
+		if value, isSet := t.Config[state.MinISRConfig]; isSet || config.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
+		}
+		if inheritance == nil {
+			snap, err := ws.Client.Snapshot(ctx)
+			if err != nil {
+				return state.ConfigValue{}, false
+			}
+			inheritance = state.NewInheritance(snap)
+		}
+		return inheritance.Inherited(state.MinISRConfig)
+	}
 }
 
 // leavingBrokers returns the brokers that a configuration or a plan drains. The plan can be nil.

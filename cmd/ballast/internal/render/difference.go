@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
-
-	"ballast/plans"
 )
 
 // UnifiedDiff writes the differences between two versions of a file like diff -u.
@@ -27,20 +25,6 @@ func UnifiedDiff(w io.Writer, name, before, after string, o Options) error {
 				colour = red
 			}
 			t.verbatim("%s", t.paint(colour, strings.TrimSuffix(line, "\n")))
-		}
-	})
-}
-
-// Differences writes how a plan differs from what was approved, one difference
-// per line, with what it means for the approval.
-func Differences(w io.Writer, list []plans.Difference) error {
-	return write(w, Options{}, func(t *text) {
-		for _, verdict := range []plans.Verdict{plans.NeedsReview, plans.PlacementOnly, plans.AlreadyDone} {
-			for _, d := range list {
-				if d.Verdict == verdict {
-					t.line("%-14s  %s", verdict, d.Text)
-				}
-			}
 		}
 	})
 }

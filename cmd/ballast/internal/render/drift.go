@@ -19,6 +19,7 @@ func Drift(w io.Writer, r *drift.Report, o Options) error {
 		t.blank()
 		t.briefNotices(r.Warnings)
 		t.differences("Lasting differences", r.Durable, yellow)
+		t.pending(r.Pending)
 		for _, same := range groupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			t.differences(leftoverTitles[same[0].Kind], same, yellow)
 		}
@@ -43,7 +44,7 @@ func (t *text) differences(title string, items []drift.Item, colour style) {
 		if item.Topic != "" {
 			name = t.paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
-		t.line("  %s%s%s", name, t.complete(item.Detail), originWords[item.Origin])
+		t.line("  %s%s", name, t.complete(item.Detail))
 		if item.Fix != "" {
 			t.advice("    ", "To finish: "+item.Fix)
 		}
@@ -110,12 +111,17 @@ func teamWords(team string) string {
 	return " (team " + team + ")"
 }
 
-var originWords = map[drift.Origin]string{
-	drift.FromCluster:     " (the cluster has changed)",
-	drift.FromDeclaration: " (the declaration has changed)",
-	drift.FromBoth:        " (the cluster and the declaration have changed)",
-	drift.Pending:         " (planned, but not applied or changed back)",
-	drift.Unknown:         " (not known which side has changed)",
+func (t *text) pending(keys []drift.Pending) {
+	if len(keys) == 0 {
+		return
+	}
+	t.line("%s:", t.complete("Merged, but pending (`ballast apply -changed` continues)"))
+	n := t.shownCount(len(keys), foldTopics)
+	for _, key := range keys[:n] {
+		t.line("  %s, open for %s: %s", t.paint(yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), oneLine(key.Reason))
+	}
+	t.folded("  ", len(keys)-n, "key")
+	t.blank()
 }
 
 func driftSummary(r *drift.Report) string {
@@ -125,6 +131,9 @@ func driftSummary(r *drift.Report) string {
 	}
 	if r.Drifted {
 		line = "Drift: " + phrase.Count(len(r.Durable), "lasting difference")
+	}
+	if n := len(r.Pending); n > 0 {
+		line += ", " + phrase.Count(n, "pending change")
 	}
 	if n := len(r.Transient); n > 0 {
 		line += ", " + phrase.Count(n, "temporary difference")
@@ -136,9 +145,6 @@ func driftSummary(r *drift.Report) string {
 	names := groupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
 	if len(names) > 0 {
 		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
-	}
-	if r.Against != nil {
-		line += " Compared with " + quoteIfNeeded(r.Against.File) + " of " + timestamp(r.Against.TakenAt) + "."
 	}
 	if r.Errored {
 		line += " The errors can hide differences."

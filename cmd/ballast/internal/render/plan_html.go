@@ -24,7 +24,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	if len(v.Notices) > 0 {
 		v.Tone = tone(v.Notices[0])
 	}
-	v.Tables = append(v.Tables, planLogDirs(p)...)
+	v.Tables = append(keyTable(p), planLogDirs(p)...)
 	if movesSomething(p) {
 		v.Brokers = brokerTable(p.Brokers)
 	}

@@ -89,6 +89,7 @@ func (b *markdown) review(p *plans.Plan) {
 		b.line("**This changes how ballast works:**\n")
 		b.WriteString(fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
 	}
+	b.reviewedKeys(p)
 }
 
 func (b *markdown) notices(list []config.Diagnostic) {

@@ -86,18 +86,20 @@ func (t *text) review(p *plans.Plan) {
 		}
 		t.blank()
 	}
+	t.reviewedKeys(p)
 }
 
 // title names the causes of a plan and what they cost: "drain broker 12, 1.5 TB, about 3h35m".
 func title(p *plans.Plan) string {
 	var parts []string
+	keys := p.ReviewedKeys()
 	if p.Errored {
 		parts = append(parts, "has errors")
 	}
-	if slices.ContainsFunc(p.Changes, deletesData) {
+	if slices.ContainsFunc(p.Changes, deletesData) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Loss != "" }) {
 		parts = append(parts, "deletes data")
 	}
-	if revokesAccess(p) {
+	if revokesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
 		parts = append(parts, "revokes access")
 	}
 	if blocks := changedBlocks(p); len(blocks) > 0 {
@@ -109,6 +111,9 @@ func title(p *plans.Plan) string {
 	}
 	if len(parts) > 0 {
 		return strings.Join(parts, ", ")
+	}
+	if len(keys) > 0 {
+		return "change " + phrase.Count(len(keys), "key")
 	}
 	return "no changes"
 }

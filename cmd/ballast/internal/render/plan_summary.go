@@ -28,7 +28,7 @@ func verdict(p *plans.Plan) string {
 	switch {
 	case p.Errored:
 		return "Errors"
-	case p.Empty() && len(changedBlocks(p)) == 0:
+	case p.Empty() && len(changedBlocks(p))+len(p.ReviewedKeys()) == 0:
 		return "No changes"
 	case revokesAccess(p) && !slices.ContainsFunc(p.Changes, deletesData):
 		return "Revokes access"
@@ -48,6 +48,8 @@ func Summary(p *plans.Plan) string {
 		line = "Plan: " + Changes(p)
 	case p.Errored:
 		line = "Plan: nothing could be planned."
+	case len(shownKeys(p)) > 0:
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "key") + ". The cluster needs no write, unless it has changed since it was read."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:

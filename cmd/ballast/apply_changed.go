@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"ballast/apply"
+	"ballast/apply/journal"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/flow"
+	"ballast/cmd/ballast/internal/render"
+)
+
+// applyChanged is `ballast apply -changed`.
+func (r *applyRun) applyChanged() error {
+	c := r.c
+	began := time.Now() // -max-duration includes the wait for the lock
+	m := &flow.Merge{Apply: r.Apply, Since: c.String("since"), Lock: r.lock}
+	if err := r.showNewPlan(m.MakePlan); err != nil {
+		return r.endRefused(err)
+	}
+	// The notes come before the run, which can take hours, or be killed.
+	if err := render.MergeNotes(c.App.ErrWriter, m.Notes, textOptions(c)); err != nil {
+		return r.endRefused(err)
+	}
+	if err := m.SaveCursor(c.Context); err != nil {
+		return r.endRefused(err)
+	}
+	result, refused := runInterruptibly(c, r.Workspace, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.Result, error) {
+		o := r.options(ctx, env)
+		o.Began = began
+		return m.Run(ctx, o)
+	})
+	unsettled := m.Settle(context.WithoutCancel(c.Context), result, refused)
+	if refused != nil { // nothing was written, but the keys are open now
+		return afterWrites(c, apply.ExitStopped, refused, unsettled, r.writeReport(result, refused))
+	}
+	result.CanResume = false // -changed continues, and needs no plan from the journal
+	left := m.LeftOpen(result)
+	return afterWrites(c, result.Exit, r.printResult(result), unsettled, left, r.writeReport(result, left))
+}
+
+// lock takes the journal's lock, and returns what earlier runs have left.
+func (r *applyRun) lock(ctx context.Context) (*journal.State, error) {
+	holder := lockHolder(r.c)
+	holder.Commit = r.commit()
+	memory, err := apply.Lock(ctx, apply.Env{
+		Journal:     r.Journal,
+		Events:      render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
+		Holder:      holder,
+		LockTimeout: apply.LockTimeoutWithin(r.c.Duration("lock-timeout"), r.c.Duration("max-duration")),
+	})
+	if ctx.Err() != nil {
+		return nil, failure.Interrupted()
+	}
+	return memory, err
+}
+
+// checkChangedFlags refuses flags that would make -changed apply something else than git shows.
+func checkChangedFlags(c *cli.Context, file string) error {
+	if !c.Bool("changed") {
+		if given(c, "since") {
+			return fail("-since needs -changed", "To apply what has changed since that commit, add -changed.")
+		}
+		return nil
+	}
+	if file != "" {
+		return fail("-changed cannot be used with a PLAN_FILE", "It plans from git. Give it the DIR of the configuration.")
+	}
+	for _, other := range []struct{ flag, why string }{
+		{"resume", "-changed continues its own work."},
+		{"target", "-changed applies all that was merged."},
+		{"commit", "-changed applies the commit that is checked out."},
+		{"sandbox", "To rehearse a merge, save its review with plan -base -out FILE, and apply that file with -sandbox."},
+	} {
+		if given(c, other.flag) {
+			return fail("-changed and -"+other.flag+" cannot be used together", "%s", other.why)
+		}
+	}
+	return nil
+}

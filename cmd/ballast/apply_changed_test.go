@@ -1,0 +1,470 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/internal/wait"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// branch is the main branch of a repository, with an embedded cluster for its directory prod.
+type branch struct {
+	*testing.T
+	box  *sandbox.Sandbox
+	root string
+	dir  string
+}
+
+const (
+	topicA  = "topic \"a\" {}\n"
+	topicB  = "topic \"b\" {}\n"
+	topicC  = "topic \"c\" {\n partitions = 1\n replication_factor = 2\n}\n"
+	drain1  = "broker \"1\" { drain = true }\n"
+	anHour  = "3600000"
+	segment = "segment.ms"
+)
+
+// topicWith returns the block of a topic with some lines.
+func topicWith(name string, lines ...string) string {
+	return fmt.Sprintf("topic %q {\n%s\n}\n", name, strings.Join(lines, "\n"))
+}
+
+func segmentOf(value string) string { return fmt.Sprintf("config = { %q = %q }", segment, value) }
+
+func readACL(principal, topic string) state.ACL {
+	return state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: topic}, Operation: state.OpRead, Host: "*"}
+}
+
+// newBranch starts 5 brokers with the topics a and b on brokers 1 and 2, and sets the cursor to
+// a first commit.
+func newBranch(t *testing.T, hcl string, acls ...state.ACL) *branch {
+	t.Parallel()
+	snap := sandbox.Empty(5, 1)
+	snap.Access = &state.Access{Authorizer: true, ACLs: acls}
+	for _, name := range []string{"a", "b"} {
+		list := []state.BrokerID{1, 2}
+		snap.Topics = append(snap.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{},
+			Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1_000_000)}}})
+	}
+	b := startBranch(t, snap)
+	b.commit(hcl)
+	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
+func startBranch(t *testing.T, snap *state.Snapshot) *branch {
+	b := &branch{T: t, box: startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000}), root: t.TempDir()}
+	b.dir = filepath.Join(b.root, "prod")
+	b.git("init", "--quiet", "--template=", "--initial-branch=main")
+	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\njournal { backend = \"local\" }\n", b.box.Bootstrap()[0])+
+		"apply {\n gate_settle = \"0s\"\n gate_timeout = \"20s\"\n max_batch_partitions = 1\n}\n")
+	b.ok(os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
+	return b
+}
+
+func (b *branch) ok(err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+func (b *branch) git(args ...string) string {
+	b.Helper()
+	cmd := exec.Command("git", append([]string{"-C", b.root, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
+	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		b.Fatalf("git %v: %v\n%s", args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (b *branch) write(name, text string) {
+	b.Helper()
+	file := filepath.Join(b.dir, name)
+	b.ok(os.MkdirAll(filepath.Dir(file), 0o755))
+	b.ok(os.WriteFile(file, []byte(text), 0o644))
+}
+
+// commit replaces main.hcl, and commits it with all other changes.
+func (b *branch) commit(hcl string) string {
+	b.Helper()
+	b.write("main.hcl", hcl)
+	b.git("add", "--all")
+	b.git("commit", "--quiet", "--allow-empty", "--message=change")
+	return b.git("rev-parse", "HEAD")
+}
+
+// ballast runs a command on the directory. It must end with an exit code and print a text.
+func (b *branch) ballast(code int, says string, args ...string) string {
+	b.Helper()
+	got, out, errOut := ballast(append(args, b.dir)...)
+	if got != code || !strings.Contains(out+errOut, says) {
+		b.Fatalf("%v ends with %d, want %d and %q:\n%s%s", args, got, code, says, out, errOut)
+	}
+	return out + errOut
+}
+
+func (b *branch) job(code int, says string, flags ...string) string {
+	b.Helper()
+	return b.ballast(code, says, append([]string{"apply", "-changed"}, flags...)...)
+}
+
+func (b *branch) merge(code int, says, hcl string) string {
+	b.Helper()
+	b.commit(hcl)
+	return b.job(code, says)
+}
+
+// applyUntil starts apply, waits for a state of the cluster, and returns a function that sends it a signal.
+func (b *branch) applyUntil(holds func(*state.Snapshot) bool, flags ...string) (stop func(os.Signal)) {
+	b.Helper()
+	var out strings.Builder
+	cmd := exec.CommandContext(b.Context(), os.Args[0], append([]string{"apply", b.dir}, flags...)...)
+	cmd.Stderr = &out
+	b.ok(cmd.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	wait.Until(b, "apply has changed the cluster", func() bool {
+		if len(ended) > 0 {
+			b.Fatalf("apply has ended:\n%s", &out)
+		}
+		return holds(b.box.Snapshot())
+	})
+	return func(signal os.Signal) {
+		b.ok(cmd.Process.Signal(signal))
+		<-ended
+	}
+}
+
+func aMoves(s *state.Snapshot) bool { return s.Topic("a").Partitions[0].InFlight() }
+
+// setByHand sets a config of a topic, or deletes it if the value is "".
+func (b *branch) setByHand(topic, name, value string) {
+	b.Helper()
+	override := &value
+	if value == "" {
+		override = nil
+	}
+	b.ok(b.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: topic}, name, override))
+}
+
+func (b *branch) moveByHand(topic string, partition int32, replicas ...state.BrokerID) {
+	b.Helper()
+	b.ok(b.box.ForeignReassignment(topic, partition, replicas...))
+	wait.Until(b, "the move has ended", func() bool { return !b.box.Snapshot().Topic(topic).Partitions[partition].InFlight() })
+}
+
+func (b *branch) checkConfig(topic, name, want string) {
+	b.Helper()
+	if got := b.box.Snapshot().Topic(topic).Overrides()[name]; got != want {
+		b.Fatalf("%s of %s is %q, want %q", name, topic, got, want)
+	}
+}
+
+func (b *branch) checkText(got any, want string) {
+	b.Helper()
+	if fmt.Sprint(got) != want {
+		b.Fatalf("got %v, want %s", got, want)
+	}
+}
+
+// editJournal lets a function write to the journal, as anybody with access to it can.
+func (b *branch) editJournal(edit func(*journal.Journal, *journal.State) error) {
+	b.Helper()
+	cluster := b.box.Snapshot().ClusterID
+	log, err := journal.OpenFile(b.dir, cluster)
+	b.ok(err)
+	j := journal.Open(log, cluster)
+	defer j.Close()
+	wait.Until(b, "the journal is free", func() bool { return j.Lock(b.Context(), journal.Holder{}) == nil })
+	records, err := j.Records(b.Context())
+	b.ok(err)
+	b.ok(edit(j, journal.Replay(records)))
+}
+
+func (b *branch) forgeKey(key plans.Key, since string) {
+	b.editJournal(func(j *journal.Journal, s *journal.State) error {
+		cursor := s.Cursors["prod"]
+		cursor.Open = append(cursor.Open, journal.OpenKey{Key: key, Since: since})
+		return j.SaveCursor(b.Context(), s, "prod", cursor, time.Now())
+	})
+}
+
+func TestAMergeKeepsWhatItDoesNotChange(t *testing.T) {
+	const rules = "replicas { brokers = [1, 2] }"
+	b := newBranch(t, topicWith("a", "partitions = 1", "replication_factor = 2", rules))
+	b.setByHand("a", "retention.ms", "5000")
+	b.ok(b.box.ForeignPartitions("a", 2))
+	b.moveByHand("a", 0, 3, 4, 5)
+	b.merge(exitDone, "1 config changed", topicWith("a", "partitions = 1", "replication_factor = 2", rules, segmentOf("1h")))
+	b.checkConfig("a", "retention.ms", "5000")
+	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[3 4 5]")
+
+	b.setByHand("a", segment, "") // a rollback by hand
+	b.job(exitDone, "Nothing to do")
+	b.checkConfig("a", segment, "")
+}
+
+func TestAConflictIsReportedOnceAndLeftAsDrift(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.setByHand("a", segment, "60000")
+	b.merge(exitPartWay, `Conflict: topic "a": segment.ms: it is 1 minute, not unset as expected`,
+		topicWith("a", segmentOf("1h"))+topicWith("b", segmentOf("1h")))
+	b.checkConfig("a", segment, "60000")
+	b.checkConfig("b", segment, anHour)
+	b.ballast(exitDone, "incomplete", "history")
+	b.job(exitDone, "left alone: 1 difference")
+	b.ballast(exitChanges, "segment.ms is 60000", "drift")
+}
+
+func TestTheReplicationFactorConflictsPerPartition(t *testing.T) {
+	b := newBranch(t, topicWith("a", "replication_factor = 2"))
+	b.ok(b.box.ForeignPartitions("a", 2))
+	b.moveByHand("a", 0, 1)
+	b.merge(exitPartWay, "partition 0 has 1 replica", topicWith("a", "replication_factor = 3"))
+	partitions := b.box.Snapshot().Topic("a").Partitions
+	b.checkText([]int{len(partitions[0].Replicas), len(partitions[1].Replicas)}, "[1 3]")
+}
+
+func TestARevertRevokesOnlyWhatWasDeclared(t *testing.T) {
+	describe := readACL("User:app", "a")
+	describe.Operation = state.OpDescribe
+	b := newBranch(t, "", describe, readACL("User:app", "b"))
+	b.merge(exitDone, `Drift: principal "User:app": Read on topic "b"`, `principal "User:app" { reads = ["a"] }`)
+	b.merge(exitDone, "Revoked", "")
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "b"]`)
+}
+
+func TestAKeyStaysOpenWhileABrokerIsDown(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.ok(b.box.StopBroker(5))
+	wide := topicWith("c", "partitions = 1", "replication_factor = 5")
+	b.merge(exitPartWay, `Stays open: topic "c"`, topicA+wide)
+	b.merge(exitDone, `Stays open: topic "c"`, topicWith("a", segmentOf("1h"))+wide)
+	b.checkConfig("a", segment, anHour)
+	b.ballast(exitError, `topic "c", open for`, "drift") // the plan has the error, too
+	b.ok(b.box.RestartBroker(5))
+	wait.Until(b, "the broker is back", func() bool { return b.box.Snapshot().Broker(5).Alive })
+	b.ballast(exitDone, "No drift, 1 pending change", "drift")
+	b.job(exitDone, "1 topic created")
+}
+
+func TestALossWaitsForConsentAndForTheDeclaredRetention(t *testing.T) {
+	const shorter = `config = { "retention.ms" = "1h", "segment.ms" = "1h" }`
+	b := newBranch(t, topicA)
+	b.merge(exitPartWay, "does not have allow_data_loss", topicWith("a", shorter))
+	b.checkConfig("a", segment, anHour)
+	b.setByHand("a", "retention.bytes", "1000000000")
+	b.merge(exitDone, "retention.bytes is 1.0 GB, not as declared", topicWith("a", shorter, "allow_data_loss = true"))
+	b.checkConfig("a", "retention.ms", "")
+	b.setByHand("a", "retention.bytes", "")
+	b.job(exitDone, "1 config changed")
+}
+
+func TestADeletionIsBoundToTheTopicsID(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitPartWay, "is not empty", `absent_topic "a" {}`)
+	b.ok(b.box.ForeignDelete("a"))
+	b.write("main.hcl", strings.Replace(topicC, `"c"`, `"a"`, 1))
+	b.ballast(exitDone, "1 topic created", "apply", "-auto-approve")
+	b.write("main.hcl", `absent_topic "a" {}`)
+	b.job(exitDone, "deleted and created again")
+	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")
+}
+
+func TestAnErrorStopsOnlyItsKey(t *testing.T) {
+	b := newBranch(t, topicWith("a", "partitions = 3")+topicB)
+	b.ok(b.box.ForeignPartitions("a", 3))
+	b.merge(exitPartWay, `Stays open: topic "a": partitions`,
+		topicWith("a", "partitions = 2", "replication_factor = 3", "min_insync_replicas = 3")+topicB+topicC+drain1)
+	if s := b.box.Snapshot(); s.Topic("c") == nil || s.Topic("a").HasReplicasOn(1) || s.Topic("a").ReplicationFactor() != 3 {
+		t.Errorf("the topics are %v", s.Topics)
+	}
+	b.checkConfig("a", state.MinISRConfig, "3")
+}
+
+func TestWhatApplyWouldRefuseStopsOnlyItsKey(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
+	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: This plan needs requests`, topicWith("a", "replication_factor = 3")+topicC)
+	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
+}
+
+func TestKeysThatFailAPolicyTogetherTakeTwoRuns(t *testing.T) {
+	policy := "policy \"one\" {\n condition = plan.topics_create < 2\n error_message = \"One at a time.\"\n}\n"
+	b := newBranch(t, policy)
+	b.merge(exitPartWay, `Stays open: topic "d"`, policy+topicC+strings.Replace(topicC, `"c"`, `"d"`, 1))
+	b.job(exitDone, "1 topic created")
+}
+
+func TestSmallMergesOvertakeADrain(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.box.StallMove("a", 0)
+	b.commit(topicA + topicB + drain1)
+	b.applyUntil(aMoves, "-changed")(os.Interrupt)
+	b.ballast(exitDone, "broker 1: drain, open for", "drift")
+
+	b.commit(topicA + topicWith("b", segmentOf("1h")) + topicC + drain1)
+	b.applyUntil(func(*state.Snapshot) bool {
+		log, _ := journal.OpenFile(b.dir, b.box.Snapshot().ClusterID)
+		records, _ := journal.Open(log, b.box.Snapshot().ClusterID).Records(t.Context())
+		cursor := journal.Replay(records).Cursors["prod"]
+		return b.box.Snapshot().Topic("c") != nil && len(cursor.Open) == 1
+	}, "-changed")(os.Kill)
+	b.checkConfig("b", segment, anHour)
+	b.setByHand("b", segment, "") // the killed run has closed that key
+
+	b.box.ResumeMove("a", 0)
+	b.job(exitDone, "Done")
+	b.checkConfig("b", segment, "")
+	b.checkText(b.box.Snapshot().Topic("b").HasReplicasOn(1), "false")
+	b.ballast(exitError, "Nothing to resume", "apply", "-resume")
+	b.merge(exitDone, "removes the cordon of broker 1", topicA+topicWith("b", segmentOf("1h"))+topicC)
+}
+
+func TestCancelClosesTheKeysThatItStops(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.box.StallMove("a", 0)
+	b.commit(topicWith("a", "replication_factor = 3"))
+	b.applyUntil(aMoves, "-changed")(os.Interrupt)
+	b.ballast(exitDone, `topic "a": replication_factor`, "cancel", "-auto-approve")
+	b.job(exitDone, "Nothing to do")
+	b.ballast(exitChanges, "replication factor 2, declared 3", "drift")
+}
+
+func TestTheBalanceCountsItsBytesAcrossRuns(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.box.StallMove("a", 0)
+	b.box.StallMove("b", 0)
+	b.commit(topicA + topicB + "balance {\n by = [\"replicas\"]\n max_copy = \"1MB\"\n}")
+	b.applyUntil(func(s *state.Snapshot) bool { return aMoves(s) || s.Topic("b").Partitions[0].InFlight() }, "-changed")(os.Interrupt)
+	b.box.ResumeMove("a", 0)
+	b.box.ResumeMove("b", 0)
+	b.job(exitDone, "")
+	loads := b.box.Snapshot().Loads()
+	b.checkText(loads[1].Replicas+loads[2].Replicas, "3")
+}
+
+func TestAnUnreadableTeamCountsAsItWas(t *testing.T) {
+	const teams = "team \"one\" { topics = [\"a*\"] }\nteam \"two\" { topics = [\"b*\"] }\n"
+	const grant = "principal \"User:app\" { reads = [\"a\"] }\n"
+	b := newBranch(t, teams)
+	b.write("teams/one/main.hcl", topicWith("a", segmentOf("1h"))+grant)
+	b.commit(teams) // no job runs for this commit
+	b.write("teams/one/main.hcl", `topic "a" {`)
+	b.merge(exitPartWay, "Cannot be read: team.one", teams)
+	b.checkConfig("a", segment, anHour)
+
+	b.setByHand("a", segment, "60000")
+	b.write("teams/two/main.hcl", topicWith("b", segmentOf("1h")))
+	b.merge(exitDone, "1 config changed", teams)
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
+
+	b.write("teams/one/main.hcl", topicWith("a", segmentOf("1h")))
+	b.merge(exitDone, "Revoked", teams)
+	b.checkConfig("a", segment, "60000")
+}
+
+func TestWithoutAUsableCursorNothingIsApplied(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "1 config changed", topicWith("a", segmentOf("1h")))
+	b.setByHand("a", segment, "")
+
+	b.git("checkout", "--quiet", "HEAD~1")
+	b.job(exitError, "is newer than the checkout")
+	b.merge(exitError, "is not an ancestor", topicWith("a", segmentOf("2h")))
+	b.git("checkout", "--quiet", "main")
+
+	b.write("new.hcl", topicC)
+	b.job(exitError, `uncommitted changes: "prod/new.hcl"`)
+	b.ok(os.Remove(filepath.Join(b.dir, "new.hcl")))
+
+	b.ok(os.RemoveAll(filepath.Join(b.dir, journal.LocalDir)))
+	b.job(exitError, "-since COMMIT")
+	b.job(exitError, `no commit "--all"`, "-since=--all")
+	b.job(exitDone, `Drift: topic "a": segment.ms`, "-since", "HEAD")
+	b.checkConfig("a", segment, "")
+}
+
+func TestAShallowCheckoutSaysHowToDeepenIt(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.commit(topicA + topicC)
+	clone := t.TempDir()
+	b.git("clone", "--quiet", "--depth=1", "file://"+b.root, clone)
+	journalDir := b.dir
+	b.dir = filepath.Join(clone, "prod")
+	b.job(exitError, "git fetch --unshallow", "-local-journal", journalDir)
+}
+
+func TestEachCommitReadsItsOwnVariables(t *testing.T) {
+	const hcl = "variable \"n\" { default = 1 }\ntopic \"a\" { partitions = var.n }\n"
+	b := newBranch(t, hcl)
+	b.job(exitError, "is not in the repository", "-var", "n=2")
+	for n := 2; n <= 3; n++ {
+		b.write("../vars/prod.hclvars", fmt.Sprint("n = ", n))
+		b.commit(hcl)
+		b.job(exitDone, "1 partition added", "-var-file", filepath.Join(b.root, "vars/prod.hclvars"))
+	}
+}
+
+func TestAForgedKeyChangesNothingThatNoCommitHasChanged(t *testing.T) {
+	b := newBranch(t, topicA+`principal "User:app" {}`, readACL("User:app", "a"))
+	first := b.git("rev-parse", "HEAD")
+	b.git("checkout", "--quiet", "-b", "unmerged")
+	unmerged := b.commit(topicWith("a", segmentOf("1m")) + `principal "User:app" { reads = ["a"] }`)
+	b.git("checkout", "--quiet", "main")
+	b.setByHand("a", segment, "60000")
+	for _, since := range []string{first, unmerged, "--output=x"} {
+		b.forgeKey(plans.TopicKey("a", plans.FieldConfig, segment), since)
+		b.forgeKey(plans.ACLKey(readACL("User:app", "a")), since)
+		b.job(exitDone, `Dropped: topic "a": segment.ms`)
+	}
+	b.checkConfig("a", segment, "60000")
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
+}
+
+func TestAForgedMinISRIsNotRestoredAboveTheDeclaredOne(t *testing.T) {
+	b := newBranch(t, topicWith("a", "min_insync_replicas = 1"))
+	b.setByHand("a", state.MinISRConfig, "1")
+	b.editJournal(func(j *journal.Journal, s *journal.State) error {
+		held := temporary.Setting{Key: temporary.MinISRKey("a"), Prior: new("99"), Ours: []string{"1"}}
+		_, err := j.Begin(t.Context(), journal.Record{Begin: &journal.Begin{Cursors: s.Cursors, Settings: []temporary.Setting{held}}})
+		return err
+	})
+	b.job(exitDone, "")
+	b.checkConfig("a", state.MinISRConfig, "1")
+}
+
+func TestATargetRunsBetweenAnInterruptAndTheResume(t *testing.T) {
+	b := newBranch(t, topicA+topicB+drain1)
+	b.box.StallMove("a", 0)
+	stop := b.applyUntil(aMoves, "-auto-approve")
+	b.ballast(exitDone, "apply is working on it", "drift")
+	stop(os.Interrupt)
+	b.ballast(exitChanges, "", "drift")
+
+	b.write("main.hcl", topicA+topicC+drain1+topicWith("b", segmentOf("1h")))
+	for _, target := range []string{"topic.a", "topic.b", "topic.c"} {
+		b.ballast(exitDone, "ballast apply -resume", "apply", "-auto-approve", "-target", target)
+	}
+	if s := b.box.Snapshot(); !aMoves(s) || s.Topic("a").Config[state.FollowerList].Value == "" {
+		t.Errorf("the move has lost its throttle: %v", s.Topic("a"))
+	}
+	b.box.ResumeMove("a", 0)
+	b.ballast(exitDone, "Done", "apply", "-resume")
+	b.ballast(exitDone, "No drift", "drift")
+}

@@ -1,0 +1,75 @@
+package drift
+
+import (
+	"cmp"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/plans"
+)
+
+// Pending is a merged change that `apply -changed` has not applied yet.
+type Pending struct {
+	plans.Key
+	Opened     string `json:"opened_at"` // RFC 3339
+	AgeSeconds int64  `json:"age_seconds"`
+	Reason     string `json:"reason"`
+}
+
+// ExcusePending lists open keys as pending. The differences that they remove are not drift.
+func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
+	isOpen := map[plans.Key]bool{}
+	for _, key := range open {
+		r.Pending = append(r.Pending, Pending{
+			Key:        key.Key,
+			Opened:     key.Opened.UTC().Format(time.RFC3339),
+			AgeSeconds: int64(max(0, now.Sub(key.Opened).Seconds())),
+			Reason:     cmp.Or(key.Reason, "a run has started it, and has not ended"),
+		})
+		isOpen[key.Key] = true
+		isOpen[causeKey(key.Address, key.Field)] = true
+	}
+	durable := []Item{}
+	for _, item := range r.Durable {
+		if !item.isRemovedBy(isOpen) {
+			durable = append(durable, item)
+		}
+	}
+	r.Durable = durable
+	r.Drifted = len(durable) > 0
+}
+
+// causeKey stands for all keys of an address that move replicas or leaders. For other fields it
+// is the zero key.
+func causeKey(address plans.Address, field plans.Field) plans.Key {
+	switch field {
+	case plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead:
+		return plans.Key{Address: address}
+	default:
+		return plans.Key{}
+	}
+}
+
+func (item *Item) isRemovedBy(isOpen map[plans.Key]bool) bool {
+	switch item.Kind {
+	case Missing, Present:
+		return isOpen[plans.TopicKey(item.Topic, plans.FieldExists, "")]
+	case Config:
+		return isOpen[plans.TopicKey(item.Topic, plans.FieldConfig, item.Name)]
+	case Partitions:
+		return isOpen[plans.TopicKey(item.Topic, plans.FieldPartitions, "")]
+	case ReplicationFactor:
+		return isOpen[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
+	case ACLMissing, ACLSurplus:
+		return isOpen[plans.ACLKey(item.acl)]
+	case Cordon, Drain, LogDirMove:
+		return isOpen[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
+	default:
+		for _, cause := range item.causes {
+			if !isOpen[plans.Key{Address: cause}] && cause != plans.BalanceAddress {
+				return false
+			}
+		}
+		return len(item.causes) > 0
+	}
+}

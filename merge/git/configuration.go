@@ -1,0 +1,142 @@
+package git
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/merge"
+)
+
+// History evaluates the configuration of a checkout at its commits.
+type History struct {
+	*Checkout
+	varFiles []string                  // by their paths in the repository
+	loaded   map[string]*config.Loaded // by commit
+}
+
+// NewHistory returns the history of a configuration that was loaded from the checkout, with some
+// variable files. It refuses a directory with uncommitted changes.
+func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles []string) (*History, error) {
+	h := &History{Checkout: c, loaded: map[string]*config.Loaded{}}
+	for _, file := range varFiles {
+		if name := c.Tracked(ctx, file); name != "" { // others have only secrets
+			h.varFiles = append(h.varFiles, name)
+		}
+	}
+	changed, untracked, err := c.Uncommitted(ctx, h.varFiles...)
+	if err != nil {
+		return nil, err
+	}
+	if len(changed) > 0 {
+		return nil, fmt.Errorf("the directory has uncommitted changes: %s\nCommit or remove them. A merge applies only what git has",
+			phrase.List("%q", changed))
+	}
+	if now, err := c.text(ctx, "rev-parse", "--verify", "HEAD"); err != nil || now != c.Head {
+		return nil, fmt.Errorf("the checkout has left commit %.12s during this run\nRun the command again", c.Head)
+	}
+	if err := h.checkNoSubmodule(ctx); err != nil {
+		return nil, err
+	}
+	if len(untracked) == 0 { // otherwise file() can have read them
+		h.loaded[c.Head] = head
+	}
+	return h, nil
+}
+
+// checkNoSubmodule refuses a team's folder whose earlier versions are in another repository.
+func (h *History) checkNoSubmodule(ctx context.Context) error {
+	entries, err := h.entries(ctx, "ls-tree", "-r", "-d", "-z", h.Head, "--", path.Join(h.Dir, config.TeamsFolder))
+	for _, entry := range entries {
+		if _, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(entry, modeSubmodule) {
+			return fmt.Errorf("%q is a submodule\nA merge reads only this repository. Commit the files of the team here", name)
+		}
+	}
+	return err
+}
+
+// ConfigurationAt returns what the head or one of its ancestors declares. A team's folder, a topic
+// or a principal with errors counts as it was at the last commit without them. A commit
+// without the directory declares nothing.
+func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.Desired, error) {
+	if err := h.CheckAncestor(ctx, commit); err != nil {
+		return nil, err
+	}
+	loaded, err := h.Load(ctx, commit)
+	if err != nil {
+		return nil, err
+	}
+	if errs := merge.SharedErrors(loaded); len(errs) > 0 && commit != h.Head { // the plan shows those of the head
+		return nil, unusable("the configuration of commit %.12s has errors: %s (%s:%d)", commit, errs[0].Summary, errs[0].File, errs[0].Line)
+	}
+	if loaded.Desired == nil {
+		return nil, unusable("the configuration of commit %.12s cannot be read without the files that git does not track", commit)
+	}
+	return h.recall(ctx, commit, merge.NewRecall(loaded.Desired))
+}
+
+// recall goes back along the branch until it has found all that a commit cannot read.
+func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*config.Desired, error) {
+	if r.Done() {
+		return r.Desired, nil
+	}
+	args := append([]string{"rev-list", "--first-parent", commit, "--", h.Dir}, h.varFiles...)
+	for _, team := range r.OtherTeams() {
+		args = append(args, ":(exclude,literal)"+path.Join(h.Dir, team.Folder()))
+	}
+	out, err := h.text(ctx, args...)
+	if err != nil {
+		return nil, err
+	}
+	for earlier := range strings.FieldsSeq(out) {
+		loaded, err := h.Load(ctx, earlier)
+		if err != nil {
+			return nil, err
+		}
+		if len(merge.SharedErrors(loaded)) == 0 {
+			r.From(loaded.Desired)
+		}
+		if r.Done() {
+			return r.Desired, nil
+		}
+		delete(h.loaded, earlier) // there can be many
+	}
+	if h.isShallow(ctx) {
+		return nil, tooShallow(commit)
+	}
+	return r.Desired, nil
+}
+
+// Load evaluates the files of a commit, as they are. It reads neither secrets nor the environment.
+func (h *History) Load(ctx context.Context, commit string) (*config.Loaded, error) {
+	if h.loaded[commit] != nil {
+		return h.loaded[commit], nil
+	}
+	root, err := os.MkdirTemp("", "ballast-commit")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(root)
+	if err := h.extract(ctx, commit, append([]string{h.Dir}, h.varFiles...), root); err != nil {
+		return nil, err
+	}
+	options := config.Options{Offline: true}
+	for _, name := range h.varFiles {
+		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() {
+			options.VarFiles = append(options.VarFiles, filepath.Join(root, name))
+		}
+	}
+	dir := filepath.Join(root, h.Dir)
+	entries, _ := os.ReadDir(dir) // it need not exist
+	h.loaded[commit] = &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return path.Ext(e.Name()) == ".hcl" }) {
+		h.loaded[commit] = config.Load(dir, options)
+	}
+	return h.loaded[commit], nil
+}

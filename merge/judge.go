@@ -1,0 +1,222 @@
+package merge
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// verdict is what a run does with an open key.
+type verdict int
+
+const (
+	closes verdict = iota // nothing is left to do, or it conflicts
+	waits                 // it stays open, and has a Reason
+	writes                // it goes into the plan
+)
+
+// judge gives each change its verdict. The changes are sorted by key.
+func judge(changes []*change, head *declarations, live *state.Snapshot) {
+	created := map[plans.Address]bool{}
+	for _, c := range changes {
+		if c.Field == plans.FieldExists {
+			c.judge(head, live)
+			created[c.Address] = c.verdict == writes && c.target.text == plans.Present
+		}
+	}
+	for _, c := range changes {
+		switch {
+		case c.Field == plans.FieldExists:
+		case created[c.Address] && c.target.isDeclared():
+			c.verdict = writes // a new topic gets its whole declaration
+			c.expectIfNew(plans.Absent)
+		default:
+			c.judge(head, live)
+		}
+	}
+}
+
+func (c *change) judge(head *declarations, live *state.Snapshot) {
+	switch {
+	case c.Field == plans.FieldACL:
+		c.judgeACL(head, live.Access)
+	case c.stopsDrain():
+		c.verdict = writes
+	case !c.target.isDeclared(): // the cluster keeps what it has
+	case topicOf(c.Key) == "":
+		c.verdict = writes
+	default:
+		c.judgeTopic(head, live)
+	}
+}
+
+// stopsDrain reports whether the key is the drain of a broker that is no longer declared.
+func (c *change) stopsDrain() bool {
+	return c.Field == plans.FieldDrain && c.Item == "" && c.was.text == on && !c.target.isDeclared()
+}
+
+func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
+	name := topicOf(c.Key)
+	t := live.Topic(name)
+	isHidden := func(u state.Unread) bool { return u.What == "topic" && u.Name == name }
+	switch {
+	case t == nil && slices.ContainsFunc(live.Unread, isHidden):
+		c.wait("ballast has no permission to describe the topic")
+	case c.Field == plans.FieldExists:
+		c.judgeExistence(t)
+	case t == nil && c.canConflict() && c.target.text != plans.Absent:
+		c.conflict = "the topic does not exist"
+	case t == nil:
+	case c.Field == plans.FieldPartitions:
+		c.compare(strconv.Itoa(len(t.Partitions)), c.target.text)
+	case c.Field == plans.FieldReplicationFactor:
+		c.judgeFactor(t, head.Topic(name))
+	case c.Field == plans.FieldConfig && t.Config == nil:
+		c.wait("the configs of the topic cannot be read")
+	case c.Field == plans.FieldConfig:
+		c.compare(liveConfig(t, c.Item), c.target.text)
+	default: // placement rules
+		c.verdict = writes
+	}
+}
+
+func liveConfig(t *state.Topic, name string) string {
+	if v := t.Config[name]; v.Source == state.SourceTopic {
+		return strconv.Quote(v.Value)
+	}
+	return plans.Absent
+}
+
+func (c *change) judgeExistence(t *state.Topic) {
+	switch {
+	case t == nil:
+		c.compare(plans.Absent, c.target.text)
+	case c.target.text == plans.Absent && c.TopicID != "" && t.ID != "" && c.TopicID != t.ID:
+		c.conflict = "the topic was deleted and created again since the merge"
+	default:
+		c.compare(plans.Present, c.target.text)
+	}
+}
+
+// compare judges a key that has one live value.
+func (c *change) compare(live, target string) {
+	c.expectIfNew(live)
+	switch {
+	case same(c.Key, live, target):
+	case c.expects(live):
+		c.verdict = writes
+	default:
+		c.conflict = fmt.Sprintf("it is %s, not %s as expected", show(c.Key, live), c.expectedWords())
+	}
+}
+
+// expectIfNew makes a key that was undeclared expect its live values.
+func (c *change) expectIfNew(live ...string) {
+	if len(c.Expected) == 0 && c.canConflict() {
+		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
+	}
+}
+
+func (c *change) expectedWords() string {
+	words := make([]string, len(c.Expected))
+	for i, expected := range c.Expected {
+		words[i] = show(c.Key, expected)
+	}
+	return strings.Join(words, " or ")
+}
+
+// judgeFactor judges and closes each partition alone. The block is nil for an undeclared topic.
+func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
+	var factors []string
+	for i := range t.Partitions {
+		factors = append(factors, factorOf(&t.Partitions[i]))
+	}
+	c.expectIfNew(factors...)
+	closed := slices.Sorted(slices.Values(c.Closed))
+	var conflicting []int32
+	c.Closed = nil
+	for i, factor := range factors {
+		p := &t.Partitions[i]
+		_, wasClosed := slices.BinarySearch(closed, p.ID)
+		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // the pin has its own length
+		isDone := wasClosed || isPinned || (factor == c.target.text && !p.InFlight())
+		if !isDone && (factor == c.target.text || c.expects(factor)) {
+			c.partitions = append(c.partitions, p.ID)
+			continue
+		}
+		c.Closed = append(c.Closed, p.ID)
+		if !isDone {
+			conflicting = append(conflicting, p.ID)
+		}
+	}
+	if len(c.partitions) > 0 {
+		c.verdict = writes
+	}
+	if len(conflicting) > 0 {
+		c.conflict = fmt.Sprintf("partition %s has %s, not %s as expected", phrase.List("%d", conflicting),
+			phrase.Count(len(t.Partitions[conflicting[0]].Target()), "replica"), c.expectedWords())
+	}
+}
+
+func (c *change) judgeACL(head *declarations, access *state.Access) {
+	if access == nil || access.Unreadable != "" {
+		c.wait("the ACLs cannot be read")
+		return
+	}
+	live := plans.Absent
+	if _, found := slices.BinarySearchFunc(access.ACLs, c.acl(), state.ACL.Compare); found {
+		live = plans.Present
+	}
+	switch {
+	case c.target.isDeclared():
+		c.compare(live, plans.Present)
+	case live == plans.Absent && c.expects(plans.Present) && len(c.implied(access)) > 0:
+		c.verdict = writes // what it implied is left
+	case !head.implies(c.acl()):
+		c.compare(live, plans.Absent)
+	}
+}
+
+// implied returns the live ACLs that the key's ACL implies. They are revoked with it, unless the
+// configuration still declares or implies them.
+func (c *change) implied(access *state.Access) (implied []state.ACL) {
+	if access == nil {
+		return nil
+	}
+	acl := c.acl()
+	for _, other := range access.ACLs {
+		if config.Implies(acl, other) {
+			implied = append(implied, other)
+		}
+	}
+	return implied
+}
+
+// implies reports whether the configuration declares or implies an ACL.
+func (d *declarations) implies(acl state.ACL) bool {
+	return slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a == acl || config.Implies(a, acl) })
+	})
+}
+
+func (c *change) wait(reason string) {
+	c.verdict = waits
+	c.Reason = reason
+}
+
+// show returns a value for people.
+func show(key plans.Key, value string) string {
+	if key.Field != plans.FieldConfig {
+		return value
+	}
+	if text, isSet := override(value); isSet {
+		return plans.ConfigWords(key.Item, text)
+	}
+	return "unset"
+}

@@ -1,0 +1,104 @@
+package merge
+
+import (
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/plans"
+)
+
+// work is what a plan does for its keys.
+type work struct {
+	requests   map[plans.Key][]journal.Request // that close a key. Keys of brokers close with the plan
+	balance    []journal.Copy
+	byAddress  map[plans.Address]bool
+	unfinished map[plans.Key]string
+}
+
+func workOf(p *plans.Plan) *work {
+	w := &work{requests: map[plans.Key][]journal.Request{}, byAddress: map[plans.Address]bool{}, unfinished: map[plans.Key]string{}}
+	for _, u := range p.Scope.Unfinished {
+		w.unfinished[u.Key] = u.Reason
+	}
+	for i := range p.Steps {
+		w.addStep(&p.Steps[i])
+	}
+	for e := range p.Edits() {
+		for _, cause := range e.Causes {
+			w.byAddress[cause] = true
+		}
+		w.addBalance(&e)
+	}
+	return w
+}
+
+func (w *work) addStep(s *plans.Step) {
+	add := func(field plans.Field, item string, request journal.Request) {
+		key := plans.TopicKey(s.Topic, field, item)
+		w.requests[key] = append(w.requests[key], request)
+	}
+	switch s.Kind {
+	case plans.CreateTopic, plans.DeleteTopic:
+		add(plans.FieldExists, "", journal.StepRequest(s))
+	case plans.AddPartitions:
+		add(plans.FieldPartitions, "", journal.StepRequest(s))
+	case plans.SetConfig:
+		for _, k := range s.Config {
+			add(plans.FieldConfig, k.Name, journal.StepRequest(s))
+		}
+	case plans.Grant, plans.Revoke:
+		for _, acl := range s.ACLs {
+			w.requests[plans.ACLKey(acl)] = []journal.Request{journal.StepRequest(s)}
+		}
+	case plans.Reassign, plans.ElectLeaders:
+		for _, m := range s.Moves {
+			request := journal.MoveRequest(s.Kind, m.Topic, m.Partition)
+			add(plans.FieldReplicas, "", request)
+			add(plans.FieldLeaders, "", request)
+			if s.Kind == plans.Reassign {
+				add(plans.FieldReplicationFactor, "", request)
+			}
+		}
+	case plans.Cordon, plans.MoveLogDir:
+	}
+}
+
+func (w *work) addBalance(e *plans.Edit) {
+	var bytes int64
+	for _, cause := range e.Causes[:min(e.Copies, len(e.Causes))] {
+		if cause == plans.BalanceAddress {
+			bytes += e.CopySize.Bytes
+		}
+	}
+	switch {
+	case bytes == 0:
+	case e.LogDirMove != nil:
+		request := journal.Request{Op: journal.Op(plans.MoveLogDir), Item: journal.LogDirItem(e.LogDirMove)}
+		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
+	default:
+		request := journal.MoveRequest(plans.Reassign, e.Topic(), e.Assignment.Partition)
+		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
+	}
+}
+
+// start notes that a plan writes the key. From now on it also expects its target, since a run
+// can be killed between the write and its record.
+func (c *change) start(w *work) {
+	c.Reason = w.unfinished[c.Key]
+	c.Partial = c.Reason != ""
+	c.Awaits = w.requests[c.Key]
+	if c.Awaits == nil { // a new topic gets all of its values at once
+		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
+	}
+	c.Started = !c.Partial || len(c.Awaits) > 0 || (topicOf(c.Key) == "" && w.byAddress[c.Address])
+	if c.Key == plans.BalanceKey {
+		c.Copies = w.balance
+	}
+	target := c.target.text
+	if !c.target.isDeclared() {
+		target = plans.Absent
+	}
+	if c.canConflict() && !c.expects(target) {
+		c.Expected = append(slices.Clip(c.Expected), target)
+	}
+}
