@@ -1,72 +1,110 @@
-# Jobs that review, apply and watch Kafka configurations. Include this file, and extend
-# its jobs as review, apply and drift, each with a matrix over DIR: the directories of your
-# clusters. The jobs find each other's artifacts by these names.
+# Jobs that review, apply and watch the Kafka configuration in a directory. Include this file once
+# per cluster. The review needs the variable GITLAB_TOKEN: a token with the role Reporter and the
+# scope api.
 #
-# Variables:
-#   BALLAST_FROM    a release file (.tar.gz), or a git repository with the tag to build
-#   BALLAST_TOKEN   an access token with the role Reporter and the scope api
-#   TARGETS         apply also applies these addresses, without a review
-#   CLUSTER         limits TARGETS to this DIR
-#   TRAFFIC         how long the snapshot measures traffic, or none (default: 60s)
-#   METRICS_DIR     a directory of the runner for Prometheus metrics
-
+# These jobs take inputs, not variables. Allow no one to use pipeline variables: they can replace
+# any other variable, such as PATH, and so choose the program that gets Kafka's credentials.
+spec:
+  inputs:
+    source:
+      description: The URL of ballast's repository. Write it out, without variables.
+      regex: ^[\w:/.@-]+$
+    version:
+      description: The tag to build.
+      regex: ^[\w.-]+$
+    dir:
+      description: The directory with the cluster's configuration. It also names the jobs and the environments.
+      regex: ^\w[\w./-]*$
+    var-file:
+      description: A file of the repository with values for the variables.
+      default: ""
+      regex: ^[\w./-]*$
+    runner:
+      description: The tag of the runners that can reach Kafka.
+      default: kafka
+    traffic:
+      description: How long the snapshot measures traffic for the balance, or none.
+      default: 60s
+      regex: ^\w+$
+    metrics-dir:
+      description: A directory of the runner for Prometheus metrics.
+      default: ""
+      regex: ^[\w./-]*$
+    schedule:
+      description: What a scheduled pipeline does before it looks for drift.
+      default: nothing
+      options: [nothing, apply, balance]
+    since:
+      description: For the manual job, the last commit that the cluster has got. The first run needs it.
+      default: ""
+      regex: ^[\w~^]*$
+    targets:
+      description: For the manual job, the addresses to apply without a review.
+      default: ""
+      regex: ^[\w.*:=@/, -]*$
+---
 workflow:
   auto_cancel:
     on_new_commit: interruptible # a merge interrupts the running apply, and takes over its work
 
-.ballast:
+".ballast $[[ inputs.dir ]]":
   image: golang:1.26
   variables:
     GIT_DEPTH: 0
   before_script:
-    # ballast does not see the token: only the function gitlab uses it.
-    - token=$BALLAST_TOKEN; unset BALLAST_TOKEN
+    # ballast gets neither the token, nor flags from variables.
+    - token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
+    - dir='$[[ inputs.dir ]]' var_file='$[[ inputs.var-file ]]'
+    - name=${dir//[^A-Za-z0-9_]/-}
+    # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
+    - work=$(mktemp -d)
+    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/$name" # if it is not in the cluster
+    - git clone --quiet --depth 1 --branch '$[[ inputs.version ]]' '$[[ inputs.source ]]' "$work/source"
+    - go build -C "$work/source" -o "$work/ballast" ./cmd/ballast
+    - |
+      ballast() { "$work/ballast" "$@" ${var_file:+-var-file "$var_file"} "$dir"; }
+    - |
+      if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
+        git fetch --quiet origin "$CI_DEFAULT_BRANCH"
+        git checkout --quiet --force --detach FETCH_HEAD
+      fi
+    - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
+    - mkdir -p .ballast-out "$BALLAST_JOURNAL_DIR"
+  artifacts:
+    when: always
+    paths: [.ballast-out]
+    expire_in: 30 days
+
+# Plans what a merge request changes from the latest snapshot, without access to Kafka.
+"review $[[ inputs.dir ]]":
+  extends: ".ballast $[[ inputs.dir ]]"
+  stage: test
+  interruptible: true
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
+  script:
+    - command -v jq > /dev/null || { apt-get update && apt-get install --yes jq; }
     - |
       gitlab() {
         path=$1; shift
         curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "$@" "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$path"
       }
-      # artifact REF JOB FILE saves a file of this cluster's job in the latest successful pipeline.
-      artifact() {
-        gitlab "jobs/artifacts/${1//\//%2F}/raw/.ballast-out/$3" --get --data-urlencode "job=$2: [$DIR]" --output "$work/$3"
-      }
-    - command -v jq > /dev/null || { apt-get update && apt-get install --yes jq; }
-    # All files that ballast trusts are outside of the checkout, where a merge request cannot put them.
-    - work=$(mktemp -d)
-    - name=${DIR//[^A-Za-z0-9_]/-}
-    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/$name"
-    - reviews=$BALLAST_JOURNAL_DIR/reviews
-    - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
-    - mkdir -p .ballast-out "$work/bin" "$reviews"
-    - |
-      case "$BALLAST_FROM" in
-        *.tar.gz) curl --fail --silent --show-error --location "$BALLAST_FROM" | tar -xz -C "$work/bin" ;;
-        *) git clone --quiet --depth 1 --branch "${BALLAST_FROM##*#}" "${BALLAST_FROM%#*}" "$work/source"
-           go build -C "$work/source" -o "$work/bin/ballast" ./cmd/ballast ;;
-      esac
-    - export PATH="$work/bin:$PATH"
-  artifacts:
-    when: always
-    paths: [.ballast-out]
-    expire_in: 90 days
-
-# Plans what a merge request changes from the latest snapshot, without access to Kafka.
-.ballast-review:
-  extends: .ballast
-  stage: test
-  interruptible: true
-  rules:
-    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
-  script:
-    - artifact "$CI_DEFAULT_BRANCH" drift snapshot.json
+    - >-
+      gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
+      --get --data-urlencode "job=drift $dir" --output "$work/snapshot.json"
     - git worktree add --quiet --detach "$work/base" "${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}"
-    - mkdir -p "$work/base/$DIR"
+    - mkdir -p "$work/base/$dir"
     - gate=0
     - >-
-      ballast plan -check -base "$work/base/$DIR" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
-      -out "$work/reviewed.plan" -format markdown "$DIR" > "$work/plan.md" || gate=$?
+      ballast plan -base "$work/base/$dir" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
+      -out "$work/plan" -format markdown > "$work/plan.md" || gate=$?
     - marker="<!-- ballast-plan $name -->" # also if the plan does not know its cluster
     - sed "1s/.*/$marker/" "$work/plan.md" > "$work/comment.md"
+    - |
+      if [ -f "$work/plan" ]; then
+        "$work/ballast" show -format html "$work/plan" > .ballast-out/plan.html
+        printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
+      fi
     - notes=merge_requests/$CI_MERGE_REQUEST_IID/notes
     - note=$(gitlab "$notes?sort=asc&per_page=100" | jq --arg marker "$marker" '[.[] | select(.body | startswith($marker)) | .id][0] // empty')
     - |
@@ -75,71 +113,57 @@ workflow:
       else
         gitlab "$notes" --data-urlencode "body@$work/comment.md" --output /dev/null
       fi
-    - if [ "$gate" != 0 ]; then exit "$gate"; fi
-    - ballast fmt -check -diff "$DIR"
-    - cp "$work/reviewed.plan" .ballast-out
+    - exit "$gate"
 
-# Applies the approvals that are open, and then the TARGETS.
-.ballast-apply:
-  extends: .ballast
+# Applies what was merged, and retries the keys that are still open.
+"apply $[[ inputs.dir ]]":
+  extends: ".ballast $[[ inputs.dir ]]"
   stage: deploy
+  tags: ["$[[ inputs.runner ]]"]
   interruptible: true
-  resource_group: ballast-$DIR
-  environment: $DIR
+  resource_group: ballast-$[[ inputs.dir ]]
+  environment: $[[ inputs.dir ]]
   timeout: 3 days
   dependencies: []
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE != "schedule" || $TARGETS)
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
-    - git fetch --quiet origin "$CI_DEFAULT_BRANCH" # with the merges since this job was created
-    - git checkout --quiet --force --detach FETCH_HEAD
-    - rm -rf .ballast-out && mkdir .ballast-out
-    - find "$reviews" -name '*.plan' -mtime +90 -delete
-    # A job succeeds only if it leaves no approval open.
-    - applied=$(gitlab "deployments?environment=$DIR&status=success&order_by=id&sort=desc&per_page=1" | jq --raw-output '.[0].sha // empty')
-    - pending=$(git rev-list --first-parent --max-count 200 "${applied:+$applied..}HEAD")
-    - touched=$(git rev-list --first-parent --min-parents=1 --max-count 200 "${applied:+$applied..}HEAD" -- "$DIR")
-    - |
-      for commit in $pending; do
-        if [ -f "$reviews/$commit.plan" ]; then continue; fi
-        request=$(gitlab "repository/commits/$commit/merge_requests" |
-          jq --arg main "$CI_DEFAULT_BRANCH" '[.[] | select(.state == "merged" and .target_branch == $main)][0].iid // empty')
-        for pipeline in head merge; do # merge: of merged results
-          if [ -n "$request" ] && artifact "refs/merge-requests/$request/$pipeline" review reviewed.plan; then
-            mv "$work/reviewed.plan" "$reviews/$commit.plan"
-            break
-          fi
-        done
-      done
-    # Plans that are done show which defaults and settings were reviewed.
-    - set --
-    - |
-      for commit in $(git rev-list --first-parent --reverse --max-count $(($(wc -w <<< "$pending") + 20)) HEAD); do
-        if [ -f "$reviews/$commit.plan" ]; then
-          set -- "$@" -approved "$reviews/$commit.plan"
-        elif [[ $touched == *$commit* ]]; then # such a file approves nothing, so the job fails once
-          echo "Commit $commit has no reviewed plan." | tee "$work/$commit.plan"
-          set -- "$@" -approved "$work/$commit.plan"
-        fi
-      done
-    - if [ $# != 0 ]; then ballast apply "$@" -lock-timeout 5m -report .ballast-out/report.md "$DIR"; fi
-    - |
-      if [ -n "$TARGETS" ] && [ "${CLUSTER:-$DIR}" = "$DIR" ]; then
-        ballast apply -auto-approve -target "$TARGETS" -lock-timeout 5m -report .ballast-out/targets.md "$DIR"
-      fi
+    - ballast apply -changed -lock-timeout 5m -report .ballast-out/report.md
+
+# Evens out the load, up to max_copy.
+"balance $[[ inputs.dir ]]":
+  extends: "apply $[[ inputs.dir ]]"
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && "$[[ inputs.schedule ]]" == "balance"
+  script:
+    - ballast apply -auto-approve -target balance -lock-timeout 5m -report .ballast-out/report.md
+
+# Nobody has reviewed the inputs of this job. Protect its environment, and require an approval for it.
+"manual $[[ inputs.dir ]]":
+  extends: "apply $[[ inputs.dir ]]"
+  environment: $[[ inputs.dir ]]-manual
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
+      when: manual
+  script:
+    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]'
+    - if [ -n "$targets" ]; then ballast apply -auto-approve -target "$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
+    - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m -report .ballast-out/report.md
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
-.ballast-drift:
-  extends: .ballast
+"drift $[[ inputs.dir ]]":
+  extends: ".ballast $[[ inputs.dir ]]"
   stage: deploy
+  tags: ["$[[ inputs.runner ]]"]
   needs:
-    - { job: apply, optional: true, artifacts: false }
-  environment: { name: $DIR, action: verify }
+    - { job: "apply $[[ inputs.dir ]]", optional: true, artifacts: false }
+  environment: { name: "$[[ inputs.dir ]]", action: verify }
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   allow_failure: # GitLab serves the snapshot only from pipelines that succeed
     exit_codes: [2]
   script:
-    - ballast snapshot -traffic "${TRAFFIC:-60s}" -out .ballast-out/snapshot.json "$DIR"
+    - ballast snapshot -traffic '$[[ inputs.traffic ]]' -out .ballast-out/snapshot.json
+    - metrics='$[[ inputs.metrics-dir ]]'
     # An error of one topic must not keep the snapshot from everybody's reviews.
-    - ballast drift ${METRICS_DIR:+-metrics "$METRICS_DIR/ballast-$name.prom"} "$DIR" || exit 2
+    - ballast drift ${metrics:+-metrics "$metrics/ballast-$name.prom"} || exit 2

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"archive/tar"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,6 +26,7 @@ type forge struct {
 	*testing.T
 	repo     string // the repository, with main checked out
 	home     string // what a runner keeps between jobs
+	source   string // a repository that stands in for ballast's own
 	kafka    string // addresses, which the configuration reads as a secret
 	server   *httptest.Server
 	mu       sync.Mutex
@@ -44,29 +43,49 @@ type request struct {
 // pipelineRun is one run of a workflow or a pipeline. Its artifacts are in
 // directories by name.
 type pipelineRun struct {
-	name, ref, commit string
-	event             string // "push" or "pull_request"
-	late              bool   // it began after all merges
-	ok                bool
-	artifacts         map[string]string
+	name, ref string
+	event     string // "push" or "pull_request"
+	ok        bool
+	artifacts map[string]string
 }
 
 func newForge(t *testing.T, kafka []string, files map[string]string) *forge {
-	for _, program := range []string{"bash", "curl", "git", "jq", "tar"} {
+	for _, program := range []string{"bash", "curl", "git", "jq"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("the workflows need %s", program)
 		}
 	}
-	f := &forge{T: t, repo: t.TempDir(), home: t.TempDir(), kafka: strings.Join(kafka, ",")}
+	f := &forge{T: t, repo: t.TempDir(), home: t.TempDir(), source: t.TempDir(), kafka: strings.Join(kafka, ",")}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /ballast.tar.gz", serveRelease)
 	mux.HandleFunc("POST /gh", f.gh)
 	f.gitlabAPI(mux)
 	f.server = httptest.NewServer(mux)
 	t.Cleanup(f.server.Close)
 	f.git("init", "--quiet", "--initial-branch=main")
 	f.commit("main", files)
+	f.publishSource()
 	return f
+}
+
+// publishSource creates the repository from which jobs build ballast. Their go does not compile it,
+// but links the program under test.
+func (f *forge) publishSource() {
+	f.put(f.source+"/go.mod", "module ballast\n")
+	f.put(f.source+"/cmd/ballast/main.go", "package main\n\nfunc main() { println(\"built\") }\n")
+	for _, args := range []string{"init --quiet", "add .", "commit --quiet --message source", "tag v0.1.0"} {
+		f.git(append([]string{"-C", f.source}, strings.Fields(args)...)...)
+	}
+	f.put(f.home+"/.gitconfig", fmt.Sprintf("[url \"file://%s\"]\ninsteadOf = https://gitlab.com/OWNER/ballast.git\n", f.source))
+	for name, script := range map[string]string{
+		"go": fmt.Sprintf(`cp %q "$5"`, f.home+"/bin/program"), // go build -C DIR -o FILE
+		"program": fmt.Sprintf(`echo $$ > "${PID_FILE:-/dev/null}"; BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q "$@"`,
+			checkersVariable, checkers(), os.Args[0]),
+	} {
+		f.put(f.home+"/bin/"+name, "#!/bin/sh\n"+script+"\n")
+		if err := os.Chmod(f.home+"/bin/"+name, 0o755); err != nil {
+			f.Fatal(err)
+		}
+	}
 }
 
 func (f *forge) git(args ...string) string {
@@ -102,10 +121,20 @@ func (f *forge) put(file, text string) {
 
 // propose opens a request and returns its number.
 func (f *forge) propose(title string, files map[string]string) int {
+	return f.open(func() { f.commit(title, files) })
+}
+
+// proposeRevert opens a request that reverts a merged one.
+func (f *forge) proposeRevert(number int) int {
+	return f.open(func() { f.git("revert", "--no-edit", "--mainline", "1", f.requests[number-1].merged) })
+}
+
+func (f *forge) open(commit func()) int {
 	f.Helper()
 	number := len(f.requests) + 1
 	f.git("switch", "--quiet", "--create", fmt.Sprint("request-", number))
-	head := f.commit(title, files)
+	commit()
+	head := f.git("rev-parse", "HEAD")
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests = append(f.requests, &request{head: head})
@@ -129,6 +158,10 @@ func (f *forge) workspace(j job) string {
 	if j.request > 0 {
 		f.git("-C", dir, "merge", "--quiet", "--no-ff", "--no-edit", f.requests[j.request-1].head)
 	}
+	if j.queued { // a queue that squashes has no merge commit
+		f.git("-C", dir, "reset", "--quiet", "--soft", "HEAD^1")
+		f.git("-C", dir, "commit", "--quiet", "--message", "Squashed")
+	}
 	return dir
 }
 
@@ -144,7 +177,7 @@ func (f *forge) command(ctx context.Context, dir, script string, env map[string]
 	if err != nil {
 		f.Fatal(err)
 	}
-	path := bin + ":" + os.Getenv("PATH")
+	path := bin + ":" + f.home + "/bin:" + os.Getenv("PATH")
 	if env["PATH"] != "" {
 		path = env["PATH"] + ":" + path
 	}
@@ -156,7 +189,6 @@ func (f *forge) command(ctx context.Context, dir, script string, env map[string]
 		"FORGE=" + f.server.URL,
 		"NO_COLOR=1",
 		"BALLAST_TRAFFIC=none",
-		"BALLAST_FROM=" + f.server.URL + "/ballast.tar.gz",
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
@@ -193,8 +225,8 @@ func (f *forge) keep(run *pipelineRun, name, path string) {
 }
 
 // begin records a run, which counts as failed until it has ended.
-func (f *forge) begin(name, ref, commit string) *pipelineRun {
-	run := &pipelineRun{name: name, ref: ref, commit: commit, event: "push", artifacts: map[string]string{}}
+func (f *forge) begin(name, ref string) *pipelineRun {
+	run := &pipelineRun{name: name, ref: ref, event: "push", artifacts: map[string]string{}}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.runs = append(f.runs, run)
@@ -205,27 +237,6 @@ func (f *forge) end(run *pipelineRun, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	run.ok = ok
-}
-
-// requestsOf returns the requests that a commit merged. The caller holds the lock.
-func (f *forge) requestsOf(commit string) (numbers []int) {
-	for i, r := range f.requests {
-		if r.merged == commit {
-			numbers = append(numbers, i+1)
-		}
-	}
-	return numbers
-}
-
-// serveRelease serves a release file with the program under test.
-func serveRelease(w http.ResponseWriter, _ *http.Request) {
-	zipped := gzip.NewWriter(w)
-	archive := tar.NewWriter(zipped)
-	program := "#!/bin/sh\necho $$ > \"${PID_FILE:-/dev/null}\"\nBALLAST_TEST_IS_MAIN=1 exec \"$BALLAST_PROGRAM\" \"$@\"\n"
-	_ = archive.WriteHeader(&tar.Header{Name: "ballast", Mode: 0o755, Size: int64(len(program))})
-	_, _ = io.WriteString(archive, program)
-	_ = archive.Close()
-	_ = zipped.Close()
 }
 
 func answer(w http.ResponseWriter, document any) { _ = json.NewEncoder(w).Encode(document) }
@@ -242,7 +253,6 @@ func options(args []string) map[string]string {
 }
 
 var (
-	commitPulls   = regexp.MustCompile(`/commits/(\w+)/pulls$`)
 	issueComments = regexp.MustCompile(`/issues/(\d+)/comments$`)
 	oneComment    = regexp.MustCompile(`/issues/comments/(\d+)$`)
 )
@@ -278,17 +288,9 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 	list := []map[string]any{}
 	for i, run := range slices.Backward(f.runs) {
 		most, _ := strconv.Atoi(cmp.Or(o["limit"], "20"))
-		allows := func(option, value string) bool { return o[option] == "" || o[option] == value }
-		matches := run.name == o["workflow"] && allows("commit", run.commit) && allows("branch", run.ref)
-		hasStatus := o["status"] != "success" || run.ok
-		if !matches || !hasStatus || len(list) == most {
-			continue
+		if run.name == o["workflow"] && run.ref == o["branch"] && len(list) < most {
+			list = append(list, map[string]any{"databaseId": i + 1, "event": run.event})
 		}
-		started := "2025-12-31T00:00:00Z"
-		if run.late {
-			started = "2026-01-02T00:00:00Z"
-		}
-		list = append(list, map[string]any{"databaseId": i + 1, "headSha": run.commit, "event": run.event, "startedAt": started})
 	}
 	answer(w, list)
 }
@@ -302,12 +304,6 @@ func (f *forge) ghAPI(w http.ResponseWriter, args []string, o map[string]string)
 	file, _ := strings.CutPrefix(o["field"], "body=@")
 	text, _ := os.ReadFile(file)
 	switch path := args[i]; {
-	case commitPulls.MatchString(path):
-		list := []any{}
-		for _, n := range f.requestsOf(commitPulls.FindStringSubmatch(path)[1]) {
-			list = append(list, map[string]any{"merged_at": "2026-01-01T00:00:00Z", "head": map[string]any{"sha": f.requests[n-1].head}})
-		}
-		answer(w, list)
 	case issueComments.MatchString(path):
 		n, _ := strconv.Atoi(issueComments.FindStringSubmatch(path)[1])
 		f.comments(w, f.requests[n-1], o["method"] == "POST", 0, string(text))
@@ -362,22 +358,6 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 			}
 		}
 		http.NotFound(w, r)
-	})
-	handle("GET deployments", func(w http.ResponseWriter, _ *http.Request) {
-		list := []any{}
-		for _, run := range slices.Backward(f.runs) {
-			if run.ok && run.name == "apply" {
-				list = append(list, map[string]any{"sha": run.commit})
-			}
-		}
-		answer(w, list)
-	})
-	handle("GET repository/commits/{commit}/merge_requests", func(w http.ResponseWriter, r *http.Request) {
-		list := []any{}
-		for _, n := range f.requestsOf(r.PathValue("commit")) {
-			list = append(list, map[string]any{"iid": n, "state": "merged", "target_branch": "main"})
-		}
-		answer(w, list)
 	})
 	handle("GET merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), false, 0, "") })
 	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) {

@@ -75,7 +75,8 @@ func newDay(t *testing.T, bootstrap []string, r runner) *day {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.client.Close() })
-	d.must(exitDone, job{name: "apply", targets: "team.orders, team.payments, team.search"})
+	d.checkContains(d.must(exitError, job{name: "apply"}), "-since")
+	d.must(exitDone, job{name: "manual", targets: "team.orders, team.payments, team.search", since: "HEAD"})
 	return d
 }
 
@@ -96,7 +97,11 @@ func (d *day) must(want int, j job) string {
 // review opens a pull request that writes one file of prod, and returns its number.
 func (d *day) review(want int, file, text string) int {
 	d.Helper()
-	n := d.propose("Change "+file, map[string]string{"prod/" + file: text})
+	return d.reviewRequest(want, d.propose("Change "+file, map[string]string{"prod/" + file: text}))
+}
+
+func (d *day) reviewRequest(want, n int) int {
+	d.Helper()
 	d.must(want, job{name: "review", request: n})
 	d.printed += d.comment(n)
 	return n
@@ -139,6 +144,7 @@ func (d *day) interrupt() string {
 	}
 	d.cancel()
 	out := (<-d.outcome).output
+	d.cancel, d.outcome = nil, nil
 	d.printed += out
 	return out
 }
@@ -224,8 +230,18 @@ func (d *day) checkContains(text string, words ...string) {
 
 const thirtyDays = "2592000000"
 
-// play is the story of docs/pull-requests.md. fill adds bytes to a partition.
-func (d *day) play(fill func(topic string, partition int32, bytes int64) error) {
+// controls are what the story does to a cluster besides Kafka's requests.
+type controls struct {
+	fill          func(topic string, partition int32, bytes int64) error
+	stop, restart func(state.BrokerID) error
+}
+
+func controlsOf(box *sandbox.Sandbox) controls {
+	return controls{fill: box.Fill, stop: box.StopBroker, restart: box.RestartBroker}
+}
+
+// play is the story of docs/pull-requests.md.
+func (d *day) play(cluster controls) {
 	defer func() { d.Log(d.interrupt()) }() // a job still runs only after a failure
 	var slow int32                          // the partition that makes the drain last
 	for _, p := range d.snapshot().Topic("orders.events").Partitions {
@@ -233,7 +249,7 @@ func (d *day) play(fill func(topic string, partition int32, bytes int64) error) 
 			slow = p.ID
 		}
 	}
-	if err := fill("orders.events", slow, 100_000_000); err != nil {
+	if err := cluster.fill("orders.events", slow, 100_000_000); err != nil {
 		d.Fatal(err)
 	}
 	draining := func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() }
@@ -244,19 +260,61 @@ func (d *day) play(fill func(topic string, partition int32, bytes int64) error) 
 	d.await("the drain copies", draining)
 	d.checkContains(d.must(exitDone, job{name: "drift"}), "No drift")
 
-	d.mergeTen()
+	larger := d.mergeTen()
 	if !draining(d.snapshot()) {
 		d.Fatal("the drain did not go on")
 	}
 	faster := d.review(exitDone, "cluster.hcl", labCluster("200MB/s"))
 	d.checkContains(d.comment(faster), "### prod: change the apply block", `+  throttle = "200MB/s"`)
 	d.merge(faster)
-	d.must(exitDone, job{name: "apply"}) // a refusal fails only one run
+	d.must(exitDone, job{name: "apply"}) // a conflict fails only one run
+	d.revert(larger)
 	d.checkFinalState()
+	d.mergeDuringARestart(cluster)
 }
 
-// mergeTen has the three teams merge ten pull requests, all reviewed before the first merge.
-func (d *day) mergeTen() {
+// revert takes back a config. The latest snapshot is from before it was set.
+func (d *day) revert(request int) {
+	revert := d.reviewRequest(exitDone, d.proposeRevert(request))
+	d.checkContains(d.comment(revert), "max.message.bytes: 2.0 MB -> unset")
+	d.merge(revert)
+	d.must(exitDone, job{name: "apply"})
+	d.await("the config is reset", func(s *state.Snapshot) bool {
+		return s.Topic("orders.events").Config["max.message.bytes"].Source != state.SourceTopic
+	})
+}
+
+// mergeDuringARestart merges a topic that needs a broker which is down.
+func (d *day) mergeDuringARestart(cluster controls) {
+	const broker = 5
+	audit := d.review(exitDone, "teams/orders/audit.hcl", "topic \"orders.audit\" {\n  replicas {\n    brokers = [1, 3, 5]\n  }\n}\n")
+	turn := func(control func(state.BrokerID) error, alive bool) {
+		if err := control(broker); err != nil {
+			d.Fatal(err)
+		}
+		wait.Until(d, "all partitions know of the broker", func() bool {
+			s, err := d.client.Snapshot(d.Context())
+			if err != nil {
+				return false
+			}
+			for _, p := range s.Partitions {
+				if slices.Contains(p.Replicas, broker) && slices.Contains(p.ISR, broker) != alive && len(p.Replicas) > 1 {
+					return false
+				}
+			}
+			return (s.Broker(broker) != nil && s.Broker(broker).Alive) == alive
+		})
+	}
+	turn(cluster.stop, false)
+	d.merge(audit)
+	d.checkContains(d.must(exitPartWay, job{name: "apply"}), `Stays open: topic "orders.audit"`)
+	turn(cluster.restart, true)
+	d.checkContains(d.must(exitDone, job{name: "apply", schedule: "apply"}), "1 topic created")
+}
+
+// mergeTen has the three teams merge ten pull requests, all reviewed before the first merge. It
+// returns the one that sets max.message.bytes.
+func (d *day) mergeTen() (larger int) {
 	add := func(topic string) int {
 		team, _, _ := strings.Cut(topic, ".")
 		return d.review(exitDone, "teams/"+team+"/"+topic+".hcl", fmt.Sprintf("topic %q {}\n", topic))
@@ -265,15 +323,15 @@ func (d *day) mergeTen() {
 	refunds := add("payments.refunds")
 	longer := edit("teams/payments/events.hcl", `"7d"`, `"14d"`)
 	several := []int{add("orders.dlq"), add("search.clicks"), add("payments.dlq"), add("orders.returns")}
-	larger := edit("teams/orders/events.hcl", "{\n", "{\n  config     = { \"max.message.bytes\" = 2000000 }\n")
+	larger = edit("teams/orders/events.hcl", "{\n", "{\n  config     = { \"max.message.bytes\" = 2000000 }\n")
 	spread := edit("teams/orders/events.hcl", "true\n", "true\n\n  min_insync_replicas = 1\n")
 	ranking := add("search.ranking")
-	tenth := edit("teams/search/queries.hcl", "{\n", "{\n  partitions = 6\n\n")
+	tenth := edit("teams/search/queries.hcl", `config = { "retention.ms" = "1d" }`, "partitions = 6\n  config     = { \"retention.ms\" = \"3d\" }")
 
 	d.mergeAndApply(refunds, longer)
 	d.awaitTopics("payments.refunds")
 	d.awaitConfig("payments.events", "retention.ms", "1209600000")
-	d.setByHand("payments.events", "retention.ms", thirtyDays) // an incident: its approval is done, and must not revert this
+	d.setByHand("payments.events", "retention.ms", thirtyDays) // an incident: later merges must not revert this
 	d.createByHand("search.indexer-changelog")
 
 	d.mergeAndApply(several...)
@@ -283,10 +341,8 @@ func (d *day) mergeTen() {
 	d.mergeAndApply(larger, spread, ranking, tenth)
 	d.awaitTopics("search.ranking")
 	d.awaitConfig("orders.events", "max.message.bytes", "2000000")
-	d.checkContains(d.interrupt(), `Not approved: topic "search.queries" would also lose records older than 1 day.`)
-	for _, refusal := range regexp.MustCompile(`Not approved: .*`).FindAllString(d.printed, -1) {
-		d.checkContains(refusal, "search.queries")
-	}
+	d.checkContains(d.interrupt(), `Conflict: topic "search.queries"`)
+	return larger
 }
 
 // checkFinalState checks the cluster after the drain.
@@ -300,15 +356,15 @@ func (d *day) checkFinalState() {
 	if got := s.Topic("orders.events").Config[state.MinISRConfig].Value; got != "1" {
 		d.Errorf("orders.events has min ISR %s", got)
 	}
-	if n := len(s.Topic("search.queries").Partitions); n != 3 {
-		d.Errorf("the refused topic has %d partitions", n)
+	if n := len(s.Topic("search.queries").Partitions); n != 6 {
+		d.Errorf("the topic with a conflict has %d partitions", n)
 	}
 	for _, topic := range []string{"payments.events", "search.queries"} {
 		if got := s.Topic(topic).Config["retention.ms"].Value; got != thirtyDays {
 			d.Errorf("the fix of %s was reverted to %s", topic, got)
 		}
 	}
-	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "3 lasting differences")
+	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "2 lasting differences")
 	d.checkContains(read(filepath.Join(d.home, "ballast-prod.prom")), `kind="config",team="payments",topic="payments.events"} 1`)
 }
 
@@ -323,8 +379,8 @@ func startDay(t *testing.T, r runner) (*day, *sandbox.Sandbox) {
 
 func TestADayOnGitHub(t *testing.T) {
 	d, box := startDay(t, (*forge).github)
-	d.play(box.Fill)
-	d.must(exitDone, job{name: "apply", scheduled: true})
+	d.play(controlsOf(box))
+	d.must(exitDone, job{name: "apply", schedule: "balance"})
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	for _, block := range regexp.MustCompile("(?s)```(?:text|diff)\n"+
 		"(.*?)```").FindAllStringSubmatch(read("../../docs/pull-requests.md"), -1) {
@@ -339,39 +395,36 @@ func TestADayOnGitHub(t *testing.T) {
 
 func TestADayOnGitLab(t *testing.T) {
 	d, box := startDay(t, (*forge).gitlab)
-	d.play(box.Fill)
-	d.must(exitDone, job{name: "apply", scheduled: true})
+	d.play(controlsOf(box))
+	d.must(exitDone, job{name: "apply", schedule: "balance"})
 	d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "14d", "1d"))
 }
 
 func TestADayOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	cluster := realkafka.Start(t, realkafka.Options{})
-	newDay(t, cluster.Bootstrap(), (*forge).github).play(func(topic string, partition int32, bytes int64) error {
-		return cluster.Fill(t.Context(), topic, partition, bytes)
+	newDay(t, cluster.Bootstrap(), (*forge).github).play(controls{
+		fill: func(topic string, partition int32, bytes int64) error {
+			return cluster.Fill(t.Context(), topic, partition, bytes)
+		},
+		stop:    cluster.Stop,
+		restart: cluster.Restart,
 	})
 }
 
-func TestOnlyReviewsBeforeTheMergeCount(t *testing.T) {
+func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d, _ := startDay(t, (*forge).github)
 	d.must(exitDone, job{name: "drift"})
-	for _, name := range []string{"drift.yml", "apply.yml"} { // a stranger changes the workflows
-		run := d.begin(name, "main", strings.Repeat("0", 40))
-		run.event = "pull_request"
-		d.keep(run, "ballast-snapshot-prod", "merges_test.go")
-		d.end(run, true)
-	}
+	run := d.begin("drift.yml", "main") // a stranger changes the workflow
+	run.event = "pull_request"
+	d.keep(run, "ballast-snapshot-prod", "merges_test.go")
+	d.end(run, true)
+
 	shorter := d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "7d", "1d"))
 	d.must(exitError, job{name: "review", request: shorter}) // it replaces its comment
-	d.checkContains(d.comment(shorter), "deletes data", "allow_data_loss")
-
-	d.merge(d.review(exitDone, "teams/orders/audit.hcl", "topic \"orders.audit\" {}\n"))
-	d.runs[len(d.runs)-1].late = true
-	d.checkContains(d.must(exitError, job{name: "apply"}), "has no reviewed plan", `Not approved: topic "orders.audit"`)
-
-	d.merge(d.review(exitDone, "teams/search/clicks.hcl", "topic \"search.clicks\" {}\n"))
-	d.checkContains(d.must(exitDone, job{name: "apply"}), "1 topic created", "left alone: 1 difference")
-	d.checkContains(d.must(exitDone, job{name: "apply", targets: "topic.orders.audit"}), "1 topic created")
+	d.checkContains(d.comment(shorter), "allow_data_loss", "(artifacts/ballast-plan-prod)")
+	d.checkContains(read(d.runs[len(d.runs)-1].artifacts["ballast-plan-prod"]+"/plan.html"), "<html", "payments.events")
+	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
 }
 
 func TestTheExampleRepositoryIsValid(t *testing.T) {

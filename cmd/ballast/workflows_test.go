@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -31,11 +32,13 @@ const (
 
 // job is a job to run for one cluster.
 type job struct {
-	name      string // review, apply or drift
-	dir       string
-	request   int    // of a review
-	scheduled bool   // an apply at night
-	targets   string // of an apply that is run by hand
+	name     string // review, apply, manual or drift
+	dir      string
+	request  int    // of a review
+	queued   bool   // the review runs in a merge queue
+	schedule string // of an apply: "" after a merge, "apply" every hour, or "balance" at night
+
+	targets, since string // of a manual job
 }
 
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
@@ -45,10 +48,9 @@ type runner func(f *forge, ctx context.Context, j job) (string, int)
 type workflow struct {
 	Permissions map[string]string
 	Jobs        map[string]struct {
-		Concurrency struct {
-			Group  string
-			Cancel bool `yaml:"cancel-in-progress"`
-		}
+		Concurrency struct{ Group string }
+		Environment string
+		Env         map[string]string
 		Permissions map[string]string
 		Steps       []step
 	}
@@ -71,14 +73,14 @@ func readAction(t *testing.T) (a action) {
 
 func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 	steps := readAction(t).Runs.Steps
-	for _, name := range []string{"review", "apply", "drift"} {
+	for _, name := range []string{"review", "apply", "manual", "drift"} {
 		var w workflow
 		parseYAML(t, exampleWorkflows+name+".yml", &w)
 		if w.Permissions == nil || len(w.Permissions) > 0 {
 			t.Errorf("workflow %s has the permissions %v, want none", name, w.Permissions)
 		}
 		job := w.Jobs[name]
-		if !strings.Contains(job.Concurrency.Group, "matrix.dir") || job.Concurrency.Cancel == (name == "drift") {
+		if !strings.Contains(job.Concurrency.Group, ".dir") {
 			t.Errorf("job %s has the concurrency %+v", name, job.Concurrency)
 		}
 		for what, right := range job.Permissions {
@@ -103,6 +105,24 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 	}
 }
 
+// An input that nobody has reviewed reaches only a job whose environment can require an approval.
+func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
+	for _, name := range []string{"review", "apply", "manual", "drift"} {
+		var w workflow
+		parseYAML(t, exampleWorkflows+name+".yml", &w)
+		takesInputs := strings.Contains(read(exampleWorkflows+name+".yml"), "inputs.")
+		if environment := w.Jobs[name].Environment; takesInputs != strings.HasSuffix(environment, "-manual") {
+			t.Errorf("on GitHub, job %s has the environment %q", name, environment)
+		}
+	}
+	for name, j := range readPipeline(t, "prod", map[string]string{"targets": "unreviewed", "since": "unreviewed"}) {
+		takesInputs := strings.Contains(strings.Join(slices.Concat(j.BeforeScript, j.Script), "\n"), "unreviewed")
+		if takesInputs != (j.Environment == "prod-manual") {
+			t.Errorf("on GitLab, job %s has the environment %v", name, j.Environment)
+		}
+	}
+}
+
 // githubJob is a job that runs on GitHub.
 type githubJob struct {
 	*forge
@@ -119,22 +139,24 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 	parseYAML(f.T, exampleWorkflows+j.name+".yml", &w)
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
-		"matrix.dir": j.dir, "inputs.dir": j.dir, "inputs.targets": j.targets,
-		"github.token": "token", "github.repository": "team/kafka", "github.event_name": "push",
+		"matrix.dir": j.dir, "inputs.dir": j.dir, "inputs.targets": j.targets, "inputs.since": j.since,
+		"github.token": "token", "github.repository": "team/kafka", "github.event.repository.default_branch": "main",
 		"github.event.pull_request.number": fmt.Sprint(j.request), "github.event.pull_request.head.repo.full_name": "team/kafka",
-		"vars.BALLAST_RELEASE": f.server.URL + "/ballast.tar.gz", "vars.METRICS_DIR": f.home,
+		"github.event.merge_group.base_sha": "", "vars.METRICS_DIR": f.home,
+		"github.event.schedule": map[string]string{"apply": "47 * * * *", "balance": "30 1 * * *"}[j.schedule],
 	}
-	if j.scheduled {
-		values["github.event_name"] = "schedule"
+	if j.queued {
+		values["github.event.merge_group.base_sha"] = f.git("rev-parse", "main")
+		values["github.event.pull_request.head.repo.full_name"] = ""
 	}
 	if j.name == "review" {
-		g.run = f.begin("review.yml", fmt.Sprint("request-", j.request), f.requests[j.request-1].head)
+		g.run = f.begin("review.yml", fmt.Sprint("request-", j.request))
 	} else {
-		g.run = f.begin(j.name+".yml", "main", f.git("rev-parse", "main"))
+		g.run = f.begin(j.name+".yml", "main")
 		values["secrets.KAFKA_USER"] = f.kafka
 		values["secrets.KAFKA_PASSWORD"] = "secret"
 	}
-	code := g.steps(w.Jobs[j.name].Steps, values, nil)
+	code := g.steps(w.Jobs[j.name].Steps, values, g.expand(w.Jobs[j.name].Env, values))
 	f.end(g.run, code == 0 && ctx.Err() == nil)
 	return g.output + read(g.temp+"/summary"), code
 }
@@ -161,6 +183,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
+			values["steps."+s.ID+".outputs.artifact-url"] = "artifacts/" + with["name"]
 		case uses != "actions/checkout":
 			g.Errorf("the forge does not know %s", s.Uses)
 		}
@@ -173,7 +196,7 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 	maps.Copy(env, map[string]string{
 		"RUNNER_TEMP": g.temp, "RUNNER_TOOL_CACHE": g.home, "PATH": strings.ReplaceAll(read(g.temp+"/path"), "\n", ":"),
 		"GITHUB_PATH": g.temp + "/path", "GITHUB_OUTPUT": g.temp + "/output", "GITHUB_STEP_SUMMARY": g.temp + "/summary",
-		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_BASE_REF": "main", "GITHUB_REF_NAME": "main",
+		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": g.source,
 	})
 	ctx := g.ctx
 	if ctx.Err() != nil { // a step that runs always
@@ -212,7 +235,7 @@ func (g *githubJob) value(name string, values map[string]string) string {
 		return strings.Trim(name, "'")
 	}
 	value, ok := values[name]
-	if !ok {
+	if !ok && !strings.HasPrefix(name, "steps.") { // a step need not run
 		g.Errorf("the forge does not know %s", name)
 	}
 	return value
@@ -233,42 +256,71 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
+	Environment  any
 	Artifacts    struct{ Paths []string }
 	AllowFailure struct {
 		ExitCodes []int `yaml:"exit_codes"`
 	} `yaml:"allow_failure"`
 }
 
-func readTemplate(t *testing.T) (jobs map[string]gitlabJob) {
-	parseYAML(t, "../../ci/gitlab.yml", &jobs)
+// interpolate reads a file of GitLab CI with a header, as it is with some inputs.
+func interpolate(t *testing.T, file string, inputs map[string]string, into any) {
+	t.Helper()
+	header, body, _ := strings.Cut(read(file), "\n---\n")
+	var declared struct {
+		Spec struct {
+			Inputs map[string]struct{ Default, Regex string }
+		}
+	}
+	err := yaml.Unmarshal([]byte(header), &declared)
+	for name, input := range declared.Spec.Inputs {
+		value := cmp.Or(inputs[name], input.Default)
+		if !regexp.MustCompile(input.Regex).MatchString(value) {
+			t.Fatalf("%s refuses %q for %s", file, value, name)
+		}
+		body = strings.ReplaceAll(body, "$[[ inputs."+name+" ]]", value)
+	}
+	if err := errors.Join(err, yaml.Unmarshal([]byte(body), into)); err != nil || strings.Contains(body, "$[[") {
+		t.Fatalf("%s has an unknown input, or: %v", file, err)
+	}
+}
+
+// readPipeline returns the example's jobs for one cluster, by name.
+func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[string]gitlabJob) {
+	var pipeline struct {
+		Include []struct{ Inputs map[string]string }
+	}
+	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
+	for _, include := range pipeline.Include {
+		if include.Inputs["dir"] == dir {
+			maps.Copy(include.Inputs, map[string]string{"traffic": flow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
+			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
+		}
+	}
 	return jobs
 }
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	var pipeline map[string]any
-	parseYAML(f.T, exampleRepository+".gitlab-ci.yml", &pipeline)
-	template := readTemplate(f.T)
-	common := template[".ballast"]
-	definition := template[pipeline[j.name].(map[string]any)["extends"].([]any)[0].(string)]
+	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home})
+	name := cmp.Or(j.schedule, j.name) + " " + j.dir
+	common, definition := jobs[".ballast "+j.dir], jobs[name]
 	temp := f.TempDir()
 	env := map[string]string{
-		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "BALLAST_TOKEN": "token",
-		"DIR": j.dir, "TARGETS": j.targets, "TRAFFIC": flow.NoTraffic, "METRICS_DIR": f.home, "TMPDIR": temp, "PID_FILE": temp + "/pid",
-	}
-	if j.scheduled {
-		env["TARGETS"] = "balance"
+		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
+		"TMPDIR": temp, "PID_FILE": temp + "/pid",
+		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD", // a pipeline's variables set no flags
 	}
 	ref := "main"
-	main := f.git("rev-parse", "main")
 	if j.name == "review" {
 		ref = fmt.Sprintf("refs/merge-requests/%d/merge", j.request)
 		env["CI_MERGE_REQUEST_IID"] = fmt.Sprint(j.request)
-		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = main
+		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = f.git("rev-parse", "main")
 	} else {
+		env["CI_COMMIT_BRANCH"] = "main"
 		env["KAFKA_USER"] = f.kafka
 	}
-	run := f.begin(j.name, ref, main)
+	run := f.begin(name, ref)
 	workspace := f.workspace(j)
 	cmd := f.command(ctx, workspace, strings.Join(slices.Concat(common.BeforeScript, definition.Script), "\n"), env)
 	cmd.Cancel = func() error {
@@ -280,27 +332,26 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 		return ballast.Signal(syscall.SIGTERM)
 	}
 	out, code := f.wait(cmd)
-	f.keep(run, j.name+": ["+j.dir+"]", filepath.Join(workspace, common.Artifacts.Paths[0]))
+	f.keep(run, name, filepath.Join(workspace, common.Artifacts.Paths[0]))
 	f.end(run, code == 0 || slices.Contains(definition.AllowFailure.ExitCodes, code))
 	return out, code
 }
 
-// The other tests install a release file.
+// In the other tests, go only links the program under test.
 func TestWorkflowsBuildFromSource(t *testing.T) {
 	t.Parallel()
-	f := newForge(t, nil, map[string]string{
-		"go.mod":              "module ballast\n",
-		"cmd/ballast/main.go": "package main\n\nfunc main() { println(\"built\") }\n",
-	})
-	f.git("tag", "v1")
+	f := newForge(t, nil, map[string]string{"README.md": "empty"})
+	if err := os.Remove(f.home + "/bin/go"); err != nil {
+		t.Fatal(err)
+	}
 	for name, script := range map[string]string{
-		"GitLab": strings.Join(readTemplate(t)[".ballast"].BeforeScript, "\n"),
+		"GitLab": strings.Join(readPipeline(t, "prod", nil)[".ballast prod"].BeforeScript, "\n"),
 		"GitHub": readAction(t).Runs.Steps[0].Run + "\nPATH=$(cat \"$GITHUB_PATH\"):$PATH",
 	} {
 		temp := t.TempDir()
 		env := map[string]string{
-			"BALLAST_FROM": f.repo + "#v1", "GOCACHE": goCache(t), "TMPDIR": temp, "COMMAND": "drift",
-			"GITHUB_ACTION_PATH": f.repo, "GITHUB_PATH": temp + "/path", "GITHUB_OUTPUT": temp + "/output", "RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
+			"GOCACHE": goCache(t), "TMPDIR": temp, "COMMAND": "drift", "CI_DEFAULT_BRANCH": "main",
+			"GITHUB_ACTION_PATH": f.source, "GITHUB_PATH": temp + "/path", "GITHUB_OUTPUT": temp + "/output", "RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
 		}
 		if out, code := f.shell(f.repo, script+"\nballast", env); code != 0 || !strings.HasSuffix(strings.TrimSpace(out), "built") {
 			t.Errorf("%s ends with %d:\n%s", name, code, out)

@@ -1,27 +1,35 @@
+spec:
+  inputs:
+    schedule:
+      description: What a scheduled pipeline does before it looks for drift
+      default: nothing
+      options: [nothing, apply, balance]
+    targets:
+      description: For the manual jobs, revert the drift of these addresses, such as topic.orders.events or team.search
+      default: ""
+    since:
+      description: For the manual jobs, the last commit that the cluster has got. Only for a first run, or after a force push
+      default: ""
+---
 include:
   - project: OWNER/ballast
     ref: v0.1.0
     file: ci/gitlab.yml
+    inputs:
+      dir: staging
+      source: https://gitlab.com/OWNER/ballast.git
+      version: v0.1.0
+      schedule: $[[ inputs.schedule ]]
+      targets: $[[ inputs.targets ]]
+      since: $[[ inputs.since ]]
 
-variables:
-  BALLAST_FROM: $CI_SERVER_URL/OWNER/ballast.git#v0.1.0
-  TARGETS:
-    description: Revert the drift of these addresses, such as topic.orders.events or team.search
-  CLUSTER:
-    description: The cluster for TARGETS, such as prod. Leave it empty for all.
-
-.clusters:
-  parallel:
-    matrix:
-      - DIR: [staging, prod]
-
-review:
-  extends: [.ballast-review, .clusters]
-
-apply:
-  extends: [.ballast-apply, .clusters]
-  tags: [kafka]
-
-drift:
-  extends: [.ballast-drift, .clusters]
-  tags: [kafka]
+  - project: OWNER/ballast
+    ref: v0.1.0
+    file: ci/gitlab.yml
+    inputs:
+      dir: prod
+      source: https://gitlab.com/OWNER/ballast.git
+      version: v0.1.0
+      schedule: $[[ inputs.schedule ]]
+      targets: $[[ inputs.targets ]]
+      since: $[[ inputs.since ]]

@@ -8,7 +8,7 @@ cluster "staging" {
   }
 }
 
-# Every runner sees the same lock and the same record of approvals.
+# Every runner sees the same lock and the same open keys.
 journal {
   backend = "kafka"
 }

@@ -1,19 +1,12 @@
-# Applies merged changes. At night it also balances the clusters. Run it by hand to revert drift.
+# Applies merged changes. Every hour it retries those that are still open, and at night it balances.
 name: apply
 
 on:
   push:
     branches: [main]
   schedule:
+    - cron: "47 * * * *"
     - cron: "30 1 * * *"
-  workflow_dispatch:
-    inputs:
-      dir:
-        description: Cluster
-        type: choice
-        options: [staging, prod]
-      targets:
-        description: Revert the drift of these addresses, such as topic.orders.events or team.search
 
 permissions: {}
 
@@ -23,16 +16,17 @@ jobs:
       fail-fast: false
       matrix:
         dir: [staging, prod]
-    concurrency: # a new job interrupts the running one, and takes over its work
+    concurrency: # a merge interrupts the running job, and takes over its work
       group: apply-${{ matrix.dir }}
-      cancel-in-progress: true
+      cancel-in-progress: ${{ github.event_name == 'push' }}
     runs-on: [self-hosted, kafka]
     environment: ${{ matrix.dir }}
     timeout-minutes: 4320 # three days, for plans that copy a lot
     permissions:
-      actions: read # reviewed plans, and the last successful run
       contents: read
-      pull-requests: read
+    env:
+      KAFKA_USER: ${{ secrets.KAFKA_USER }}
+      KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
@@ -40,37 +34,16 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
 
-      - name: Revert drift
-        if: inputs.targets != '' && inputs.dir == matrix.dir
+      - name: Apply what was merged
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply
           dir: ${{ matrix.dir }}
-          release: ${{ vars.BALLAST_RELEASE }}
-          targets: ${{ inputs.targets }}
-        env:
-          KAFKA_USER: ${{ secrets.KAFKA_USER }}
-          KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
-
-      - name: Apply what was approved
-        if: ${{ !cancelled() }} # this job can have interrupted a drain
-        uses: OWNER/ballast@v0.1.0
-        with:
-          command: apply
-          dir: ${{ matrix.dir }}
-          release: ${{ vars.BALLAST_RELEASE }}
-        env:
-          KAFKA_USER: ${{ secrets.KAFKA_USER }}
-          KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
 
       - name: Balance, up to max_copy
-        if: github.event_name == 'schedule'
+        if: github.event.schedule == '30 1 * * *'
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply
           dir: ${{ matrix.dir }}
-          release: ${{ vars.BALLAST_RELEASE }}
           targets: balance
-        env:
-          KAFKA_USER: ${{ secrets.KAFKA_USER }}
-          KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}

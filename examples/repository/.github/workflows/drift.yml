@@ -5,7 +5,7 @@ on:
   schedule:
     - cron: "17 * * * *"
   workflow_run:
-    workflows: [apply]
+    workflows: [apply, manual]
     types: [completed]
   workflow_dispatch:
 
@@ -33,7 +33,6 @@ jobs:
         with:
           command: drift
           dir: ${{ matrix.dir }}
-          release: ${{ vars.BALLAST_RELEASE }}
           metrics-dir: ${{ vars.METRICS_DIR }}
         env:
           KAFKA_USER: ${{ secrets.KAFKA_USER }}

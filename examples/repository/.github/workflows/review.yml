@@ -1,7 +1,7 @@
 # Comments on each pull request with its plan. It has no access to Kafka.
 name: review
 
-on: pull_request
+on: [pull_request, merge_group]
 
 permissions: {}
 
@@ -12,7 +12,7 @@ jobs:
       matrix:
         dir: [staging, prod]
     concurrency:
-      group: review-${{ matrix.dir }}-${{ github.event.pull_request.number }}
+      group: review-${{ matrix.dir }}-${{ github.ref }}
       cancel-in-progress: true
     runs-on: ubuntu-24.04
     permissions:
@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
-          fetch-depth: 2 # with the base
+          fetch-depth: 0 # with the base
           persist-credentials: false
 
       - name: Review
@@ -30,4 +30,3 @@ jobs:
         with:
           command: review
           dir: ${{ matrix.dir }}
-          release: ${{ vars.BALLAST_RELEASE }}
