@@ -33,6 +33,7 @@ type lab struct {
 	*testing.T
 	*sandbox.Sandbox
 	checker *checker.Checker
+	initial *state.Snapshot
 	clock   *clock
 	client  *kafka.Client
 	log     *memory // of the journal
@@ -97,7 +98,7 @@ func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic
 	snap.Topics = topics
 	o := sandbox.Options{Snapshot: snap, Clock: sandbox.NewVirtual(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
 	change(&o)
-	l := &lab{T: t, clock: &clock{Clock: o.Clock}, log: &memory{}}
+	l := &lab{T: t, initial: o.Snapshot, clock: &clock{Clock: o.Clock}, log: &memory{}}
 	var err error
 	l.checker, err = checker.Start(o, func(v checker.Violation) { t.Error(v) })
 	l.must(err)
@@ -188,6 +189,12 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	snap, err := l.client.Snapshot(l.Context())
 	l.must(err)
+	for tp, p := range snap.Partitions { // as -traffic would measure them
+		if initial := l.initial.Partition(tp); initial != nil {
+			p.WriteRate = initial.WriteRate
+			p.ReadRate = initial.ReadRate
+		}
+	}
 	var ours map[state.TopicPartition]plans.Move
 	l.journal(func(j *journal.Journal) {
 		records, err := j.Records(l.Context())

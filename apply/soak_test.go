@@ -93,7 +93,8 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	return s
 }
 
-// playSeed plays the scenario of a seed. Every fifth has several disks per broker.
+// playSeed plays the scenario of a seed. Every fifth has several disks per broker, and
+// another fifth has heavy traffic.
 func playSeed(t *testing.T, seed uint64) {
 	var s *soak
 	defer func() {
@@ -101,10 +102,14 @@ func playSeed(t *testing.T, seed uint64) {
 			t.Log("\n" + s.story())
 		}
 	}()
-	if seed%5 == 4 {
+	switch seed % 5 {
+	case 3:
+		s = newBusySoak(t, seed)
+		s.playBusy()
+	case 4:
 		s = newDiskSoak(t, seed)
 		s.playWithDisks()
-	} else {
+	default:
 		s = newSoak(t, seed)
 		s.play(faults)
 	}
@@ -367,6 +372,7 @@ func TestSoakRegressions(t *testing.T) {
 		"a broker returns while a drain is confirmed":           67007,
 		"no broker reports its log dirs to a resumed run":       82345,
 		"a drained partition has never accepted writes":         110097,
+		"a partition is repaired although its hold is refused":  126176,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -38,7 +38,8 @@ func acceptsWritesWithoutFaults(r sandbox.Replication) bool {
 }
 
 // checkWrite compares a topic before and after one request. No fault comes in between.
-func checkWrite(name string, before, after topicState) error {
+// If the topic may lack its hold, a move can prolong an outage, as docs/safety.md says.
+func checkWrite(name string, before, after topicState, mayLackHold bool) error {
 	for id := range min(len(before.partitions), len(after.partitions)) {
 		tp := state.TopicPartition{Topic: name, Partition: int32(id)}
 		was := before.partitions[id]
@@ -50,11 +51,24 @@ func checkWrite(name string, before, after topicState) error {
 		if cancelled := was.InFlight && !now.InFlight; cancelled && !acceptsWrites(was) {
 			continue // it has the replicas from before its move again, and no producer was writing
 		}
+		if repair := !was.InFlight && now.InFlight && !acceptsWrites(was); repair && mayLackHold {
+			continue
+		}
 		if err := checkWithoutFaults(tp, was, now); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// mayLackHold reports whether the plan holds a topic's min ISR, and a fault can have prevented that.
+func (r *Run) mayLackHold(v sandbox.View, topic string) bool {
+	for _, hold := range r.plan.Holds {
+		if hold.Topic == topic {
+			return !v.LastFault().Before(r.approved)
+		}
+	}
+	return false
 }
 
 // checkWithoutFaults returns an error if a partition has begun to refuse writes, and would

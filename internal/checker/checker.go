@@ -23,6 +23,8 @@ const (
 	DiskSpace Promise = "no copy fills a disk"
 	ExitCode  Promise = "the exit code is true"
 	Timely    Promise = "runs end in time"
+	Bystander Promise = "only moving partitions are throttled"
+	Estimate  Promise = "runs keep to their estimate"
 )
 
 // Violation is a broken promise.
@@ -48,6 +50,8 @@ type Checker struct {
 	temporary  temporarySettings
 	copies     copyMeter
 	progress   time.Time // when a copy or a step last got closer to its end
+
+	throttledSince map[replica]time.Time // of partitions that are not moving
 
 	livenessChanged time.Time // when a broker last stopped or started
 	runStopped      time.Time // when a run last ended partway
@@ -112,7 +116,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 	return func() {
 		for name, was := range before {
 			now := readTopic(v, name)
-			c.verify(v, Writable, checkWrite(name, was, now))
+			c.verify(v, Writable, checkWrite(name, was, now, run.mayLackHold(v, name)))
 			c.verify(v, Consent, checkConsent(was.topic, now.topic, run.plan.change(name)))
 			if !was.equal(now) {
 				c.progress = v.Now()
@@ -153,6 +157,7 @@ func (c *Checker) Tick(v sandbox.View) func() {
 		}
 	}
 	disks := usableDisks(v, before)
+	followers := v.Followers()
 	return func() {
 		copied := map[throttle]int64{}
 		for tp, was := range before {
@@ -169,8 +174,10 @@ func (c *Checker) Tick(v sandbox.View) func() {
 		}
 		c.verify(v, Throttled, c.copies.checkRate(began, v.Now(), copied))
 		c.verify(v, DiskSpace, c.copies.checkDisks(v, disks))
+		c.verify(v, Bystander, c.checkBystanders(v, began, followers))
 		for _, r := range c.runs {
 			c.verify(v, Timely, r.checkTimeouts(v.Now()))
+			c.verify(v, Estimate, r.checkEstimate(v, followers))
 		}
 	}
 }
@@ -194,6 +201,7 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	}
 	for _, r := range c.runs {
 		r.disturbed[d.Topic] = true
+		r.slowed = true
 		r.livenessChanged = r.livenessChanged || d.Liveness
 	}
 }

@@ -26,6 +26,8 @@ func newRogue(t *testing.T, plan string) *rogue {
 	cluster := sandbox.Empty(3, 1)
 	one := []state.BrokerID{1}
 	cluster.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: one, ISR: one, Leader: 1, Size: state.KnownSize(1e10)}}}}
+	two := []state.BrokerID{2, 3}
+	cluster.Topics = append(cluster.Topics, state.Topic{Name: "busy", Partitions: []state.Partition{{Replicas: two, ISR: two, Leader: 2}}})
 	c, err := checker.Start(sandbox.Options{Snapshot: cluster, Clock: r.clock}, func(v checker.Violation) { r.broken = append(r.broken, v.Promise) })
 	r.must(nil, err)
 	r.box = c.Sandbox
@@ -56,6 +58,23 @@ func (r *rogue) move() {
 	r.clock.Advance(time.Minute)
 }
 
+func (r *rogue) waitForFault() {
+	r.box.Order(sandbox.Fault{Key: sandbox.AnyKey, Delay: 191 * time.Second, Times: 1})
+	r.set(state.FollowerList, "0:2")
+}
+
+// throttleAndRestart lists the topic "busy", whose follower then has to catch up.
+func (r *rogue) throttleAndRestart() {
+	r.must(nil, r.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, state.LeaderRate, new("1000")))
+	list := state.ConfigChange{Name: state.LeaderList, Value: new("0:2")}
+	busy := state.ConfigResource{Type: state.TopicResource, Name: "busy"}
+	r.must(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{{Resource: busy, Changes: []state.ConfigChange{list}}}))
+	r.must(nil, r.box.StopBroker(3))
+	r.must(nil, r.box.Fill("busy", 0, 1e9))
+	r.must(nil, r.box.RestartBroker(3))
+	r.clock.Advance(time.Minute)
+}
+
 func TestEachPromiseCanFail(t *testing.T) {
 	const steps = `"steps": [
 		{"kind": "reassign", "topic": "t", "moves": [{"after": [2]}]},
@@ -71,19 +90,22 @@ func TestEachPromiseCanFail(t *testing.T) {
 		exit   int
 		broken checker.Promise
 	}{
-		"a sound run":            {steps + "," + moved, (*rogue).move, 0, ""},
-		"a copy under min ISR 2": {steps, func(r *rogue) { r.set(state.MinISRConfig, "2"); r.move() }, 3, checker.Writable},
-		"a shorter retention":    {steps, func(r *rogue) { r.set("retention.ms", "1") }, 3, checker.Consent},
-		"compaction":             {steps, func(r *rogue) { r.set("cleanup.policy", "compact") }, 3, checker.Consent},
-		"a large deletion":       {steps, func(r *rogue) { r.must(r.client.DeleteTopics(r.Context(), []string{"t"})) }, 3, checker.Consent},
-		"a move without a step":  {"", (*rogue).move, 3, checker.Shown},
-		"another value":          {steps, func(r *rogue) { r.set("retention.ms", "-1") }, 3, checker.Shown},
-		"no throttle":            {steps + `, "apply": {"throttle_bytes_per_second": 100000000}`, (*rogue).move, 3, checker.Throttled},
-		"a copy that overflows":  {steps, func(r *rogue) { r.must(nil, r.box.SetDisk(2, 9e9)); r.move() }, 3, checker.DiskSpace},
-		"exit 0 too early":       {moved, func(*rogue) {}, 0, checker.ExitCode},
-		"exit 0 with a throttle": {"", func(r *rogue) { r.set(state.FollowerList, "0:2") }, 0, checker.ExitCode},
-		"exit 1 after a write":   {steps, (*rogue).move, 1, checker.ExitCode},
-		"an endless wait":        {"", func(r *rogue) { r.clock.Advance(time.Hour) }, 3, checker.Timely},
+		"a sound run":              {steps + "," + moved, (*rogue).move, 0, ""},
+		"a copy under min ISR 2":   {steps, func(r *rogue) { r.set(state.MinISRConfig, "2"); r.move() }, 3, checker.Writable},
+		"a shorter retention":      {steps, func(r *rogue) { r.set("retention.ms", "1") }, 3, checker.Consent},
+		"compaction":               {steps, func(r *rogue) { r.set("cleanup.policy", "compact") }, 3, checker.Consent},
+		"a large deletion":         {steps, func(r *rogue) { r.must(r.client.DeleteTopics(r.Context(), []string{"t"})) }, 3, checker.Consent},
+		"a move without a step":    {"", (*rogue).move, 3, checker.Shown},
+		"another value":            {steps, func(r *rogue) { r.set("retention.ms", "-1") }, 3, checker.Shown},
+		"no throttle":              {steps + `, "apply": {"throttle_bytes_per_second": 100000000}`, (*rogue).move, 3, checker.Throttled},
+		"a copy that overflows":    {steps, func(r *rogue) { r.must(nil, r.box.SetDisk(2, 9e9)); r.move() }, 3, checker.DiskSpace},
+		"exit 0 too early":         {moved, func(*rogue) {}, 0, checker.ExitCode},
+		"exit 0 with a throttle":   {"", func(r *rogue) { r.set(state.FollowerList, "0:2") }, 0, checker.ExitCode},
+		"exit 1 after a write":     {steps, (*rogue).move, 1, checker.ExitCode},
+		"a slow run":               {`"estimate": {"seconds": 100}`, func(r *rogue) { r.clock.Advance(191 * time.Second) }, 3, checker.Estimate},
+		"a slow run under a fault": {`"estimate": {"seconds": 100}`, (*rogue).waitForFault, 3, ""},
+		"a list that is too early": {"", (*rogue).throttleAndRestart, 3, checker.Bystander},
+		"an endless wait":          {"", func(r *rogue) { r.clock.Advance(time.Hour) }, 3, checker.Timely},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRogue(t, c.plan)

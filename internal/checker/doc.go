@@ -7,6 +7,8 @@
 //  4. No broker copies faster than announced, and no copy fills a disk (copies.go).
 //  5. Exit 0 means done, without temporary settings. Exit 1 means no write (run.go, temporary.go).
 //  6. Every run ends within its timeouts (run.go).
+//  7. ballast's throttle slows no partition that is not moving (speed.go).
+//  8. A run that nothing has slowed ends within 1.3 times its estimate, plus a minute (speed.go).
 //
 // It imports nothing of the planner or apply, and reads plans and events as JSON. A wrong
 // rule in those packages therefore cannot confirm itself. Read checker.go first.

@@ -20,7 +20,11 @@ type plan struct {
 		Topic string
 		Value int
 	} `json:"min_isr_holds"`
-	Apply limits
+	Apply    limits
+	Estimate *struct {
+		Seconds      int64
+		UnknownSizes int `json:"unknown_sizes"`
+	}
 }
 
 // limits are the settings of the apply block. Rates are in bytes per second.

@@ -16,6 +16,7 @@ import (
 type RunOptions struct {
 	Journal  string // as messages name it: a file, or a topic in quotes
 	Throttle *int64 // bytes per second instead of the plan's; 0: none
+	OwnPace  bool   // signals or other settings can make it slower than its plan
 	Recovery bool   // the command is cancel, which has no plan
 
 	// Abort is called if the run outlasts its timeouts. Leave it nil if the run has another
@@ -34,6 +35,7 @@ type Run struct {
 	canceled        map[state.TopicPartition]bool
 	disturbed       map[string]bool // topics that others have changed meanwhile
 	livenessChanged bool
+	slowed          bool // by something that its estimate does not know
 }
 
 // Killed is the exit code of a run that did not end by itself.
@@ -47,6 +49,7 @@ func (c *Checker) Begin(o RunOptions) *Run {
 		r.livenessChanged = v.Now().Sub(c.livenessChanged) < inTransit
 		if o.Recovery {
 			r.approved = v.Now()
+			r.slowed = true
 			c.progress = v.Now()
 		}
 	})
@@ -66,6 +69,7 @@ func (r *Run) Approve(document []byte) error {
 	r.checker.Sandbox.Inspect(func(v sandbox.View) {
 		r.plan = p
 		r.approved = v.Now()
+		r.slowed = !r.matchesEstimate(v)
 		r.checker.progress = v.Now()
 		r.checker.copies.announce(limit)
 		r.checker.temporary.dropDeclared(p)

@@ -67,6 +67,7 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 			continue
 		}
 		f.hits++
+		c.lastFault = c.now
 		effect.Delay += f.Delay
 		effect.Code = cmp.Or(f.Code, effect.Code)
 		effect.NoRequest = effect.NoRequest || f.NoRequest || f.Unknown
@@ -157,6 +158,7 @@ func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configE
 			continue
 		}
 		h.reads--
+		c.lastFault = c.now
 		entries = slices.DeleteFunc(entries, func(e configEntry) bool { return e.Name == k.key })
 		if h.old != nil {
 			entries = append(entries, *h.old)

@@ -14,6 +14,7 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
+		c.lastFault = c.now
 		old.left--
 		if old.left == 0 {
 			c.broker.outdated = nil

@@ -164,8 +164,9 @@ type cluster struct {
 	growing     []*partition      // partitions with traffic
 	steady      []*partition      // partitions with turnover
 	now         time.Time
-	ratesStale  bool // rates must be recalculated
-	created     int  // topics so far
+	lastFault   time.Time // when a fault last changed an answer
+	ratesStale  bool      // rates must be recalculated
+	created     int       // topics so far
 	controller  int32
 	storedBytes int64 // bytes of batches in memory
 }

@@ -118,6 +118,61 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 	return r, true
 }
 
+// Follower is a replica that is out of sync.
+type Follower struct {
+	state.TopicPartition
+	Broker, Leader state.BrokerID
+	InFlight       bool // its partition is being reassigned
+	Fetches        bool // nothing keeps it from copying
+
+	// Whether it fetches under the throttle of its leader's broker, and of its own.
+	LeaderThrottled, FollowerThrottled bool
+}
+
+// Followers returns all replicas that are out of sync.
+func (v View) Followers() []Follower {
+	c := v.cluster
+	c.allocateBandwidth()
+	var out []Follower
+	for _, f := range c.lagging {
+		x := Follower{
+			TopicPartition: state.TopicPartition{Topic: f.p.topic.name, Partition: f.p.id},
+			Broker:         state.BrokerID(f.broker),
+			Leader:         state.BrokerID(f.p.leader),
+			InFlight:       f.p.inFlight(),
+			Fetches:        c.canCopy(f),
+		}
+		if x.Fetches {
+			x.LeaderThrottled = slices.Contains(f.limits, &c.byID[f.p.leader].sending.throttle)
+			x.FollowerThrottled = slices.Contains(f.limits, &c.byID[f.broker].receiving.throttle)
+		}
+		out = append(out, x)
+	}
+	return out
+}
+
+// LastFault returns when a Fault, HideConfig or CutOff last changed an answer, or the zero time.
+func (v View) LastFault() time.Time { return v.cluster.lastFault }
+
+// Hindered reports whether Traffic makes a partition grow, or StallMove stops a move between log dirs.
+func (v View) Hindered() bool {
+	for _, b := range v.cluster.brokers {
+		if slices.ContainsFunc(b.futures, func(f *future) bool { return f.p.stalled }) {
+			return true
+		}
+	}
+	return len(v.cluster.growing) > 0
+}
+
+// LinkDelay returns how long a write takes over the fullest link.
+func (v View) LinkDelay() (worst time.Duration) {
+	v.cluster.allocateBandwidth()
+	for _, b := range v.cluster.brokers {
+		worst = max(worst, b.linkDelay())
+	}
+	return worst
+}
+
 func (c *cluster) reportDisturbance(d Disturbance) {
 	if c.Observer != nil {
 		c.Observer.Disturb(View{c}, d)

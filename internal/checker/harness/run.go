@@ -38,7 +38,7 @@ func Cancel(ctx context.Context, c *checker.Checker, env apply.Env, all bool) (a
 }
 
 func runOptions(o apply.Options) checker.RunOptions {
-	return checker.RunOptions{Journal: o.Journal.Name(), Throttle: o.Throttle}
+	return checker.RunOptions{Journal: o.Journal.Name(), Throttle: o.Throttle, OwnPace: o.Rate != nil || o.Settings != nil}
 }
 
 func run(ctx context.Context, j checkedRun, o apply.Options) (apply.Result, error) {

@@ -1,0 +1,105 @@
+package checker
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+const (
+	// listTime is how long a throttle list can name a partition before its move begins, and after
+	// it has ended.
+	listTime = 5 * time.Second
+	// retryTime is how long apply can take to recover from a request that has failed.
+	retryTime = 45 * time.Second
+
+	// A run can take estimateFactor times its estimate, and estimateMargin more.
+	estimateFactor = 1.3
+	estimateMargin = time.Minute
+	// harmlessDelay is the write delay below which a link slows no run.
+	harmlessDelay = 50 * time.Millisecond
+)
+
+// replica is a partition on a broker.
+type replica struct {
+	state.TopicPartition
+	broker state.BrokerID
+}
+
+// checkBystanders returns an error if a list of ballast's has throttled a follower for longer than
+// listTime, although its partition is not moving. It judges the tick since began. Only a run that
+// is at work and can reach the cluster can keep its lists up to date.
+func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []sandbox.Follower) error {
+	before := c.throttledSince
+	c.throttledSince = map[replica]time.Time{}
+	run := c.writer()
+	if run == nil || !run.isTimed() || began.Sub(v.LastFault()) < retryTime {
+		return nil
+	}
+	for _, f := range followers {
+		byLeader := f.LeaderThrottled && c.temporary.hasAdded(state.LeaderList, replica{f.TopicPartition, f.Leader})
+		byFollower := f.FollowerThrottled && c.temporary.hasAdded(state.FollowerList, replica{f.TopicPartition, f.Broker})
+		if f.InFlight || !(byLeader || byFollower) {
+			continue
+		}
+		key := replica{f.TopicPartition, f.Broker}
+		since, known := before[key]
+		if !known {
+			since = began
+		}
+		c.throttledSince[key] = since
+		if held := v.Now().Sub(since); held > listTime {
+			return fmt.Errorf("%s is not moving, but its replica on broker %d has been throttled for %s", f.TopicPartition, f.Broker, held)
+		}
+	}
+	return nil
+}
+
+// hasAdded reports whether a run has added a replica to a throttle list of its topic.
+func (t temporarySettings) hasAdded(list string, r replica) bool {
+	entry := fmt.Sprintf("%d:%d", r.Partition, r.broker)
+	has := func(value string) bool { return value == "*" || slices.Contains(strings.Split(value, ","), entry) }
+	value := t[setting{resource: state.ConfigResource{Type: state.TopicResource, Name: r.Topic}, key: list}]
+	return has(value.ours) && !has(value.prior)
+}
+
+// isTimed reports whether a run applies a plan by the cluster's clock.
+func (r *Run) isTimed() bool { return r.options.Abort != nil && !r.approved.IsZero() }
+
+// matchesEstimate reports whether a run begins as its estimate assumes: with known sizes, at the
+// plan's throttle, and with brokers that run and have no throttle of another tool.
+func (r *Run) matchesEstimate(v sandbox.View) bool {
+	for _, b := range r.plan.Brokers {
+		if !isReachable(v.Broker(b.ID)) {
+			return false
+		}
+		for _, key := range []string{state.LeaderRate, state.FollowerRate, state.LogDirRate} {
+			s := setting{resource: state.ConfigResource{Type: state.BrokerResource, Name: strconv.Itoa(int(b.ID))}, key: key}
+			if v.Broker(b.ID).Config[key].Value != r.checker.temporary[s].ours {
+				return false
+			}
+		}
+	}
+	sizesKnown := r.plan.Estimate != nil && r.plan.Estimate.UnknownSizes == 0 && r.checker.copies.spaceTaken.IsZero()
+	return sizesKnown && r.options.Throttle == nil && !r.options.OwnPace
+}
+
+// checkEstimate returns an error if a run takes much longer than its estimate, and neither a fault
+// nor a write delay explains that. followers are those of the tick that has just ended.
+func (r *Run) checkEstimate(v sandbox.View, followers []sandbox.Follower) error {
+	if !r.isTimed() || r.slowed {
+		return nil
+	}
+	isObstacle := func(f sandbox.Follower) bool { return !f.Fetches || !f.InFlight || !r.checker.moving[f.TopicPartition] }
+	r.slowed = !v.LastFault().Before(r.approved) || v.LinkDelay() > harmlessDelay || v.Hindered() || slices.ContainsFunc(followers, isObstacle)
+	estimate := time.Duration(r.plan.Estimate.Seconds) * time.Second
+	if took := v.Now().Sub(r.approved); !r.slowed && took.Seconds() > estimateFactor*estimate.Seconds()+estimateMargin.Seconds() {
+		return fmt.Errorf("nothing has slowed the run, but it has not ended after %s; its estimate is %s", took.Round(time.Second), estimate)
+	}
+	return nil
+}
