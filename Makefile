@@ -7,7 +7,8 @@
 # make fuzz     each fuzzer for TIME
 # make vulncheck  known vulnerabilities in the code that ballast calls
 # make bench    benchmarks, such as those in docs/performance.md
-# make bench-kafka  the same moves by ballast and by kafka-reassign-partitions, on real Kafka
+# make bench-kafka  the same moves by ballast and by kafka-reassign-partitions, on real Kafka;
+#                   then what producers feel behind slow links (as root), drawn into the SVG file PICTURE
 # make demo     repair and balance an embedded cluster
 # make build    bin/ballast
 # make install  ballast and its shell completions, below PREFIX (/usr/local)
@@ -90,10 +91,11 @@ vulncheck:
 	$(GO) run $(GOVULNCHECK) ./...
 
 bench:
-	$(GO) test -run '^$$' -bench . -benchmem -timeout 30m ./...
+	$(GO) test -run '^$$' -bench . -skip BenchmarkKafka -benchmem -timeout 30m ./...
 
 bench-kafka:
 	$(GO) test -run '^$$' -bench BenchmarkKafka -benchtime 1x -timeout 30m ./apply
+	$(GO) test ./internal/busytest -run '^$$' -bench . -benchtime 1x -timeout 40m -picture '$(abspath $(PICTURE))'
 
 clean:
 	rm -rf bin dist

@@ -51,6 +51,7 @@ var layers = map[string]string{
 	"state/sandbox":               "state",
 	"internal/checker":            "state state/sandbox",
 	"internal/checker/harness":    "internal/checker apply apply/event plans state",
+	"internal/busytest":           "",
 	"internal/runtests":           "",
 	"internal/wait":               "",
 	"state/clustertest":           "state",

@@ -34,6 +34,7 @@ type Cluster struct {
 	jars    string
 	lock    *flock.Flock
 	id      string
+	network network
 	nodes   map[state.BrokerID]*node // ControllerID included
 	client  *kgo.Client              // its seeds are the brokers, in order
 }
@@ -46,7 +47,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	allowRetry(t, o)
 	dir := t.TempDir()
 	mountDisks(t, dir, o.withDefaults())
-	c, err := start(t.Context(), dir, o.withDefaults())
+	c, err := start(t.Context(), dir, o.withDefaults(), newNetwork(t, o.withDefaults()))
 	if c != nil {
 		t.Cleanup(func() {
 			if t.Failed() {
@@ -63,7 +64,7 @@ func Start(t testing.TB, o Options) *Cluster {
 
 // start runs a cluster. If it fails half way it returns the cluster as well, to be
 // stopped.
-func start(ctx context.Context, dir string, o Options) (*Cluster, error) {
+func start(ctx context.Context, dir string, o Options, network network) (*Cluster, error) {
 	jarDir, err := Jars(ctx, o.release())
 	if err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func start(ctx context.Context, dir string, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Options: o, dir: dir, jars: jarDir, lock: lock, nodes: map[state.BrokerID]*node{}}
+	c := &Cluster{Options: o, dir: dir, jars: jarDir, lock: lock, network: network, nodes: map[state.BrokerID]*node{}}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := c.prepare(); err != nil {
@@ -80,6 +81,7 @@ func start(ctx context.Context, dir string, o Options) (*Cluster, error) {
 	}
 	c.client, err = kgo.NewClient(
 		kgo.SeedBrokers(c.Bootstrap()...),
+		kgo.Dialer(c.Dial),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.DisableIdempotentWrite(),
@@ -104,6 +106,8 @@ func (c *Cluster) prepare() error {
 			id = ControllerID
 		}
 		n := &node{id: id, port: port, jars: c.jars, dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), class: "kafka.Kafka"}
+		n.host = c.network.host(id)
+		n.namespace = c.network[id]
 		if i == 0 && c.Options.ZooKeeper() {
 			n.class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 		}
@@ -115,7 +119,7 @@ func (c *Cluster) prepare() error {
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {
 			return err
 		}
-		if err := writeProperties(n.propertiesFile, properties(n, c.Options, ports[0])); err != nil {
+		if err := writeProperties(n.propertiesFile, properties(n, c.Options, c.ControllerAddress())); err != nil {
 			return err
 		}
 	}
@@ -188,14 +192,10 @@ func (c *Cluster) Bootstrap() []string {
 }
 
 // Address returns the address of a broker's plain listener.
-func (c *Cluster) Address(id state.BrokerID) string {
-	return fmt.Sprintf("127.0.0.1:%d", c.nodes[id].port)
-}
+func (c *Cluster) Address(id state.BrokerID) string { return c.nodes[id].address() }
 
 // ControllerAddress returns the address of the KRaft controller, or of ZooKeeper.
-func (c *Cluster) ControllerAddress() string {
-	return fmt.Sprintf("127.0.0.1:%d", c.nodes[ControllerID].port)
-}
+func (c *Cluster) ControllerAddress() string { return c.Address(ControllerID) }
 
 // ID returns the cluster's id.
 func (c *Cluster) ID() string { return c.id }

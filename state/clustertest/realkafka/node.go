@@ -23,6 +23,8 @@ var jvmFlags = []string{"-Xmx220m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1
 type node struct {
 	id             state.BrokerID
 	class          string
+	namespace      namespace
+	host           string
 	port           int
 	securePort     int    // of a broker's second listener
 	dir            string // its properties, data and log
@@ -33,9 +35,11 @@ type node struct {
 	done chan struct{} // closed when the process has ended
 }
 
+func (n *node) address() string { return fmt.Sprintf("%s:%d", n.host, n.port) }
+
 // java is a command that runs a class of Kafka's.
-func java(ctx context.Context, jars string, flags []string, class string, args ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, "java", slices.Concat(flags, []string{"-cp", filepath.Join(jars, "*"), class}, args)...)
+func (ns namespace) java(ctx context.Context, jars string, flags []string, class string, args ...string) *exec.Cmd {
+	return ns.command(ctx, "java", slices.Concat(flags, []string{"-cp", filepath.Join(jars, "*"), class}, args)...)
 }
 
 // start runs the node. Its output is appended to its log.
@@ -44,7 +48,7 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	cmd := java(context.Background(), n.jars, jvmFlags, n.class, n.propertiesFile)
+	cmd := n.namespace.java(context.Background(), n.jars, jvmFlags, n.class, n.propertiesFile)
 	cmd.Dir = n.dir
 	cmd.Stdout = log
 	cmd.Stderr = log

@@ -29,6 +29,7 @@ type Options struct {
 	Version    string            // of Kafka, e.g. "4.3.0" or "2.8.2-zookeeper"
 	Config     map[string]string // more server properties, for every node that runs Kafka
 	Disks      []int64           // sizes in bytes of the file systems that each broker gets as log dirs; only with Start
+	Links      bool              // each broker is behind a link that LimitLinks can slow; only with Start, and without Secure
 	Secure     *Secure           // a second listener of every broker, or nil
 	Authorizer bool              // ACLs decide what clients of the secure listener can do
 }

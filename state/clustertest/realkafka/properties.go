@@ -11,14 +11,14 @@ import (
 // sessionMillis is how long a dead broker counts as alive.
 const sessionMillis = 6000
 
-// properties returns the server properties of a node. metadataPort is the port
+// properties returns the server properties of a node. controller is the address
 // of the KRaft controller, or of ZooKeeper.
-func properties(n *node, o Options, metadataPort int) map[string]string {
+func properties(n *node, o Options, controller string) map[string]string {
 	if o.ZooKeeper() && n.id == ControllerID {
 		return map[string]string{
 			"dataDir":            n.dir + "/data",
 			"clientPort":         fmt.Sprint(n.port),
-			"clientPortAddress":  "127.0.0.1",
+			"clientPortAddress":  n.host,
 			"admin.enableServer": "false",
 			"tickTime":           "1000",
 		}
@@ -42,22 +42,22 @@ func properties(n *node, o Options, metadataPort int) map[string]string {
 	}
 	if o.ZooKeeper() {
 		p["broker.id"] = fmt.Sprint(n.id)
-		p["zookeeper.connect"] = fmt.Sprintf("127.0.0.1:%d", metadataPort)
+		p["zookeeper.connect"] = controller
 		p["zookeeper.session.timeout.ms"] = fmt.Sprint(sessionMillis)
 	} else {
 		p["node.id"] = fmt.Sprint(n.id)
 		p["process.roles"] = "broker"
-		p["controller.quorum.voters"] = fmt.Sprintf("%d@127.0.0.1:%d", ControllerID, metadataPort)
+		p["controller.quorum.voters"] = fmt.Sprintf("%d@%s", ControllerID, controller)
 		p["controller.listener.names"] = "CONTROLLER"
 		p["broker.session.timeout.ms"] = fmt.Sprint(sessionMillis)
 		p["broker.heartbeat.interval.ms"] = "1000"
 	}
 	if n.id == ControllerID {
 		p["process.roles"] = "controller"
-		p["listeners"] = fmt.Sprintf("CONTROLLER://127.0.0.1:%d", n.port)
+		p["listeners"] = "CONTROLLER://" + n.address()
 	} else {
 		p["broker.rack"] = o.rack(n.id)
-		p["listeners"] = fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", n.port)
+		p["listeners"] = "PLAINTEXT://" + n.address()
 		maps.Copy(p, diskProperties(n, o))
 		if o.Secure != nil {
 			maps.Copy(p, o.Secure.properties(n))

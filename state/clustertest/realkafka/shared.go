@@ -25,7 +25,7 @@ func Shared(t testing.TB) *Cluster {
 	allowRetry(t, Options{})
 	shared.once.Do(func() {
 		if shared.dir, shared.err = os.MkdirTemp("", "ballast-kafka-"); shared.err == nil {
-			shared.cluster, shared.err = start(context.Background(), shared.dir, Options{}.withDefaults())
+			shared.cluster, shared.err = start(context.Background(), shared.dir, Options{}.withDefaults(), nil)
 		}
 	})
 	if shared.err != nil {

@@ -45,7 +45,7 @@ func (c *Cluster) Tool(class string, args ...string) (string, error) {
 		class = old
 	}
 	for try := 1; ; try++ {
-		out, err := RunTool(c.jars, class, args...)
+		out, err := c.network[ControllerID].runTool(c.jars, class, args...)
 		if err == nil || try == 3 || !strings.Contains(out, "TimeoutException") {
 			return out, err
 		}
@@ -54,9 +54,13 @@ func (c *Cluster) Tool(class string, args ...string) (string, error) {
 
 // RunTool runs a tool from a directory of jars. Its arguments name the cluster.
 func RunTool(jars, class string, args ...string) (string, error) {
+	return namespace(0).runTool(jars, class, args...)
+}
+
+func (ns namespace) runTool(jars, class string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	out, err := java(ctx, jars, toolFlags, class, args...).CombinedOutput()
+	out, err := ns.java(ctx, jars, toolFlags, class, args...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s %s: %w", class, strings.Join(args, " "), cmp.Or(ctx.Err(), err))
 	}

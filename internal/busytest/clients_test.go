@@ -1,0 +1,143 @@
+package busytest
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const recordBytes = 64_000
+
+// write is one record with acks=all.
+type write struct {
+	partition int32
+	due       time.Time
+	took      time.Duration // since it was due, so that a producer that stalls hides nothing
+	err       error
+}
+
+// span is a stretch of time.
+type span struct{ from, to time.Time }
+
+// clients are two producers and a consumer of the topic. They also note when its partitions move.
+type clients struct {
+	stop func() // returns when every write has its answer
+
+	mu     sync.Mutex
+	rate   float64 // bytes per second of both producers
+	writes []write
+	moves  map[int32]span // when each partition was first and last seen moving
+	copy   span           // of all of them
+}
+
+func (c *cluster) startClients(bytesPerSecond float64) *clients {
+	ctx, cancel := context.WithCancel(c.Context())
+	var running sync.WaitGroup
+	cs := &clients{rate: bytesPerSecond, moves: map[int32]span{}}
+	cs.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	timeout := kgo.RecordDeliveryTimeout(40 * time.Second)
+	producers := []*kgo.Client{c.client(timeout), c.client(timeout)}
+	consumer := c.client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchMaxWait(500*time.Millisecond))
+	watcher := c.client()
+	running.Go(func() { cs.produce(ctx, producers, c.partitions) })
+	running.Go(func() {
+		for ctx.Err() == nil {
+			consumer.PollFetches(ctx)
+		}
+	})
+	running.Go(func() {
+		for tick := time.Tick(250 * time.Millisecond); ctx.Err() == nil; <-tick {
+			cs.noteMoves(ctx, watcher)
+		}
+	})
+	c.Cleanup(running.Wait)
+	return cs
+}
+
+// produce writes to each partition in turn at a steady pace, however long the answers take.
+func (cs *clients) produce(ctx context.Context, producers []*kgo.Client, partitions int) {
+	value := make([]byte, recordBytes)
+	var unanswered sync.WaitGroup
+	defer unanswered.Wait()
+	due := time.Now()
+	for i := 0; ctx.Err() == nil; i++ {
+		cs.mu.Lock()
+		due = due.Add(time.Duration(recordBytes / cs.rate * float64(time.Second)))
+		cs.mu.Unlock()
+		time.Sleep(time.Until(due))
+		w := write{partition: int32(i % partitions), due: due}
+		record := &kgo.Record{Topic: topic, Partition: w.partition, Value: value}
+		unanswered.Add(1)
+		producers[(i+i/partitions)%len(producers)].Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) {
+			defer unanswered.Done()
+			w.took = time.Since(w.due)
+			w.err = err
+			cs.mu.Lock()
+			defer cs.mu.Unlock()
+			cs.writes = append(cs.writes, w)
+		})
+	}
+}
+
+func (cs *clients) double() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.rate *= 2
+}
+
+func (cs *clients) noteMoves(ctx context.Context, client *kgo.Client) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topic)}}
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, p := range response.Topics[0].Partitions {
+		if len(p.Replicas) > replicas {
+			cs.moves[p.Partition] = cs.moves[p.Partition].untilNow()
+			cs.copy = cs.copy.untilNow()
+		}
+	}
+}
+
+// untilNow extends a span to the present. An empty one begins now.
+func (s span) untilNow() span {
+	s.to = time.Now()
+	if s.from.IsZero() {
+		s.from = s.to
+	}
+	return s
+}
+
+// moving returns from when to when any partition was seen moving. It is empty before the first.
+func (cs *clients) moving() span {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.copy
+}
+
+// percentile returns how long the writes took that were due in a span, or 0 if there were none.
+func (cs *clients) percentile(s span, percent int) time.Duration {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	var took []time.Duration
+	for _, w := range cs.writes {
+		if !w.due.Before(s.from) && w.due.Before(s.to) {
+			took = append(took, w.took)
+		}
+	}
+	if len(took) == 0 {
+		return 0
+	}
+	slices.Sort(took)
+	return took[len(took)*percent/100]
+}
