@@ -95,12 +95,13 @@ func (t *throttles) applies(m *move) bool {
 // copyOf returns what a move still has to copy, or nil if its new replicas are in sync.
 func (t *throttles) copyOf(m *move) *throttle.Copy {
 	p := t.session.View.Partition(m.Partition())
+	receivers := state.Without(m.receivers, p.ISR)
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
 		Leader:         m.sender(p),
 		Sources:        m.sources,
-		Receivers:      state.Without(m.receivers, p.ISR),
-		Followers:      max(len(p.ISR)-1, 0),
+		Receivers:      receivers,
+		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),
 		WriteRate:      m.writeRate,
 	}
 	if len(c.Receivers) == 0 {

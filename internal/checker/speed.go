@@ -72,7 +72,7 @@ func (t temporarySettings) hasAdded(list string, r replica) bool {
 func (r *Run) isTimed() bool { return r.options.Abort != nil && !r.approved.IsZero() }
 
 // matchesEstimate reports whether a run begins as its estimate assumes: with known sizes, at the
-// plan's throttle, and with brokers that run and have no throttle of another tool.
+// plan's throttle, with no copy under way, and with brokers that run and have no throttle of another tool.
 func (r *Run) matchesEstimate(v sandbox.View) bool {
 	for _, b := range r.plan.Brokers {
 		if !isReachable(v.Broker(b.ID)) {
@@ -86,7 +86,7 @@ func (r *Run) matchesEstimate(v sandbox.View) bool {
 		}
 	}
 	sizesKnown := r.plan.Estimate != nil && r.plan.Estimate.UnknownSizes == 0 && r.checker.copies.spaceTaken.IsZero()
-	return sizesKnown && r.options.Throttle == nil && !r.options.OwnPace
+	return sizesKnown && len(v.Followers()) == 0 && r.options.Throttle == nil && !r.options.OwnPace
 }
 
 // checkEstimate returns an error if a run takes much longer than its estimate, and neither a fault
