@@ -373,6 +373,7 @@ func TestSoakRegressions(t *testing.T) {
 		"no broker reports its log dirs to a resumed run":       82345,
 		"a drained partition has never accepted writes":         110097,
 		"a partition is repaired although its hold is refused":  126176,
+		"a run is killed before it sees that space was taken":   1157,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -125,6 +125,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		for _, w := range writes {
 			if w.kind == reassign || w.kind == moveLogDir {
 				c.moving[w.TopicPartition] = true
+				run.startedBlind = run.startedBlind || (c.copies.spaceTaken.After(run.approved) && v.Now().Sub(c.copies.spaceTaken) < readingAge)
 			}
 			if w.kind == setConfig {
 				c.temporary.record(v, w, run.plan)

@@ -15,6 +15,8 @@ const (
 	rateTolerance = 1.05
 	// reactionTime is how long apply can take to notice that disk space is gone.
 	reactionTime = 30 * time.Second
+	// readingAge is how old the free space can be by which apply starts a copy.
+	readingAge = 3 * time.Second
 )
 
 // copyMeter compares what brokers copy with what runs have announced.
@@ -24,6 +26,7 @@ type copyMeter struct {
 	overruled  bool               // somebody else has changed a throttle or a move since
 	recent     map[throttle][]copySample
 	spaceTaken time.Time // by a fault
+	unwatched  bool      // a run has started a copy before it could know of that, and has ended before it could react
 }
 
 // throttle names a rate of a broker: for copies from other brokers, or between its log dirs.
@@ -43,6 +46,7 @@ func (m *copyMeter) announce(limit int64) {
 	m.limit = limit
 	m.announced = map[throttle]int64{}
 	m.overruled = false
+	m.unwatched = false
 	m.recent = map[throttle][]copySample{}
 }
 
@@ -118,7 +122,7 @@ func countUsable(dirs []state.LogDir) int {
 
 // checkDisks returns an error if a tick has filled a disk of a broker that receives a copy.
 func (m *copyMeter) checkDisks(v sandbox.View, before map[state.BrokerID]int) error {
-	if v.Now().Sub(m.spaceTaken) < reactionTime {
+	if m.unwatched || v.Now().Sub(m.spaceTaken) < reactionTime {
 		return nil
 	}
 	for id, usable := range before {

@@ -35,6 +35,7 @@ type Run struct {
 	canceled        map[state.TopicPartition]bool
 	disturbed       map[string]bool // topics that others have changed meanwhile
 	livenessChanged bool
+	startedBlind    bool // it has started a copy right after a fault took disk space
 	slowed          bool // by something that its estimate does not know
 }
 
@@ -107,6 +108,9 @@ func (r *Run) End(exit int) {
 		c.runs = slices.DeleteFunc(c.runs, func(other *Run) bool { return other == r })
 		if exit == 1 && r.lastWrite != nil {
 			c.verify(v, ExitCode, fmt.Errorf("exit 1, but it wrote %s", r.lastWrite))
+		}
+		if r.startedBlind && v.Now().Sub(c.copies.spaceTaken) < reactionTime {
+			c.copies.unwatched = true
 		}
 		if exit == 3 {
 			c.runStopped = v.Now()
