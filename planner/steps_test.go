@@ -181,3 +181,25 @@ func TestMinISRIsRaisedAfterAStepThatWaitsForMovesInFlight(t *testing.T) {
 		t.Errorf("%+v %+v", c, p.InFlight)
 	}
 }
+
+func TestACopyThatMayNeverCatchUpIsAWarning(t *testing.T) {
+	for name, c := range map[string]struct {
+		throttle, writeRate int64
+		needs               string
+	}{
+		"the writes come on top":      {50_000_000, 80_000_000, ""},
+		"they dwarf the throttle":     {5_000_000, 90_000_000, "needs 110 MB/s"},
+		"they outrun a broker's copy": {0, 270_000_000, "needs 330 MB/s"},
+	} {
+		s := cluster(3, 0, topic("t", on(1)))
+		s.Topics[0].Partitions[0].WriteRate = state.KnownRate(c.writeRate)
+		d := desired(want("t", 1, 2))
+		d.Apply.BytesPerSecond = c.throttle
+		p := planOf(d, s)
+		if warns := strings.Contains(fmt.Sprint(codes(p)), "copy_too_slow"); warns != (c.needs != "") {
+			t.Errorf("%s: %v", name, codes(p))
+		} else if warns && !strings.Contains(diagnostic(t, p, "copy_too_slow").Detail, c.needs) {
+			t.Errorf("%s: %s", name, diagnostic(t, p, "copy_too_slow").Detail)
+		}
+	}
+}

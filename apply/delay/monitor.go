@@ -12,9 +12,9 @@ import (
 
 // Reading is the write delay of one broker.
 type Reading struct {
-	Latest  time.Duration // of the last probe
-	Typical time.Duration // the second highest of the last seconds, so that one pause does not count
-	Limit   time.Duration // the delay before the copies, plus max_write_delay
+	Delay  time.Duration
+	Before time.Duration // the delay before the copies
+	Limit  time.Duration // Before, plus max_write_delay
 }
 
 // Monitor follows the write delay of brokers.
@@ -25,13 +25,7 @@ type Monitor struct {
 	sampler  sampler
 	baseline map[state.BrokerID]time.Duration
 	usual    time.Duration // the median of the baseline, for brokers without one
-	recent   map[state.BrokerID][]sample
 	probedAt time.Time
-}
-
-type sample struct {
-	at    time.Time
-	delay time.Duration
 }
 
 const (
@@ -39,8 +33,9 @@ const (
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
 	idleProbes     = 3 // without any write in so many probes, the baseline is 0
-	recentFor      = 3 * time.Second
-	recentSamples  = 3 // that are kept even if they are older
+	// confirmFor is how long a delay above its limit is measured again. Throttled copies run in
+	// bursts of half a second, and a JVM pauses, so one probe says little.
+	confirmFor = 1200 * time.Millisecond
 )
 
 // ErrNoFollowers means that the brokers have no partition whose delay could be measured.
@@ -53,20 +48,15 @@ func NewMonitor(cluster Cluster, clock Clock, allowed time.Duration) *Monitor {
 		clock:   clock,
 		allowed: allowed,
 		sampler: sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
-		recent:  map[state.BrokerID][]sample{},
 	}
 }
 
 // MeasureBaseline measures the delay of brokers before their copies, which takes up to two
 // seconds. It returns an error if no probe succeeds.
 func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (err error) {
-	delays := map[state.BrokerID][]time.Duration{}
+	delays := samples{}
 	for i := 1; ; i++ {
-		var measured map[state.BrokerID]time.Duration
-		measured, err = m.probe(ctx, cluster, brokers)
-		for id, delay := range measured {
-			delays[id] = append(delays[id], delay)
-		}
+		err = m.probe(ctx, cluster, brokers, delays)
 		isDone := i == baselineProbes || (i == idleProbes && !m.SeesProducers())
 		if isDone || errors.Is(err, ErrNoFollowers) || m.clock.Sleep(ctx, probeEvery) != nil {
 			break
@@ -77,15 +67,23 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 	}
 	m.baseline = map[state.BrokerID]time.Duration{}
 	for id, list := range delays {
-		m.baseline[id] = median(list)
+		m.baseline[id] = mean(list)
 	}
-	m.usual = median(slices.Collect(maps.Values(m.baseline)))
+	m.usual = median(slices.Sorted(maps.Values(m.baseline)))
 	return nil
 }
 
-func median(delays []time.Duration) time.Duration {
-	slices.Sort(delays)
-	return delays[len(delays)/2]
+// median returns the middle of a sorted list, or the lower of the two.
+func median(sorted []time.Duration) time.Duration { return sorted[(len(sorted)-1)/2] }
+
+// mean leaves out the highest delay of a sorted list, which can be a pause. The median would be 0
+// if producers write less often than probes are taken.
+func mean(sorted []time.Duration) (sum time.Duration) {
+	sorted = sorted[:max(len(sorted)-1, 1)]
+	for _, delay := range sorted {
+		sum += delay
+	}
+	return sum / time.Duration(len(sorted))
 }
 
 // Baseline returns the delay of a usual broker before the copies.
@@ -100,34 +98,36 @@ func (m *Monitor) Due() bool {
 	return since >= idleProbeEvery || (since >= probeEvery && m.SeesProducers())
 }
 
-// Measure probes brokers once, and returns a reading for each of them that has a partition to
-// measure. It takes as long as the longest delay, within a limit. It returns an error if
-// no leader reports its offsets.
+// Measure returns a reading for each of some brokers that has a partition to measure. That takes
+// as long as the longest delay, and a second or more if that is above its limit. It returns an
+// error if no leader reports its offsets.
 func (m *Monitor) Measure(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
-	measured, err := m.probe(ctx, cluster, brokers)
+	delays := samples{}
+	began := m.clock.Now()
+	err := m.probe(ctx, cluster, brokers, delays)
+	for again := true; again && err == nil && m.isInDoubt(delays); again = m.clock.Now().Sub(began) < confirmFor {
+		if err = m.clock.Sleep(ctx, probeEvery); err == nil {
+			err = m.probe(ctx, cluster, brokers, delays)
+		}
+	}
 	if err != nil && !errors.Is(err, ErrNoFollowers) {
 		return nil, err
 	}
 	readings := map[state.BrokerID]Reading{}
-	for id, delay := range measured {
-		recent := append(m.recent[id], sample{m.probedAt, delay})
-		for len(recent) > recentSamples && m.probedAt.Sub(recent[0].at) > recentFor {
-			recent = recent[1:]
-		}
-		m.recent[id] = recent
-		readings[id] = Reading{Latest: delay, Typical: secondHighest(recent), Limit: m.limit(id)}
+	for id, list := range delays {
+		readings[id] = Reading{Delay: median(list), Before: m.limit(id) - m.allowed, Limit: m.limit(id)}
 	}
 	return readings, nil
 }
 
-// secondHighest returns 0 for a single sample.
-func secondHighest(samples []sample) time.Duration {
-	var highest, second time.Duration
-	for _, s := range samples {
-		second = max(second, min(highest, s.delay))
-		highest = max(highest, s.delay)
+// isInDoubt reports whether at least half of some broker's delays are above its limit.
+func (m *Monitor) isInDoubt(delays samples) bool {
+	for id, list := range delays {
+		if list[len(list)/2] > m.limit(id) {
+			return true
+		}
 	}
-	return second
+	return false
 }
 
 func (m *Monitor) limit(id state.BrokerID) time.Duration {
@@ -137,14 +137,15 @@ func (m *Monitor) limit(id state.BrokerID) time.Duration {
 	return m.usual + m.allowed
 }
 
-// probe returns the delay of each of some brokers that has a partition to measure.
-func (m *Monitor) probe(
-	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
-) (map[state.BrokerID]time.Duration, error) {
+// samples has the delays that some probes have found for each broker, sorted.
+type samples map[state.BrokerID][]time.Duration
+
+// probe adds a delay for each of some brokers that has a partition to measure.
+func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID, delays samples) error {
 	m.probedAt = m.clock.Now()
 	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
 	if len(partitions) == 0 {
-		return nil, ErrNoFollowers
+		return ErrNoFollowers
 	}
 	byLeader := map[state.BrokerID][]state.TopicPartition{}
 	for tp, p := range partitions {
@@ -157,10 +158,14 @@ func (m *Monitor) probe(
 	}
 	measured, err := probe{cluster: m.cluster, clock: m.clock, longest: longest}.run(ctx, byLeader)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	m.sampler.note(m.probedAt, measured)
-	delays := byBroker(measured, partitions, m.usual+m.allowed)
-	maps.DeleteFunc(delays, func(id state.BrokerID, _ time.Duration) bool { return !slices.Contains(brokers, id) })
-	return delays, nil
+	for id, delay := range byBroker(measured, partitions, m.usual+m.allowed) {
+		if slices.Contains(brokers, id) {
+			delays[id] = append(delays[id], delay)
+			slices.Sort(delays[id])
+		}
+	}
+	return nil
 }

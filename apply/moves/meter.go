@@ -115,10 +115,14 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 }
 
 // measure reads the log dirs now and then. Sizes change slowly, so on a large cluster it asks
-// the leaders less often than the receivers. It reports whether it has read any.
-func (m *meter) measure() bool {
+// the leaders less often than the receivers. With often, it reads them every second. It reports
+// whether it has read any.
+func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
 	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
+	if often {
+		least = time.Second
+	}
 	if now.Sub(m.measured) < m.session.Poll.Every(least, 2) {
 		return false
 	}
@@ -351,7 +355,7 @@ func (m *meter) warnOfBacklogs() {
 		writeRate += mv.writeRate
 	}
 	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
-	m.session.Warn("The copy of %s is not catching up: it is %s behind, and producers add %s/s. Check the network and the disks of its brokers",
+	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). Check the network and the disks of their brokers",
 		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
 }
 

@@ -75,7 +75,6 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 		p.measured = p.session.Clock.Now()
 		if monitor.SeesProducers() {
 			rates.StartSlowly()
-			clear(p.throttles.earlier) // the gate can have lowered them
 		}
 	}
 }
@@ -110,7 +109,7 @@ func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Du
 	}
 	var slowest time.Duration
 	for _, r := range readings {
-		slowest = max(slowest, r.Typical)
+		slowest = max(slowest, r.Delay)
 	}
 	p.delay = new(slowest.Seconds())
 	if p.writeDelay == nil {

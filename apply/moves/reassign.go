@@ -135,8 +135,8 @@ func (k *Reassign) newMove(t *step.Task) *move {
 }
 
 func (k *Reassign) Read([]*step.Task) error {
-	if k.meter.measure() && k.throttles.rates != nil {
-		k.throttles.rates.NoteCopied(k.meter.copied())
+	if rates := k.throttles.rates; k.meter.measure(rates != nil && rates.Gated()) && rates != nil {
+		rates.NoteCopied(k.meter.copied())
 	}
 	k.pacer.measure()
 	if err := k.session.StopReason(); err != nil {

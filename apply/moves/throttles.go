@@ -27,9 +27,8 @@ type throttles struct {
 	settings    *settings.Settings
 	rateFactors <-chan float64
 
-	moves   []*move
-	rates   *throttle.Rates         // nil if the run has no throttle
-	earlier map[temporary.Key]int64 // rates of an earlier run, which are not raised until this one starts a move
+	moves []*move
+	rates *throttle.Rates // nil if the run has no throttle
 
 	next   map[*move]bool           // moves that start once their throttle shows
 	listed map[*move]*throttle.Copy // those that the last round has asked a throttle for
@@ -38,15 +37,18 @@ type throttles struct {
 
 // newThrottles takes over the throttles of the moves that earlier runs have started.
 func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, moves []*move) *throttles {
-	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves, earlier: map[temporary.Key]int64{}}
-	if job.Limits.BytesPerSecond > 0 {
-		t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
+	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves}
+	if job.Limits.BytesPerSecond == 0 {
+		return t
 	}
+	earlier := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
 		if value := record.Latest(); value != nil && key.Type == state.BrokerResource && !job.ThrottleGiven {
-			t.earlier[key] = int64(config.IntValue(*value))
+			earlier[key] = int64(config.IntValue(*value))
 		}
 	}
+	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
+	t.rates.Inherit(earlier) // until this run starts a move
 	return t
 }
 
@@ -70,7 +72,6 @@ func (t *throttles) followSignal() {
 			return
 		}
 		t.rates.SetCeiling(max(1, int64(float64(before)*factor)))
-		clear(t.earlier)
 		t.session.Warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(t.ceiling()))
 	default:
 	}
@@ -123,8 +124,8 @@ func (t *throttles) prepare(chosen []*move) {
 		}
 	}
 	t.next = next
-	if len(chosen) > 0 {
-		clear(t.earlier)
+	if len(chosen) > 0 && t.rates != nil {
+		t.rates.Inherit(nil)
 	}
 }
 
@@ -236,7 +237,7 @@ func (t *throttles) choose() map[temporary.Key]string {
 		t.listed[moveOf[c]] = c
 	}
 	for key, rate := range t.rates.Throttles(t.session.View.At, listed) {
-		values[key] = strconv.FormatInt(min(rate, cmp.Or(t.earlier[key], rate)), 10)
+		values[key] = strconv.FormatInt(rate, 10)
 	}
 	return values
 }

@@ -26,15 +26,22 @@ func (w *writeMeter) isDue(now time.Time, copying bool) bool {
 	return w.since.IsZero() || copying != w.duringCopy || now.Sub(w.log.At) >= window
 }
 
-// addReading ends a window. Before the copy, the lower of two windows counts: a burst that
-// is over must not raise the throttle.
+// addReading ends a window. Before the copy, the lower of two windows counts: a burst that is over
+// must not raise the throttle. During it the higher one does: offsets stand still for a while if a
+// follower fails, but the records still have to be copied.
 func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 	if rate := state.WriteRate(w.log, log); rate.Known && !w.since.IsZero() {
 		w.writeRate = rate.BytesPerSecond
-		if w.last.Known && !w.duringCopy {
+		switch {
+		case w.duringCopy:
+			w.writeRate = max(w.writeRate, w.last.BytesPerSecond)
+		case w.last.Known:
 			w.writeRate = min(w.writeRate, w.last.BytesPerSecond)
 		}
 		w.last = rate
+		if copying && !w.duringCopy {
+			w.last = state.KnownRate(w.writeRate)
+		}
 	}
 	if w.since.IsZero() || copying != w.duringCopy {
 		w.since = log.At

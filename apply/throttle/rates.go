@@ -22,13 +22,14 @@ type Rates struct {
 	slowStart bool
 	brokers   map[state.BrokerID]*broker
 	windows   map[temporary.Key]*window
+	inherited map[temporary.Key]int64
 	slowedAt  time.Time // when a broker last copied as fast as the gate allows, below the ceiling
 	copied    []Copied  // of the last seconds
 }
 
-// minRate is the lowest rate of a broker that copies, unless the ceiling is lower. A replica fetches
-// 1 MB at a time, and below that it copies in bursts.
-const minRate = 1_000_000
+// minRate is the lowest rate at which a broker copies its backlog, unless the ceiling is lower.
+// Live writes come on top, so every copy ends.
+const minRate = 250_000
 
 // receiverSlack raises a receiver's share while its sender's throttle holds the ceiling. It can
 // then use what another receiver leaves.
@@ -45,8 +46,13 @@ func (r *Rates) Ceiling() int64 { return r.ceiling }
 // SetCeiling changes the ceiling at once.
 func (r *Rates) SetCeiling(ceiling int64) {
 	r.ceiling = ceiling
+	r.inherited = nil
 	clear(r.windows)
 }
+
+// Inherit keeps the rates for the backlog at or below the throttles that an earlier run has set.
+// With nil, they are free again.
+func (r *Rates) Inherit(throttles map[temporary.Key]int64) { r.inherited = throttles }
 
 // Of returns the rate at which a broker can copy its backlog now.
 func (r *Rates) Of(id state.BrokerID) int64 { return int64(r.rateOf(r.broker(id))) }
@@ -59,7 +65,7 @@ func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 // about to start. A value only changes if that matters, since each change is a write.
 func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64 {
 	received := r.share(copies)
-	if len(r.slowed()) > 0 {
+	if r.Gated() {
 		r.slowedAt = now
 	}
 	isGated := now.Sub(r.slowedAt) < quotaWindow
@@ -74,6 +80,9 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				share *= receiverSlack
 			}
 			want.backlog = min(want.backlog, max(share, r.floor()))
+		}
+		if earlier := r.inherited[key]; earlier > 0 {
+			want.backlog = min(want.backlog, float64(earlier))
 		}
 		if r.windows[key] == nil {
 			r.windows[key] = &window{}
@@ -147,6 +156,9 @@ func (r *Rates) liveWrites(copies []*Copy) map[temporary.Key]float64 {
 	}
 	return live
 }
+
+// Gated reports whether the gate keeps some copy below the ceiling.
+func (r *Rates) Gated() bool { return len(r.slowed()) > 0 }
 
 // slowed returns the brokers that copy as fast as the gate allows, and below the ceiling.
 func (r *Rates) slowed() []state.BrokerID {

@@ -15,8 +15,10 @@ const quotaWindow = 11 * time.Second
 // stops its copies for seconds, and then lets them run at the old rate. Both patterns come back with
 // every window. Copies run at the demanded rate if the throttle is the mean demand of the window.
 type window struct {
-	past  []step // oldest first
-	value float64
+	past      []step  // oldest first
+	live      float64 // of the last demand
+	value     float64
+	changedAt time.Time // of the value
 }
 
 // demand is what should pass a throttle, in bytes per second.
@@ -24,10 +26,11 @@ type demand struct{ backlog, live float64 }
 
 func (d demand) total() float64 { return d.backlog + d.live }
 
-// step is a demand from a moment until the next step. It is zero while no copy needs the throttle.
+// step is the bytes per second that pass a throttle from a moment until the next step.
 type step struct {
-	since time.Time
-	demand
+	since  time.Time
+	rate   float64
+	paused bool // no copy needs the throttle
 }
 
 // A throttle is only written again if it is off by this part of the rate for the backlog.
@@ -36,11 +39,15 @@ const (
 	coarseTolerance = 0.25
 )
 
+// changeEvery is the least time between two changes of a rate, or of a throttle.
+const changeEvery = time.Second
+
 // throttle notes the present demand, and returns the value to set. A value always falls gradually.
 // With gradualRise it rises so, too. Without exact, it takes fewer and larger steps.
 func (w *window) throttle(now time.Time, want demand, exact, gradualRise bool) int64 {
-	w.note(now, want)
-	value := w.mean(now)
+	w.note(step{since: now, rate: want.total()})
+	w.live = want.live
+	value := max(w.mean(now), min(want.backlog, minRate)) // a run can be killed at any value
 	if !gradualRise {
 		value = max(value, want.total())
 	}
@@ -48,34 +55,38 @@ func (w *window) throttle(now time.Time, want demand, exact, gradualRise bool) i
 	if hasArrived := math.Abs(value-want.total()) < 1; exact || hasArrived {
 		tolerance = fineTolerance
 	}
-	if math.Abs(value-w.value) > tolerance*want.backlog {
+	if math.Abs(value-w.value) > tolerance*want.backlog && now.Sub(w.changedAt) >= changeEvery {
+		w.changedAt = now
 		w.value = value
 	}
 	return int64(math.Round(w.value))
 }
 
 // pause notes that no copy needs the throttle.
-func (w *window) pause(now time.Time) { w.note(now, demand{}) }
+func (w *window) pause(now time.Time) {
+	w.note(step{since: now, paused: true})
+	w.changedAt = time.Time{}
+}
 
-func (w *window) note(now time.Time, d demand) {
-	if len(w.past) == 0 || w.past[len(w.past)-1].demand != d {
-		w.past = append(w.past, step{now, d})
+func (w *window) note(s step) {
+	if last := len(w.past) - 1; last < 0 || w.past[last].rate != s.rate || w.past[last].paused != s.paused {
+		w.past = append(w.past, s)
 	}
-	for len(w.past) > 1 && now.Sub(w.past[1].since) >= quotaWindow {
+	for len(w.past) > 1 && s.since.Sub(w.past[1].since) >= quotaWindow {
 		w.past = w.past[1:]
 	}
 }
 
 // mean returns the mean demand of the window that ends with the next change, without pauses.
 func (w *window) mean(now time.Time) float64 {
-	until := now.Add(growEvery)
+	until := now.Add(changeEvery)
 	start := until.Add(-quotaWindow)
 	var bytes, seconds float64
 	for i := len(w.past) - 1; i >= 0 && until.After(start); i-- {
 		s := w.past[i]
-		if s.total() > 0 {
+		if !s.paused {
 			length := min(until.Sub(s.since), until.Sub(start)).Seconds()
-			bytes += s.total() * length
+			bytes += s.rate * length
 			seconds += length
 		}
 		until = s.since
@@ -83,9 +94,22 @@ func (w *window) mean(now time.Time) float64 {
 	return bytes / seconds
 }
 
-// limitPast corrects the past if copies have been slower than demanded.
-func (w *window) limitPast(achieved float64) {
-	for i := range w.past {
-		w.past[i].backlog = min(w.past[i].backlog, achieved)
+// correct replaces the past by what was measured. Copies can have been slower than demanded, and
+// any burst in the window would come back. It keeps the pauses, and the time before the first copy.
+func (w *window) correct(measured []step) {
+	w.changedAt = time.Time{}
+	first := len(w.past)
+	for first > 0 && !w.past[first-1].paused {
+		first--
 	}
+	if first == len(w.past) || len(measured) == 0 {
+		return
+	}
+	began := w.past[first].since
+	w.past = w.past[:first]
+	for len(measured) > 1 && !measured[1].since.After(began) {
+		measured = measured[1:]
+	}
+	w.past = append(w.past, measured...)
+	w.past[first].since = began
 }

@@ -1,0 +1,216 @@
+package apply_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/apply"
+	"ballast/apply/event"
+	"ballast/apply/journal"
+	"ballast/apply/throttle"
+	"ballast/config"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// busyDrain moves twelve partitions from broker 3 to 4. Producers write a rate to each.
+func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desired) {
+	before := slices.Repeat([][]state.BrokerID{list(1, 2, 3), list(2, 1, 3)}, 6)
+	after := slices.Repeat([][]state.BrokerID{list(1, 2, 4), list(2, 1, 4)}, 6)
+	orders := stored("orders", size, before...)
+	other := stored("other", size, list(4, 5, 6))
+	for _, topic := range []state.Topic{orders, other} {
+		for i := range topic.Partitions {
+			topic.Partitions[i].WriteRate = state.KnownRate(writeRate)
+		}
+	}
+	return newLab(t, orders, other), limited(ceiling, pinned("orders", after...))
+}
+
+// override returns a list of throttled replicas of a topic.
+func (l *lab) override(topic, key string) (value string) {
+	l.Inspect(func(v sandbox.View) {
+		value = v.Override(state.ConfigResource{Type: state.TopicResource, Name: topic}, key)
+	})
+	return value
+}
+
+// watchDelay returns the share of the progress events so far at which producers waited too long.
+func (l *lab) watchDelay() (share func() float64) {
+	var slow, all float64
+	l.on = func(e event.Event) {
+		if copying(e) {
+			all++
+			l.Inspect(func(v sandbox.View) {
+				if v.WorstWriteDelay() > 150*time.Millisecond {
+					slow++
+				}
+			})
+		}
+	}
+	return func() float64 { return slow / all }
+}
+
+func TestADrainRunsAtTheThrottleAlthoughProducersWriteMore(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 100*mb, 2*mb, 5*mb)
+	mostListed := 0
+	l.on = func(event.Event) {
+		mostListed = max(mostListed, strings.Count(l.override("orders", state.FollowerList), ":"))
+	}
+	res := l.mustApply(d)
+	const atTheThrottle = 12 * 100 / 5
+	if res.Elapsed < 0.9*atTheThrottle || res.Elapsed > 1.25*atTheThrottle || mostListed > 3 {
+		t.Errorf("took %.0f s, with up to %d copies listed\n%s", res.Elapsed, mostListed, l.story())
+	}
+	if ratio := float64(res.Plan.Estimate.Seconds) / res.Elapsed; ratio < 0.8 || ratio > 1.25 {
+		t.Errorf("took %.0f s, and the plan said %d", res.Elapsed, res.Plan.Estimate.Seconds)
+	}
+}
+
+func TestANewReplicaLeavesTheListOnceItIsInSync(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, stored("orders", 100*mb, list(1)))
+	l.SetLink(mb, 3)
+	var lists []string
+	l.on = func(event.Event) {
+		lists = append(lists, l.override("orders", state.LeaderList)+"/"+l.override("orders", state.FollowerList))
+	}
+	l.mustApply(limited(10*mb, pinned("orders", list(1, 2, 3))))
+	if got := fmt.Sprint(slices.Compact(lists)); got != "[/ 0:1/0:2,0:3 0:1/0:3 /]" {
+		t.Error(got)
+	}
+}
+
+func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
+	t.Parallel()
+	const link, size = 50 * mb, 1000 * mb
+	l, d := busyDrain(t, size, mb, 500*mb)
+	l.SetLink(link)
+	slow := l.watchDelay()
+	l.after(150*time.Second, func() { l.ScaleTraffic(2) })
+	res := l.mustApply(d)
+	if least := 12.0 * size / (link - 13*mb); slow() > 0.15 || res.Elapsed > 2.3*least {
+		t.Errorf("took %.0f s, at least %.0f; writes were slow for %.0f %% of it\n%s", res.Elapsed, least, 100*slow(), l.story())
+	}
+	l.expectMessage("slowed for the producers of")
+	if r := res.WriteDelay; r == nil || !slices.Contains(r.Slowed, 4) || r.Highest < 0.1 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
+	t.Parallel()
+	for name, warning := range map[string]string{"turned off": "", "denied": "The write delay cannot be measured"} {
+		l, d := busyDrain(t, 200*mb, mb, 500*mb)
+		l.SetLink(50 * mb)
+		if warning == "" {
+			d.Apply.MaxWriteDelay = 0
+		} else {
+			l.Order(sandbox.DenyLogEnds(kerr.TopicAuthorizationFailed.Code))
+		}
+		slow := l.watchDelay()
+		res := l.mustApply(d)
+		if warnings := strings.Join(l.messages(event.Warning), ""); !strings.Contains(warnings, warning) || slow() < 0.8 || res.WriteDelay != nil {
+			t.Errorf("%s: slow for %.0f %%, report %+v\n%s", name, 100*slow(), res.WriteDelay, l.story())
+		}
+	}
+}
+
+func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 20_000*mb, mb, 500*mb)
+	l.SetLink(50 * mb)
+	stop := make(chan struct{})
+	l.run = func(o *apply.Options) { o.Stop = stop }
+	l.after(2*time.Minute, func() { close(stop) })
+	l.stopped(l.plan(d))
+	if rate := config.IntValue(l.Sandbox.Snapshot().Broker(4).Config[followers].Value); rate == 0 || rate > 50*mb {
+		t.Errorf("left: %s", l.throttles())
+	}
+}
+
+func TestRemovedListsArePutBackEveryTime(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 50*mb, 0, 5*mb)
+	remove := func() {
+		for _, key := range []string{state.FollowerList, state.LeaderList} {
+			l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, key, nil))
+		}
+	}
+	for i := range 4 {
+		l.after(time.Duration(i+1)*7*time.Second, remove)
+	}
+	l.SetLink(10 * mb)
+	l.on = func(e event.Event) {
+		if e.Kind == event.Submitted && !strings.Contains(l.override("orders", state.FollowerList), fmt.Sprintf("%d:4", e.Partitions[0].Partition)) {
+			t.Errorf("%s started without its list", e.Partitions[0])
+		}
+	}
+	l.mustApply(d)
+	if warnings := l.messages(event.Warning); len(warnings) == 0 || !strings.Contains(warnings[0], "puts it back every time") {
+		t.Errorf("%q", warnings)
+	}
+}
+
+func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {
+	t.Parallel()
+	for _, refused := range []bool{false, true} {
+		l, d := slow(t)
+		stop := make(chan struct{})
+		l.run = func(o *apply.Options) { o.Stop = stop }
+		l.once(copying, func() {
+			l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, state.FollowerList, nil))
+			if refused {
+				l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+			}
+			close(stop)
+		})
+		res := l.stopped(l.plan(d))
+		isSaid := strings.HasPrefix(res.Reason, "copies in progress are not throttled")
+		if isListed := l.override("orders", state.FollowerList) != ""; isSaid != refused || isListed == refused {
+			t.Errorf("refused: %v, listed: %v, reason: %s", refused, isListed, res.Reason)
+		}
+	}
+}
+
+func TestACopyThatFallsBehindIsReportedWithinAMinute(t *testing.T) {
+	t.Parallel()
+	l, d := slow(t)
+	l.must(l.Traffic("orders", 0, 3*mb))
+	l.SetLink(2*mb, 5)
+	var pace *throttle.Pace
+	l.after(time.Minute, func() {
+		l.expectMessage("not catching up")
+		pace = journal.Replay(l.recorded()).Pace
+		l.SetLink(100*mb, 5)
+	})
+	l.done(l.plan(d))
+	if pace == nil || fmt.Sprint(pace.Behind) != "[orders-0]" {
+		t.Errorf("the journal has %+v for status", pace)
+	}
+}
+
+func (l *lab) recorded() (records []journal.Record) {
+	l.journal(func(j *journal.Journal) {
+		var err error
+		records, err = j.Records(l.Context())
+		l.must(err)
+	})
+	return records
+}
+
+func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, stored("orders", 500*mb, list(1, 2), list(1, 3), list(1, 2), list(1, 3)))
+	res := l.mustApply(limited(5*mb, pinned("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
+	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 { // broker 1 alone needs 400 s
+		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.story())
+	}
+}

@@ -1,0 +1,190 @@
+package delay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"ballast/state"
+)
+
+const ms = time.Millisecond
+
+// fake is a cluster with a clock. Each partition gets a record per millisecond, which waits for
+// the slowest of its brokers.
+type fake struct {
+	*state.Snapshot
+	mu     sync.Mutex
+	now    time.Time
+	delays map[state.BrokerID]time.Duration
+	idle   func(partition int32) bool
+	err    error
+	asked  int // the most partitions in one request
+}
+
+// newFake has partitions with three replicas each, on consecutive ones of six brokers.
+func newFake(partitions int) *fake {
+	topic := state.Topic{Name: "orders"}
+	for i := range int32(partitions) {
+		isr := []state.BrokerID{state.BrokerID(i % 6), state.BrokerID((i + 1) % 6), state.BrokerID((i + 2) % 6)}
+		topic.Partitions = append(topic.Partitions, state.Partition{ID: i, Leader: isr[0], Replicas: isr, ISR: isr})
+	}
+	return &fake{
+		Snapshot: &state.Snapshot{Topics: []state.Topic{topic}},
+		now:      time.Unix(1e9, 0),
+		delays:   map[state.BrokerID]time.Duration{},
+		idle:     func(int32) bool { return false },
+	}
+}
+
+func (f *fake) Now() time.Time { return f.now }
+
+func (f *fake) Sleep(_ context.Context, d time.Duration) error {
+	f.now = f.now.Add(d)
+	return nil
+}
+
+func (f *fake) offsets(partitions []state.TopicPartition, committed bool) (map[state.TopicPartition]int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.asked = max(f.asked, len(partitions))
+	offsets := map[state.TopicPartition]int64{}
+	for _, tp := range partitions {
+		var delay time.Duration
+		for _, id := range f.Partition(tp).ISR {
+			if committed {
+				delay = max(delay, f.delays[id])
+			}
+		}
+		offsets[tp] = f.now.Add(-delay).UnixMilli()
+		if f.idle(tp.Partition) {
+			offsets[tp] = 7
+		}
+	}
+	if f.err != nil {
+		return nil, f.err
+	}
+	return offsets, nil
+}
+
+func (f *fake) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return f.offsets(partitions, false)
+}
+
+func (f *fake) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return f.offsets(partitions, true)
+}
+
+var all = []state.BrokerID{0, 1, 2, 3, 4, 5}
+
+func (f *fake) monitor(t *testing.T) *Monitor {
+	m := NewMonitor(f, f, 100*ms)
+	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// slow returns the brokers whose delay is above their limit.
+func (f *fake) slow(t *testing.T, m *Monitor) string {
+	readings, err := m.Measure(t.Context(), f.Snapshot, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var slow []state.BrokerID
+	for _, id := range all {
+		if readings[id].Delay > readings[id].Limit {
+			slow = append(slow, id)
+		}
+	}
+	return fmt.Sprint(slow)
+}
+
+func TestADelayIsPutDownToTheBrokerThatCausesIt(t *testing.T) {
+	for delay, want := range map[time.Duration]string{70 * ms: "[]", 200 * ms: "[3]", time.Hour: "[3]"} {
+		f := newFake(12)
+		m := f.monitor(t)
+		f.delays[3] = delay
+		began := f.now
+		if got := f.slow(t, m); got != want || f.now.Sub(began) > 3*time.Second {
+			t.Errorf("at %s: brokers %s after %s, want %s", delay, got, f.now.Sub(began), want)
+		}
+	}
+}
+
+func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
+	f := newFake(12)
+	f.delays[3] = 400 * ms
+	m := f.monitor(t)
+	if got := f.slow(t, m); got != "[]" || !m.SeesProducers() {
+		t.Errorf("a broker that was always slow: %s", got)
+	}
+	f.delays[3] = 800 * ms
+	if got := f.slow(t, m); got != "[3]" {
+		t.Errorf("once it is slower: %s", got)
+	}
+}
+
+// pausing is a clock on which a delay ends after some time.
+type pausing struct {
+	*fake
+	until time.Time
+}
+
+func (p pausing) Sleep(ctx context.Context, d time.Duration) error {
+	if p.now.After(p.until) {
+		clear(p.delays)
+	}
+	return p.fake.Sleep(ctx, d)
+}
+
+func TestOnePauseIsNotADelay(t *testing.T) {
+	f := newFake(12)
+	m := f.monitor(t)
+	f.delays[3] = time.Hour
+	m.clock = pausing{f, f.now.Add(300 * ms)}
+	if got := f.slow(t, m); got != "[]" {
+		t.Error(got)
+	}
+}
+
+func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
+	f := newFake(1200)
+	f.idle = func(partition int32) bool { return partition != 777 }
+	m := f.monitor(t)
+	for range 60 {
+		f.now = f.now.Add(time.Second)
+		f.slow(t, m)
+	}
+	f.delays[3] = 300 * ms
+	if got := f.slow(t, m); got != "[3 4 5]" || f.asked > 4*sampleSize {
+		t.Errorf("brokers %s, with up to %d partitions per request", got, f.asked)
+	}
+}
+
+func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
+	f := newFake(12)
+	f.idle = func(int32) bool { return true }
+	m := f.monitor(t)
+	f.now = f.now.Add(time.Second)
+	if m.SeesProducers() || m.Due() {
+		t.Error("it sees producers, or measures again")
+	}
+}
+
+func TestADelayThatCannotBeMeasuredIsAnError(t *testing.T) {
+	f := newFake(12)
+	f.err = errors.New("denied")
+	if err := NewMonitor(f, f, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, f.err) {
+		t.Errorf("without offsets: %v", err)
+	}
+	for _, p := range f.Partitions {
+		p.ISR = p.ISR[:2]
+	}
+	if err := NewMonitor(f, f, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, ErrNoFollowers) {
+		t.Errorf("with a follower out of sync: %v", err)
+	}
+}
