@@ -28,6 +28,7 @@ import (
 func (s *Session) Observe(timeout time.Duration) error {
 	var meta *state.Snapshot
 	err := s.RetryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
+		defer s.reportIfSlow("the cluster's metadata")()
 		meta, err = s.Cluster.Metadata(ctx, nil)
 		return err
 	})
@@ -127,6 +128,7 @@ func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]stat
 	for _, key := range keys {
 		readings[key] = Reading{}
 	}
+	defer s.reportIfSlow("the configs from the brokers")()
 	var mu sync.Mutex
 	var readers errgroup.Group
 	readers.SetLimit(ParallelReads)

@@ -203,7 +203,9 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 // Record writes a record to the journal.
 func (s *Session) Record(r journal.Record) error {
 	r.At = s.Clock.Now().UTC()
+	done := s.reportIfSlow("the journal in " + s.Journal.Name())
 	r, err := s.Journal.Append(context.WithoutCancel(s.Ctx), r)
+	done()
 	if err != nil {
 		s.JournalLost = true
 		return fmt.Errorf("%w. Nothing more was written to the cluster", err)
@@ -221,7 +223,9 @@ func (s *Session) Begin(b *journal.Begin) error {
 	b.Cordons = s.Recorded.Cordons
 	b.Cursors = s.Recorded.Cursors
 	b.Settings = s.Recorded.SortedSettings()
+	done := s.reportIfSlow("the journal in " + s.Journal.Name())
 	r, err := s.Journal.Begin(context.WithoutCancel(s.Ctx), journal.Record{At: s.Clock.Now().UTC(), Holder: &s.Holder, Begin: b})
+	done()
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was written to the cluster", err)
 	}
@@ -233,7 +237,10 @@ func (s *Session) Begin(b *journal.Begin) error {
 // became of each of its n items. The second result means that nothing more may be
 // written. A lock alone keeps nobody from writing, so it is checked right before.
 func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
-	if err := s.Journal.Held(s.writeCtx); err != nil {
+	done := s.reportIfSlow("the lock of " + s.Journal.Name())
+	err := s.Journal.Held(s.writeCtx)
+	done()
+	if err != nil {
 		s.JournalLost = true
 		return nil, fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
 			s.Journal.Name(), err)
@@ -242,7 +249,9 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 		return nil, err
 	}
 	s.Wrote = true
+	done = s.reportIfSlow("the answer to a write")
 	errs, failed := send(s.writeCtx)
+	done()
 	if failed != nil {
 		if s.Ctx.Err() != nil {
 			return nil, errInterrupted // the next run reads what became of it

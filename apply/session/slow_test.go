@@ -1,0 +1,37 @@
+package session
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/journal"
+)
+
+// slowLog takes a minute for each record.
+type slowLog struct{ journal.Log }
+
+func (slowLog) Name() string                              { return "the topic" }
+func (slowLog) Records(context.Context) ([][]byte, error) { return nil, nil }
+
+func (slowLog) Append(context.Context, []byte) error {
+	time.Sleep(time.Minute) // of the fake clock
+	return nil
+}
+
+func TestARunSaysThatItWaitsForItsJournal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var said []string
+		s := New(t.Context(), Env{Journal: journal.Open(slowLog{}, ""), Events: func(e event.Event) { said = append(said, e.Message) }})
+		defer s.End()
+		if err := s.Record(journal.Record{Kind: journal.KindStop}); err != nil {
+			t.Fatal(err)
+		}
+		if len(said) != 2 || !strings.HasPrefix(said[0], "Waiting for the journal in the topic for 10s") {
+			t.Errorf("it says %q", said)
+		}
+	})
+}
