@@ -35,7 +35,7 @@ func newRun(s *session.Session, o Options) run {
 		job:           job,
 		health:        h,
 		disks:         disks.New(s, job),
-		settings:      settings.New(s, h),
+		settings:      settings.New(s, job, h),
 		leaderChanges: &step.LeaderBudget{Limit: job.Limits.Elections},
 	}
 }
@@ -48,10 +48,10 @@ func newKinds(r run, rateFactors <-chan float64) []step.Kind {
 		kinds.NewCordon(r.session, r.disks),
 		kinds.NewCreateTopic(r.session, r.health, r.disks, r.settings),
 		kinds.NewSetConfig(r.session, r.job, r.health, r.settings),
+		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges), // before moves, which share their limit
 		reassign,
 		moves.NewMoveLogDir(r.session, r.job, r.health, r.disks, r.settings, reassign),
 		kinds.NewAddPartitions(r.session, r.health, r.disks),
-		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges),
 		kinds.NewDeleteTopic(r.session, r.job),
 		kinds.NewRevoke(r.session, r.job),
 	}

@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/checker/harness"
@@ -88,6 +90,28 @@ func TestLeadersByOrderAlone(t *testing.T) {
 	}
 	if len(leaders) != 3 {
 		t.Errorf("leaders %v", leaders)
+	}
+}
+
+// Kafka can rebalance leaders at any moment. It then elects all preferred leaders that do not lead.
+func TestReorderingsKeepTheLimitOfElections(t *testing.T) {
+	t.Parallel()
+	const partitions = 12
+	l := newLab(t, stored("orders", mb, slices.Repeat([][]state.BrokerID{list(1, 2)}, partitions)...))
+	d := limited(0, pinned("orders", slices.Repeat([][]state.BrokerID{list(2, 1)}, partitions)...))
+	d.Apply.Elections = config.Elections{Count: 4, Every: 5}
+	var batches []time.Time
+	l.on = func(e event.Event) {
+		if e.Kind != event.Submitted {
+			return
+		}
+		if len(e.Partitions) > 4 || (len(batches) > 0 && e.At.Sub(batches[len(batches)-1]) < 5*time.Second) {
+			t.Errorf("too many lists are reordered:\n%s", l.story())
+		}
+		batches = append(batches, e.At)
+	}
+	if res := l.mustApply(d); len(batches) != 3 || res.Elapsed > 15 {
+		t.Errorf("%d batches in %.0f s: an election must not count again\n%s", len(batches), res.Elapsed, l.story())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"ballast/apply/health"
 	"ballast/apply/session"
 	"ballast/apply/step"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -75,9 +76,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Hold {
 }
 
 func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
-	ready = ready[:min(len(ready), k.leaderChanges.Left(k.session.View.At))]
-	k.leaderChanges.Used += len(ready)
-	return ready, nil
+	return lists.Filter(ready, func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }), nil
 }
 
 func (k *ElectLeaders) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {

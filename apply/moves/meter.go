@@ -242,7 +242,10 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	}
 	if p.Leader != state.NoLeader {
 		c.Source = m.indexOf[mv.sender(p)]
-		c.NewLeader = !slices.Contains(mv.Move.After, p.Leader)
+		// Kafka can elect a new preferred leader by itself (auto.leader.rebalance.enable), and does so
+		// for all partitions at once. Only a copy spreads that out.
+		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
+		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
 		if next := mv.Move.After[0]; slices.Contains(p.ISR, next) && m.session.View.Alive[next] {
 			c.Successor = m.indexOf[next]
 		}

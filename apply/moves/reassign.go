@@ -248,7 +248,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	}
 	for _, m := range chosen {
 		if m.remaining.NewLeader {
-			k.leaderChanges.Used++
+			k.leaderChanges.Count(m.Partition())
 		}
 	}
 	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err

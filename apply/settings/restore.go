@@ -129,12 +129,16 @@ func (s *Settings) release(records []temporary.Setting) error {
 	var finished []temporary.Key
 	for _, record := range records {
 		seen := shown[record.Key]
+		isOfEarlier := record.IsOfEarlier(s.topicOf(record.Key))
+		if isOfEarlier {
+			record.Prior = nil
+		}
 		switch s.releaseAction(record, seen) {
 		case temporary.Restore:
 			restore = append(restore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
-			if !seen.Deleted {
+			if !seen.Deleted && !isOfEarlier {
 				restored = append(restored, record)
 			}
 		case temporary.Yield:
@@ -161,6 +165,9 @@ func (s *Settings) release(records []temporary.Setting) error {
 
 // releaseAction is temporary.Release with the gate for a min ISR, and with time between tries.
 func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
+	if record.IsOfEarlier(s.topicOf(record.Key)) {
+		return s.releaseOfEarlier(record, seen)
+	}
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])

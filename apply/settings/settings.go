@@ -16,6 +16,7 @@ import (
 	"ballast/apply/health"
 	"ballast/apply/journal"
 	"ballast/apply/session"
+	"ballast/apply/step"
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/internal/lists"
@@ -28,6 +29,7 @@ import (
 // temporary decides what to do with each. This type reads, writes and reports.
 type Settings struct {
 	session *session.Session
+	job     *step.Job
 	health  *health.Health
 
 	inUse     map[temporary.Key]*setting
@@ -74,9 +76,10 @@ func ResendAfter(answer error) time.Duration {
 }
 
 // New returns the settings of a session. Health has the gates for changes of a min ISR.
-func New(s *session.Session, h *health.Health) *Settings {
+func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 	return &Settings{
 		session:   s,
+		job:       job,
 		health:    h,
 		inUse:     map[temporary.Key]*setting{},
 		restoring: map[temporary.Key]time.Time{},
@@ -109,7 +112,7 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 
 // Prior returns what a config's own value would be without ballast's temporary one.
 func (s *Settings) Prior(key temporary.Key, own *string) *string {
-	if record, ok := s.session.Recorded.Settings[key]; ok && record.IsOurs(own) {
+	if record := s.recordOf(key); record != nil && record.IsOurs(own) {
 		return record.Prior
 	}
 	return own
@@ -212,6 +215,8 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
 		switch unconfirmed := state.Without(live, v.shownBy); {
+		case s.isRecreated(key):
+			v.lost = false // no copy of ours runs in the new topic
 		case v.yielded, len(live) == 0:
 		case len(unconfirmed) > 0:
 			ask[key] = live
@@ -229,7 +234,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	for _, key := range keys {
 		v := s.inUse[key]
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
-		action, next := temporary.Set(key, s.ours.Complete(s.session.Recorded.Setting(key), shown[key].Own), v.Value,
+		action, next := temporary.Set(key, s.ours.Complete(s.recordOf(key), shown[key].Own), v.Value,
 			shown[key].Observed, v.attempt)
 		switch {
 		case action == temporary.InPlace:
@@ -255,7 +260,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 func (s *Settings) set(decisions []decision) error {
 	var values []temporary.Setting
 	var yielded error
-	for _, d := range decisions {
+	for _, d := range s.withoutRecreated(decisions) {
 		switch {
 		case d.key.IsMinISR():
 			if !s.mayLowerMinISR(d) {
@@ -266,6 +271,9 @@ func (s *Settings) set(decisions []decision) error {
 			continue
 		case d.action != temporary.Write:
 			s.noteCorrection(d)
+		}
+		if t := s.topicOf(d.key); t != nil {
+			d.next.TopicID = t.ID
 		}
 		values = append(values, d.next)
 	}

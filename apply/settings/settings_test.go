@@ -278,3 +278,45 @@ func TestABrokerThatAnswersDoesNotKeepItsThrottle(t *testing.T) {
 		Expect(t, "left on live brokers", len(f.Settings.Unused(nil)), 0)
 	}
 }
+
+func TestSettingsBelongToTheIDOfTheirTopic(t *testing.T) {
+	list := temporary.TopicKey("orders", state.LeaderList)
+	for name, c := range map[string]struct {
+		key            temporary.Key
+		ours, shown    string
+		viewIsOld      bool
+		restores, left int
+	}{
+		"a new topic gets no list":          {key: list, ours: "0:1"},
+		"nor before the view shows it":      {key: list, ours: "0:1", viewIsOld: true},
+		"it keeps its own min ISR":          {key: OrdersMinISR, ours: "1", shown: "1"},
+		"a list that has come over goes":    {key: list, ours: "0:1", shown: "0:1", restores: 1, left: 1},
+		"a list of somebody else's is kept": {key: list, ours: "0:1", shown: "0:2"},
+	} {
+		f := NewFixture(t, "1,2")
+		f.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
+		f.Must(f.Settings.Reconcile(wanting(c.key, c.ours)))
+		f.Show(c.key, c.ours)
+		f.Must(f.Settings.Confirm())
+		Expect(t, name+", id in the journal", f.Recorded.Settings[c.key].TopicID, "first")
+
+		recreated := NewFixture(t, "1,2")
+		recreated.Orders.ID = "second"
+		if c.shown != "" {
+			recreated.Show(c.key, c.shown)
+		}
+		f.Stub.Live = recreated.Stub.Live
+		f.Stub.Writes = 0
+		old := f.View
+		f.Advance(time.Minute)
+		if c.viewIsOld {
+			f.View = session.NewView(old.Snapshot, f.View.At)
+		}
+		f.Must(f.Settings.Reconcile(wanting(c.key, c.ours)))
+		Expect(t, name+", writes while it is wanted", f.Stub.Writes, 0)
+		f.Advance(time.Minute)
+		f.Must(f.Settings.Reconcile(nil))
+		Expect(t, name+", restores", f.Stub.Writes, c.restores)
+		Expect(t, name+", records", len(f.Recorded.Settings), c.left)
+	}
+}

@@ -216,7 +216,7 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 	out.Topics = slices.Clone(s.Topics)
 	for _, record := range records {
 		t := out.Topic(record.Of)
-		if !record.IsMinISR() || t == nil || !record.IsOurs(record.OwnValue(t.Config)) {
+		if !record.IsMinISR() || t == nil || record.IsOfEarlier(t) || !record.IsOurs(record.OwnValue(t.Config)) {
 			continue
 		}
 		prior := record.Inherited

@@ -91,6 +91,7 @@ func (k Key) OwnValue(configs map[string]state.ConfigValue) *string {
 // Setting is the journal's record of a config that ballast has changed and must restore.
 type Setting struct {
 	Key
+	TopicID   string             `json:"topic_id,omitempty"`  // "" for a broker, and on a cluster without ids
 	Prior     *string            `json:"prior"`               // the resource's own value before; nil if it had none
 	Inherited *state.ConfigValue `json:"inherited,omitempty"` // the min ISR that was in effect, if Prior is nil
 	Ours      []string           `json:"ours"`                // the last values that ballast has written, oldest first
@@ -103,6 +104,12 @@ func (s Setting) Latest() *string {
 		return nil
 	}
 	return &s.Ours[len(s.Ours)-1]
+}
+
+// IsOfEarlier reports whether the setting belongs to a deleted topic with the name of a live one,
+// by their ids (KIP-516). The live topic can be nil.
+func (s Setting) IsOfEarlier(live *state.Topic) bool {
+	return live != nil && live.IsOtherThan(&state.Topic{ID: s.TopicID})
 }
 
 // IsOurs reports whether ballast has written a value in place of the prior one.

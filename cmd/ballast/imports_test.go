@@ -31,7 +31,7 @@ var layers = map[string]string{
 	"apply/kinds":                 "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/moves":                 "apply/delay apply/throttle apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans planner/schedule state",
 	"apply/internal/fixture":      "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
-	"apply/settings":              "apply/health apply/session apply/event apply/journal apply/temporary config plans state",
+	"apply/settings":              "apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/disks":                 "apply/step apply/session apply/event apply/journal plans state",
 	"apply/health":                "apply/step apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/step":                  "apply/session apply/event apply/journal apply/temporary config plans state",
