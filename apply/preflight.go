@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/apply/temporary"
@@ -47,6 +49,7 @@ func (p preflight) check() error {
 		}
 	}
 	p.warnOfFullDisks()
+	p.warnOfLeftovers()
 	return nil
 }
 
@@ -252,6 +255,25 @@ func (p preflight) warnOfFullDisks() {
 		if len(dirs) > 0 && growth[b.ID] > free {
 			p.session.Warn("Broker %d should get %s more, but has only %s free. Moves that do not fit will wait",
 				b.ID, phrase.Bytes(growth[b.ID]), phrase.Bytes(free))
+		}
+	}
+}
+
+// warnOfLeftovers names the settings that look like those of a run whose journal is lost. No later
+// run removes them.
+func (p preflight) warnOfLeftovers() {
+	live := p.job.Initial.Snapshot
+	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool { return p.session.Recorded.Setting(key) == nil })
+	if len(throttles) == 0 {
+		return
+	}
+	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: ballast throttle clear",
+		english.Plural(len(throttles), "throttle is", "throttles are"), phrase.Fold(throttles, 2, temporary.Key.String))
+	low, inherited := temporary.LowMinISRs(live)
+	for _, t := range low {
+		if key := temporary.MinISRKey(t.Name); slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {
+			p.session.Warn("%s is below the inherited %d. If an earlier apply has lowered it, restore it after the topic's moves: %s",
+				key, inherited, temporary.Setting{Key: key}.UndoCommand())
 		}
 	}
 }

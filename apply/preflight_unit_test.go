@@ -7,6 +7,7 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/plans"
@@ -32,10 +33,12 @@ func TestPreflight(t *testing.T) {
 		change  func(*Fixture)
 		refusal string
 	}{
-		"as planned":            {func(*Fixture) {}, ""},
-		"another cluster":       {func(f *Fixture) { f.Plan.Cluster.ID = "other" }, "other_cluster"},
-		"errors":                {func(f *Fixture) { f.Plan.Errored = true }, "errored_plan"},
-		"no consent":            {func(f *Fixture) { f.Plan.Changes[0].Config = []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}} }, "data_loss"},
+		"as planned":      {func(*Fixture) {}, ""},
+		"another cluster": {func(f *Fixture) { f.Plan.Cluster.ID = "other" }, "other_cluster"},
+		"errors":          {func(f *Fixture) { f.Plan.Errored = true }, "errored_plan"},
+		"no consent": {func(f *Fixture) {
+			f.Plan.Changes[0].Config = []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}
+		}, "data_loss"},
 		"moving elsewhere":      {inFlight("1,3 adding=3", "1,3", plans.Scope{}), "moves_in_flight"},
 		"moving, other order":   {inFlight("2,1 adding=2", "2,1", plans.Scope{}), ""},
 		"moving, limited scope": {inFlight("1,3 adding=3", "1,3", plans.Only()), ""},
@@ -105,4 +108,22 @@ func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {
 	f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, AllowDataLoss: true,
 		Config: []plans.ConfigChange{{Name: state.RetentionMs, After: new("1"), AfterSource: state.SourceTopic}}}}
 	ExpectText(t, "refusal", preflight{session: f.Session, job: f.Job}.check(), "without consent")
+}
+
+func TestPreflightNamesWhatALostJournalHasLeft(t *testing.T) {
+	f := NewFixture(t, "1")
+	inherited := map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}}
+	f.Initial.Topics = append(f.Initial.Topics, state.Topic{Name: "other", Config: inherited})
+	f.LeftBehind(temporary.BrokerKey(1, state.LeaderRate), "5")
+	f.LeftBehind(temporary.TopicKey("orders", state.FollowerList), "0:2")
+	f.SetConfig(state.MinISRConfig, "1")
+	p := preflight{session: f.Session, job: f.Job}
+	f.Must(p.check())
+	ExpectText(t, "with the journal", f.Said(event.Warning), "")
+
+	clear(f.Recorded.Settings)
+	f.Must(p.check())
+	said := f.Said(event.Warning)
+	ExpectText(t, "throttles", said, "2 throttles are not in the journal")
+	ExpectText(t, "min ISR", said, "--topic orders --delete-config min.insync.replicas")
 }

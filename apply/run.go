@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -92,13 +93,26 @@ func resume(s *session.Session, o *Options) (err error) {
 	if o.Settings != nil {
 		o.Plan.Apply = *o.Settings
 	}
-	if o.Throttle != nil || begin.Throttle == nil || *begin.Throttle <= 0 {
+	if o.Throttle != nil || begin.Throttle == nil {
 		return nil
 	}
-	if configured := o.Plan.Apply.BytesPerSecond; configured == 0 || *begin.Throttle < configured {
+	// Anyone who can write to the journal could otherwise lift the throttle.
+	switch earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond; {
+	case earlier > 0 && (configured == 0 || earlier < configured):
 		o.Throttle = begin.Throttle
+	case earlier != configured:
+		s.Warn("This run uses the configured throttle, %s. To continue as the apply began, add: -throttle %s",
+			throttleFlag(configured), throttleFlag(earlier))
 	}
 	return nil
+}
+
+// throttleFlag returns bytes per second as the value of -throttle.
+func throttleFlag(rate int64) string {
+	if rate <= 0 {
+		return "none"
+	}
+	return strings.ReplaceAll(phrase.Bytes(rate), " ", "") + "/s"
 }
 
 // recordStart writes the first record of a run. A new plan takes over the moves and the

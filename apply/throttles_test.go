@@ -323,3 +323,15 @@ func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
 		}
 	})
 }
+
+func TestAResumedRunSaysThatItDropsAHigherThrottle(t *testing.T) {
+	t.Parallel()
+	l, d := slow(t)
+	stop := make(chan struct{})
+	l.run = func(o *apply.Options) { o.Stop, o.Throttle = stop, new(2*d.Apply.BytesPerSecond) }
+	l.once(copying, func() { close(stop) })
+	l.stopped(l.plan(d))
+	l.run, l.on = nil, nil
+	l.done(nil)
+	l.expectMessage("To continue as the apply began, add: -throttle ")
+}

@@ -19,8 +19,8 @@ func driftCommand() *cli.Command {
 		Name:  "drift",
 		Usage: "report differences between the cluster and its configuration",
 		Description: "Exits with 0 if the cluster matches, 2 if it differs, and 1 on an error, for use in cron jobs.\n" +
-			"Temporary differences, such as a broker that is down, and leftovers, such as a throttle without a\n" +
-			"move, count only with -include transient. So do merged changes that are still pending.\n\n" +
+			"Temporary differences, such as a broker that is down, and harmless leftovers, such as a rate\n" +
+			"without a move, count only with -include transient. So do merged changes that are still pending.\n\n" +
 			"Examples:\n" +
 			"  ballast drift prod\n" +
 			"  ballast drift -metrics ballast.prom prod\texport metrics from cron",

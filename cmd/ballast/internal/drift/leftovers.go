@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/state"
 )
@@ -15,7 +16,7 @@ const (
 )
 
 // leftovers returns the settings that look as if a drain or a move had left them behind. They
-// can also be deliberate, so they are not drift.
+// can also be deliberate, so only those that do harm are drift.
 func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 	return slices.Concat(leftoverCordons(s, d), leftoverThrottles(s), lowMinISRs(s, d))
 }
@@ -41,30 +42,6 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	return items
 }
 
-// leftoverThrottles returns the throttles of single brokers and topics, unless a move may need
-// them. A default for all brokers is deliberate: no tool sets one for a move.
-func leftoverThrottles(s *state.Snapshot) (items []Item) {
-	if mayBeMoving(s) {
-		return nil
-	}
-	for _, b := range s.Brokers {
-		for _, name := range []string{state.FollowerRate, state.LeaderRate, state.LogDirRate} {
-			if v := b.Config[name]; v.Source == state.SourceBroker {
-				detail := fmt.Sprintf("broker %d has %s = %s, but nothing moves", b.ID, name, v.Value)
-				items = append(items, Item{Kind: Throttle, Broker: &b.ID, Name: name, Detail: detail})
-			}
-		}
-	}
-	for _, t := range s.Topics {
-		for _, name := range []string{state.FollowerList, state.LeaderList} {
-			if v := t.Config[name]; v.Source == state.SourceTopic && v.Value != "" {
-				items = append(items, Item{Kind: Throttle, Topic: t.Name, Name: name, Detail: name + " is set, but nothing moves"})
-			}
-		}
-	}
-	return items
-}
-
 func mayBeMoving(s *state.Snapshot) bool {
 	for _, p := range s.Partitions {
 		if p.InFlight() || len(p.Future) > 0 {
@@ -74,19 +51,43 @@ func mayBeMoving(s *state.Snapshot) bool {
 	return slices.ContainsFunc(s.Unread, func(u state.Unread) bool { return u.What == "reassignments" })
 }
 
-// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited
-// one. Apply lowers it during some copies, and cannot restore it if its journal is lost.
-func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
-	inherited, known := state.NewInheritance(s).Inherited(state.MinISRConfig)
-	if !known {
+// leftoverThrottles returns the throttles of single brokers and topics, unless a move may need
+// them. A rate alone limits nothing, and "*" is a choice. A list of replicas is left from a move,
+// and slows their recovery.
+func leftoverThrottles(s *state.Snapshot) (items []Item) {
+	if mayBeMoving(s) {
 		return nil
 	}
-	for _, t := range s.Topics {
-		own, known := t.MinISR()
-		if known && own < config.IntValue(inherited.Value) && !d.Mentions(t.Name) {
-			detail := fmt.Sprintf("%s is %d, below the inherited %s", state.MinISRConfig, own, inherited.Value)
-			items = append(items, Item{Kind: LowMinISR, Topic: t.Name, Name: state.MinISRConfig, Detail: detail})
+	for _, key := range temporary.Throttles(s) {
+		item := Item{Kind: Throttle, Name: key.Name}
+		if id, ofBroker := key.Broker(); ofBroker {
+			item.Broker = &id
+			item.Detail = fmt.Sprintf("broker %d has %s = %s, but nothing moves", id, key.Name, s.Broker(id).Config[key.Name].Value)
+		} else {
+			item.Topic = key.Of
+			item.Detail = key.Name + " is set, but nothing moves"
+			item.harmful = s.Topic(key.Of).Config[key.Name].Value != "*"
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited
+// one. Apply lowers it during some copies, and cannot restore it if its journal is lost. The
+// topics of applications can have a low one of their own.
+func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
+	topics, inherited := temporary.LowMinISRs(s)
+	for _, t := range topics {
+		if own, _ := t.MinISR(); !d.Mentions(t.Name) {
+			detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
+			items = append(items, Item{Kind: LowMinISR, Topic: t.Name, Name: state.MinISRConfig, Detail: detail, harmful: !d.Expects(t)})
 		}
 	}
 	return items
+}
+
+// hasDrift reports whether a lasting difference or a harmful leftover remains.
+func (r *Report) hasDrift() bool {
+	return len(r.Durable) > 0 || slices.ContainsFunc(r.Leftovers, func(i Item) bool { return i.harmful })
 }

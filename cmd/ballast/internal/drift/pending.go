@@ -36,7 +36,7 @@ func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
 		}
 	}
 	r.Durable = durable
-	r.Drifted = len(durable) > 0
+	r.Drifted = r.hasDrift()
 }
 
 // causeKey stands for all keys of an address that move replicas or leaders. For other fields it

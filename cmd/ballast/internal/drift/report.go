@@ -49,6 +49,8 @@ type Item struct {
 
 	causes []plans.Address // for Placement and Order
 	acl    state.ACL       // for ACLMissing and ACLSurplus
+
+	harmful bool // of a leftover: it counts as drift
 }
 
 // Kind is the kind of a difference.
@@ -117,7 +119,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Brokers = loads(s, d)
 		r.addLogDirs(p, s, d)
 	}
-	r.Drifted = len(r.Durable) > 0
+	r.Drifted = r.hasDrift()
 	return r
 }
 

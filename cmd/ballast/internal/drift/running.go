@@ -2,6 +2,7 @@ package drift
 
 import (
 	"fmt"
+	"slices"
 
 	"ballast/plans"
 )
@@ -32,7 +33,9 @@ func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 		r.Transient = append(r.Transient, item)
 	}
 	r.Durable = durable
-	r.Drifted = len(durable) > 0
+	// Between two copies, the throttles are the running apply's.
+	r.Leftovers = slices.DeleteFunc(r.Leftovers, func(i Item) bool { return i.Kind == Throttle })
+	r.Drifted = r.hasDrift()
 }
 
 // changeKey is equal for differences that the same change removes. The brokers of a placement do
