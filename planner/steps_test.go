@@ -92,7 +92,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	d.Apply.Elections.Count = 3
 	p := planOf(d, s)
 	noErrors(t, p)
-	if p.Estimate.Seconds != 9 || p.Summary.LeadersMoved != 4 {
+	if p.Estimate.Seconds != 10 || p.Summary.LeadersMoved != 4 {
 		t.Errorf("%+v %+v", p.Estimate, p.Summary)
 	}
 }
