@@ -25,6 +25,7 @@ const (
 	expressionCost  = 8
 	setElementCost  = 60
 	configCost      = 8 // of each config of each topic
+	aclCost         = 20
 	diagnosticCost  = 400
 	fileCost        = 1000   // of each call of file, beside its bytes
 	instanceCost    = 40     // of each element of a for_each

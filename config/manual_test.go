@@ -23,11 +23,11 @@ func manual(t *testing.T) string {
 }
 
 // attributesOf returns "topic.partitions" and so on for everything that the code
-// reads. defaults has what topics have.
+// reads. defaults has what topics have, and deny what allow has.
 func attributesOf() map[string]bool {
 	out := map[string]bool{}
 	for path, names := range language {
-		if strings.HasPrefix(path, "defaults") {
+		if strings.HasPrefix(path, "defaults") || path == "principal.deny" {
 			continue
 		}
 		for _, a := range names.Attributes {

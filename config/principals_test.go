@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -21,17 +22,18 @@ cluster "c" {
 	for text, code := range map[string]string{
 		`principal "User:x" { reads = ["a.*", "a.b*", "b.dlq", "one"] }`: "",
 
-		`principal "User:x" { reads = ["a*"] }`:     "not_allowed_in_team",
-		`principal "User:x" { reads = ["*"] }`:      "not_allowed_in_team",
-		`principal "User:x" { owns = ["b.dlq*"] }`:  "not_allowed_in_team",
-		`principal "User:x" { writes = ["one*"] }`:  "not_allowed_in_team",
-		`principal "User:x" { groups = ["other"] }`: "not_allowed_in_team",
-		`principal "User:*" {}`:                     "not_allowed_in_team",
-		`principal "User:ballast" {}`:               "not_allowed_in_team",
-		`principal "User:x" { reads = ["*.dlq"] }`:  "invalid_value",
-		`principal "User:x" { groups = [""] }`:      "invalid_value",
-		`principal "x" {}`:                          "invalid_name",
-		`principal "User:x*" {}`:                    "invalid_name",
+		`principal "User:x" { reads = ["a*"] }`:                 "not_allowed_in_team",
+		`principal "User:x" { reads = ["*"] }`:                  "not_allowed_in_team",
+		`principal "User:x" { owns = ["b.dlq*"] }`:              "not_allowed_in_team",
+		`principal "User:x" { writes = ["one*"] }`:              "not_allowed_in_team",
+		`principal "User:x" { groups = ["other"] }`:             "not_allowed_in_team",
+		`principal "User:*" {}`:                                 "not_allowed_in_team",
+		`principal "User:ballast" {}`:                           "not_allowed_in_team",
+		`principal "User:x" { reads = ["*.dlq"] }`:              "invalid_value",
+		`principal "User:x" { groups = [""] }`:                  "invalid_value",
+		`principal "x" {}`:                                      "invalid_name",
+		`principal "User:x*" { reads = [] }`:                    "invalid_name",
+		`principal "User:CN=*.example.com" { reads = ["a.x"] }`: "",
 	} {
 		if code != "" {
 			code += " teams/a/x.hcl:1"
@@ -60,11 +62,34 @@ func TestBlocksAddUpAndRevokeOnlyWithinTheirReach(t *testing.T) {
 	}
 	want := []string{
 		`{User:team a} +[] -[Read on topic "a.1"]`,
-		`{User:top } +[] -[Read on topic "a*"]`,
+		`{User:top } +[] -[Read on topic "a*" DENY Read on topic "a*" DENY Read on topic "a.1" DENY Read on topic "b.1"]`,
 		`{User:top a} +[Read on topic "a.2"] -[]`,
 		`{User:top b} +[] -[Read on topic "b.1"]`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
+	for rule, code := range map[string]string{
+		`allow resources = ["topic:a.*", "group:a.x"]`:                   "",
+		`deny resources = ["topic:a.x"]`:                                 "not_allowed_in_team",
+		`allow resources = ["cluster"]`:                                  "not_allowed_in_team",
+		`allow resources = ["user:a.x"]`:                                 "not_allowed_in_team",
+		`allow resources = ["topic:*"]`:                                  "not_allowed_in_team",
+		"allow resources = [\"topic:*\"]\npattern_type = \"literal\"":    "not_allowed_in_team",
+		"allow resources = [\"topic:one\"]\npattern_type = \"prefixed\"": "not_allowed_in_team",
+		`allow resources = ["a.x"]`:                                      "invalid_value",
+		`allow resources = ["topic:a.*.x"]`:                              "invalid_value",
+		`allow resources = null`:                                         "invalid_value",
+		"allow resources = [\"topic:a.x\"]\nhosts = []":                  "invalid_value",
+	} {
+		kind, attributes, _ := strings.Cut(rule, " ")
+		text := "principal \"User:x\" {\n" + kind + " {\noperations = [\"Alter\"]\n" + attributes + "\n}\n}"
+		l := Load(write(t, "main.hcl", `team "a" { topics = ["a.*", "one", "kafka-*", "?"] }`, "teams/a/x.hcl", text), Options{})
+		if got, _, _ := strings.Cut(codesAt(l), " "); got != code || l.Desired.Principals[0].Broken != (code != "") {
+			t.Errorf("%s gives %s", rule, printed(t, l))
+		}
 	}
 }

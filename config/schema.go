@@ -66,6 +66,10 @@ var schema = []blockSchema{
 		name:     "principal",
 		labels:   []string{"name"},
 		optional: []string{"writes", "reads", "groups", "transactional_ids", "owns"},
+		blocks: []blockSchema{
+			{name: "allow", required: []string{"resources", "operations"}, optional: []string{"hosts", "pattern_type"}},
+			{name: "deny", required: []string{"resources", "operations"}, optional: []string{"hosts", "pattern_type"}},
+		},
 	},
 	{name: "unmanaged", optional: []string{"replicas", "exclude", "expected"}},
 	{name: "balance", optional: []string{"by", "tolerance", "max_copy"}},

@@ -132,7 +132,7 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 		t.broken = true
 		return true
 	}
-	if (t.name == "" && t.broken) || team.ownsTopic(t.name) {
+	if (t.name == "" && t.broken) || team.OwnsTopic(t.name) {
 		return true
 	}
 	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.place())
@@ -160,7 +160,7 @@ func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
 		return d
 	}
 	team.Broken = false
-	keeps := func(topic string) bool { return team.ownsTopic(topic) && !d.declares(topic) }
+	keeps := func(topic string) bool { return team.OwnsTopic(topic) && !d.declares(topic) }
 	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return team.declares(t.Source) && keeps(t.Name) }))
 	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return team.declares(t.Source) && keeps(t.Name) }))
 	out.Broken = slices.Concat(d.Broken, filter(older.Broken, keeps))
@@ -168,6 +168,7 @@ func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
 	out.Principals = slices.Clone(d.Principals)
 	for _, p := range filter(older.Principals, func(p Principal) bool { return p.Folder == name }) {
 		p.ACLs = filter(p.ACLs, func(acl state.ACL) bool { return team.owns(acl.Resource) })
+		p.InRules = min(p.InRules, len(p.ACLs))
 		out.Principals = append(out.Principals, p)
 	}
 	out.Digest = digest(out)

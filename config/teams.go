@@ -32,7 +32,8 @@ func (t *Team) Address() string { return "team." + t.Name }
 // declares reports whether a line is in the team's folder.
 func (t *Team) declares(at Source) bool { return strings.HasPrefix(at.File, t.Folder()) }
 
-func (t *Team) ownsTopic(name string) bool {
+// OwnsTopic reports whether a name matches the team's globs, and is not that of a journal.
+func (t *Team) OwnsTopic(name string) bool {
 	return MatchesAny(t.Topics, name) && !slices.Contains(t.journals, name)
 }
 
@@ -55,7 +56,7 @@ func (t *Team) reachesJournal(r state.Resource) bool {
 
 // IsOfBrokenTeam reports whether a topic belongs to a team whose folder cannot be read.
 func (d *Desired) IsOfBrokenTeam(topic string) bool {
-	return slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.ownsTopic(topic) })
+	return slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.OwnsTopic(topic) })
 }
 
 // TeamsFolder is the folder of a configuration that has a subfolder for each team.
@@ -68,7 +69,7 @@ func (t *Team) Folder() string { return TeamsFolder + t.Name + "/" }
 // counts: it need not be declared, or be declared in the team's folder.
 func (d *Desired) TeamOf(topic string) string {
 	for i := range d.Teams {
-		if d.Teams[i].ownsTopic(topic) {
+		if d.Teams[i].OwnsTopic(topic) {
 			return d.Teams[i].Name
 		}
 	}

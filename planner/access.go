@@ -45,7 +45,7 @@ func planAccess(c *cluster, p *plans.Plan, r *report) {
 	warnOfRemainingAccess(p.Access, c.snapshot, r)
 }
 
-// warnOfFirstACLs names the existing topics and groups that get their first ACL.
+// warnOfFirstACLs names the existing resources that get their first ACL.
 func warnOfFirstACLs(changes []plans.AccessChange, s *state.Snapshot, r *report) {
 	unprotected := plans.FindUnprotected(s)
 	grants, _ := plans.ChangedACLs(changes)
@@ -74,7 +74,7 @@ func warnOfRemainingAccess(changes []plans.AccessChange, s *state.Snapshot, r *r
 		others := slices.Concat(staying[c.Principal], staying[state.AnyUser])
 		for _, revoked := range c.Revocations {
 			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
-			if i := slices.IndexFunc(others, allowsSame); i >= 0 {
+			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
 				r.warn("access_remains", "", c.Source, fmt.Sprintf("Principal %q keeps %s through another ACL", c.Principal, revoked),
 					fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]))
 			}

@@ -45,7 +45,7 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
-			if acl.Principal != c.Principal || config.AttributeOf(acl) == "" {
+			if acl.Principal != c.Principal || !config.CanDeclare(acl) || (acl.Deny && c.Team != "") {
 				return fmt.Errorf("the plan was edited: it has an ACL that a block of principal %q cannot have", c.Principal)
 			}
 		}
@@ -53,44 +53,79 @@ func checkAccess(changes []AccessChange) error {
 	return nil
 }
 
-// grants come first, so that a new topic can be used at once.
+// SplitDenials returns the ALLOW rules and the DENY rules of a list.
+func SplitDenials(acls []state.ACL) (allowed, denied []state.ACL) {
+	for _, acl := range acls {
+		if acl.Deny {
+			denied = append(denied, acl)
+		} else {
+			allowed = append(allowed, acl)
+		}
+	}
+	return allowed, denied
+}
+
+// grants come first, so that a new topic can be used at once. A new DENY comes even earlier, and
+// the grants that it can limit need it.
 func (o *order) grants(changes []AccessChange) {
 	for _, c := range changes {
-		if len(c.Grants) > 0 {
-			o.add(Step{Kind: Grant, Address: AccessAddress(c.Grantee), ACLs: c.Grants})
+		if _, denied := SplitDenials(c.Grants); denied != nil {
+			o.add(Step{Kind: Grant, Address: AccessAddress(c.Grantee), ACLs: denied})
+		}
+	}
+	denials := o.stepsOf(Grant)
+	for _, c := range changes {
+		if allowed, _ := SplitDenials(c.Grants); allowed != nil {
+			o.add(aclStep(Grant, c.Grantee, allowed, denials))
 		}
 	}
 }
 
 // revocations come last, and need the grants that can replace them. They do not wait for
 // copies: a leaked password must not stay useful until a drain ends. As with deletions, one
-// of them waits for the earlier steps, and the others wait for that one.
+// of them waits for the earlier steps, and the others wait for that one. A DENY is removed only
+// after the ALLOW rules that it can limit.
 func (o *order) revocations(changes []AccessChange) {
 	var after []int
-	var grants []Step
 	for _, s := range o.steps {
-		isQuick := slices.Contains([]Kind{Grant, CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
-		if isQuick && len(s.WaitsFor) == 0 {
+		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
+		if s.Kind == Grant || (isQuick && len(s.WaitsFor) == 0) {
 			after = append(after, s.ID)
-		}
-		if s.Kind == Grant {
-			grants = append(grants, s)
 		}
 	}
 	first := len(o.steps) + 1
+	grants := o.stepsOf(Grant)
 	for _, c := range changes {
-		if len(c.Revocations) == 0 {
-			continue
+		if allowed, _ := SplitDenials(c.Revocations); allowed != nil {
+			o.add(aclStep(Revoke, c.Grantee, allowed, grants), after...)
+			after = []int{first}
 		}
-		s := Step{Kind: Revoke, Address: AccessAddress(c.Grantee), ACLs: c.Revocations}
-		for _, grant := range grants {
-			grantee := grant.ACLs[0].Principal
-			canReplace := grantee == c.Principal || grantee == state.AnyUser || c.Principal == state.AnyUser
-			if canReplace {
-				s.need(grant.ID)
-			}
-		}
-		o.add(s, after...)
-		after = []int{first}
 	}
+	earlier := slices.Concat(grants, o.stepsOf(Revoke))
+	for _, c := range changes {
+		if _, denied := SplitDenials(c.Revocations); denied != nil {
+			o.add(aclStep(Revoke, c.Grantee, denied, earlier), after...)
+			after = []int{first}
+		}
+	}
+}
+
+func (o *order) stepsOf(kind Kind) (steps []Step) {
+	for i := range o.steps {
+		if o.steps[i].Kind == kind {
+			steps = append(steps, o.steps[i])
+		}
+	}
+	return steps
+}
+
+// aclStep returns a step that needs those of some earlier ones that can apply to the same client.
+func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step {
+	s := Step{Kind: kind, Address: AccessAddress(g), ACLs: acls}
+	for i := range earlier {
+		if other := earlier[i].ACLs[0].Principal; other == g.Principal || other == state.AnyUser || g.Principal == state.AnyUser {
+			s.need(earlier[i].ID)
+		}
+	}
+	return s
 }

@@ -25,7 +25,7 @@ func NoACLs(live *state.Access) (code, summary, advice string) {
 	return "", "", ""
 }
 
-// Unprotected has the existing topics and groups that no ACL covers, each sorted. With
+// Unprotected has the existing topics and groups, and the cluster, if no ACL covers them; each sorted. With
 // allow.everyone.if.no.acl.found, everybody can use them until they get their first ACL.
 type Unprotected map[state.ResourceKind][]string
 
@@ -52,6 +52,7 @@ func FindUnprotected(s *state.Snapshot) Unprotected {
 	for _, group := range s.Access.Groups {
 		check(state.OnGroup, group)
 	}
+	check(state.OnCluster, state.WholeCluster.Name)
 	return found
 }
 
@@ -92,6 +93,7 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 		isForOthers := func(a state.ACL) bool { return a.Principal != principal && a.Principal != state.AnyUser }
 		own := ownRights{
 			principal:   principal,
+			isAdmin:     isAdmin,
 			needsACLs:   isAdmin && slices.Contains(s.Access.Reader, principal),
 			journal:     p.Journal,
 			unprotected: unprotected,
@@ -109,6 +111,7 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 // ownRights are the rights of a principal that can be ballast's.
 type ownRights struct {
 	principal   string
+	isAdmin     bool // an ACL lets it change ACLs
 	needsACLs   bool // ballast logs in as it, and it has an admin's ACL, so it is probably not a super user
 	journal     config.Journal
 	unprotected Unprotected
@@ -119,11 +122,16 @@ type ownRights struct {
 func (o *ownRights) lostBy(c *AccessChange) string {
 	if c.Principal == o.principal || (c.Principal == state.AnyUser && o.needsACLs) {
 		for _, revoked := range c.Revocations {
-			for _, right := range o.lacking(revoked.Resource) {
+			for _, right := range o.lacking(revoked) {
 				if revoked.Allows(right.Operation, right.Resource) {
 					return fmt.Sprintf("Without %s for %q, ballast as %q loses %s", revoked, c.Principal, o.principal, right)
 				}
 			}
+		}
+	}
+	for _, granted := range c.Grants {
+		if right, denied := o.deniedBy(granted); denied {
+			return fmt.Sprintf("With %s for %q, ballast as %q loses %s", granted, c.Principal, o.principal, right)
 		}
 	}
 	if !o.needsACLs {
@@ -131,7 +139,7 @@ func (o *ownRights) lostBy(c *AccessChange) string {
 	}
 	for _, granted := range c.Grants {
 		for _, r := range o.unprotected.Within(granted.Resource) {
-			if lacking := o.lacking(r); len(lacking) > 0 {
+			if lacking := o.lacking(state.ACL{Resource: r, Host: state.Wildcard}); len(lacking) > 0 {
 				return fmt.Sprintf("Once %s has its first ACL, ballast as %q loses %s", r.Words(), o.principal, lacking[0])
 			}
 		}
@@ -139,17 +147,40 @@ func (o *ownRights) lostBy(c *AccessChange) string {
 	return ""
 }
 
-// lacking returns the rights within a resource that ballast uses, and that no ACL gives it
-// after the plan. docs/operations.md lists these rights.
-func (o *ownRights) lacking(within state.Resource) []state.ACL {
-	var lacking []state.ACL
-	need := func(r state.Resource, operations ...state.Operation) {
-		for _, op := range operations {
-			if within.Covers(r) && !slices.ContainsFunc(o.after, func(a state.ACL) bool { return a.Allows(op, r) }) {
-				lacking = append(lacking, state.ACL{Resource: r, Operation: op, Host: state.Wildcard})
+// deniedBy returns a right of ballast that a new rule denies. Ballast's host is unknown, so a rule
+// for its own principal counts on any host.
+func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
+	isForEverybody := rule.Principal == state.AnyUser && rule.Host == state.Wildcard && o.isAdmin
+	if rule.Deny && (rule.Principal == o.principal || isForEverybody) {
+		for _, right := range o.used(rule.Resource) {
+			if rule.Operation == state.OpAll || rule.Operation == right.Operation {
+				return right, true
 			}
 		}
 	}
+	return state.ACL{}, false
+}
+
+// lacking returns the rights on the resource of a rule that ballast uses, and that no ACL gives it
+// after the plan from the rule's host.
+func (o *ownRights) lacking(rule state.ACL) []state.ACL {
+	return slices.DeleteFunc(o.used(rule.Resource), func(right state.ACL) bool {
+		return slices.ContainsFunc(o.after, func(a state.ACL) bool {
+			return a.Allows(right.Operation, right.Resource) && (a.Host == state.Wildcard || a.Host == rule.Host)
+		})
+	})
+}
+
+// used returns the rights within a resource that ballast uses. docs/operations.md lists them.
+func (o *ownRights) used(within state.Resource) (rights []state.ACL) {
+	need := func(r state.Resource, operations ...state.Operation) {
+		for _, op := range operations {
+			if within.Covers(r) {
+				rights = append(rights, state.ACL{Resource: r, Operation: op, Host: state.Wildcard})
+			}
+		}
+	}
+	need(state.WholeCluster, state.OpAlter, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs)
 	if within.Kind == state.OnTopic {
 		need(within, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete)
 	}
@@ -157,5 +188,5 @@ func (o *ownRights) lacking(within state.Resource) []state.ACL {
 		need(state.Resource{Kind: state.OnTopic, Name: o.journal.Topic}, state.OpRead, state.OpWrite)
 		need(state.Resource{Kind: state.OnGroup, Name: o.journal.Topic}, state.OpRead)
 	}
-	return lacking
+	return rights
 }

@@ -51,7 +51,12 @@ const (
 	OnGroup           ResourceKind = "group"
 	OnTransactionalID ResourceKind = "transactional_id"
 	OnCluster         ResourceKind = "cluster"
+	OnDelegationToken ResourceKind = "delegation_token"
+	OnUser            ResourceKind = "user"
 )
+
+// ResourceKinds are all kinds that ballast knows.
+var ResourceKinds = []ResourceKind{OnTopic, OnGroup, OnTransactionalID, OnCluster, OnDelegationToken, OnUser}
 
 // The wildcards of ACLs.
 const (
@@ -85,12 +90,16 @@ func (r Resource) Glob() string {
 	return r.Name
 }
 
-// Words returns the resource for a sentence: `topic "orders.*"`.
+// Words returns the resource for a sentence: `topic "orders.*"`. No two resources have the same words.
 func (r Resource) Words() string {
-	if r.Kind == OnCluster {
+	if r == WholeCluster {
 		return "the cluster"
 	}
-	return fmt.Sprintf("%s %q", strings.ReplaceAll(string(r.Kind), "_", " "), r.Glob())
+	words := fmt.Sprintf("%s %q", strings.ReplaceAll(string(r.Kind), "_", " "), r.Glob())
+	if !r.Prefixed && r.Name != Wildcard && strings.HasSuffix(r.Name, "*") {
+		words += " (literal)"
+	}
+	return words
 }
 
 // String returns the rule without its principal: `Read on topic "orders.*"`.

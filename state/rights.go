@@ -22,6 +22,12 @@ const (
 	OpAll             Operation = "All"
 )
 
+// Operations are all operations that ballast knows (Kafka's class AclOperation).
+var Operations = []Operation{
+	OpRead, OpWrite, OpCreate, OpDelete, OpAlter, OpDescribe, OpDescribeConfigs, OpAlterConfigs,
+	"ClusterAction", "IdempotentWrite", "CreateTokens", "DescribeTokens", OpAll,
+}
+
 // OperationOf returns the operation with a name in Kafka's protocol, such as ALTER_CONFIGS.
 func OperationOf(name string) Operation {
 	var op string

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,7 +43,7 @@ const storePassword = realPassword + "-store"
 func TestAccessOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	s := newAccessStory(t)
-	others := s.createOtherACLs()
+	own := s.createOwnACLs()
 	s.connectsWithEachStore()
 	s.connectsWithOAuth()
 
@@ -83,8 +84,23 @@ func TestAccessOnRealKafka(t *testing.T) {
 	s.run(exitChanges, "drift")
 	s.run(exitDone, "apply", "-auto-approve")
 	s.denied(declared)
-	if left, err := s.client.ACLsFrom(t.Context(), 1); !slices.Equal(left, others) {
-		t.Errorf("the ACLs are %v, want %v: %v", left, others, err)
+	if left, err := s.client.ACLsFrom(t.Context(), 1); !slices.Equal(left, own) {
+		t.Errorf("the ACLs are %v, want %v: %v", left, own, err)
+	}
+}
+
+func TestEveryACLOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Authorizer: true})}
+	s.createACLs(randomACLs(rand.New(rand.NewPCG(1, 0)), 300))
+	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Left alone") {
+		t.Error(out)
+	}
+	s.ballast(exitDone, "plan", "-detailed-exitcode")
+	emptyPrincipals(t, s.dir)
+	s.ballast(exitDone, "apply", "-auto-approve")
+	if left, err := s.client.ACLsFrom(t.Context(), 1); len(left) > 0 || err != nil {
+		t.Errorf("these ACLs are left: %v, %v", left, err)
 	}
 }
 
@@ -126,9 +142,9 @@ func newAccessStory(t *testing.T) *accessStory {
 	return s
 }
 
-// createOtherACLs grants ballast its rights, adds rules that no block can express, and
-// returns all of them.
-func (s *accessStory) createOtherACLs() []state.ACL {
+// createOwnACLs grants ballast its rights, and returns them. It also adds rules that the first
+// apply must revoke.
+func (s *accessStory) createOwnACLs() []state.ACL {
 	topic := func(name string) state.Resource { return state.Resource{Kind: state.OnTopic, Name: name} }
 	acls := state.SortedACLs([]state.ACL{
 		{Principal: "User:me", Resource: state.WholeCluster, Operation: state.OpAlter, Host: "*"},
@@ -137,6 +153,12 @@ func (s *accessStory) createOtherACLs() []state.ACL {
 		{Principal: "User:app", Resource: topic("payments.events"), Operation: state.OpWrite, Host: "192.0.2.1"},
 		{Principal: "User:app", Resource: topic("payments.secret"), Operation: state.OpRead, Host: "*", Deny: true},
 	})
+	s.createACLs(acls)
+	return slices.DeleteFunc(acls, func(acl state.ACL) bool { return acl.Principal != "User:me" })
+}
+
+// createACLs adds sorted ACLs to a cluster without any.
+func (s *accessStory) createACLs(acls []state.ACL) {
 	if errs, err := s.client.CreateACLs(s.Context(), acls); errors.Join(append(errs, err)...) != nil {
 		s.Fatal(errs, err)
 	}
@@ -146,7 +168,6 @@ func (s *accessStory) createOtherACLs() []state.ACL {
 			return slices.Equal(shown, acls)
 		})
 	}
-	return acls
 }
 
 // properties writes client.properties for a kind of store. Later lines replace earlier ones.

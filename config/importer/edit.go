@@ -30,6 +30,9 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	if attributes["for_each"] != nil {
 		return "", attributes["for_each"]
 	}
+	if e.path == addedRules || e.path == replacedRules {
+		return e.applyRules(text, block)
+	}
 	key, isConfig := strings.CutPrefix(e.path, "config.")
 	isMinISR := key == state.MinISRConfig
 	configs := attributes["config"]

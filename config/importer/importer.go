@@ -30,7 +30,7 @@ type Options struct {
 
 // selects reports whether the options ask for a topic.
 func (o *Options) selects(topic string) bool {
-	ofTeam := o.Team == nil || config.MatchesAny(o.Team.Topics, topic)
+	ofTeam := o.Team == nil || o.Team.OwnsTopic(topic)
 	return ofTeam && (o.Topics == nil || config.MatchesAny(o.Topics, topic))
 }
 

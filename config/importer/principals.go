@@ -47,7 +47,7 @@ func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot
 		}
 		switch line := fmt.Sprintf("%s: %s", acl.Principal, acl); {
 		case !o.selectsAccess(folder.Team):
-		case config.AttributeOf(acl) == "":
+		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
 		case managed[g]:
 		case slices.Contains(own, acl.Principal):
@@ -58,14 +58,16 @@ func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
 		body := w.block(folderOf(g.Team)+"principals.hcl", "principal", []string{g.Principal})
+		acls := config.WithoutImplied(blocks[g], blocks[g])
 		for _, activity := range config.Activities {
-			if names := namesIn(activity, blocks[g]); names != nil {
+			if names := namesIn(activity, acls); names != nil {
 				body.SetAttributeValue(activity.Attribute, texts(names))
 			}
 		}
+		writeRules(body, withoutAttribute(acls))
 	}
 	r.Principals = len(blocks)
-	r.listACLs(inexpressible, "that principal blocks cannot express")
+	r.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
 	r.listACLs(ofBallast, "that ballast itself may need")
 }
 
@@ -96,18 +98,32 @@ func (r *Result) principalEdits(d *config.Desired, s *state.Snapshot, o Options,
 	for _, a := range d.Access(s.ACLs()) {
 		if o.selectsAccess(a.Team) {
 			missing = append(missing, a.Missing()...)
-			surplus[a.Block] = append(surplus[a.Block], a.Surplus()...)
+			a.Declared = state.ACLsWithout(a.Declared, a.Missing()) // these no longer imply others
+			surplus[a.Block] = append(surplus[a.Block], config.WithoutImplied(a.Surplus(), a.Live)...)
 		}
 	}
 	missing = state.SortedACLs(missing)
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		live := append(state.ACLsWithout(p.ACLs, missing), surplus[p]...)
-		for _, activity := range config.Activities {
-			if names := namesIn(activity, live); !slices.Equal(names, namesIn(activity, p.ACLs)) {
-				e := edit{subject: fmt.Sprintf("principal %q", p.Name), path: activity.Attribute, value: texts(names), at: p.Source}
-				byBlock[p.Source] = append(byBlock[p.Source], e)
-			}
+		byBlock[p.Source] = append(byBlock[p.Source], editsOf(p, missing, surplus[p])...)
+	}
+}
+
+// editsOf returns the edits that take the missing ACLs out of a block, and add others to it.
+func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
+	subject := fmt.Sprintf("principal %q", p.Name)
+	inAttributes, inRules := p.ACLs[:len(p.ACLs)-p.InRules], p.ACLs[len(p.ACLs)-p.InRules:]
+	live := append(state.ACLsWithout(inAttributes, missing), added...)
+	for _, activity := range config.Activities {
+		if names := namesIn(activity, live); !slices.Equal(names, namesIn(activity, inAttributes)) {
+			edits = append(edits, edit{subject: subject, path: activity.Attribute, value: texts(names), at: p.Source})
 		}
 	}
+	kept := state.ACLsWithout(inRules, missing)
+	if added = withoutAttribute(added); len(kept) < len(inRules) {
+		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, added...), at: p.Source})
+	} else if len(added) > 0 {
+		edits = append(edits, edit{subject: subject, path: addedRules, rules: added, at: p.Source})
+	}
+	return edits
 }

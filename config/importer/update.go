@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -38,6 +39,7 @@ type edit struct {
 	subject   string // such as `topic "orders"`
 	path      string // as in config.Topic.Lines
 	value     cty.Value
+	rules     []state.ACL   // instead of a value, for allow and deny blocks
 	inherited bool          // defaults have a value, so null must be written out
 	at        config.Source // of the declared value
 }
@@ -132,12 +134,19 @@ func (r *Result) updateBlock(b *hclsyntax.Block, text string, edits []edit) stri
 		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isInBlock {
 			at = config.Source{File: block.Filename, Line: a.SrcRange.Start.Line}
 		}
-		live := "The cluster has " + hclText(e.value) + "."
-		if e.value.IsNull() {
-			live = "It is not set in the cluster."
-		}
 		r.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
-			live+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+			e.liveValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
 	}
 	return text
+}
+
+// liveValue says in a sentence what the cluster has.
+func (e edit) liveValue() string {
+	switch {
+	case len(e.rules) > 0:
+		return "The cluster has " + phrase.List("%s", e.rules) + "."
+	case e.value.IsNull():
+		return "It is not set in the cluster."
+	}
+	return "The cluster has " + hclText(e.value) + "."
 }

@@ -26,3 +26,11 @@ policy "partitions" {
   condition     = topic.partitions <= 120
   error_message = "Ask the platform team for more than 120 partitions."
 }
+
+policy "anonymous" {
+  condition = length([
+    for e in plan.edits : e
+    if e.address == "principal.User:ANONYMOUS" && e.after == "present" && !startswith(e.item, "DENY")
+  ]) == 0
+  error_message = "Clients must log in. Grant the access to the application's own principal."
+}

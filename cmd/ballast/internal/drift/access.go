@@ -25,7 +25,7 @@ func (r *Report) addAccess(p *plans.Plan) {
 			r.Durable = append(r.Durable, Item{Kind: kind, Principal: c.Principal, Team: c.Team, Detail: acl.String() + detail, acl: acl})
 		}
 		for _, acl := range c.Revocations {
-			add(ACLSurplus, acl, " is allowed, but not declared")
+			add(ACLSurplus, acl, map[bool]string{false: " is allowed", true: " exists"}[acl.Deny]+", but not declared")
 		}
 		for _, acl := range c.Grants {
 			add(ACLMissing, acl, " is declared, but has no ACL")

@@ -9,24 +9,29 @@ import (
 // This file has what views say about ACLs. Revocations come before all other changes,
 // because they stop running applications.
 
-// accessList is the ACLs that one principal loses, or those that it gets.
+// accessList is the ACLs with which one principal loses access, or those with which it gets more.
 type accessList struct {
 	who   string
+	verb  string
 	place string
 	acls  []state.ACL
 }
 
-// accessLists splits the changes of a plan.
+// accessLists splits the changes of a plan. A new DENY revokes access, and removing one grants it.
 func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 	for _, c := range p.Access {
-		who := plans.AccessAddress(c.Grantee).Words()
-		place := sourceSuffix(c.Source.File, c.Source.Line)
-		if len(c.Revocations) > 0 {
-			revocations = append(revocations, accessList{who: who, place: place, acls: c.Revocations})
+		add := func(lists *[]accessList, verb string, acls []state.ACL) {
+			if len(acls) > 0 {
+				who, place := plans.AccessAddress(c.Grantee).Words(), sourceSuffix(c.Source.File, c.Source.Line)
+				*lists = append(*lists, accessList{who: who, verb: verb, place: place, acls: acls})
+			}
 		}
-		if len(c.Grants) > 0 {
-			grants = append(grants, accessList{who: who, place: place, acls: c.Grants})
-		}
+		lost, undenied := plans.SplitDenials(c.Revocations)
+		granted, denied := plans.SplitDenials(c.Grants)
+		add(&revocations, "will lose", lost)
+		add(&revocations, "will be restricted by", denied)
+		add(&grants, "will get", granted)
+		add(&grants, "will get wider access, without", undenied)
 	}
 	return revocations, grants
 }
@@ -34,7 +39,10 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 // accessWork counts the changed ACLs for a summary: "revokes 2 ACLs".
 func accessWork(p *plans.Plan) []string {
 	grants, revocations := plans.ChangedACLs(p.Access)
-	return nonEmpty(countIfAny("revokes %s", len(revocations), "ACL"), countIfAny("grants %s", len(grants), "ACL"))
+	lost, undenied := plans.SplitDenials(revocations)
+	granted, denied := plans.SplitDenials(grants)
+	return nonEmpty(countIfAny("revokes %s", len(lost), "ACL"), countIfAny("adds %s", len(denied), "DENY rule"),
+		countIfAny("grants %s", len(granted), "ACL"), countIfAny("removes %s", len(undenied), "DENY rule"))
 }
 
 func revokesAccess(p *plans.Plan) bool {
@@ -46,19 +54,19 @@ func (t *text) revocations(p *plans.Plan) {
 	if revocations, _ := accessLists(p); len(revocations) > 0 {
 		t.line("%s", t.paint(boldRed, "This plan revokes access:"))
 		t.blank()
-		t.access(revocations, t.paint(red, "-"), "will lose")
+		t.access(revocations, t.paint(red, "-"))
 	}
 }
 
 func (t *text) grants(p *plans.Plan) {
 	_, grants := accessLists(p)
-	t.access(grants, t.paint(green, "+"), "will get")
+	t.access(grants, t.paint(green, "+"))
 }
 
 // access never folds: one ACL can open or close the whole cluster.
-func (t *text) access(lists []accessList, sign raw, verb string) {
+func (t *text) access(lists []accessList, sign raw) {
 	for _, list := range lists {
-		t.line("  %s %s %s%s", sign, t.paint(bold, list.who), verb, t.paint(dim, list.place))
+		t.line("  %s %s %s%s", sign, t.paint(bold, list.who), list.verb, t.paint(dim, list.place))
 		for _, acl := range list.acls {
 			t.line("      %s", acl.String())
 		}
@@ -76,7 +84,12 @@ func (b *markdown) access(verb string, lists []accessList) {
 			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal"))
 			break
 		}
-		b.line("- **%s** %s: %s", verb, truncateMessage(list.who), truncateMessage(phrase.List("%s", list.acls)))
+		acls := truncateMessage(phrase.List("%s", list.acls))
+		if list.acls[0].Deny {
+			b.line("- **%s** %s %s", truncateMessage(list.who), list.verb, acls)
+		} else {
+			b.line("- **%s** %s: %s", verb, truncateMessage(list.who), acls)
+		}
 	}
 	b.line("")
 }
@@ -86,10 +99,10 @@ func accessTable(p *plans.Plan) table {
 	rows := newTable(left("change"), left("principal"), left("access"))
 	grants, revocations := plans.ChangedACLs(p.Access)
 	for _, acl := range revocations {
-		rows.add("revoke", acl.Principal, acl.String())
+		rows.add(map[bool]string{false: "revoke", true: "widen: remove"}[acl.Deny], acl.Principal, acl.String())
 	}
 	for _, acl := range grants {
-		rows.add("grant", acl.Principal, acl.String())
+		rows.add(map[bool]string{false: "grant", true: "restrict: add"}[acl.Deny], acl.Principal, acl.String())
 	}
 	return rows
 }

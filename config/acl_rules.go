@@ -1,0 +1,142 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/state"
+)
+
+// This file reads the allow and deny blocks of a principal, which can have any ACL.
+
+// PatternType says how the names in an allow or deny block are meant.
+type PatternType string
+
+// The values of pattern_type. Without it, a name that ends in * is a prefix.
+const (
+	byLastCharacter PatternType = ""
+	literalPattern  PatternType = "literal"
+	prefixedPattern PatternType = "prefixed"
+)
+
+// CanDeclare reports whether a principal block can have an ACL. That is false only for operations and
+// resources that ballast does not know, and for texts that HCL would change. Plans leave those alone.
+func CanDeclare(acl state.ACL) bool {
+	isKnown := slices.Contains(state.Operations, acl.Operation) && slices.Contains(state.ResourceKinds, acl.Kind)
+	hasNames := acl.Name != "" && strings.Contains(acl.Principal, ":")
+	return isKnown && hasNames && isWritable(acl.Principal) && isWritable(acl.Name) && isWritable(acl.Host)
+}
+
+// SpellResource returns a resource as an element of resources, and the pattern_type that it needs.
+func SpellResource(r state.Resource) (string, PatternType) {
+	if r == state.WholeCluster {
+		return string(state.OnCluster), byLastCharacter
+	}
+	text := string(r.Kind) + ":" + r.Glob()
+	if parsed, err := parseResource(text, byLastCharacter); err == nil && parsed == r {
+		return text, byLastCharacter
+	}
+	if r.Prefixed {
+		return string(r.Kind) + ":" + r.Name, prefixedPattern
+	}
+	return text, literalPattern
+}
+
+// parseResource reads "KIND:NAME" or "cluster".
+func parseResource(text string, pattern PatternType) (state.Resource, error) {
+	if text == string(state.OnCluster) && pattern != prefixedPattern {
+		return state.WholeCluster, nil
+	}
+	kindText, name, _ := strings.Cut(text, ":")
+	kind, err := oneOf(state.ResourceKinds...)(cty.StringVal(kindText))
+	if name == "" {
+		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`, quote(text))
+	}
+	if err != nil {
+		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", quote(kindText), err)
+	}
+	r := state.Resource{Kind: kind, Name: name, Prefixed: pattern == prefixedPattern}
+	if pattern != byLastCharacter || name == state.Wildcard {
+		return r, nil
+	}
+	r.Name, r.Prefixed = strings.CutSuffix(name, "*")
+	if strings.Contains(r.Name, "*") {
+		return r, fmt.Errorf("ACLs have only whole names, and prefixes that end in *. If the name %s really has a *, set pattern_type", quote(name))
+	}
+	return r, nil
+}
+
+// asEach takes a list of strings that is not empty, and converts each.
+func asEach[T any](convert func(string) (T, error)) func(cty.Value) ([]T, error) {
+	return func(v cty.Value) (out []T, err error) {
+		texts, err := asStrings(v)
+		if err == nil && len(texts) == 0 {
+			err = errors.New("the list is empty, so the block has no effect. Remove the block")
+		}
+		for _, text := range texts {
+			item, invalid := convert(text)
+			if invalid != nil {
+				return nil, invalid
+			}
+			out = append(out, item)
+		}
+		return out, err
+	}
+}
+
+// rule is an allow or deny block. It has an ACL for each resource, operation and host.
+type rule struct {
+	resources  []state.Resource
+	operations []state.Operation
+	hosts      []string
+}
+
+// readRule returns the ACLs of an allow or deny block. team is nil in the top folder.
+func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
+	if !b.exists() {
+		return nil
+	}
+	denies := b.path == "principal.deny"
+	if denies && team != nil {
+		b.fail("not_allowed_in_team", "A team cannot declare a DENY",
+			"It wins over the grants of all others. Move the block to the top of the configuration.", b.at)
+		return nil
+	}
+	r := readRuleAttributes(b)
+	if b.loader.budget.spend(len(r.resources)*len(r.operations)*len(r.hosts)*aclCost) != nil {
+		return nil
+	}
+	for _, resource := range r.resources {
+		if !checkResource(b, team, resource, b.expression("resources").Range()) {
+			return nil
+		}
+		for _, operation := range r.operations {
+			for _, host := range r.hosts {
+				acls = append(acls, state.ACL{Principal: principal, Resource: resource, Operation: operation, Host: host, Deny: denies})
+			}
+		}
+	}
+	return acls
+}
+
+func readRuleAttributes(b *block) rule {
+	b.lines = map[string]Source{} // there can be several such blocks
+	r := rule{hosts: []string{state.Wildcard}}
+	var pattern PatternType
+	read(b, "pattern_type", &pattern, oneOf(literalPattern, prefixedPattern))
+	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
+	read(b, "operations", &r.operations, asEach(func(text string) (state.Operation, error) {
+		return oneOf(state.Operations...)(cty.StringVal(text))
+	}))
+	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
+	for _, name := range []string{"resources", "operations"} {
+		if e := b.expression(name); e != nil && !b.has(name) {
+			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())
+		}
+	}
+	return r
+}
