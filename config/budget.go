@@ -20,6 +20,10 @@ import (
 // The unit of these costs is one element of a value.
 const (
 	totalBudget     = 8_000_000
+	teamBudget      = 3_000_000 // smaller, because all others wait for it
+	numberCost      = 2         // more than other elements
+	fractionCost    = 200       // of a number that is not a small whole one: cty compares its digits
+	suggestionCost  = 40        // per byte of an unknown config key
 	maxValueCost    = 2_000_000 // of a single value
 	bytesPerUnit    = 4         // of a string
 	expressionCost  = 8
@@ -140,6 +144,10 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.IsNull() || !v.IsKnown():
 		return nil
 	case v.Type() == cty.Number:
+		s.conversion += numberCost
+		if n := v.AsBigFloat(); !n.IsInt() || n.MantExp(nil) > 64 {
+			s.conversion += fractionCost + 2*max(n.MantExp(nil), -n.MantExp(nil))
+		}
 		return checkMagnitude(v)
 	case !v.CanIterateElements():
 		return nil
@@ -173,12 +181,17 @@ func checkMagnitude(number cty.Value) error {
 // an expression in parentheses.
 type meteredExpr struct {
 	*hclsyntax.ParenthesesExpr
-	budget *budget
+	budget   *budget
+	isBranch bool // of a conditional, which finds one type for both
 }
 
 // Value implements hcl.Expression.
 func (e meteredExpr) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
-	return e.budget.evaluate(e.Expression, ctx)
+	v, diags := e.budget.evaluate(e.Expression, ctx)
+	if e.isBranch && e.budget.spend(unificationCost(v)) != nil {
+		return cty.DynamicVal, nil
+	}
+	return v, diags
 }
 
 // UnwrapExpression lets hcl read the expression as a type, as in list(string).
@@ -189,9 +202,11 @@ func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 func (b *budget) meter(root hclsyntax.Node) {
 	b.left += sourceAllowance * lengthOf(root)
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
+		_, isBranch := node.(*hclsyntax.ConditionalExpr)
 		for _, operand := range operands(node) {
 			if e := *operand; e != nil {
-				*operand = meteredExpr{ParenthesesExpr: &hclsyntax.ParenthesesExpr{Expression: e, SrcRange: e.Range()}, budget: b}
+				wrapped := &hclsyntax.ParenthesesExpr{Expression: e, SrcRange: e.Range()}
+				*operand = meteredExpr{ParenthesesExpr: wrapped, budget: b, isBranch: isBranch}
 			}
 		}
 		return nil

@@ -17,14 +17,19 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	"replace": func(args []cty.Value) int {
 		return strings.Count(textOf(args[0]), textOf(args[1])) * len(textOf(args[2])) / bytesPerUnit
 	},
-	"split":    func(args []cty.Value) int { return expressionCost * strings.Count(textOf(args[1]), textOf(args[0])) },
-	"join":     func(args []cty.Value) int { return costOf(args[0]) * countElements(args[1:]...) },
-	"indent":   func(args []cty.Value) int { return strings.Count(textOf(args[1]), "\n") * maxPadding / bytesPerUnit },
-	"distinct": func(args []cty.Value) int { return countElements(args[0]) * countElements(args[0]) },
-	"format":   formatCost,
-	"parseint": func(args []cty.Value) int { return costOf(args[0]) * costOf(args[0]) },
-	"tolist":   conversionCost,
-	"toset":    conversionCost,
+	"split":           func(args []cty.Value) int { return expressionCost * strings.Count(textOf(args[1]), textOf(args[0])) },
+	"join":            func(args []cty.Value) int { return costOf(args[0]) * countElements(args[1:]...) },
+	"indent":          func(args []cty.Value) int { return strings.Count(textOf(args[1]), "\n") * maxPadding / bytesPerUnit },
+	"distinct":        func(args []cty.Value) int { return countElements(args[0]) * countElements(args[0]) },
+	"format":          formatCost,
+	"parseint":        func(args []cty.Value) int { return costOf(args[0]) * costOf(args[0]) },
+	"tolist":          conversionCost,
+	"toset":           conversionCost,
+	"csvdecode":       func(args []cty.Value) int { return expressionCost * len(textOf(args[0])) },
+	"trim":            func(args []cty.Value) int { return costOf(args[0]) * costOf(args[1]) / expressionCost },
+	"setunion":        setCost,
+	"setintersection": setCost,
+	"setsubtract":     setCost,
 	"formatlist": func(args []cty.Value) int {
 		row := slices.Clone(args)
 		for i, arg := range row {
@@ -49,8 +54,21 @@ func conversionCost(args []cty.Value) int {
 	if !args[0].Type().IsTupleType() {
 		return 0
 	}
-	return countElements(args[0]) * countElements(args[0]) / comparisonsPerUnit
+	return countElements(args[0])*countElements(args[0])/comparisonsPerUnit + unificationCost(args[0])
 }
+
+// unificationCost is what elements of different types add to finding one type for all.
+func unificationCost(v cty.Value) int {
+	var types []cty.Type
+	if t := v.Type(); t.IsTupleType() {
+		types = t.TupleElementTypes()
+	}
+	const comparisonsPerUnit = 4
+	return len(types) * max(0, len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))-1) / comparisonsPerUnit
+}
+
+// setCost is the cost of combining sets: cty hashes and sorts each element several times.
+func setCost(args []cty.Value) int { return 3 * setElementCost * countElements(args...) }
 
 // formatCost is the cost of format: each verb can repeat the largest argument, or pad it.
 func formatCost(args []cty.Value) int {

@@ -17,6 +17,7 @@ import (
 const (
 	maxFileBytes = 4 << 20
 	maxDepth     = 1000 // of brackets and operators
+	maxNameBytes = 1000 // of an identifier; hcl compares unknown ones with all names
 	maxDigits    = 400  // of a number, and its largest exponent
 )
 
@@ -44,6 +45,10 @@ func checkLimits(name string, src []byte) *Diagnostic {
 			if checkText(string(t.Bytes)) != nil {
 				return refuse("number_too_large", "Number too large",
 					fmt.Sprintf("A number can have %d digits and an exponent of %d.", maxDigits, maxDigits), t.Range)
+			}
+		case hclsyntax.TokenIdent:
+			if len(t.Bytes) > maxNameBytes {
+				return refuse("syntax_error", "Name too long", fmt.Sprintf("A name can have %d bytes.", maxNameBytes), t.Range)
 			}
 		}
 		n.add(t.Type)

@@ -25,6 +25,7 @@ var regexCalls = map[string]regexCall{
 
 // Costs of regular expressions, in the unit of the budget.
 const (
+	regexCallCost    = 100
 	instructionCost  = 6       // to compile one
 	unicodeClassCost = 2000    // to parse \pL
 	foldedRangeCost  = 200_000 // to parse a range beyond ASCII whose case is ignored, letter by letter
@@ -66,7 +67,7 @@ func (b *budget) spendOnRegex(call regexCall, args []cty.Value) error {
 }
 
 func parsingCost(pattern string) int {
-	cost := len(pattern)*instructionCost + (strings.Count(pattern, `\p`)+strings.Count(pattern, `\P`))*unicodeClassCost
+	cost := regexCallCost + len(pattern)*instructionCost + (strings.Count(pattern, `\p`)+strings.Count(pattern, `\P`))*unicodeClassCost
 	if ignoresCase.MatchString(pattern) {
 		cost += len(wideRange.FindAllStringIndex(pattern, -1)) * foldedRangeCost
 	}

@@ -75,7 +75,7 @@ func firstErrors(diags []Diagnostic) []Diagnostic {
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l
 	own.findings = findings{hasGeneralError: l.hasGeneralError}
-	own.budget = &budget{left: totalBudget}
+	own.budget = &budget{left: teamBudget}
 	own.blocks = map[string][]*hcl.Block{}
 	own.locals = maps.Clone(l.locals)
 	own.hidden = hidden

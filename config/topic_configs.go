@@ -98,6 +98,9 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 
 // configText returns the value of a config as Kafka takes it, and reports its problems.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
+	if _, known := kafkaKeys[key]; !known && !IsVendorKey(key) && b.loader.budget.spend(len(key)*suggestionCost) != nil {
+		return "", true
+	}
 	given, err := asConfigText(v)
 	if err == nil {
 		text, err = inKafkaUnits(key, given)
