@@ -36,7 +36,7 @@ func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 	d := desired(want("alpha", 1, 2), want("beta", 1, 9))
 	s := cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2)), topic("theirs", on(3)))
 	o := planner.Options{Targets: []string{"topic.al*"},
-		ConfigDiagnostics: []config.Diagnostic{{Severity: config.SeverityError, Code: "x", Topic: "beta"}}}
+		ConfigDiagnostics: []config.Diagnostic{{Severity: config.SeverityError, Code: "x", Topic: "beta", Address: "topic.beta"}}}
 	p := planner.Make(d, s, o)
 	noErrors(t, p)
 	diagnostic(t, p, "partial_plan")
