@@ -42,11 +42,12 @@ func (d *Desired) Topic(name string) *Topic {
 	return &d.Topics[i]
 }
 
-// Mentions reports whether a topic is in the configuration, even with errors or as
-// an absent topic or the journal, or can be in the folder of a Broken team.
-func (d *Desired) Mentions(name string) bool { return d.declares(name) || d.IsOfBrokenTeam(name) }
+// Mentions reports whether the configuration declares a topic, or can do so in the folder of a Broken team.
+func (d *Desired) Mentions(name string) bool { return d.Declares(name) || d.IsOfBrokenTeam(name) }
 
-func (d *Desired) declares(name string) bool {
+// Declares reports whether a topic is in the configuration, even with errors or as an absent
+// topic or the journal.
+func (d *Desired) Declares(name string) bool {
 	isJournal := name != "" && name == d.Journal.Topic
 	isAbsent := slices.ContainsFunc(d.Absent, func(a AbsentTopic) bool { return a.Name == name })
 	return d.Topic(name) != nil || slices.Contains(d.Broken, name) || isJournal || isAbsent

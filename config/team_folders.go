@@ -160,7 +160,7 @@ func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
 		return d
 	}
 	team.Broken = false
-	keeps := func(topic string) bool { return team.OwnsTopic(topic) && !d.declares(topic) }
+	keeps := func(topic string) bool { return team.OwnsTopic(topic) && !d.Declares(topic) }
 	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return team.declares(t.Source) && keeps(t.Name) }))
 	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return team.declares(t.Source) && keeps(t.Name) }))
 	out.Broken = slices.Concat(d.Broken, filter(older.Broken, keeps))

@@ -116,7 +116,7 @@ func (r *Recall) From(earlier *config.Desired) {
 
 // cannotRead reports whether a configuration's declaration of a topic is unknown.
 func cannotRead(d *config.Desired, topic string) bool {
-	return slices.Contains(d.Broken, topic) || (d.IsOfBrokenTeam(topic) && !d.Mentions(topic))
+	return slices.Contains(d.Broken, topic) || (d.IsOfBrokenTeam(topic) && !d.Declares(topic))
 }
 
 // takeTopic copies the declaration of a topic. One that was undeclared stays broken, so that
