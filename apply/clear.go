@@ -161,7 +161,7 @@ func removeThrottles(s *session.Session, temp *settings.Settings, chosen []statu
 	}
 	temp.ReportRestored(removed)
 	if left := len(chosen) - len(removed); left > 0 {
-		return settings.KeysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast throttle show",
+		return settings.KeysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast status -full",
 			phrase.Count(left, "throttle"))
 	}
 	return settings.KeysOf(removed), temp.Forget(settings.KeysOf(removed))

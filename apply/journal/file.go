@@ -90,6 +90,7 @@ func (f *file) Lock(_ context.Context, holder []byte) error {
 		return fmt.Errorf("cannot create the journal's directory: %w\n"+
 			"Remove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
 	}
+	ignoreInGit(filepath.Dir(f.path))
 	ok, err := f.lock.TryLock()
 	if err != nil {
 		return fmt.Errorf("cannot lock the journal: %w", err)
@@ -227,4 +228,13 @@ func (f *file) Close() error {
 		err = errors.Join(err, f.lock.Unlock())
 	}
 	return err
+}
+
+// ignoreInGit keeps a directory out of commits. It changes no existing file and follows no link. A
+// failure does not matter to the journal.
+func ignoreInGit(dir string) {
+	if f, err := os.OpenFile(filepath.Join(dir, ".gitignore"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err == nil {
+		_, _ = f.WriteString("*\n")
+		_ = f.Close()
+	}
 }

@@ -189,5 +189,5 @@ func (e *DamagedError) Error() string {
 		remove = fmt.Sprintf("delete the topic %q with kafka-topics", e.Topic)
 	}
 	return fmt.Sprintf("%s, %s %d: %s. Nothing was written. Wait until `ballast status` shows no moves. "+
-		"Then %s and plan again. `ballast throttle show` lists leftover throttles", e.Name, line, e.Line, e.Why, remove)
+		"Then %s and plan again. `ballast status -full` lists leftover throttles", e.Name, line, e.Line, e.Why, remove)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -13,7 +12,6 @@ import (
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
-	"ballast/state"
 )
 
 func checkCommand() *cli.Command {
@@ -49,11 +47,9 @@ func runCheck(c *cli.Context) error {
 		return err
 	}
 	o := check.Options{Tool: toolName(), WithoutRacks: c.StringSlice("without-rack"), Accept: c.StringSlice("accept")}
-	for _, id := range c.IntSlice("without-broker") {
-		if id < 0 || id > math.MaxInt32 {
-			return fail(fmt.Sprintf("Invalid -without-broker %d", id), "Use the id of a broker. `ballast status` lists them.")
-		}
-		o.WithoutBrokers = append(o.WithoutBrokers, state.BrokerID(id))
+	var err error
+	if o.WithoutBrokers, err = brokerIDsOf(c, "without-broker"); err != nil {
+		return err
 	}
 	ws := newWorkspace(c, pathArgument(c))
 	ws.NeedOnly("broker")

@@ -24,7 +24,7 @@ func commands() []*cli.Command {
 	return slices.Concat(
 		category("Configure", initCommand(), importCommand(), fmtCommand(), validateCommand()),
 		category("Plan and apply", planCommand(), showCommand(), applyCommand()),
-		category("Inspect", statusCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()),
+		category("Inspect", statusCommand(), topicsCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()),
 		category("Recover", cancelCommand(), electCommand(), throttleCommand()),
 		category("Tools", snapshotCommand(), sandboxCommand(), sizeCommand(), allocateCommand(), reassignmentCommand(),
 			completionCommand(), versionCommand(), helpCommand()),

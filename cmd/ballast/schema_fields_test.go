@@ -11,6 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/allocation"
 	"ballast/cmd/ballast/internal/consumers"
 	"ballast/cmd/ballast/internal/drift"
+	"ballast/cmd/ballast/internal/inventory"
 	"ballast/planner/sizing"
 	"ballast/plans"
 )
@@ -30,6 +31,7 @@ type schemaNode struct {
 func TestSchemasHaveEveryField(t *testing.T) {
 	for name, document := range map[string]any{
 		"plan":       plans.Plan{},
+		"topics":     inventory.Report{},
 		"drift":      drift.Report{},
 		"consumers":  consumers.Document{},
 		"allocation": allocation.Document{},

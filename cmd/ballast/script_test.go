@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 // manual. The command `cluster FILE` starts an embedded cluster that begins as
 // the snapshot in FILE, and sets BALLAST_BOOTSTRAP to its addresses; `join GROUP
 // ASSIGNOR TOPICS N` lets N static members of a real client join a group of it.
+// `shop` writes a large cluster and its configuration, see writeShop.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -53,6 +54,7 @@ func TestStories(t *testing.T) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"cluster": startCluster,
+			"shop":    writeShop,
 			"join":    joinGroup,
 		},
 	})

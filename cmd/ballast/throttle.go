@@ -16,19 +16,17 @@ import (
 func throttleCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "throttle",
-		Usage:     "show or remove replication throttles",
-		UsageText: "ballast throttle show|clear [flags] [DIR]",
+		Usage:     "remove leftover replication throttles",
+		UsageText: "ballast throttle clear [flags] [DIR]",
 		Description: "clear asks before it removes each throttle, except with -auto-approve. It keeps the throttles of an\n" +
-			"unfinished apply (resume or cancel it first), and those that a move in progress needs.\n\n" +
+			"unfinished apply (resume or cancel it first), and those that a move in progress needs.\n" +
+			"`ballast status -full` lists all throttles.\n\n" +
 			"Examples:\n" +
-			"  ballast throttle show prod\n" +
 			"  ballast throttle clear prod\tconfirm each removal",
 		Flags: writeFlags(),
 		Before: func(c *cli.Context) error {
-			action := c.Args().First()
-			known := action == "show" || action == "clear"
-			if !known || c.NArg() > 2 {
-				return fail("`ballast throttle` needs show or clear", "Usage: %s", c.Command.UsageText)
+			if c.Args().First() != "clear" || c.NArg() > 2 {
+				return fail("`ballast throttle` needs clear", "Usage: %s\nTo list throttles: ballast status -full", c.Command.UsageText)
 			}
 			return nil
 		},
@@ -46,20 +44,7 @@ func runThrottle(c *cli.Context) error {
 		return err
 	}
 	defer ws.Close()
-	if c.Args().First() == "clear" {
-		return clearThrottles(c, ws)
-	}
-	return showThrottles(c, ws)
-}
-
-func showThrottles(c *cli.Context, ws *flow.Workspace) error {
-	r, err := status.Read(c.Context, status.Source{Cluster: ws.Client, Journal: ws.Journal}, nil)
-	if err != nil {
-		return flow.ReadError(c.Context, err)
-	}
-	o := textOptions(c)
-	o.Full = true
-	return render.Throttles(c.App.Writer, r.Throttles, o)
+	return clearThrottles(c, ws)
 }
 
 // clearThrottles removes the throttles that the user chooses.

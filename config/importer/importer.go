@@ -69,9 +69,11 @@ func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
 		sharedFile = "defaults.hcl"
 	}
 	// Configs never become defaults: each future topic would get them.
-	if factor := majorityFactor(topics); len(d.Files) == 0 && factor > 0 {
+	if factor := majorityFactor(topics); o.Team == nil && takesDefaults(d) && factor > 0 {
 		w.block(sharedFile, "defaults", nil, "Most topics have this setting.").SetAttributeValue("replication_factor", number(factor))
-		d = &config.Desired{Defaults: config.Topic{ReplicationFactor: factor}}
+		withDefaults := *d
+		withDefaults.Defaults.ReplicationFactor = factor
+		d = &withDefaults
 	}
 	switch {
 	case len(expected) == 0:
@@ -132,6 +134,12 @@ func mirroredTopics(s *state.Snapshot) []string {
 		}
 	}
 	return globs
+}
+
+// takesDefaults reports whether a configuration has no defaults block, and no topic that a new one would change.
+func takesDefaults(d *config.Desired) bool {
+	hasRules := len(d.Topics)+len(d.Broken)+len(d.Patterns) > 0 || d.Unmanaged.Replicas == config.UnmanagedPlace
+	return !hasRules && d.Defaults.Source.File == ""
 }
 
 // majorityFactor returns the replication factor of more than half of several topics, or 0.

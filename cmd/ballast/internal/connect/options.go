@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"ballast/cmd/ballast/internal/failure"
@@ -34,6 +35,9 @@ func (f Flags) Block(dir, id string) config.Cluster {
 		Bootstrap:      f.Bootstrap,
 		ClusterID:      id,
 		PropertiesFile: f.CommandConfig,
+	}
+	if name := filepath.Base(dir); clusterName.MatchString(name) {
+		block.Name = name
 	}
 	if block.PropertiesFile == "" || filepath.IsAbs(block.PropertiesFile) {
 		return block
@@ -151,3 +155,6 @@ func saslOf(s *config.SASL) *kafka.SASL {
 	}
 	return out
 }
+
+// clusterName matches the names of directories that can name their cluster. "." and ".." cannot.
+var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)

@@ -170,10 +170,25 @@ func brokerTable(list []plans.Broker) (t table) {
 		}
 	}
 	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
-		add(right("receives").optional(3), func(b row) any { return phrase.Bytes(b.BytesIn) })
-		add(right("sends").optional(6), func(b row) any { return phrase.Bytes(b.BytesOut) })
+		receives, sends := transferColumns(list)
+		add(receives, func(b row) any { return phrase.Bytes(b.BytesIn) })
+		add(sends, func(b row) any { return phrase.Bytes(b.BytesOut) })
 	}
 	return t
+}
+
+// transferColumns returns the columns for the bytes of copies. The one with the highest value shows
+// the bottleneck, so it is never hidden.
+func transferColumns(list []plans.Broker) (receives, sends column) {
+	var in, out int64
+	for i := range list {
+		in = max(in, list[i].BytesIn)
+		out = max(out, list[i].BytesOut)
+	}
+	if out > in {
+		return right("receives").optional(3), right("sends")
+	}
+	return right("receives"), right("sends").optional(6)
 }
 
 // statusBrokers writes the brokers of a live cluster. If there are many, it writes those that

@@ -15,13 +15,55 @@ import (
 
 func deletesData(c plans.Change) bool { return c.Action == plans.Delete || c.LosesData() }
 
-// sortedChanges returns the changes in the order in which a reviewer needs them:
-// those that delete data, new settings, new topics, and topics that only move. A drain can
-// have thousands of the last kind.
+// sortedChanges returns the changes in the order in which a reviewer needs them: those that
+// delete data, then those that copy most, and then new settings, new topics, and the rest.
 func sortedChanges(p *plans.Plan) []plans.Change {
-	out := withoutReorderings(p.Changes)
-	slices.SortStableFunc(out, func(a, b plans.Change) int { return cmp.Compare(changeRank(a), changeRank(b)) })
+	changes := withoutReorderings(p.Changes)
+	type ranked struct {
+		index, rank int
+		bytes       int64
+	}
+	order := make([]ranked, len(changes))
+	for i, c := range changes {
+		order[i] = ranked{index: i, rank: changeRank(c), bytes: c.HeldBytes + copiedBytes(c.Assignments)}
+	}
+	slices.SortStableFunc(order, func(a, b ranked) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.bytes, a.bytes)) })
+	out := make([]plans.Change, len(order))
+	for i, r := range order {
+		out[i] = changes[r.index]
+	}
 	return out
+}
+
+// copiedBytes returns the size of all copies, as far as it is known.
+func copiedBytes(assignments []plans.Assignment) (bytes int64) {
+	for i := range assignments {
+		bytes += valueOr(assignments[i].Bytes, 0)
+	}
+	return bytes
+}
+
+// sizeSuffix returns " (1.5 TB)", or "" for 0.
+func sizeSuffix(bytes int64) string {
+	if bytes == 0 {
+		return ""
+	}
+	return " (" + phrase.Bytes(bytes) + ")"
+}
+
+// largestTopics is how many of the topics that copy most are shown by themselves in any plan.
+const largestTopics = 5
+
+// groupChanges puts sorted changes of the same kind together, except for the largest ones.
+func groupChanges(sorted []plans.Change) [][]plans.Change {
+	single := 0
+	return groupBy(sorted, func(c plans.Change) string {
+		if single < largestTopics && copiedBytes(c.Assignments) > 0 {
+			single++
+			return strconv.Itoa(single)
+		}
+		return kindOf(c)
+	})
 }
 
 // withoutReorderings returns the changes without the partitions whose followers are only reordered.
@@ -60,12 +102,14 @@ func changeRank(c plans.Change) int {
 		return 0
 	case deletesData(c):
 		return 1
-	case c.Action == plans.Update && hasNewSettings:
+	case copiedBytes(c.Assignments) > 0:
 		return 2
-	case c.Action == plans.Create:
+	case c.Action == plans.Update && hasNewSettings:
 		return 3
+	case c.Action == plans.Create:
+		return 4
 	}
-	return 4
+	return 5
 }
 
 // symbols mark actions as Terraform does.
@@ -84,15 +128,39 @@ var symbols = map[plans.Action]struct {
 func kindOf(c plans.Change) string {
 	var n plans.Summary
 	n.Add(c.Edits())
-	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasAdded > 0, n.ReplicasRemoved > 0, n.LeadersMoved > 0)
+	if n.ReplicasAdded > 0 {
+		return fmt.Sprint(c.Action, valueWords(c), "copies")
+	}
+	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasRemoved > 0, n.LeadersMoved > 0)
 }
 
-func topicNames(changes []plans.Change) []string {
-	names := make([]string, len(changes))
-	for i, c := range changes {
+// namesWithSizes names topics that change alike, each with the size of its copies. Without sizes,
+// it shortens sequences of names. mark can quote a name.
+func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
+	names := make([]string, len(alike))
+	for i, c := range alike {
 		names[i] = c.Topic
 	}
+	if len(alike) == 1 || copiedBytes(alike[0].Assignments) == 0 {
+		names = collapseSequences(names)
+		for i := range names {
+			names[i] = mark(names[i])
+		}
+		return names
+	}
+	for i, c := range alike {
+		names[i] = mark(quoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
+	}
 	return names
+}
+
+// moreTopics counts changes that are not shown, with the size of their copies.
+func moreTopics(changes []plans.Change) string {
+	var bytes int64
+	for i := range changes {
+		bytes += copiedBytes(changes[i].Assignments)
+	}
+	return more(len(changes), "topic") + sizeSuffix(bytes)
 }
 
 // changeWords describes a change, or several of the same kind, in one line without the
@@ -107,7 +175,7 @@ func changeWords(alike ...plans.Change) string {
 	}
 	n.PartitionsAdded = 0
 	n.ConfigsChanged = 0 // valueWords has them
-	moves := workWords(n, "")
+	moves := workWords(n, sizeSuffix(n.BytesToCopy))
 	words := strings.Join(append(valueWords(alike[0]), moves...), ", ")
 	if len(alike) > 1 && len(moves) > 0 {
 		words += " in all"

@@ -12,7 +12,7 @@ import (
 func HTML(w io.Writer, p *plans.Plan) error {
 	v := page{
 		Heading: "The cluster, before and after",
-		Verdict: verdict(p),
+		Verdict: heading(p),
 		Summary: Summary(p),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
 		Taken:   timestamp(p.Cluster.TakenAt),
@@ -23,6 +23,9 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	}
 	if len(v.Notices) > 0 {
 		v.Tone = tone(v.Notices[0])
+	}
+	if revokesAccess(p) && !p.Errored {
+		v.Tone = "loss"
 	}
 	v.Tables = append(keyTable(p), planLogDirs(p)...)
 	if movesSomething(p) {

@@ -45,7 +45,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	list := notices(p)
 	b.notices(list)
 	b.access("Grants to", grants)
-	b.overview(groupBy(sortedChanges(p), kindOf))
+	b.overview(groupChanges(sortedChanges(p)))
 	if words := outsideWords(p); words != "" {
 		b.line("%s\n", words)
 	}
@@ -115,13 +115,10 @@ func (b *markdown) overview(groups [][]plans.Change) {
 	b.line("| | topics | change |\n|---|---|---|")
 	for i, g := range groups {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("|  | %s | in the details |", more(len(slices.Concat(groups[i:]...)), "topic"))
+			b.line("|  | %s | in the details |", moreTopics(slices.Concat(groups[i:]...)))
 			break
 		}
-		names := collapseSequences(topicNames(g))
-		for i := range names {
-			names[i] = string(code(shorten(names[i], 100)))
-		}
+		names := namesWithSizes(g, func(name string) string { return string(code(shorten(name, 100))) })
 		b.line("| %s | %s | %s |", verbs[g[0].Action], raw(Options{}.list(names)), truncateMessage(changeWords(g...)))
 	}
 	b.line("")

@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -22,22 +21,10 @@ func clusterWords(c plans.Cluster) string {
 	return quoteIfNeeded(c.Name) + " (" + quoteIfNeeded(c.ID) + ")"
 }
 
-// verdict returns a plan in a few words.
-func verdict(p *plans.Plan) string {
-	list := notices(p)
-	switch {
-	case p.Errored:
-		return "Errors"
-	case p.Empty() && len(changedBlocks(p))+len(p.ReviewedKeys()) == 0:
-		return "No changes"
-	case revokesAccess(p) && !slices.ContainsFunc(p.Changes, deletesData):
-		return "Revokes access"
-	case len(list) == 0:
-		return "Changes"
-	case isLossCode(list[0].Code):
-		return "Deletes data"
-	}
-	return "Changes with warnings"
+// heading returns the title of a plan as a heading.
+func heading(p *plans.Plan) string {
+	words := oneLine(title(p))
+	return strings.ToUpper(words[:1]) + words[1:] // it begins with a word of ours
 }
 
 // Summary returns the last line of a plan: its changes, and how many warnings and errors it has.

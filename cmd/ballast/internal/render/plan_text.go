@@ -44,7 +44,7 @@ func Text(w io.Writer, p *plans.Plan, o Options) error {
 			t.blank()
 		}
 		for _, c := range list[:destructive] {
-			t.change(c)
+			t.change(c, false)
 		}
 		t.planNotices(p)
 		if !o.Quiet {
@@ -86,14 +86,15 @@ func (t *text) changes(list []plans.Change) {
 	var rest []plans.Change
 	alike := map[string]int{}
 	shown := 0
+	folds := len(list) > foldTopics
 	for _, c := range list {
 		kind := kindOf(c)
 		alike[kind]++
 		isExample := alike[kind] <= foldSimilar && shown < foldTopics
-		fits := len(list) <= foldTopics || isExample
-		if t.Full || (fits && c.Action == plans.Update) {
+		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
+		if t.Full || (c.Action == plans.Update && (!folds || isExample || isLargest)) {
 			shown++
-			t.change(c)
+			t.change(c, folds)
 		} else {
 			rest = append(rest, c)
 		}
@@ -101,14 +102,14 @@ func (t *text) changes(list []plans.Change) {
 	groups := groupBy(rest, kindOf)
 	for i, g := range groups {
 		if i == foldKinds {
-			t.folded("  ", len(slices.Concat(groups[i:]...)), "topic")
+			t.line("  … %s; -full shows all", moreTopics(slices.Concat(groups[i:]...)))
 			t.blank()
 			return
 		}
 		t.heading("", g...)
 		t.wrapped("      ", changeWords(g...))
 		if len(g) > 1 {
-			t.wrapped("      ", t.list(collapseSequences(topicNames(g))))
+			t.wrapped("      ", t.list(namesWithSizes(g, func(name string) string { return name })))
 		}
 		t.blank()
 	}
@@ -124,8 +125,8 @@ func (t *text) heading(place string, alike ...plans.Change) {
 	t.line("  %s %s %s%s", t.paint(s.colour, s.sign), t.paint(bold, topics), s.verb, t.paint(dim, place))
 }
 
-// change writes all that changes of a topic.
-func (t *text) change(c plans.Change) {
+// change writes all that changes of a topic. In a large plan, that includes the sum of its copies.
+func (t *text) change(c plans.Change, isLargePlan bool) {
 	place := ""
 	if c.Source != nil {
 		place = sourceSuffix(c.Source.File, c.Source.Line)
@@ -147,20 +148,24 @@ func (t *text) change(c plans.Change) {
 		values.add(s[0], s[1])
 	}
 	t.table("      ", values)
+	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && (isLargePlan || len(c.Assignments) > foldPartitions) {
+		t.line("      copies %s in all", phrase.Bytes(bytes))
+	}
 	t.assignments(c)
 	t.blank()
 }
 
 func (t *text) assignments(c plans.Change) {
 	n := t.shownCount(len(c.Assignments), foldPartitions)
+	shown := highest(c.Assignments, n, func(a plans.Assignment) float64 { return float64(valueOr(a.Bytes, 0)) })
 	before := make([]raw, n)
 	longest := 0
-	for i, a := range c.Assignments[:n] {
+	for i, a := range shown {
 		before[i] = t.replicas(a.Before, a.After, "-", red)
 		longest = max(longest, width(string(before[i])))
 	}
 	rows := newTable(right(""), left(""), left(""))
-	for i, a := range c.Assignments[:n] {
+	for i, a := range shown {
 		lists := "new " + t.replicas(a.After, nil, "", plain)
 		if len(a.Before) > 0 {
 			padding := strings.Repeat(" ", longest-width(string(before[i])))
@@ -169,7 +174,9 @@ func (t *text) assignments(c plans.Change) {
 		rows.add(a.Partition, lists, t.paint(dim, assignmentWords(c, a)))
 	}
 	t.table("      ", rows)
-	t.folded("      ", len(c.Assignments)-n, "partition")
+	if rest := len(c.Assignments) - n; rest > 0 {
+		t.line("      … %s%s; -full shows all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+	}
 }
 
 // replicas writes a list with a sign before each broker that the other lacks.

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,16 +9,6 @@ import (
 	"ballast/state"
 	"ballast/status"
 )
-
-// Throttles writes all replication throttles of a cluster, and who set them.
-func Throttles(w io.Writer, list []status.Throttle, o Options) error {
-	return write(w, o, func(t *text) {
-		t.throttles(list)
-		if len(list) == 0 {
-			t.line("No replication throttles are set.")
-		}
-	})
-}
 
 func (t *text) throttles(list []status.Throttle) {
 	if len(list) == 0 {

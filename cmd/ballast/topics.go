@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/urfave/cli/v2"
+
+	"ballast/cmd/ballast/internal/inventory"
+	"ballast/cmd/ballast/internal/render"
+	"ballast/state"
+)
+
+func topicsCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "topics",
+		Usage: "list topics by size, with their teams, traffic and users",
+		Description: "Groups are those with committed offsets. Writers and readers are those that ACLs allow.\n\n" +
+			"Examples:\n" +
+			"  ballast topics -topic 'orders.*' prod\twho uses these topics?\n" +
+			"  ballast topics -broker 4 prod\twhat is on this broker?\n" +
+			"  ballast topics -by team prod\twhich team stores most?\n" +
+			"  ballast topics -idle -traffic last-week.json prod\twhat has nobody used since then?",
+		Flags: clusterFlags(
+			listFlag("topic", "list only topics that match `GLOB` (repeatable)"),
+			stringFlag("team", "list only the topics of team `NAME`"),
+			&cli.IntSliceFlag{
+				Name:    "broker",
+				Usage:   "list only topics with a replica on the broker with `ID` (repeatable)",
+				EnvVars: envVarsOf("broker"),
+			},
+			boolFlag("idle", "list only topics that nobody wrote or read while traffic was measured"),
+			oneOf(stringFlag("by", "sum up the topics of each `team`"), "team"),
+			trafficFlag(),
+			snapshotFlag(),
+			jsonFlag(),
+			fullFlag(),
+		),
+		Action: runTopics,
+	}
+}
+
+func runTopics(c *cli.Context) error {
+	if err := checkSource(c); err != nil {
+		return err
+	}
+	brokers, err := brokerIDsOf(c, "broker")
+	if err != nil {
+		return err
+	}
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
+	snap, err := ws.ReadWithUsers(c.Context)
+	if err != nil {
+		return err
+	}
+	r, err := inventory.Make(ws.Loaded.Desired, snap, inventory.Options{
+		Tool:    toolName(),
+		Globs:   c.StringSlice("topic"),
+		Team:    c.String("team"),
+		Brokers: brokers,
+		Idle:    c.Bool("idle"),
+		ByTeam:  c.String("by") != "",
+	})
+	if err != nil {
+		return err
+	}
+	return printDocument(c, r, render.Topics)
+}
+
+// brokerIDsOf returns the values of a flag that names brokers.
+func brokerIDsOf(c *cli.Context, flag string) (ids []state.BrokerID, err error) {
+	for _, id := range c.IntSlice(flag) {
+		if id < 0 || id > math.MaxInt32 {
+			return nil, fail(fmt.Sprintf("Invalid -%s %d", flag, id), "Use the id of a broker. `ballast status` lists them.")
+		}
+		ids = append(ids, state.BrokerID(id))
+	}
+	return ids, nil
+}
