@@ -141,7 +141,7 @@ func failures(c *cluster) (found []Finding) {
 
 // finding returns the worst failure for one effect, if there is one.
 func (d *domains) finding(e effect, noun, advice string) []Finding {
-	if len(d.losses) < 2 || len(d.exposed[e]) == 0 {
+	if len(d.losses) < 2 {
 		return nil
 	}
 	harmed := func(l plans.Loss) int { return [effects]int{l.Offline, l.BelowMinISR}[e] }
@@ -151,25 +151,30 @@ func (d *domains) finding(e effect, noun, advice string) []Finding {
 		who = fmt.Sprintf("broker %d", *worst.Broker)
 	}
 	n := harmed(worst)
+	if n == 0 {
+		return nil
+	}
 	does := english.PluralWord(n, "goes", "go") + " offline"
 	if e == refusesWrites {
 		does = english.PluralWord(n, "refuses", "refuse") + " acks=all writes"
 	}
-	var topics []string
-	for _, tp := range d.exposed[e] {
-		topics = append(topics, tp.Topic)
+	detailOf := func(list []state.TopicPartition) string {
+		var topics []string
+		for _, tp := range list {
+			topics = append(topics, tp.Topic)
+		}
+		return fmt.Sprintf("The worst is %s. Topics at risk: %s. %s", who, fewNames(slices.Compact(topics)), advice)
 	}
-	f := Finding{
+	return []Finding{{
 		Code:       noun + "_failure",
 		Kind:       Risky,
 		Summary:    fmt.Sprintf("If a %s fails, up to %s %s", noun, phrase.Count(n, "partition"), does),
-		Detail:     fmt.Sprintf("The worst is %s. Topics at risk: %s. %s", who, fewNames(slices.Compact(topics)), advice),
+		Detail:     detailOf(d.exposed[e]),
 		Partitions: d.exposed[e],
 		subject:    fmt.Sprint(e),
 		figure:     count(n),
-	}
-	f.figure.onlyIfSpreads = true
-	return []Finding{f}
+		detailOf:   detailOf,
+	}}
 }
 
 // fewNames quotes the first names of a list, and counts the others.

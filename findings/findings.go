@@ -41,6 +41,9 @@ type Finding struct {
 
 	subject string // tells apart findings with the same code
 	figure  figure
+	// detailOf is set if the finding counts only with partitions to list, and in a plan only with
+	// new ones. It returns the Detail that names them.
+	detailOf func([]state.TopicPartition) string
 }
 
 // Kind says how serious a finding is. The most serious is the lowest.
@@ -60,12 +63,12 @@ type figure struct {
 	value int64  // higher is worse
 	words string // the value as the summary shows it
 	none  string // the words for a cluster without the finding; "" if there are none
-	// onlyIfSpreads is set if a higher value counts only with a partition that was not listed.
-	onlyIfSpreads bool
 }
 
 // Diagnose returns the findings of a normalized snapshot, the most serious first.
-func Diagnose(d *config.Desired, s *state.Snapshot) []Finding { return diagnose(d, s, s) }
+func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
+	return slices.DeleteFunc(diagnose(d, s, s), func(f Finding) bool { return f.detailOf != nil && len(f.Partitions) == 0 })
+}
 
 func diagnose(d *config.Desired, live, s *state.Snapshot) (found []Finding) {
 	c := newCluster(d, live, s)
@@ -94,37 +97,37 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	}
 	for _, f := range diagnose(d, c.Live, c.With) {
 		old := before[key{f.Code, f.subject}]
-		switch {
-		case f.isWorseThan(old):
-			was := f.figure.none
-			if old != nil {
-				was = old.figure.words
-			}
-			if was != "" {
-				f.Summary += " (" + was + " without this plan)"
-			}
-			shown = append(shown, f)
-		case (f.Kind == Broken || f.Kind == Ineffective) && f.Concerns(c.InScope):
+		isBroken := f.Kind == Broken || f.Kind == Ineffective
+		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope)) {
 			shown = append(shown, f)
 		}
 	}
 	return shown
 }
 
-// isWorseThan compares with the same finding at another time, or with nil. A rise that is too small
-// to change the words does not count.
-func (f *Finding) isWorseThan(old *Finding) bool {
-	if old != nil && (f.figure.value <= old.figure.value || f.figure.words == old.figure.words) {
+// markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to
+// its summary. A rise that is too small to change the words does not count.
+func (f *Finding) markIfWorse(old *Finding) bool {
+	if old == nil {
+		old = &Finding{figure: figure{words: f.figure.none}}
+	} else if f.figure.value <= old.figure.value || f.figure.words == old.figure.words {
 		return false
 	}
-	if !f.figure.onlyIfSpreads {
-		return true
+	if f.detailOf != nil {
+		listed := map[state.TopicPartition]bool{}
+		for _, tp := range old.Partitions {
+			listed[tp] = true
+		}
+		added := slices.DeleteFunc(slices.Clone(f.Partitions), func(tp state.TopicPartition) bool { return listed[tp] })
+		if len(added) == 0 {
+			return false
+		}
+		f.Detail = f.detailOf(added)
 	}
-	listed := map[state.TopicPartition]bool{}
-	for _, tp := range cmp.Or(old, &Finding{}).Partitions {
-		listed[tp] = true
+	if old.figure.words != "" {
+		f.Summary += " (" + old.figure.words + " without this plan)"
 	}
-	return slices.ContainsFunc(f.Partitions, func(tp state.TopicPartition) bool { return !listed[tp] })
+	return true
 }
 
 // Concerns reports whether a scope has the finding's address, or a topic that it affects.

@@ -39,8 +39,12 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 				continue
 			}
 			if c.lacksTopicOf(acl) {
+				why := "does not exist and is not declared"
+				if c.live.Topic(acl.Name) != nil {
+					why = "will be deleted"
+				}
 				add("grant_without_topic", acl.Principal+" "+acl.Name, g,
-					fmt.Sprintf("Principal %q has access to topic %q, which is neither declared nor stays in the cluster", acl.Principal, acl.Name),
+					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why),
 					"The access would apply to any later topic of that name. Correct the name, or remove it from the block.")
 			}
 			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return denies(deny, acl) }); j >= 0 {

@@ -127,10 +127,10 @@ func topicsInUse(c *cluster) (found []Finding) {
 		switch {
 		case len(uses) == 0:
 		case now == nil:
-			found = append(found, *c.aboutTopic("deleted_topic_in_use", was.Name, "", "is deleted, but has users",
+			found = append(found, *c.aboutTopic("deleted_topic_in_use", was.Name, "", "will be deleted, but is in use",
 				strings.Join(uses, " ")+" Stop or move these clients first."))
 		default:
-			found = append(found, *c.aboutTopic("grown_topic_in_use", was.Name, "partitions", "gets more partitions, and has users",
+			found = append(found, *c.aboutTopic("grown_topic_in_use", was.Name, "partitions", "gets more partitions while it is in use",
 				strings.Join(uses, " ")))
 		}
 	}

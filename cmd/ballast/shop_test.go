@@ -101,7 +101,10 @@ func shopTopic(i int) state.Topic {
 		for r := range factor {
 			p.Replicas = append(p.Replicas, state.BrokerID((i*5+id*2+r)%12+1))
 		}
-		p.ISR, p.Leader = p.Replicas, p.Replicas[0]
+		p.ISR, p.Leader = slices.Clone(p.Replicas), p.Replicas[0]
+		if i >= 380 && id == 0 {
+			p.Leader = p.Replicas[1]
+		}
 		p.Offsets = &state.Positions{Offsets: state.Offsets{Latest: 9000}, Committed: committed}
 		if len(committed) > 0 {
 			p.ReadRate = rate

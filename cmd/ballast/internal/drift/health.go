@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"ballast/findings"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// healthKinds are the findings about partitions, as temporary differences.
+// healthKinds are the temporary differences of partitions, with the codes of their findings.
 var healthKinds = []struct {
 	kind       Kind
 	code, text string
@@ -19,6 +20,7 @@ var healthKinds = []struct {
 	{kind: UnderMinISR, code: findings.UnderMinISR, text: "under min ISR"},
 	{kind: UnderReplicated, code: findings.UnderReplicated, text: "under-replicated"},
 	{kind: Leader, code: findings.NotPreferred, text: "not led by the preferred leader"},
+	{kind: InFlight, text: "being reassigned"},
 }
 
 // addFindings adds the differences that end without apply, and warns of the other findings in a scope.
@@ -36,9 +38,12 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	}
 	var items []Item
 	for _, h := range healthKinds {
-		items = append(items, itemsByTopic(s, h.kind, h.text, findings.PartitionsOf(found, h.code))...)
+		list := moving
+		if h.code != "" {
+			list = findings.PartitionsOf(found, h.code)
+		}
+		items = append(items, itemsByTopic(s, h.kind, h.text, list)...)
 	}
-	items = append(items, itemsByTopic(s, InFlight, "being reassigned", moving)...)
 	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
 	r.Transient = append(r.Transient, items...)
 
@@ -61,6 +66,26 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 		detail := fmt.Sprintf("%d of %d partitions %s", n, len(s.Topic(topic).Partitions), text)
 		items = append(items, Item{Kind: kind, Topic: topic, Count: n, Detail: detail})
 		list = list[n:]
+	}
+	return items
+}
+
+// SumUp replaces the temporary differences of a kind with one item, if more than limit topics have it.
+func SumUp(items []Item, limit int) []Item {
+	items = slices.Clone(items)
+	for _, h := range healthKinds {
+		var topics, partitions int
+		for _, item := range items {
+			if item.Kind == h.kind {
+				topics++
+				partitions += item.Count
+			}
+		}
+		if topics > limit {
+			items = slices.DeleteFunc(items, func(item Item) bool { return item.Kind == h.kind })
+			detail := fmt.Sprintf("%s of %s %s", phrase.Count(partitions, "partition"), phrase.Count(topics, "topic"), h.text)
+			items = append(items, Item{Kind: h.kind, Count: partitions, Detail: detail})
+		}
 	}
 	return items
 }

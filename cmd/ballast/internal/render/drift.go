@@ -23,7 +23,7 @@ func Drift(w io.Writer, r *drift.Report, o Options) error {
 		for _, same := range groupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			t.differences(leftoverTitles[same[0].Kind], same, yellow)
 		}
-		t.differences("Temporary differences", r.Transient, dim)
+		t.differences("Temporary differences", drift.SumUp(r.Transient, t.shownCount(len(r.Transient), foldItems)), dim)
 		t.undeclared(r.Undeclared)
 		t.undeclaredPrincipals(r.Principals)
 		t.paragraph(bold, driftSummary(r))

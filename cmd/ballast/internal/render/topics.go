@@ -65,6 +65,9 @@ func (o Options) topicTable(list []inventory.Topic) (t table, notes []string) {
 		}
 		add(c, func(r row) bool { return of(r) != nil }, func(r row) any {
 			others := slices.DeleteFunc(slices.Clone(of(r)), func(p string) bool { return slices.Contains(common, p) })
+			if len(others) == 0 && len(common) > 0 {
+				return "see below"
+			}
 			return cellOf(o, others, func(p string) string { return strings.TrimPrefix(p, "User:") })
 		})
 	}
