@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ballast/cmd/ballast/internal/allocation"
 	"ballast/cmd/ballast/internal/consumers"
@@ -59,8 +60,8 @@ func checkFields(t *testing.T, at string, of reflect.Type, node, root *schemaNod
 	for of.Kind() == reflect.Pointer {
 		of = of.Elem()
 	}
-	if of.Kind() == reflect.Slice && of.Implements(reflect.TypeFor[json.Marshaler]()) {
-		return // it is not written as a list
+	if of == reflect.TypeFor[time.Time]() || (of.Kind() == reflect.Slice && of.Implements(reflect.TypeFor[json.Marshaler]())) {
+		return // it is not written as a struct or a list
 	}
 	switch of.Kind() {
 	case reflect.Slice:
