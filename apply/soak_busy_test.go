@@ -55,7 +55,20 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 	s.desired.Apply.StallTimeout = config.DefaultApply().StallTimeout
 	s.desired.Apply.MaxMovesPerBroker = pick(r, 1, 2, 5, 5)
 	s.desired.Apply.ThrottleSide = pick(r, config.BothSides, config.BothSides, config.FollowerSide)
+	if largest < 1e12 && r.IntN(3) == 0 {
+		s.narrowLinks()
+	}
 	return s
+}
+
+// narrowLinks leaves room for all clients on each link, but for only a part of the throttle.
+func (s *soak) narrowLinks() {
+	link := s.desired.Apply.Throttle.BytesPerSecond / 2
+	for _, p := range s.initial.Partitions {
+		link += 4 * p.WriteRate.BytesPerSecond
+	}
+	s.note("links have %d MB/s", link/mb)
+	s.SetLink(link)
 }
 
 // foresee returns the time until the cluster changes or the next action is due, or 0.
