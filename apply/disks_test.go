@@ -328,3 +328,18 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 		}
 	}
 }
+
+// Broker 2 is back with an empty disk of 1 GB, and has 800 MB to fetch. The slow move keeps the run
+// going after it has stopped waiting for that.
+func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
+	l := newLabOf(t, func(o *sandbox.Options) {
+		logs := &o.Snapshot.Topic("logs").Partitions[0]
+		logs.ISR = list(1)
+		logs.Copied = map[state.BrokerID]int64{2: 0}
+		o.Stalled = []state.TopicPartition{{Topic: "logs"}}
+	}, stored("logs", 800*mb, list(1, 2)), stored("orders", 300*mb, list(3)), stored("slow", 1500*mb, list(4)))
+	p := l.plan(limited(5*mb, pinned("orders", list(2)), pinned("slow", list(5))))
+	l.must(l.SetDisk(2, 1000*mb))
+	l.stopped(p)
+	l.expectMessage("once it has fetched 800 MB for replicas out of sync")
+}

@@ -17,6 +17,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // loop carries out the tasks of a plan. It owns their states, their deadlines and their
@@ -335,12 +336,24 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			l.retry(t, err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			l.failOutdated(t, step.TopicMissing.Why)
+		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
+			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down. If it was unregistered, declare dead = true for it",
+				err, l.downBrokers(t)[0]))
 		default:
 			l.fail(t, err.Error())
 		}
 	}
 	reportSent(l.session, info, tasks, transient)
 	return nil
+}
+
+// downBrokers returns the brokers in a task's new list that are down. Before Kafka 4.0, only a
+// refusal shows that one of them is no longer registered.
+func (l *loop) downBrokers(t *step.Task) []state.BrokerID {
+	if t.Move == nil {
+		return nil
+	}
+	return lists.Filter(t.Move.After, func(id state.BrokerID) bool { return !l.session.View.Alive[id] })
 }
 
 // postpone stops waiting for the tasks whose gates have been closed for too long.

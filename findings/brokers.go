@@ -96,14 +96,15 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 
 // lostPartitions names the partitions whose data was only on brokers or disks that are dead for good.
 func lostPartitions(c *cluster) (found []Finding) {
-	advice := map[string]string{"": "To continue without the data, delete the topic and create it again."}
+	const keepTheRest = "To give up only these partitions, start a broker with the same id and an empty disk, and remove dead = true. " +
+		"If they still have no leader, run kafka-leader-election --election-type unclean for each. They then begin empty."
+	advice := map[string]string{"": keepTheRest}
 	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others
 	for _, tp := range c.partitionsWhere(c.isLost) {
 		group := ""
 		if kind, _ := config.SpecialTopicOf(tp.Topic); kind != nil {
 			group = tp.Topic
-			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " +
-				"To continue without the lost data, start an empty broker with the id of the dead one."
+			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + keepTheRest
 		}
 		lost[group] = append(lost[group], tp)
 	}

@@ -16,6 +16,8 @@ func takeover(c *cluster, after *state.Snapshot) *plans.Takeover {
 	before, _ := mostLeaders(c.topology, c.snapshot)
 	out := &plans.Takeover{MostLeadersAfter: most, MostLeadersBefore: before, WorstBroker: c.brokers[failed].ID}
 	out.BrokerLoss, out.RackLoss = findings.WorstFailures(c.config, after)
+	out.TrafficBefore = c.snapshot.Failover(c.snapshot)
+	out.TrafficAfter = c.snapshot.Failover(after)
 	return out
 }
 

@@ -117,6 +117,9 @@ type Takeover struct {
 	WorstBroker       state.BrokerID `json:"worst_broker"`        // whose failure leaves another with MostLeadersAfter
 	BrokerLoss        *Loss          `json:"broker_loss"`         // of the worst broker, once the plan is applied
 	RackLoss          *Loss          `json:"rack_loss,omitempty"` // the same for racks; nil with fewer than two
+	// TrafficBefore and TrafficAfter are the busiest senders after a failure; nil if a rate is unknown.
+	TrafficBefore *state.Failover `json:"traffic_before,omitempty"`
+	TrafficAfter  *state.Failover `json:"traffic_after,omitempty"`
 }
 
 // Loss is the damage if one broker or rack fails.

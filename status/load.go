@@ -29,6 +29,7 @@ func (rep *Report) addUsage(snap *state.Snapshot) {
 		b.Usage = network[b.ID]
 		b.DiskPercent = snap.Broker(b.ID).DiskPercent(state.Load{}, 0, 0)
 	}
+	rep.Failover = snap.Failover(snap)
 	rep.Largest = heaviest(snap, func(p *state.Partition) int64 { return p.Size.Bytes })
 	rep.Busiest = heaviest(snap, func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond })
 }

@@ -41,6 +41,8 @@ type Report struct {
 	Brokers []Broker `json:"brokers"`
 	Unread  []Unread `json:"unread"`
 
+	Failover *state.Failover `json:"failover,omitempty"` // nil if traffic is unknown
+
 	Progress *Progress       `json:"progress,omitempty"` // of an unfinished apply
 	Largest  []PartitionLoad `json:"largest_partitions"`
 	Busiest  []PartitionLoad `json:"busiest_partitions"` // none if traffic is unknown

@@ -37,6 +37,7 @@ type LogDir struct {
 	Broker state.BrokerID
 	Closed bool // by the plan, or because Kafka has refused it
 	Claims []*Claim
+	refill int64 // bytes that replicas out of sync must still fetch into it
 }
 
 // ReplicaLog is what a broker reported about a replica. Without a report, dir is nil.
@@ -76,6 +77,9 @@ func New(s *session.Session, job *step.Job) *Disks {
 		for id, bytes := range p.Copied {
 			d.Logs[Replica{tp, id}] = ReplicaLog{Dir: d.Dir(id, s.View.Broker(id).LogDirOf(p)), Bytes: bytes}
 		}
+	}
+	for id, partitions := range d.lagging() {
+		d.countRefill(id, partitions)
 	}
 	return d
 }
@@ -126,7 +130,7 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 	}
 }
 
-// Read asks brokers about some partitions, and about all copies that they are getting. A broker
+// Read asks brokers about some partitions, and about all that they are still fetching. A broker
 // that does not answer is missing from the result.
 func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
 	for r := range d.Claims {
@@ -134,13 +138,16 @@ func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.Br
 			ask[r.Broker] = append(ask[r.Broker], r.TopicPartition)
 		}
 	}
+	lagging := d.lagging()
 	for id, partitions := range ask {
+		partitions = append(partitions, lagging[id]...)
 		slices.SortFunc(partitions, state.TopicPartition.Compare)
 		ask[id] = slices.Compact(partitions)
 	}
 	answers := d.session.Cluster.ReplicaSizes(d.session.ReadCtx, ask)
 	for id, answer := range answers {
 		d.Store(ask[id], answer)
+		d.countRefill(id, lagging[id])
 	}
 	return answers
 }
@@ -189,14 +196,16 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 	return int64(float64(bytes) * max(1, d.job.Limits.DiskHeadroom))
 }
 
-// Unclaimed returns the free space of a log dir that no copy in flight claims.
+// Unclaimed returns the free space of a log dir that no copy in flight and no replica out of sync needs.
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
-	room := dir.Usable.Bytes
+	room := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
 		room -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 	}
 	return room
 }
+
+func (d *Disks) compareRoom(a, b *LogDir) int { return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b)) }
 
 // Fits reports whether a copy can start into a log dir. Brokers before Kafka 3.3 do not report
 // free space, and the plan has warned of that.
@@ -206,14 +215,18 @@ func (d *Disks) Fits(dir *LogDir, size int64) bool {
 
 // NoSpaceHold returns the hold of a copy that does not fit.
 func (d *Disks) NoSpaceHold(dir *LogDir, tp state.TopicPartition, size int64) *event.Hold {
+	afterRefill := ""
+	if dir.refill > 0 {
+		afterRefill = fmt.Sprintf(" once it has fetched %s for replicas out of sync", phrase.Bytes(dir.refill))
+	}
 	return event.ClusterHold(Gate, dir.Broker, "Free space on it.",
-		"broker %d has only %s free in log dir %q, but %s needs %s (disk_headroom = %g)",
-		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
+		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
+		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
 }
 
 // WhyUnsafe says why the copies into a log dir cannot all continue, or returns "".
 func (d *Disks) WhyUnsafe(dir *LogDir) string {
-	var needed int64
+	needed := dir.refill
 	for _, c := range dir.Claims {
 		needed += d.minFreeBytes(c)
 	}
@@ -247,17 +260,16 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 // the most room. If Kafka chooses, it can be any, so the one with the least room counts. It
 // returns nil if the broker has no log dir that takes replicas.
 func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
-	bySpace := func(a, b *LogDir) int { return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b)) }
 	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
 	switch dir := d.Dir(id, planned); {
 	case len(open) == 0:
 		return nil
 	case !d.CanChoose(id):
-		return slices.MinFunc(open, bySpace)
+		return slices.MinFunc(open, d.compareRoom)
 	case dir != nil && dir.Open() && d.Fits(dir, size):
 		return dir
 	}
-	return slices.MaxFunc(open, bySpace)
+	return slices.MaxFunc(open, d.compareRoom)
 }
 
 // Assignment returns what the plan has for a partition, or the zero value.

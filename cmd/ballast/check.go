@@ -34,6 +34,7 @@ func checkCommand() *cli.Command {
 			listFlag("without-rack", "check that all brokers in `RACK` can stop (repeatable)"),
 			listFlag("accept", "let topics that match `GLOB` pass if they can never survive the stop (repeatable)"),
 			durationFlag("wait", "check again until it passes, for up to `TIME`, such as 10m"),
+			trafficFlag(),
 			snapshotFlag(),
 			jsonFlag(),
 			fullFlag(),
@@ -74,7 +75,7 @@ func checkSnapshot(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.
 	if c.Duration("wait") > 0 {
 		return nil, fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
-	snap, err := ws.ReadState(c.Context)
+	snap, err := ws.ReadWithUsers(c.Context)
 	if err != nil {
 		return nil, err
 	}
@@ -89,12 +90,16 @@ func checkLive(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Repo
 		return nil, err
 	}
 	o.Config = ws.Loaded.Desired
+	traffic, err := ws.TrafficMeter()
+	if err != nil {
+		return nil, err
+	}
 	deadline := time.Now().Add(c.Duration("wait"))
 	passedBefore := false
 	announced := ""
 	for {
 		began := time.Now()
-		r, err := checkOnce(c, ws, o)
+		r, err := checkOnce(c, ws, traffic, o)
 		passed := err == nil && r.OK
 		obstacle, isTemporary := checkObstacle(r, err)
 		passedTwice := passed && passedBefore
@@ -129,14 +134,14 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 }
 
 // checkOnce connects to the cluster, reads it and checks it.
-func checkOnce(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Report, error) {
+func checkOnce(c *cli.Context, ws *flow.Workspace, traffic *flow.TrafficMeter, o check.Options) (*check.Report, error) {
 	client, err := connect.Dial(c.Context, ws.Options.Connect, ws.Loaded.Desired)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
 	var seen check.Observation
-	seen.Snapshot, err = client.Snapshot(c.Context)
+	seen.Snapshot, err = flow.MeasuredCluster{Client: client, Traffic: traffic}.Snapshot(c.Context)
 	if err == nil {
 		seen.Voters, seen.VotersErr = client.Voters(c.Context)
 	}

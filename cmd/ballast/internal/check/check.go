@@ -41,11 +41,13 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept}
 	partitions, accepted := c.partitionFindings()
-	reasons := slices.Concat(c.brokerFindings(), c.quorumFindings(), c.unreadFindings(), partitions)
+	absent, empty := c.brokerFindings()
+	reasons := slices.Concat(absent, c.quorumFindings(), c.unreadFindings(), partitions)
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(append(accepted, c.notChecked(o)...))
+	r.Warnings = state.NotNil(slices.Concat(empty, accepted, c.notChecked(o)))
 	r.Leaders = state.NotNil(c.leaderChanges())
+	c.addTraffic(r)
 	r.Findings = otherFindings(d, seen.Snapshot)
 	return r, nil
 }
@@ -166,12 +168,21 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// brokerFindings names the brokers that should run and do not.
-func (c checker) brokerFindings() (found []Finding) {
+// brokerFindings names the brokers that should run and do not. One that is down and has no
+// replicas, as after a drain, puts nothing at risk, and only gets a warning.
+func (c checker) brokerFindings() (found, empty []Finding) {
+	loads := c.Snapshot.Loads()
 	for _, listed := range c.Snapshot.Brokers {
 		id := listed.ID
 		switch b := c.brokers[id]; {
 		case b.dead || c.stops(id):
+		case !b.alive && loads[id].Replicas == 0:
+			empty = append(empty, Finding{
+				Code:    BrokerEmpty,
+				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", id),
+				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", id),
+				Brokers: []state.BrokerID{id},
+			})
 		case !b.alive:
 			found = append(found, Finding{
 				Code:    BrokerDown,
@@ -188,7 +199,7 @@ func (c checker) brokerFindings() (found []Finding) {
 			})
 		}
 	}
-	return found
+	return found, empty
 }
 
 // quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without

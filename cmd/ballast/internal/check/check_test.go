@@ -90,7 +90,7 @@ func TestReasons(t *testing.T) {
 	claim("no leader", "offline", func(s *scene) { s.partition.Leader = state.NoLeader })
 
 	claim("one replica is writable", "", on(1), isr(1), stop(2))
-	claim("but not before Kafka 3.7", "under_min_isr", on(1), isr(1), func(s *scene) { s.Snapshot.MinISRCapped = new(false) })
+	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scene) { s.Snapshot.MinISRCapped = new(false) })
 	claim("the only replica stops", "cannot_survive", on(1), isr(1), stop(1), accept("other"))
 	claim("that is accepted", "", on(1), isr(1), stop(1), accept("ord*"))
 	claim("as many replicas as min ISR", "cannot_survive", on(1, 2), isr(1, 2), stop(2))
@@ -98,8 +98,10 @@ func TestReasons(t *testing.T) {
 	claim("a copy does not lag", "", on(1, 2, 3, 4), adding(4), stop(1))
 	claim("but it counts for min ISR", "under_min_isr", on(1, 4), isr(1), adding(4))
 
-	claim("another broker is down", "broker_down", down(4), stop(1))
-	claim("it is declared dead", "", down(4), dead(4), stop(1))
+	claim("another broker is down", "broker_down", on(1, 2, 3, 4), down(4), stop(1))
+	claim("it is declared dead", "", on(1, 2, 3, 4), down(4), dead(4), stop(1))
+	claim("it has no replicas", "", down(4), stop(1))
+	claim("but it is a voter", "quorum_lost", voters(true, 1, 2, 4), down(4), stop(1))
 	claim("the broker itself is down", "", down(3), isr(1, 2), stop(3))
 	claim("a broker is silent", "broker_silent", unread("log_dirs", "3"), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
@@ -131,5 +133,27 @@ func TestATypoIsNotSafeToStop(t *testing.T) {
 		if _, err := check.Make(s.Observation, s.Options); err == nil {
 			t.Errorf("no error for %+v", s.Options)
 		}
+	}
+}
+
+func TestWaitingCannotAddReplicas(t *testing.T) {
+	s := newScene()
+	s.Snapshot.MinISRCapped = new(false)
+	on(1)(s)
+	isr(1)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.FailsPermanently() || !strings.Contains(r.Reasons[0].Detail, "-accept") {
+		t.Errorf("%+v", r.Reasons)
+	}
+	accept("orders")(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.OK {
+		t.Errorf("accepted: %+v", r.Reasons)
+	}
+}
+
+func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
+	s := newScene()
+	down(4)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
+		t.Errorf("%+v", r.Warnings)
 	}
 }

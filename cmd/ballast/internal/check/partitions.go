@@ -23,6 +23,11 @@ var partitionWords = []struct {
 		one:  "partition refuses acks=all writes",
 		many: "partitions refuse acks=all writes",
 	}, {
+		code:   TooFewReplicas,
+		one:    "partition has fewer replicas than min.insync.replicas",
+		many:   "partitions have fewer replicas than min.insync.replicas",
+		detail: "Before Kafka 3.7, acks=all writes always fail there. Add replicas, lower the setting, or accept that: -accept TOPIC",
+	}, {
 		code: WouldBeOffline,
 		one:  "partition would go offline",
 		many: "partitions would go offline",
@@ -98,6 +103,8 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 		return Accepted
 	case p.Leader == state.NoLeader || len(inSync) == 0:
 		return Offline
+	case len(p.Replicas) < needed && len(inSync) == len(p.Replicas):
+		return TooFewReplicas
 	case len(inSync) < needed:
 		return UnderMinISR
 	case cannotSurvive:
@@ -146,4 +153,22 @@ func (c checker) leaderChanges() (changes []LeaderChange) {
 		}
 	}
 	return changes
+}
+
+// addTraffic adds what the brokers would send after the stop, if traffic is known.
+func (c checker) addTraffic(r *Report) {
+	after := c.Snapshot.NetworkOutWithout(c.stopping)
+	if len(c.stopping) == 0 || after == nil {
+		return
+	}
+	before := c.Snapshot.NetworkOutWithout(nil)
+	for i := range r.Leaders {
+		b := &r.Leaders[i]
+		b.OutBefore, b.OutAfter = new(before[b.Broker]), new(after[b.Broker])
+	}
+	for _, b := range c.Snapshot.Brokers {
+		if rate, survives := after[b.ID]; survives && (r.Busiest == nil || rate > r.Busiest.NetworkOut) {
+			r.Busiest = &state.Peak{Failed: c.stopping, Broker: b.ID, NetworkOut: rate}
+		}
+	}
 }

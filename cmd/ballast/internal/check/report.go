@@ -31,7 +31,8 @@ type Report struct {
 	Warnings  []Finding        `json:"warnings"` // these do not fail it
 	// Findings are those of package findings that the reasons do not cover. They do not fail it.
 	Findings []config.Diagnostic `json:"findings,omitempty"`
-	Leaders  []LeaderChange      `json:"leaders"` // of the brokers that would lead more partitions
+	Leaders  []LeaderChange      `json:"leaders"`           // of the brokers that would lead more partitions
+	Busiest  *state.Peak         `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
 }
 
 // Finding is one result of a check.
@@ -49,6 +50,7 @@ type Code string
 // The kinds of findings.
 const (
 	BrokerDown         Code = "broker_down"
+	BrokerEmpty        Code = "broker_empty"  // down, and without replicas; only a warning
 	BrokerSilent       Code = "broker_silent" // listed as alive, but it does not answer
 	QuorumLost         Code = "quorum_lost"
 	Unknown            Code = "unknown"
@@ -57,8 +59,9 @@ const (
 	WouldBeOffline     Code = "would_be_offline"
 	WouldBeUnderMinISR Code = "would_be_under_min_isr"
 	Lagging            Code = "lagging"
-	CannotSurvive      Code = "cannot_survive" // not even with all replicas in sync
-	Accepted           Code = "accepted"       // cannot survive, but its topic is accepted
+	CannotSurvive      Code = "cannot_survive"   // not even with all replicas in sync
+	TooFewReplicas     Code = "too_few_replicas" // fewer than min.insync.replicas, before Kafka 3.7
+	Accepted           Code = "accepted"         // cannot survive, but its topic is accepted
 )
 
 // LeaderChange is how many partitions a broker leads before and after others stop.
@@ -67,9 +70,13 @@ type LeaderChange struct {
 	Rack   string         `json:"rack,omitempty"`
 	Before int            `json:"before"`
 	After  int            `json:"after"`
+
+	// OutBefore and OutAfter are the bytes per second that it sends; nil if traffic is unknown.
+	OutBefore *int64 `json:"network_out_before_bytes_per_second,omitempty"`
+	OutAfter  *int64 `json:"network_out_after_bytes_per_second,omitempty"`
 }
 
 // FailsPermanently reports whether the check fails for a reason that waiting cannot remove.
 func (r *Report) FailsPermanently() bool {
-	return slices.ContainsFunc(r.Reasons, func(f Finding) bool { return f.Code == CannotSurvive })
+	return slices.ContainsFunc(r.Reasons, func(f Finding) bool { return f.Code == CannotSurvive || f.Code == TooFewReplicas })
 }

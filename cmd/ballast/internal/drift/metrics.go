@@ -29,6 +29,7 @@ func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
 	m.addHealth(r.Transient)
 	m.addLeftovers(r.Leftovers)
 	m.addBrokers(r.Brokers)
+	m.addFailover(r.Failover)
 	m.addLogDirs(r.withLogDirs)
 
 	families, err := m.registry.Gather()
@@ -148,6 +149,17 @@ func (m metrics) addBrokers(brokers []Broker) {
 		if b.NetworkOut != nil {
 			networkOut.With(labels).Set(float64(*b.NetworkOut))
 		}
+	}
+}
+
+func (m metrics) addFailover(f *state.Failover) {
+	if f == nil {
+		return
+	}
+	peak := m.vector("ballast_failover_network_out_bytes_per_second", "Traffic of the busiest broker after the worst failure.", "failure")
+	peak.WithLabelValues("broker").Set(float64(f.Broker.NetworkOut))
+	if f.Rack != nil {
+		peak.WithLabelValues("rack").Set(float64(f.Rack.NetworkOut))
 	}
 }
 

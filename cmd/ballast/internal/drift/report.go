@@ -29,6 +29,7 @@ type Report struct {
 	Principals  []UndeclaredPrincipal `json:"undeclared_principals,omitzero"` // nil if the ACLs are unknown
 	Pending     []Pending             `json:"pending,omitempty"`              // merged changes that are not applied yet
 	Brokers     []Broker              `json:"brokers"`
+	Failover    *state.Failover       `json:"failover,omitempty"`    // nil if traffic is unknown
 	Diagnostics []config.Diagnostic   `json:"diagnostics,omitempty"` // the errors
 	Warnings    []config.Diagnostic   `json:"warnings,omitempty"`    // findings and policies; they are not drift
 
@@ -117,6 +118,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Unmanaged = countUndeclared(s, d)
 		r.Brokers = loads(s, d)
+		r.Failover = s.Failover(s)
 		r.addLogDirs(p, s, d)
 	}
 	r.Drifted = r.hasDrift()

@@ -2,6 +2,7 @@ package render
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"slices"
 
@@ -23,6 +24,10 @@ func Check(w io.Writer, r *check.Report, o Options) error {
 		switch stops := len(r.Without) > 0; {
 		case r.OK && stops:
 			t.leaderChanges(r.Leaders)
+			if p := r.Busiest; p != nil {
+				t.wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
+				t.blank()
+			}
 			t.paragraph(green, "Safe to stop "+brokerNames(r.Without)+".")
 		case r.OK:
 			t.paragraph(green, "Healthy: every partition has a leader and takes acks=all writes.")
@@ -52,9 +57,13 @@ func (t *text) leaderChanges(changes []check.LeaderChange) {
 	}
 	busiest := slices.SortedStableFunc(slices.Values(changes), func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) })
 	n := t.shownCount(len(busiest), foldItems)
-	rows := newTable(right("broker"), left("rack"), left("leaders"))
-	for _, b := range busiest[:n] {
-		rows.add(int32(b.Broker), quoteIfNeeded(b.Rack), arrowInt(b.Before, b.After))
+	type row = check.LeaderChange
+	var rows table
+	addColumn(&rows, busiest[:n], right("broker"), func(b row) any { return int32(b.Broker) })
+	addColumn(&rows, busiest[:n], left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
+	addColumn(&rows, busiest[:n], left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
+	if busiest[0].OutAfter != nil {
+		addColumn(&rows, busiest[:n], left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
 	}
 	t.line("These brokers would take over:")
 	t.table("  ", rows)

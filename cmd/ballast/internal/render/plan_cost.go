@@ -47,9 +47,10 @@ func facts(p *plans.Plan) (out []fact) {
 	if e := p.Estimate; e.Bytes > 0 || e.UnknownSizes > 0 {
 		add("Time", timeWords(e, p.Apply))
 	}
-	if f := p.Takeover; f != nil && movesSomething(p) && f.MostLeadersAfter != f.MostLeadersBefore {
-		add("Failover", fmt.Sprintf("If a broker fails, no other leads more than %s (%d without this plan)",
-			phrase.Count(f.MostLeadersAfter, "partition"), f.MostLeadersBefore))
+	if p.Takeover != nil && (movesSomething(p) || reorderings(p) > 0) {
+		if words := failoverWords(p.Takeover); words != "" {
+			add("Failover", words)
+		}
 	}
 	return out
 }

@@ -28,6 +28,7 @@ func Status(w io.Writer, d *status.Report, o Options) error {
 		t.throttles(d.Throttles)
 		t.statusBrokers(d.Brokers)
 		t.tables(statusLogDirs(d, o))
+		t.tables(failoverTable(d.Failover))
 		t.tables(heavyPartitions(d))
 		if words := applyWords(d); words != "" { // last, so that -watch keeps it on the screen
 			t.wrapped("", words)

@@ -25,7 +25,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Notices:  statusNotices(d, Options{}),
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
-		Tables:   append(statusLogDirs(d, Options{Full: true}), heavyPartitions(d)...),
+		Tables:   slices.Concat(statusLogDirs(d, Options{Full: true}), failoverTable(d.Failover), heavyPartitions(d)),
 		Footer:   tool + ", cluster " + quoteIfNeeded(d.ClusterID),
 	}
 	if len(d.Moves) > 0 {

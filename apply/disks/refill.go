@@ -1,0 +1,42 @@
+package disks
+
+import (
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// lagging returns by broker the partitions whose replica there is out of sync.
+func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
+	lagging := map[state.BrokerID][]state.TopicPartition{}
+	for tp, p := range d.session.View.Partitions {
+		if len(p.ISR) == len(p.Replicas) {
+			continue
+		}
+		for _, id := range p.OutOfSync() {
+			if d.session.View.Broker(id).ReplicaState(p) == state.Lagging {
+				lagging[id] = append(lagging[id], tp)
+			}
+		}
+	}
+	return lagging
+}
+
+// countRefill notes what a broker must still fetch for its replicas that are out of sync, as after
+// it has lost a disk. One that it does not have yet counts for the log dir with the most room.
+func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
+	for _, dir := range d.Dirs[id] {
+		dir.refill = 0
+	}
+	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
+	for _, tp := range lagging {
+		log := d.Logs[Replica{tp, id}]
+		if log.Dir == nil && len(open) > 0 {
+			log.Dir = slices.MaxFunc(open, d.compareRoom)
+		}
+		if p := d.job.Initial.Partition(tp); p != nil && log.Dir != nil {
+			log.Dir.refill += max(0, p.Size.Bytes-log.Bytes)
+		}
+	}
+}

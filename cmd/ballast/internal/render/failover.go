@@ -1,0 +1,51 @@
+package render
+
+import (
+	"fmt"
+
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// This file has the load of the busiest broker after a failure.
+
+// failoverWords says how a plan changes that load, or returns "" if it does not. Without
+// traffic, it counts leaders.
+func failoverWords(t *plans.Takeover) string {
+	before, after := t.TrafficBefore, t.TrafficAfter
+	if before == nil || after == nil {
+		if t.MostLeadersAfter == t.MostLeadersBefore {
+			return ""
+		}
+		return fmt.Sprintf("If a broker fails, no other leads more than %s (%d without this plan)",
+			phrase.Count(t.MostLeadersAfter, "partition"), t.MostLeadersBefore)
+	}
+	changes := false
+	change := func(before, after *state.Peak) string {
+		was, is := perSecond(before.NetworkOut), perSecond(after.NetworkOut)
+		changes = changes || was != is
+		return arrow(was, is)
+	}
+	words := "The busiest broker sends " + change(before.Broker, after.Broker) + " if a broker fails"
+	if before.Rack != nil && after.Rack != nil {
+		words += ", and " + change(before.Rack, after.Rack) + " if a rack fails"
+	}
+	if !changes {
+		return ""
+	}
+	return words
+}
+
+// failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown.
+func failoverTable(f *state.Failover) []titledTable {
+	if f == nil {
+		return nil
+	}
+	rows := newTable(left("fails"), right("busiest broker"), right("sends"))
+	rows.add(brokerNames(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
+	if p := f.Rack; p != nil {
+		rows.add("rack "+quoteIfNeeded(p.FailedRack), int32(p.Broker), perSecond(p.NetworkOut))
+	}
+	return []titledTable{{Title: "After the worst failure", Table: rows}}
+}
