@@ -340,6 +340,8 @@ func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
 	}, stored("logs", 800*mb, list(1, 2)), stored("orders", 300*mb, list(3)), stored("slow", 1500*mb, list(4)))
 	p := l.plan(limited(5*mb, pinned("orders", list(2)), pinned("slow", list(5))))
 	l.must(l.SetDisk(2, 1000*mb))
-	l.stopped(p)
-	l.expectMessage("once it has fetched 800 MB for replicas out of sync")
+	res := l.stopped(p)
+	if len(res.Deferred) != 1 || !strings.Contains(res.Deferred[0].Why, "once it has fetched 800 MB for replicas out of sync") {
+		t.Errorf("%+v\n%s", res, l.story())
+	}
 }
