@@ -59,7 +59,7 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
 			continue
 		case e.Assignment != nil || e.LogDirMove != nil:
-			note.Item, note.Reason = "", "some are not where the configuration wants them"
+			note.Item, note.Reason = "", "some are not placed as declared"
 		}
 		if !noted[note.Key] {
 			noted[note.Key] = true

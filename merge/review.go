@@ -48,7 +48,7 @@ type reviewer struct {
 	plan        *plans.Plan
 }
 
-// planAnyway puts a key into the plan although the snapshot speaks against writing it. The merge
+// planAnyway puts a key into the plan even if the snapshot shows a conflict. The merge
 // can find another value, so the reviewer must see the cost, the errors and the loss.
 func (r *reviewer) planAnyway(c *change) {
 	exists := r.live.Topic(topicOf(c.Key)) != nil

@@ -39,12 +39,16 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Changes = changes(c, topics)
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
+	p.Brokers = brokerChanges(c.topology)
+	if o.OnlyEdits {
+		r.addErrorsOf(topics)
+		return finish(p, d, o, r)
+	}
 
 	// For a large plan, the simulation takes as long as the verification. Both only read the topics.
 	simulated := make(chan *simulation, 1)
 	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
-	p.Brokers = brokerChanges(c.topology)
 	p.Steps = plans.Order(p)
 	after := verify(c, topics, p.Steps, r)
 
@@ -71,9 +75,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	}
 	addFindings(c, p, after, r)
 	checkPolicies(c, topics, p, after, r)
-	for _, t := range topics {
-		r.list = append(r.list, t.errors...)
-	}
+	r.addErrorsOf(topics)
 	return finish(p, d, o, r)
 }
 
@@ -86,6 +88,9 @@ type Options struct {
 	Targets []string
 	// WhatIf takes declared brokers that do not exist as new and empty. Such a plan cannot be applied.
 	WhatIf bool
+	// OnlyEdits leaves out steps, costs, policies and most warnings. Such a plan says what
+	// differs, and cannot be applied.
+	OnlyEdits bool
 	// ConfigDiagnostics are what loading the configuration and the snapshot
 	// found; they come first in the plan's diagnostics.
 	ConfigDiagnostics []config.Diagnostic

@@ -22,6 +22,12 @@ func (r *report) warn(code, topic string, at config.Source, summary, detail stri
 	r.list = append(r.list, diagnostic(config.SeverityWarning, code, topic, at, summary, detail))
 }
 
+func (r *report) addErrorsOf(topics []*topic) {
+	for _, t := range topics {
+		r.list = append(r.list, t.errors...)
+	}
+}
+
 func diagnostic(severity config.Severity, code, topic string, at config.Source, summary, detail string) config.Diagnostic {
 	d := config.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail}
 	if topic != "" {

@@ -27,11 +27,6 @@ func planOf(action Action, c Change) *Plan {
 
 func brokers(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// moveTo returns the move of a partition from brokers 1 and 2.
-func moveTo(after ...state.BrokerID) []Assignment {
-	return []Assignment{{Before: brokers(1, 2), After: after}}
-}
-
 func retention(before, after, loss string) []ConfigChange {
 	k := ConfigChange{Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss}
 	if loss != "" {

@@ -256,7 +256,7 @@ func TestAKeyStaysOpenWhileABrokerIsDown(t *testing.T) {
 	b.merge(exitPartWay, `Stays open: topic "c"`, topicA+wide)
 	b.merge(exitDone, `Stays open: topic "c"`, topicWith("a", segmentOf("1h"))+wide)
 	b.checkConfig("a", segment, anHour)
-	b.ballast(exitError, `topic "c", open for`, "drift") // the plan has the error, too
+	b.ballast(exitDone, `topic "c", open for`, "drift")
 	b.ok(b.box.RestartBroker(5))
 	wait.Until(b, "the broker is back", func() bool { return b.box.Snapshot().Broker(5).Alive })
 	b.ballast(exitDone, "No drift, 1 pending change", "drift")
@@ -334,6 +334,46 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 	b.checkText(b.box.Snapshot().Topic("b").HasReplicasOn(1), "false")
 	b.ballast(exitError, "Nothing to resume", "apply", "-resume")
 	b.merge(exitDone, "removes the cordon of broker 1", topicA+topicWith("b", segmentOf("1h"))+topicC)
+}
+
+func TestAResumeClosesTheKeysOfAMerge(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.box.StallMove("a", 0)
+	b.commit(topicWith("a", "replication_factor = 3"))
+	b.applyUntil(aMoves, "-changed")(os.Interrupt)
+	b.box.ResumeMove("a", 0)
+	b.ballast(exitDone, "Done", "apply", "-resume")
+	b.moveByHand("a", 0, 1, 2)
+	b.job(exitDone, "Nothing to do")
+}
+
+func TestAMergeOfOtherRulesKeepsWhatItsKeyDoesNotDecide(t *testing.T) {
+	const rules = "replicas { brokers = [1, 2] }"
+	b := newBranch(t, topicWith("a", rules))
+	b.moveByHand("a", 0, 3, 2)
+	b.merge(exitDone, "1 leader moved", topicWith("a", rules, "leaders { brokers = [2] }"))
+	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[2 3]")
+	b.merge(exitDone, "1 partition added", topicWith("a", rules, "leaders { brokers = [2] }", "partitions = 2"))
+	partitions := b.box.Snapshot().Topic("a").Partitions
+	b.checkText([]any{partitions[0].Replicas, state.SameSet(partitions[1].Replicas, []state.BrokerID{1, 2})}, "[[2 3] true]")
+}
+
+func TestATopicOrAPrincipalWithErrorsCountsAsItWas(t *testing.T) {
+	const team = `team "one" { topics = ["a*"] }` + "\n"
+	const folder = "teams/one/main.hcl"
+	b := newBranch(t, team+topicB)
+	b.write(folder, topicWith("a", segmentOf("1h"))+`principal "User:app" { reads = ["a"] }`)
+	b.merge(exitDone, "Granted", team+topicB)
+	b.setByHand("a", segment, "")
+
+	b.write(folder, topicWith("a", "partitions = -1")+`principal "User:app" { reads = ["a b"] }`)
+	b.merge(exitPartWay, "Cannot be read: principal", team+topicB)
+	b.merge(exitDone, `Cannot be read: topic "a"`, team+topicWith("b", segmentOf("1h")))
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
+
+	b.write(folder, topicWith("a", segmentOf("1h")))
+	b.merge(exitDone, "Revoked", team+topicWith("b", segmentOf("1h")))
+	b.checkConfig("a", segment, "")
 }
 
 func TestCancelClosesTheKeysThatItStops(t *testing.T) {

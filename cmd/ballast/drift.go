@@ -52,6 +52,7 @@ func runDrift(c *cli.Context) error {
 		}
 	}
 	r := drift.Make(toolName(), m.Plan, m.Snapshot, m.Loaded.Desired)
+	r.ExcusePending(m.PendingKeys(c.Context), time.Now())
 	printWithSource(c, m.Loaded, r.Diagnostics)
 	if m.Snapshot == nil {
 		// The metrics keep the time of the last success, so that alerts can use its age.
@@ -63,7 +64,6 @@ func runDrift(c *cli.Context) error {
 		return exit(exitError)
 	}
 	r.AddOwners(m.Loaded.Desired, m.Snapshot, targets(c))
-	r.ExcusePending(m.PendingKeys(c.Context), time.Now())
 	if unfinished, runs := m.UnfinishedPlan(c.Context); runs {
 		r.ExcuseWorkOf(unfinished)
 	} else if unfinished != nil {

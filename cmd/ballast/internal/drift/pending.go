@@ -2,9 +2,11 @@ package drift
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/plans"
 )
 
@@ -18,6 +20,9 @@ type Pending struct {
 
 // ExcusePending lists open keys as pending. The differences that they remove are not drift.
 func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
+	if len(open) == 0 {
+		return
+	}
 	isOpen := map[plans.Key]bool{}
 	for _, key := range open {
 		r.Pending = append(r.Pending, Pending{
@@ -29,6 +34,11 @@ func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
 		isOpen[key.Key] = true
 		isOpen[causeKey(key.Address, key.Field)] = true
 	}
+	// An error that keeps a topic from being created or deleted is the reason of its key, and hides nothing.
+	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d config.Diagnostic) bool {
+		return isOpen[plans.TopicKey(d.Topic, plans.FieldExists, "")]
+	})
+	r.Errored = len(r.Diagnostics) > 0
 	durable := []Item{}
 	for _, item := range r.Durable {
 		if !item.isRemovedBy(isOpen) {

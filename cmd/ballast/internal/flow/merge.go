@@ -171,8 +171,7 @@ func (m *Merge) checked(ctx context.Context, p *plans.Plan) *plans.Plan {
 func (m *Planning) driftPlan() *plans.Plan {
 	rulesOnly := *m.Loaded.Desired
 	rulesOnly.Balance = nil
-	rulesOnly.Policies = nil // they check changes, and this plan is never applied
-	return planner.Make(&rulesOnly, m.Snapshot, planner.Options{ConfigDiagnostics: m.Loaded.Diagnostics})
+	return planner.Make(&rulesOnly, m.Snapshot, planner.Options{OnlyEdits: true, ConfigDiagnostics: m.Loaded.Diagnostics})
 }
 
 // SaveCursor records the commit and the open keys together, before any write to the cluster.
@@ -265,7 +264,7 @@ func (ws *Workspace) CloseStartedKeys(ctx context.Context) (closed []plans.Key, 
 // PendingKeys returns the open keys of the observed cluster. If the directory is not in a
 // repository, those of all directories count. Without a journal it returns none.
 func (m *Planning) PendingKeys(ctx context.Context) []journal.OpenKey {
-	if m.Journal == nil {
+	if m.Journal == nil || m.Snapshot == nil {
 		return nil
 	}
 	memory, _ := m.ReadJournal(ctx) // the plan warns if this fails
@@ -279,5 +278,9 @@ func (m *Planning) PendingKeys(ctx context.Context) []journal.OpenKey {
 			open = append(open, memory.Cursors[dir].Open...)
 		}
 	}
-	return merge.Pending(open, m.Loaded.Desired, m.Snapshot)
+	scope := m.Plan.Scope // of -target
+	return slices.DeleteFunc(merge.Pending(open, m.Loaded.Desired, m.Snapshot), func(key journal.OpenKey) bool {
+		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
+		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
+	})
 }
