@@ -72,7 +72,8 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 		return false
 	}
 	d := c.config
-	if d.Topic(acl.Name) != nil || slices.Contains(d.Broken, acl.Name) || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
+	isUnknown := slices.Contains(d.Broken, acl.Name) || d.IsOfBrokenTeam(acl.Name)
+	if d.Topic(acl.Name) != nil || isUnknown || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
 		return false
 	}
 	mayBeHidden := slices.ContainsFunc(c.snapshot.Unread, func(u state.Unread) bool { return u.What == "topic" || u.What == "replicas" })
