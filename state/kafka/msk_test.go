@@ -2,7 +2,11 @@ package kafka
 
 import (
 	"encoding/base64"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,6 +37,30 @@ func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
 	if request.Host != "kafka.eu-west-1.amazonaws.com" || q.Get("Action") != "kafka-cluster:Connect" || q.Get("X-Amz-Signature") == "" ||
 		!strings.HasPrefix(q.Get("X-Amz-Credential"), "AKIDEXAMPLE/") || !strings.HasSuffix(q.Get("X-Amz-Credential"), "/eu-west-1/kafka-cluster/aws4_request") {
 		t.Errorf("the token is %s", request)
+	}
+}
+
+func TestAProfileOrARoleSignsTheToken(t *testing.T) {
+	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("RoleArn") == "arn:aws:iam::1:role/a" {
+			io.WriteString(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>OFROLE</AccessKeyId>
+<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken></Credentials></AssumeRoleResult></AssumeRoleResponse>`)
+		}
+	}))
+	defer sts.Close()
+	file := filepath.Join(t.TempDir(), "credentials")
+	if err := os.WriteFile(file, []byte("[prod]\naws_access_key_id=OFPROFILE\naws_secret_access_key=s\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
+	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
+	t.Setenv("AWS_ACCESS_KEY_ID", "DEFAULT")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
+	for key, id := range map[string]AWSIdentity{"OFPROFILE": {Profile: "prod"}, "OFROLE": {RoleARN: "arn:aws:iam::1:role/a"}} {
+		token, err := mskToken("eu-west-1", id)(t.Context())
+		if request, _ := base64.RawURLEncoding.DecodeString(token); !strings.Contains(string(request), key) {
+			t.Errorf("%+v gives %s: %v", id, request, err)
+		}
 	}
 }
 

@@ -36,6 +36,16 @@ type SASL struct {
 	Token      func(ctx context.Context) (string, error) // of OAUTHBEARER; asked for each connection
 	Extensions map[string]string                         // of OAUTHBEARER (KIP-342)
 	Region     string                                    // of AWS_MSK_IAM
+	AWS        AWSIdentity                               // of AWS_MSK_IAM
+}
+
+// AWSIdentity says whose credentials sign in to Amazon MSK: those of a profile, or of a role. The
+// zero value stands for the default credentials of this process.
+type AWSIdentity struct {
+	Profile     string
+	RoleARN     string // assumed with the default credentials
+	SessionName string // for the role; can be ""
+	ExternalID  string // for the role; can be ""
 }
 
 // String returns the mechanism, and nothing that is secret.
@@ -58,7 +68,7 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	case s.Mechanism == AWSMSKIAM && s.Region == "":
 		return nil, errors.New("SASL AWS_MSK_IAM needs a region")
 	case s.Mechanism == AWSMSKIAM:
-		return bearer{token: mskToken(s.Region)}, nil
+		return bearer{token: mskToken(s.Region, s.AWS)}, nil
 	case s.Mechanism == OAuthBearer && s.Token == nil:
 		return nil, errors.New("SASL OAUTHBEARER needs a token")
 	case s.Mechanism == OAuthBearer:
@@ -136,14 +146,24 @@ func claimsOf(token string) (c claims) {
 }
 
 // mskToken returns a function that makes a token for each connection: a request
-// to connect, signed with this process' AWS credentials. It is valid for 15
+// to connect, signed with AWS credentials. It is valid for 15
 // minutes. MSK accepts it by OAUTHBEARER.
-func mskToken(region string) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
-		token, _, err := signer.GenerateAuthToken(ctx, region)
+func mskToken(region string, id AWSIdentity) func(context.Context) (string, error) {
+	return func(ctx context.Context) (token string, err error) {
+		var problem string
+		switch {
+		case id.RoleARN != "":
+			token, _, err = signer.GenerateAuthTokenFromRoleWithExternalId(ctx, region, id.RoleARN, id.SessionName, id.ExternalID)
+			problem = "cannot assume the role of awsRoleArn (check that it trusts this process' AWS credentials)"
+		case id.Profile != "":
+			token, _, err = signer.GenerateAuthTokenFromProfile(ctx, region, id.Profile)
+			problem = "the profile of awsProfileName has no credentials (check the files in ~/.aws)"
+		default:
+			token, _, err = signer.GenerateAuthToken(ctx, region)
+			problem = "no AWS credentials found (set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role)"
+		}
 		if err != nil {
-			return "", fmt.Errorf("no AWS credentials found "+
-				"(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role): %w", err)
+			return "", fmt.Errorf("%s: %w", problem, err)
 		}
 		return token, nil
 	}

@@ -236,7 +236,27 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 			t.Error(token, right.Extensions, err)
 		}
 	}
+	strimzi := must(s.read(loginHandler+"="+strimziHandler, oauth+`oauth.token.endpoint.uri="`+server.URL+`" oauth.client.id=me `+
+		`oauth.client.secret="hunter+/" oauth.scope=kafka oauth.sasl.extension.pool=q oauth.ssl.truststore.location="endpoint.pem";`)).SASL
+	if token, err := strimzi.Token(t.Context()); token != "token-2" || strimzi.Extensions["pool"] != "q" {
+		t.Error(token, strimzi.Extensions, err)
+	}
 	if _, err := login("hunter").Token(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hunter") {
 		t.Error(err)
+	}
+}
+
+func TestAnAWSRoleOrProfileIsRead(t *testing.T) {
+	const iam = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required "
+	s := newStores(t)
+	got := must(s.read(iam + `awsRoleArn="arn:aws:iam::1:role/a" awsRoleSessionName="ci" awsStsRegion="eu-west-1";`)).SASL.AWS
+	if got != (kafka.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}) {
+		t.Errorf("%+v", got)
+	}
+	if got := must(s.read(iam + `awsProfileName="prod";`)).SASL.AWS; got.Profile != "prod" {
+		t.Errorf("%+v", got)
+	}
+	if _, err := s.read(iam + `awsProfileName="prod" awsRoleArn="a";`); err == nil {
+		t.Error("both are accepted")
 	}
 }

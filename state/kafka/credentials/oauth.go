@@ -52,6 +52,7 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 		return nil, invalid(oauthEndpoint, "must be an https, http or file URL for OAUTHBEARER")
 	}
 	c := &oauthClient{
+		setting: oauthEndpoint,
 		config: clientcredentials.Config{
 			TokenURL:     endpoint.String(),
 			ClientID:     cmp.Or(p.values[oauthClientID], login.values["clientId"]),
@@ -64,6 +65,11 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, invalid(jaasConfig, `needs clientId="…" and clientSecret="…" for OAUTHBEARER`)
 	}
+	return c.tokenSource(login)
+}
+
+// tokenSource prepares the connections to the endpoint, with the ssl.* options of a login module.
+func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	c.transport.Proxy = http.ProxyFromEnvironment
 	if c.transport.DialContext, err = kafka.ProxyFromEnvironment(); err != nil {
 		return nil, err
@@ -76,6 +82,7 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 
 // oauthClient gets tokens with client credentials, and keeps each until it expires.
 type oauthClient struct {
+	setting   string // that names the endpoint
 	config    clientcredentials.Config
 	urlEncode bool
 	transport http.Transport
@@ -92,7 +99,7 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 	}
 	token, err := c.config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil {
-		return "", invalid(oauthEndpoint, "%s", whyNoToken(err))
+		return "", invalid(c.setting, "%s", whyNoToken(err))
 	}
 	c.last.Store(token)
 	return token.AccessToken, nil
@@ -113,7 +120,8 @@ func whyNoToken(err error) string {
 		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the client id, the secret and the scope", refused.Response.StatusCode)
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Sprintf("is not trusted: %v. Set the option ssl.truststore.location in %s", untrusted.Err, jaasConfig)
+		return fmt.Sprintf("is not trusted: %v. Set the option ssl.truststore.location (Strimzi: oauth.ssl.truststore.location) in %s",
+			untrusted.Err, jaasConfig)
 	}
 	if unreachable, ok := errors.AsType[*net.OpError](err); ok {
 		return fmt.Sprintf("cannot be reached: %v", unreachable)

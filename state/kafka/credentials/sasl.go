@@ -24,6 +24,7 @@ var supportedSASL = map[string][]string{
 		oauthClasses + "OAuthBearerLoginCallbackHandler",
 		oauthClasses + "secured.OAuthBearerLoginCallbackHandler",
 		mskOAuthHandler,
+		strimziHandler,
 	},
 
 	"sasl.client.callback.handler.class": {"software.amazon.msk.auth.iam.IAMClientCallbackHandler", mskOAuthHandler},
@@ -41,7 +42,26 @@ var supportedSASL = map[string][]string{
 }
 
 // extensionPrefix begins the options that OAUTHBEARER sends to the broker (KIP-342).
-const extensionPrefix = "extension_"
+func (p *settings) extensionPrefix() string {
+	if p.usesStrimzi() {
+		return strimziPrefix + "sasl.extension."
+	}
+	return "extension_"
+}
+
+// awsIdentity reads the options of Amazon's IAMLoginModule.
+func awsIdentity(login *settings) (kafka.AWSIdentity, error) {
+	id := kafka.AWSIdentity{
+		Profile:     login.values["awsProfileName"],
+		RoleARN:     login.values["awsRoleArn"],
+		SessionName: login.values["awsRoleSessionName"],
+		ExternalID:  login.values["awsRoleExternalId"],
+	}
+	if id.Profile != "" && id.RoleARN != "" {
+		return id, invalid(jaasConfig, "has both awsProfileName and awsRoleArn. Remove one. To assume the role with a profile, set AWS_PROFILE")
+	}
+	return id, nil
+}
 
 func (p *settings) sasl() (*kafka.SASL, error) {
 	s := &kafka.SASL{Mechanism: strings.ToUpper(p.values["sasl.mechanism"])}
@@ -56,15 +76,20 @@ func (p *settings) sasl() (*kafka.SASL, error) {
 		return nil, err
 	}
 	switch s.Mechanism {
-	case kafka.AWSMSKIAM: // the credentials come from the environment
+	case kafka.AWSMSKIAM:
+		s.AWS, err = awsIdentity(login)
 	case kafka.OAuthBearer:
 		s.Extensions = map[string]string{}
 		for option, value := range login.values {
-			if name, ok := strings.CutPrefix(option, extensionPrefix); ok {
+			if name, ok := strings.CutPrefix(option, p.extensionPrefix()); ok {
 				s.Extensions[name] = value
 			}
 		}
-		s.Token, err = p.tokenSource(login)
+		if p.usesStrimzi() {
+			s.Token, err = strimziTokenSource(login)
+		} else {
+			s.Token, err = p.tokenSource(login)
+		}
 	default:
 		s.Username = login.values["username"]
 		s.Password = login.values["password"]
@@ -99,18 +124,30 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	for _, option := range jaasOption.FindAllStringSubmatch(module[2], -1) {
 		login.values[option[1]] = unquote(option[2])
 	}
-	supported := map[string][]string{"username": nil, "password": nil, "serviceName": nil}
-	if mechanism == kafka.OAuthBearer {
-		supported = map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
-		maps.Copy(supported, supportedTLS) // for the token endpoint
-	}
 	isExtension := func(name string) bool {
-		return mechanism == kafka.OAuthBearer && strings.HasPrefix(name, extensionPrefix)
+		return mechanism == kafka.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
 	}
-	if err := login.check(supported, isExtension); err != nil {
+	if err := login.check(p.supportedOptions(mechanism), isExtension); err != nil {
 		return nil, invalid(jaasConfig, "option %v", err)
 	}
 	return login, nil
+}
+
+// supportedOptions is like supportedTLS, for the options of a login module.
+func (p *settings) supportedOptions(mechanism string) map[string][]string {
+	switch {
+	case mechanism == kafka.AWSMSKIAM: // any region of STS gives the same credentials
+		return map[string][]string{
+			"awsProfileName": nil, "awsRoleArn": nil, "awsRoleSessionName": nil, "awsRoleExternalId": nil, "awsStsRegion": nil,
+		}
+	case mechanism != kafka.OAuthBearer:
+		return map[string][]string{"username": nil, "password": nil, "serviceName": nil}
+	case p.usesStrimzi():
+		return supportedStrimzi()
+	}
+	supported := map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
+	maps.Copy(supported, supportedTLS) // for the token endpoint
+	return supported
 }
 
 // unquote returns the value of an option as Java's StreamTokenizer does.

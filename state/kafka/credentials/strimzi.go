@@ -1,0 +1,72 @@
+package credentials
+
+import (
+	"context"
+	"net/url"
+	"strings"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+)
+
+// This file reads the options of Strimzi's OAuth handler (its classes Config and ClientConfig).
+// They are all in sasl.jaas.config.
+
+const (
+	strimziHandler  = "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler"
+	strimziPrefix   = "oauth."
+	strimziEndpoint = "oauth.token.endpoint.uri"
+)
+
+func (p *settings) usesStrimzi() bool {
+	return strings.EqualFold(p.values[loginHandler], strimziHandler)
+}
+
+// supportedStrimzi is like supportedTLS. The last ones only tune Strimzi's own client.
+func supportedStrimzi() map[string][]string {
+	supported := map[string][]string{}
+	for _, name := range []string{
+		"token.endpoint.uri", "client.id", "client.secret", "scope", "audience", "access.token", "access.token.location",
+		"connect.timeout.seconds", "read.timeout.seconds", "http.retries", "http.retry.pause.millis", "username.claim",
+	} {
+		supported[strimziPrefix+name] = nil
+	}
+	for name, choices := range supportedTLS {
+		if strings.HasPrefix(name, "ssl.truststore.") || name == "ssl.endpoint.identification.algorithm" {
+			supported[strimziPrefix+name] = choices
+		}
+	}
+	return supported
+}
+
+// strimziTokenSource returns a given token, or gets one with client credentials.
+func strimziTokenSource(login *settings) (TokenSource, error) {
+	own := &settings{values: map[string]string{}, dir: login.dir}
+	for name, value := range login.values {
+		own.values[strings.TrimPrefix(name, strimziPrefix)] = value
+	}
+	if path := own.values["access.token.location"]; path != "" {
+		return TokenFile("oauth.access.token.location", path), nil
+	}
+	if token := own.values["access.token"]; token != "" {
+		return func(context.Context) (string, error) { return token, nil }, nil
+	}
+	endpoint, err := url.Parse(login.values[strimziEndpoint])
+	if err != nil || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
+		return nil, invalid(jaasConfig, "needs an https or http URL as %s, or oauth.access.token", strimziEndpoint)
+	}
+	c := &oauthClient{setting: strimziEndpoint, config: clientcredentials.Config{
+		TokenURL:     endpoint.String(),
+		ClientID:     own.values["client.id"],
+		ClientSecret: own.values["client.secret"],
+		Scopes:       strings.Fields(own.values["scope"]),
+		AuthStyle:    oauth2.AuthStyleInHeader,
+	}}
+	if c.config.ClientID == "" || c.config.ClientSecret == "" {
+		return nil, invalid(jaasConfig, `needs oauth.client.id="…" and oauth.client.secret="…" for Strimzi's handler`)
+	}
+	if audience := own.values["audience"]; audience != "" {
+		c.config.EndpointParams = url.Values{"audience": {audience}}
+	}
+	return c.tokenSource(own)
+}
