@@ -78,7 +78,7 @@ func usedNames(blocks []*hclsyntax.Block, kinds []string) nameSet {
 			}
 			for name, a := range b.Body.Attributes {
 				if b.Type == "locals" && used.has("local", name) {
-					note(a)
+					_ = note(a)
 				}
 			}
 		}
