@@ -23,18 +23,20 @@ type write struct {
 // span is a stretch of time.
 type span struct{ from, to time.Time }
 
-// clients are two producers and a consumer of the topic. They also note when its partitions move.
+// clients are producers and a consumer of the topic. They also note when its partitions move.
 type clients struct {
 	stop func() // returns when every write has its answer
 
 	mu     sync.Mutex
-	rate   float64 // bytes per second of both producers
+	rate   float64 // bytes per second of all producers
 	writes []write
 	moves  map[int32]span // when each partition was first and last seen moving
 	copy   span           // of all of them
 }
 
-func (c *cluster) startClients(bytesPerSecond float64) *clients {
+// startClients starts them. Kafka answers a connection in order, so one partition that stalls
+// delays the others of its producer. With as many producers as partitions, each has its own.
+func (c *cluster) startClients(bytesPerSecond float64, producerCount int) *clients {
 	ctx, cancel := context.WithCancel(c.Context())
 	var running sync.WaitGroup
 	cs := &clients{rate: bytesPerSecond, moves: map[int32]span{}}
@@ -42,8 +44,10 @@ func (c *cluster) startClients(bytesPerSecond float64) *clients {
 		cancel()
 		running.Wait()
 	}
-	timeout := kgo.RecordDeliveryTimeout(40 * time.Second)
-	producers := []*kgo.Client{c.client(timeout), c.client(timeout)}
+	var producers []*kgo.Client
+	for range producerCount {
+		producers = append(producers, c.client(kgo.RecordDeliveryTimeout(40*time.Second)))
+	}
 	consumer := c.client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchMaxWait(500*time.Millisecond))
 	watcher := c.client()
 	running.Go(func() { cs.produce(ctx, producers, c.partitions) })
@@ -75,7 +79,11 @@ func (cs *clients) produce(ctx context.Context, producers []*kgo.Client, partiti
 		w := write{partition: int32(i % partitions), due: due}
 		record := &kgo.Record{Topic: topic, Partition: w.partition, Value: value}
 		unanswered.Add(1)
-		producers[(i+i/partitions)%len(producers)].Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) {
+		producer := producers[(i+i/partitions)%len(producers)]
+		if len(producers) == partitions {
+			producer = producers[w.partition]
+		}
+		producer.Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) {
 			defer unanswered.Done()
 			w.took = time.Since(w.due)
 			w.err = err

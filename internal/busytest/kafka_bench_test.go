@@ -82,7 +82,7 @@ func (s scenario) run(b *testing.B, gate bool) *clients {
 	} else {
 		c.declare(s.change, `apply { max_write_delay = "none" }`)
 	}
-	clients := c.startClients(load)
+	clients := c.startClients(load, 2)
 	time.Sleep(calmBefore)
 	allowed := c.mostReceived() / (goodput - load*replicas/float64(7-s.brokers)) // 4 brokers become 3, or 3 become 4
 	s.apply(c, clients)

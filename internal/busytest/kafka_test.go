@@ -1,0 +1,47 @@
+package busytest
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"ballast/internal/wait"
+	"ballast/state/clustertest/realkafka"
+)
+
+// Producers write twice as much as the throttle, and a broker restarts while the first two
+// partitions are copied. If the throttle listed the partitions that wait for their move, their
+// replication would use it up. The drain would then stand still, and their writes would wait
+// for the restarted broker until replica.lag.time.max.ms.
+func TestKafkaABusyDrainEndsAndARestartDelaysNoOtherPartition(t *testing.T) {
+	const requestTimeout = 10 * time.Second
+	realkafka.RequireAll(t)
+	c := newCluster(t, realkafka.Options{Config: map[string]string{"replica.lag.time.max.ms": "45000"}})
+	sizes := slices.Repeat([]int64{recordBytes}, 16)
+	sizes[2] = 30 * mb
+	sizes[3] = 30 * mb
+	c.create(4, sizes)
+	// The gate is off, since a busy machine delays writes, too.
+	c.declare(drain, "apply {", `throttle = "2MB/s"`, `max_write_delay = "none"`, "max_batch_partitions = 4", "}")
+	clients := c.startClients(4*mb, len(sizes))
+
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer cancel()
+	apply := c.start(ctx, "apply", "-auto-approve")
+	wait.Until(t, "a partition moves", func() bool { return !clients.moving().from.IsZero() || apply.ended() })
+	c.must(c.Stop(1))
+	c.must(c.Restart(1))
+	if err := apply.wait(); err != nil {
+		t.Fatal(err)
+	}
+	clients.stop()
+
+	for _, w := range clients.writes {
+		move := clients.moves[w.partition]
+		wasMoving := w.due.Before(move.to.Add(time.Second)) && w.due.Add(w.took).After(move.from)
+		if !wasMoving && (w.err != nil || w.took > requestTimeout) {
+			t.Fatalf("a write to partition %d at %s took %s: %v\n%s", w.partition, w.due.Format(time.TimeOnly), w.took, w.err, apply.output)
+		}
+	}
+}
