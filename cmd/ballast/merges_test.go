@@ -286,8 +286,14 @@ func (d *day) revert(request int) {
 
 // mergeDuringARestart merges a topic that needs a broker which is down.
 func (d *day) mergeDuringARestart(cluster controls) {
-	const broker = 5
-	audit := d.review(exitDone, "teams/orders/audit.hcl", "topic \"orders.audit\" {\n  replicas {\n    brokers = [1, 3, 5]\n  }\n}\n")
+	broker := state.BrokerID(5)
+	for offsets := d.snapshot().Topic("__consumer_offsets"); offsets != nil && broker > 1 && offsets.HasReplicasOn(broker); {
+		broker-- // the lock needs its group's coordinator, and Kafka's test cluster has only one replica of that
+	}
+	onePerRack := []any{1, 3, 5}
+	onePerRack[(broker-1)/2] = broker
+	audit := d.review(exitDone, "teams/orders/audit.hcl",
+		fmt.Sprintf("topic \"orders.audit\" {\n  replicas {\n    brokers = [%d, %d, %d]\n  }\n}\n", onePerRack...))
 	turn := func(control func(state.BrokerID) error, alive bool) {
 		if err := control(broker); err != nil {
 			d.Fatal(err)
