@@ -29,7 +29,8 @@ func planAccess(c *cluster, p *plans.Plan, r *report) {
 	for _, a := range inScope {
 		change := plans.AccessChange{Grantee: a.Grantee, Source: a.Block.Source, Grants: a.Missing(), Revocations: a.Surplus()}
 		if a.Block.Folder != "" && slices.Contains(own, a.Principal) {
-			r.fail("not_allowed_in_team", "", change.Source, fmt.Sprintf("A team cannot declare principal %q", a.Principal),
+			r.failAbout(plans.AccessAddress(a.Grantee), "not_allowed_in_team", change.Source,
+				fmt.Sprintf("A team cannot declare principal %q", a.Principal),
 				"It is ballast's own, or can change ACLs as ballast does. Move the block to the top of the configuration.")
 		} else if len(change.Grants)+len(change.Revocations) > 0 {
 			p.Access = append(p.Access, change)
@@ -75,7 +76,8 @@ func warnOfRemainingAccess(changes []plans.AccessChange, s *state.Snapshot, r *r
 		for _, revoked := range c.Revocations {
 			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
 			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
-				r.warn("access_remains", "", c.Source, fmt.Sprintf("Principal %q keeps %s through another ACL", c.Principal, revoked),
+				r.warnAbout(plans.AccessAddress(c.Grantee), "access_remains", c.Source,
+					fmt.Sprintf("Principal %q keeps %s through another ACL", c.Principal, revoked),
 					fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]))
 			}
 		}

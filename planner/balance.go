@@ -117,7 +117,7 @@ func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.
 	if usable {
 		detail = fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", unmeasured), fix)
 	}
-	r.warn("balance_unknown", "", block.Source, summary, detail)
+	r.warnAbout(plans.BalanceAddress, "balance_unknown", block.Source, summary, detail)
 }
 
 // checkCapacities reports whether the brokers' shares of data are known. They follow capacities,
@@ -128,7 +128,7 @@ func checkCapacities(c *cluster, r *report) bool {
 	if len(unknown) == 0 || len(unknown) == len(eligible) {
 		return true
 	}
-	r.warn("balance_unknown", "", c.config.Balance.Source,
+	r.warnAbout(plans.BalanceAddress, "balance_unknown", c.config.Balance.Source,
 		"The disk capacity is unknown for broker "+phrase.List("%d", c.ids(unknown)),
 		fmt.Sprintf("This plan does not balance disk. Declare the capacity, for instance: broker \"%d\" { disk = \"4TB\" }",
 			c.brokers[unknown[0]].ID))
@@ -169,11 +169,13 @@ func summarizeBalance(c *cluster, topics []*topic, result *placement.BalanceRepo
 func warnBalancePaused(c *cluster, awaited []state.BrokerID, r *report) {
 	at := c.config.Balance.Source
 	if down := state.Without(awaited, c.alive(awaited)); len(down) > 0 {
-		r.warn("balance_paused", "", at, fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", down)),
+		r.warnAbout(plans.BalanceAddress, "balance_paused", at,
+			fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", down)),
 			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
 		return
 	}
-	r.warn("balance_paused", "", at, fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", awaited)),
+	r.warnAbout(plans.BalanceAddress, "balance_paused", at,
+		fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", awaited)),
 		"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 }
 
@@ -200,7 +202,8 @@ func warnBeyondTolerance(c *cluster, topics []*topic, results []placement.Measur
 			c.brokers[m.After.Broker].ID, percentOf(m.After.Fraction), side, shownMeasure(m.Measure).Words()))
 	}
 	for _, reason := range reasons {
-		r.warn(reason.code, "", c.config.Balance.Source, reason.summary, strings.Join(remains[reason], " ")+"\n"+reason.advice)
+		r.warnAbout(plans.BalanceAddress, reason.code, c.config.Balance.Source,
+			reason.summary, strings.Join(remains[reason], " ")+"\n"+reason.advice)
 	}
 }
 

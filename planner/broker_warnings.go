@@ -47,7 +47,7 @@ func warnIncompleteDrains(c *cluster, topics []*topic, _ *plans.Plan, r *report)
 			detail += fmt.Sprintf(" A plan that also covers %s may move more: add -target %s.",
 				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
-		r.warn("drain_incomplete", "", b.Source, fmt.Sprintf("Broker %d will not be empty", b.ID), detail)
+		r.warnAbout(plans.BrokerAddress(b.ID), "drain_incomplete", b.Source, fmt.Sprintf("Broker %d will not be empty", b.ID), detail)
 	}
 }
 
@@ -119,7 +119,7 @@ func warnStayingPartitions(c *cluster, topics []*topic, _ *plans.Plan, r *report
 				names = append(names, t.partitionsWhere(func(p int) bool { return w.stays(c, t, p, b) })...)
 			}
 			if len(names) > 0 {
-				r.warn(w.code, "", b.source,
+				r.warnAbout(plans.BrokerAddress(b.ID), w.code, b.source,
 					fmt.Sprintf(w.summary, b.ID, phrase.Count(len(names), "partition")),
 					fmt.Sprintf(w.detail, phrase.List("%s", names)))
 			}

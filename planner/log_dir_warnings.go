@@ -50,15 +50,17 @@ func checkLogDirBlocks(b *broker, r *report) {
 		switch dir := b.LogDir(block.Path); {
 		case !block.Empties():
 		case b.LogDirs == nil:
-			r.fail("log_dirs_unknown", "", block.Source, fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),
+			r.failAbout(plans.BrokerAddress(b.ID), "log_dirs_unknown", block.Source,
+				fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),
 				"ballast cannot see which replicas must move. It needs Describe on the cluster.")
 		case dir == nil:
-			r.warn("log_dir_not_found", "", block.Source,
+			r.warnAbout(plans.BrokerAddress(b.ID), "log_dir_not_found", block.Source,
 				fmt.Sprintf("Broker %d has no log dir %q", b.ID, block.Path),
 				fmt.Sprintf("It has %s. The path must match exactly. If the disk is gone for good, remove its block.",
 					phrase.List("%q", paths)))
 		case block.Dead && !dir.Offline:
-			r.fail("log_dir_alive", "", block.Source, fmt.Sprintf("Log dir %q of broker %d works, but is declared dead", block.Path, b.ID),
+			r.failAbout(plans.BrokerAddress(b.ID), "log_dir_alive", block.Source,
+				fmt.Sprintf("Log dir %q of broker %d works, but is declared dead", block.Path, b.ID),
 				"Remove dead = true. To move its replicas away, declare drain = true.")
 		}
 	}
@@ -86,13 +88,13 @@ func (l *layout) warnNotEmptied(c *cluster, r *report) {
 	hasReplicas := slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) })
 	switch {
 	case len(l.stays) > 0:
-		r.warn("drain_incomplete", "", l.owner.source,
+		r.warnAbout(plans.BrokerAddress(l.owner.ID), "drain_incomplete", l.owner.source,
 			summary,
 			fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them. "+
 				"To move them to other brokers, declare the topics, or set unmanaged { replicas = \"drain\" }.",
 				phrase.List("%s", l.stays)))
 	case len(l.stored) == 0 && hasReplicas:
-		r.warn("drain_incomplete", "", l.owner.source,
+		r.warnAbout(plans.BrokerAddress(l.owner.ID), "drain_incomplete", l.owner.source,
 			summary,
 			"The snapshot does not have the log dir of each replica. Take a new one: ballast snapshot -out FILE")
 	}

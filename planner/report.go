@@ -28,6 +28,18 @@ func (r *report) addErrorsOf(topics []*topic) {
 	}
 }
 
+// failAbout is fail for an error that a broker, a principal or the balance causes.
+func (r *report) failAbout(address plans.Address, code string, at config.Source, summary, detail string) {
+	r.fail(code, "", at, summary, detail)
+	r.list[len(r.list)-1].Address = string(address)
+}
+
+// warnAbout is the same for a warning.
+func (r *report) warnAbout(address plans.Address, code string, at config.Source, summary, detail string) {
+	r.warn(code, "", at, summary, detail)
+	r.list[len(r.list)-1].Address = string(address)
+}
+
 func diagnostic(severity config.Severity, code, topic string, at config.Source, summary, detail string) config.Diagnostic {
 	d := config.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail}
 	if topic != "" {

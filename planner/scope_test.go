@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -107,4 +108,18 @@ func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
 	a.Leaders = config.Leaders{Brokers: on(1), Required: true}
 	p := planner.Make(drain(desired(a), 1), cluster(3, 0, topic("a", on(1, 2))), planner.Options{Scope: plans.Only("broker.1")})
 	diagnostic(t, p, "leaders_no_replica")
+}
+
+func TestADiagnosticHasTheAddressOfItsBlock(t *testing.T) {
+	d := desired(want("a", 1, 9))
+	d.Brokers = []config.Broker{{ID: 1, Dead: true, Weight: 1}}
+	var addresses []string
+	for _, d := range planOf(d, cluster(3, 0)).Diagnostics {
+		if d.Severity == config.SeverityError {
+			addresses = append(addresses, d.Address)
+		}
+	}
+	if got := fmt.Sprint(slices.Sorted(slices.Values(addresses))); got != "[broker.1 topic.a]" {
+		t.Errorf("the errors are about %s", got)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"ballast/internal/phrase"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -65,22 +66,24 @@ func checkBrokers(c *cluster, r *report) {
 	for _, b := range c.config.Brokers {
 		live := c.broker(b.ID)
 		if why := whyUnread(c.snapshot, "replicas", strconv.Itoa(int(b.ID))); b.Drain && why != "" {
-			r.fail("drain_hidden", "", b.Source,
+			r.failAbout(plans.BrokerAddress(b.ID), "drain_hidden", b.Source,
 				fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
 				fmt.Sprintf("On broker %d, %s. "+
 					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
 					b.ID, why))
 		}
 		if _, known := c.indexOf[b.ID]; !known && (b.Drain || b.Dead) {
-			r.warn("broker_not_registered", "", b.Source, fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
+			r.warnAbout(plans.BrokerAddress(b.ID), "broker_not_registered", b.Source,
+				fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
 				listBrokers(c.topology)+" If the broker is gone for good, remove its block.")
 		}
 		if b.Dead && live.Alive {
-			r.fail("broker_alive", "", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
+			r.failAbout(plans.BrokerAddress(b.ID), "broker_alive", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
 				"Remove dead = true. To move its replicas away while it runs, declare drain = true.")
 		}
 		if b.Rack != "" && live.Rack != "" && b.Rack != live.Rack {
-			r.warn("rack_differs", "", b.Source, fmt.Sprintf("Broker %d is in rack %q, not %q as declared", b.ID, live.Rack, b.Rack),
+			r.warnAbout(plans.BrokerAddress(b.ID), "rack_differs", b.Source,
+				fmt.Sprintf("Broker %d is in rack %q, not %q as declared", b.ID, live.Rack, b.Rack),
 				"The plan uses the cluster's rack. A declared rack only counts while the broker is down.")
 		}
 	}

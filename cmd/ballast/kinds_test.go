@@ -15,6 +15,7 @@ import (
 	"ballast/config"
 	"ballast/planner"
 	"ballast/plans"
+	"ballast/state"
 )
 
 // kindCase is the smallest change that needs a kind of step: testdata/kinds/KIND.hcl on the
@@ -123,6 +124,7 @@ func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
 			k.expect(strings.Contains(k.offline(exitChanges, "plan", "-detailed-exitcode", "-full", "-format", format), k.shown), format+" does not show it")
 		}
 		k.offline(exitChanges, "drift")
+		k.checkMerge()
 		report := k.run(exitDone, "apply", "-sandbox", kindsDir+"cluster.json", k.dir)
 		k.expect(strings.Contains(report, "\nDone in "), "the result of apply does not count it:\n"+report)
 
@@ -149,6 +151,25 @@ func (k *kindTest) checkDocument(p *plans.Plan) {
 	other.Topics, other.Absent, other.Brokers, other.Principals = nil, nil, nil, nil
 	copiesNothing := k.kind == plans.ElectLeaders // any replica can lead
 	k.expect(planner.Undeclared(&other, p) != "" || copiesNothing, "-resume accepts it without its declaration")
+}
+
+// checkMerge checks that the merge of the change carries it out.
+func (k *kindTest) checkMerge() {
+	b := startBranch(k.T, k.snapshot("cluster.json"))
+	before := map[plans.Kind]string{plans.Revoke: `principal "User:old" { reads = ["orders"] }`}
+	b.commit(before[k.kind])
+	b.job(exitDone, "", "-since", "HEAD")
+	b.merge(exitDone, "Done in ", read(filepath.Join(k.dir, "main.hcl")))
+	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+}
+
+func (k *kindTest) snapshot(name string) *state.Snapshot {
+	k.Helper()
+	snap, _, err := state.ReadFile(kindsDir + name)
+	if err != nil {
+		k.Fatal(err)
+	}
+	return snap
 }
 
 // checkScope checks that a plan has the step only if its address is in the scope.

@@ -15,22 +15,16 @@ const (
 	ACLSurplus Kind = "acl_surplus" // a declared principal has an ACL that no block grants
 )
 
-// addAccess adds a difference for each ACL that a plan changes, unless the live ones are unknown.
-func (r *Report) addAccess(p *plans.Plan) {
-	if slices.ContainsFunc(p.Diagnostics, func(d config.Diagnostic) bool { return d.Code == "acls_unknown" }) {
-		return
-	}
-	for _, c := range p.Access {
-		add := func(kind Kind, acl state.ACL, detail string) {
-			r.Durable = append(r.Durable, Item{Kind: kind, Principal: c.Principal, Team: c.Team, Detail: acl.String() + detail, acl: acl})
-		}
-		for _, acl := range c.Revocations {
-			add(ACLSurplus, acl, map[bool]string{false: " is allowed", true: " exists"}[acl.Deny]+", but not declared")
-		}
-		for _, acl := range c.Grants {
-			add(ACLMissing, acl, " is declared, but has no ACL")
+func aclDifference(e *plans.Edit) Item {
+	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
+	item.Detail = e.Item + " is declared, but has no ACL"
+	if e.After == plans.Absent {
+		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"
+		if e.ACL.Deny {
+			item.Detail = e.Item + " exists, but not declared"
 		}
 	}
+	return item
 }
 
 // UndeclaredPrincipal has ACLs that no block manages. That is not drift, since apply would not

@@ -4,40 +4,60 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// removedBy returns the differences that a plan removes.
-func removedBy(p *plans.Plan) (items []Item) {
-	for _, c := range p.Changes {
-		items = append(items, topicDifferences(&c)...)
+// removedBy returns the differences that a plan removes. Those of drains, of the balance and inside
+// of brokers are not listed by topic.
+func removedBy(p *plans.Plan) []Item {
+	items := unfinishedDrains(p)
+	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d config.Diagnostic) bool { return d.Code == "acls_unknown" })
+	var moves topicMoves
+	for e := range p.Edits() {
+		if e.Change != moves.change {
+			items = append(items, moves.differences()...)
+			moves = topicMoves{change: e.Change}
+		}
+		switch {
+		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
+		case e.Field == plans.FieldACL && aclsUnknown:
+		case e.Field == plans.FieldReplicas:
+			moves.add(e.Assignment)
+		default:
+			items = append(items, differenceOf(&e)...)
+		}
 	}
-	return slices.Concat(unfinishedDrains(p), items, pendingCordons(p))
+	return append(items, moves.differences()...)
 }
 
-// topicDifferences returns the differences that the change of one topic removes.
-func topicDifferences(c *plans.Change) (items []Item) {
-	switch c.Action {
-	case plans.Create:
-		return []Item{{Kind: Missing, Topic: c.Topic, Count: len(c.Assignments), Detail: "the topic does not exist"}}
-	case plans.Delete:
-		return []Item{{Kind: Present, Topic: c.Topic, Detail: "the topic exists"}}
-	case plans.Update:
+// differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
+func differenceOf(e *plans.Edit) []Item {
+	item := Item{Topic: e.Topic()}
+	switch adds := e.After == plans.Present; {
+	case e.Field == plans.FieldExists && adds:
+		item.Kind, item.Count, item.Detail = Missing, len(e.Change.Assignments), "the topic does not exist"
+	case e.Field == plans.FieldExists:
+		item.Kind, item.Detail = Present, "the topic exists"
+	case e.Field == plans.FieldPartitions:
+		item.Kind, item.Detail = Partitions, fmt.Sprintf("%s partitions, declared %s", e.Before, e.After)
+		item.Count = e.Change.Partitions.After - e.Change.Partitions.Before
+	case e.Field == plans.FieldReplicationFactor:
+		item.Kind, item.Detail = ReplicationFactor, fmt.Sprintf("replication factor %s, declared %s", e.Before, e.After)
+	case e.Field == plans.FieldConfig:
+		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
+	case e.Field == plans.FieldCordon && adds:
+		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, declared drain = true"
+	case e.Field == plans.FieldCordon:
+		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, declared drain = false"
+	case e.Field == plans.FieldACL:
+		item = aclDifference(e)
+	default: // leaders are temporary, and addLogDirs counts moves between log dirs
+		return nil
 	}
-	if n := c.Partitions; n != nil && n.Before != n.After {
-		detail := fmt.Sprintf("%d partitions, declared %d", n.Before, n.After)
-		items = append(items, Item{Kind: Partitions, Topic: c.Topic, Count: n.After - n.Before, Detail: detail})
-	}
-	if n := c.ReplicationFactor; n != nil && n.Before != n.After {
-		detail := fmt.Sprintf("replication factor %d, declared %d", n.Before, n.After)
-		items = append(items, Item{Kind: ReplicationFactor, Topic: c.Topic, Detail: detail})
-	}
-	for _, key := range c.Config {
-		items = append(items, Item{Kind: Config, Topic: c.Topic, Name: key.Name, Detail: describeConfig(key)})
-	}
-	return append(items, partitionDifferences(c)...)
+	return []Item{item}
 }
 
 func describeConfig(c plans.ConfigChange) string {
@@ -56,27 +76,31 @@ func describeConfig(c plans.ConfigChange) string {
 	return fmt.Sprintf("%s is %s, declared %s", c.Name, words(c.Before), words(c.After))
 }
 
-// partitionDifferences returns one item for the partitions that are on the wrong brokers, and one
-// for those whose replicas are in the wrong order.
-func partitionDifferences(c *plans.Change) (items []Item) {
-	var misplaced, misordered []plans.Assignment
-	for _, a := range c.Assignments {
-		switch {
-		case len(a.Before) == 0: // reported as Partitions
-		case len(a.Before) != len(a.After) && c.ReplicationFactor != nil: // reported for the whole topic
-		case slices.Equal(a.Before, a.After): // an election is reported as Leader
-		case servesOnlyBalance(c.Topic, &a), servesOnlyBrokers(c.Topic, &a):
-		case state.SameSet(a.Before, a.After):
-			misordered = append(misordered, a)
-		default:
-			misplaced = append(misplaced, a)
-		}
+// topicMoves collects the partitions of one topic that are on the wrong brokers, and those whose
+// replicas are in the wrong order.
+type topicMoves struct {
+	change                *plans.Change
+	misplaced, misordered []plans.Assignment
+}
+
+func (m *topicMoves) add(a *plans.Assignment) {
+	switch {
+	case len(a.Before) == 0: // reported as Partitions
+	case len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil: // reported for the whole topic
+	case servesOnlyBalance(m.change.Topic, a), servesOnlyBrokers(m.change.Topic, a):
+	case state.SameSet(a.Before, a.After):
+		m.misordered = append(m.misordered, *a)
+	default:
+		m.misplaced = append(m.misplaced, *a)
 	}
-	if len(misplaced) > 0 {
-		items = append(items, partitionsItem(Placement, c.Topic, misplaced))
+}
+
+func (m *topicMoves) differences() (items []Item) {
+	if len(m.misplaced) > 0 {
+		items = append(items, partitionsItem(Placement, m.change.Topic, m.misplaced))
 	}
-	if len(misordered) > 0 {
-		items = append(items, partitionsItem(Order, c.Topic, misordered))
+	if len(m.misordered) > 0 {
+		items = append(items, partitionsItem(Order, m.change.Topic, m.misordered))
 	}
 	return items
 }
@@ -90,19 +114,4 @@ func partitionsItem(kind Kind, topic string, assignments []plans.Assignment) Ite
 		item.causes = append(item.causes, a.ChargedTo(topic)...)
 	}
 	return item
-}
-
-// pendingCordons returns the cordons that a plan sets or removes.
-func pendingCordons(p *plans.Plan) (items []Item) {
-	for _, b := range p.Brokers {
-		if b.Cordons == nil {
-			continue
-		}
-		detail := "broker %d is cordoned, declared drain = false"
-		if *b.Cordons {
-			detail = "broker %d is not cordoned, declared drain = true"
-		}
-		items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: fmt.Sprintf(detail, b.ID)})
-	}
-	return items
 }

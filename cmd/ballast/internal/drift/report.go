@@ -109,7 +109,6 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		Brokers:   []Broker{},
 	}
 	r.Durable = append(r.Durable, removedBy(p)...)
-	r.addAccess(p)
 	r.addDiagnostics(p.Diagnostics)
 	if s != nil {
 		r.Durable = append(r.Durable, extraPartitions(d, s, p.Scope)...)

@@ -11,7 +11,6 @@ import (
 func (r *Report) ExcuseWorkOf(running *plans.Plan) {
 	planned := map[string]bool{}
 	work := &Report{Durable: removedBy(running)}
-	work.addAccess(running)
 	for _, move := range running.LogDirMoves {
 		work.Durable = append(work.Durable, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}
