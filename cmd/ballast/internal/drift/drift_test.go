@@ -192,3 +192,17 @@ func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoppedDrainIsOneDifferenceThatCanBeResumed(t *testing.T) {
+	leaves := []plans.Assignment{{Before: list(4), After: list(1), Bytes: new(int64(1000)), Causes: []plans.Address{"broker.4"}}}
+	p := &plans.Plan{
+		Brokers: []plans.Broker{{ID: 4, Drains: true}},
+		Changes: []plans.Change{{Topic: "a", Action: plans.Update, Assignments: leaves}, {Topic: "b", Action: plans.Update, Assignments: leaves}},
+	}
+	r := Make("", p, &state.Snapshot{}, &config.Desired{})
+	r.SuggestResume(p)
+	const want = "broker 4 is not drained: 2 partitions (2.0 kB) of 2 topics must still change"
+	if len(r.Durable) != 1 || r.Durable[0].Detail != want || r.Durable[0].Fix != "ballast apply -resume" {
+		t.Errorf("%+v", r.Durable)
+	}
+}

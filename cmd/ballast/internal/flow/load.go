@@ -14,8 +14,8 @@ import (
 // Load reads the configuration. It shows nothing: Loaded has the diagnostics.
 func (ws *Workspace) Load() {
 	o := ws.Options.Config
-	if o.Blocks != nil { // brokers are useful to every command, but their errors must not stop it
-		o.Blocks = append([]string{"broker"}, o.Blocks...)
+	if o.Blocks != nil { // findings need these blocks, but their errors must not stop it
+		o.Blocks = append([]string{"broker", "builtin_policies"}, o.Blocks...)
 	}
 	ws.Loaded = config.Load(ws.Options.Dir, o)
 	if o.Blocks != nil && config.HasErrors(ws.Loaded.Diagnostics) {
