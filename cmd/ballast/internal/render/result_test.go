@@ -1,6 +1,8 @@
 package render
 
 import (
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -62,5 +64,21 @@ func TestStatusExplainsACopyWithoutARate(t *testing.T) {
 		if err != nil || strings.Contains(b.String(), "in bursts") != alive {
 			t.Errorf("alive = %v: %v\n%s", alive, err, &b)
 		}
+	}
+}
+
+func TestEveryKindOfStepHasAVerb(t *testing.T) {
+	source, err := os.ReadFile("../../../../plans/step.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds := regexp.MustCompile(`Kind = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
+	for _, kind := range kinds {
+		if stepVerbs[plans.Kind(kind[1])] == "" {
+			t.Errorf("stepVerbs lacks %s", kind[1])
+		}
+	}
+	if len(kinds) != len(stepVerbs) {
+		t.Errorf("plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
 	}
 }
