@@ -154,7 +154,7 @@ func (f *failover) search(partitions []*partition, fee float64) {
 	for i, p := range partitions {
 		first[i] = f.heirsOf(p, p.in(f.lists))
 	}
-	for range maxRounds {
+	for range roundsFor(len(partitions), maxRounds) {
 		gains := 0
 		for i, p := range partitions {
 			if f.takeBestOrder(p, first[i], fee*f.meanPartition, false) {

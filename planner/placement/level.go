@@ -90,7 +90,7 @@ func (m *model) level(transfers []transfer, kind transferKind) {
 	}
 	l := newLeveler(m, kind, transfers)
 	tries := max(fewestTries, effort/len(transfers))
-	for round := range int32(maxRounds) {
+	for round := range int32(roundsFor(len(transfers), maxRounds)) {
 		moved := false
 		for i := range transfers {
 			if l.moveToBest(&transfers[i], tries, round) || l.swapWithBest(transfers, i, tries, round) {
@@ -101,6 +101,13 @@ func (m *model) level(transfers []transfer, kind transferKind) {
 			return
 		}
 	}
+}
+
+// roundsFor returns how many rounds a search over n items gets, at most limit. With many items, each
+// is small, and the first rounds bring almost all of the gain.
+func roundsFor(n, limit int) int {
+	const visits, fewest = 200_000, 2
+	return min(limit, max(fewest, visits/max(1, n)))
 }
 
 // newLeveler measures the brokers, and sets the load of each transfer.
