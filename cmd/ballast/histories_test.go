@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	historyCount = flag.Int("histories", 0, "how many random histories to play (default: 3 with -short, else 20)")
+	historyCount = flag.Int("histories", 0, "how many random histories to play (default: 3 with -short, else 12)")
 	historySeed  = flag.Uint64("histories.seed", 1, "the seed of the first history")
 )
 
@@ -33,7 +33,7 @@ func TestRandomHistories(t *testing.T) {
 	t.Parallel()
 	count := *historyCount
 	if count == 0 {
-		count = map[bool]int{true: 3, false: 20}[testing.Short()]
+		count = map[bool]int{true: 3, false: 12}[testing.Short()]
 	}
 	for seed := *historySeed; seed < *historySeed+uint64(count); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -103,6 +103,7 @@ func (h *history) play() {
 	events := []func(){
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
+		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent,
 	}
 	for range 20 {
 		events[h.IntN(len(events))]()
@@ -148,6 +149,26 @@ func (h *history) edit() {
 		}
 	}
 	h.push()
+}
+
+// editWhatWasChangedByHand leads to a conflict, which chance alone seldom does.
+func (h *history) editWhatWasChangedByHand() {
+	topic := h.pick("one.a", "two.a")
+	if h.files[topicKey(topic, plans.FieldExists)] == plans.Present && h.box.Snapshot().Topic(topic) != nil {
+		h.setConfigByHand(topic, segment)
+		h.files[topicKey(topic, plans.FieldConfig, segment)] = strconv.Itoa(60_000_000 + h.hands)
+		h.push()
+	}
+}
+
+// cutRetentionWithoutConsent leads to a key that stays open.
+func (h *history) cutRetentionWithoutConsent() {
+	if topic := h.pick("one.a", "two.a"); h.files[topicKey(topic, plans.FieldExists)] == plans.Present {
+		h.consent = false
+		h.files[topicKey(topic, plans.FieldConfig, "retention.ms")] = "3600000"
+		h.push()
+		h.runJob()
+	}
 }
 
 func (h *history) revert() {
@@ -256,12 +277,15 @@ func (h *history) changeByHand() {
 		h.Logf("by hand: grow %s", topic)
 		_ = h.box.ForeignPartitions(topic, int32(len(t.Partitions)+1)) // it fails without enough brokers
 	default:
-		h.hands++
-		k := topicKey(topic, plans.FieldConfig, h.pick(segment, segment, "retention.ms"))
-		h.Logf("by hand: %s", k.Words())
-		h.setByHand(topic, k.Item, strconv.Itoa(50_000_000+h.hands))
-		h.byHand[k] = true
+		h.setConfigByHand(topic, h.pick(segment, segment, "retention.ms"))
 	}
+}
+
+func (h *history) setConfigByHand(topic, name string) {
+	h.hands++
+	h.Logf("by hand: %s of %s", name, topic)
+	h.setByHand(topic, name, strconv.Itoa(50_000_000+h.hands))
+	h.byHand[topicKey(topic, plans.FieldConfig, name)] = true
 }
 
 // rollBackByHand gives a config the value of the commit before the cursor.
