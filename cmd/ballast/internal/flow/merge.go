@@ -44,6 +44,7 @@ type Merge struct {
 // MakePlan plans the open keys under the lock, because the previous run can still change the
 // cluster and the journal. It always sets Plan, which contains the errors.
 func (m *Merge) MakePlan(ctx context.Context) {
+	collectLessOften()
 	checkout, err := git.Open(ctx, m.Options.Dir)
 	if err != nil {
 		m.refuse(ctx, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 
 	"ballast/cmd/ballast/internal/files"
@@ -17,6 +18,7 @@ import (
 // Review is MakePlan for a pull request: it plans the keys that differ from the configuration in
 // baseDir. The plan is errored if the merge must not happen.
 func (m *Planning) Review(ctx context.Context, baseDir string) {
+	collectLessOften()
 	dir := m.Options.Dir
 	m.Options.Config.InRepository = func(file string) bool { return !isSameFile(file, inBase(file, dir, baseDir)) || dir == baseDir }
 	loading := make(chan *config.Loaded)
@@ -41,6 +43,14 @@ func (m *Planning) Review(ctx context.Context, baseDir string) {
 		return m.PlanWithin(ctx, d, scope)
 	})
 	m.Plan.Outside = merge.Outside(m.Plan, m.driftPlan())
+}
+
+// collectLessOften trades memory for time. A review and a merge evaluate two configurations, whose
+// syntax trees the program's usual setting would scan again and again.
+func collectLessOften() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(200)
+	}
 }
 
 func unreadableBase(first config.Diagnostic) config.Diagnostic {
