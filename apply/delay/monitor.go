@@ -161,7 +161,7 @@ func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []
 		return err
 	}
 	m.sampler.note(m.probedAt, measured)
-	for id, delay := range byBroker(measured, partitions, m.usual+m.allowed) {
+	for id, delay := range byBroker(measured, partitions, m.usual, m.allowed) {
 		if slices.Contains(brokers, id) {
 			delays[id] = append(delays[id], delay)
 			slices.Sort(delays[id])

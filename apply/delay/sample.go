@@ -84,10 +84,12 @@ func (s *sampler) note(now time.Time, m measurement) {
 
 // byBroker returns the longest delay among the partitions of each broker. A write waits for all
 // replicas in sync, so one slow broker shows in the partitions of many. A partition that is slower
-// than a threshold therefore only counts for those of its brokers with the most such partitions.
+// than usual plus allowed therefore counts fully only for those of its brokers with the most such
+// partitions. For the others it counts as half of allowed: they are not slowed, but hardly speed up.
 func byBroker(
-	m measurement, partitions map[state.TopicPartition]*state.Partition, threshold time.Duration,
+	m measurement, partitions map[state.TopicPartition]*state.Partition, usual, allowed time.Duration,
 ) map[state.BrokerID]time.Duration {
+	threshold := usual + allowed
 	slow := map[state.BrokerID]int{}
 	for tp, delay := range m.delays {
 		for _, id := range partitions[tp].ISR {
@@ -105,6 +107,8 @@ func byBroker(
 		for _, id := range partitions[tp].ISR {
 			if delay <= threshold || slow[id] == most {
 				longest[id] = max(longest[id], delay)
+			} else {
+				longest[id] = max(longest[id], allowed/2)
 			}
 		}
 	}

@@ -1,8 +1,8 @@
 package throttle
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"time"
 
 	"ballast/apply/delay"
@@ -14,30 +14,31 @@ import (
 // by a factor when writes wait too long. It then returns quickly to just below the rate that was
 // too high, and passes it slowly.
 type broker struct {
-	rate     float64       // for its backlog; +Inf if only the ceiling limits it
-	used     float64       // the part of rate that its copies have got
-	tooHigh  float64       // the rate before the last cut; 0 if there was none
-	cutAt    time.Time     // of that cut
-	cutFor   time.Duration // the delay that caused it; 0 once the delay is within its limit again
-	episodes int           // how often the delay has risen above its limit
-	strain   float64       // the part of max_write_delay that its copies have used lately
-	grownAt  time.Time
+	rate       float64       // for its backlog; +Inf if only the ceiling limits it
+	used       float64       // the part of rate that its copies have got
+	tooHigh    float64       // the rate at which the delay last rose above its limit, or 0
+	cutAt      time.Time     // of the last cut
+	cutFor     time.Duration // the delay that caused it; 0 once the delay is within its limit again
+	firstCut   time.Time
+	strain     float64 // the part of max_write_delay that its copies have used lately
+	adjustedAt time.Time
 }
 
 const (
 	firstRate = 2_000_000
-	// A cut is deeper if the delay is a multiple of its limit, or if the last cut has not helped.
-	cutFactor, deepCutFactor, deepCutAbove = 0.8, 0.5, 2
+	// A cut is deeper if the delay is a multiple of its limit.
+	cutFactor, deepCutFactor, deepCutAbove = 0.85, 0.5, 2
 	// cutEvery leaves time for a cut to reach the brokers, and for their queues to drain.
 	cutEvery = 2 * time.Second
 
 	// After a cut, a rate grows by approach times its distance from the rate that was too high. That
-	// slows down with each episode, up to calmAfter: a long run knows its limit, and seldom tests it.
-	approach, leastDistance, calmAfter = 0.5, 0.1, 12
-	fastestGrowth                      = 0.6
-	// steadyStrain is the part of max_write_delay at which a rate stops growing. Between it and
-	// a cut, the rate stays, and the slowest writes already wait many times as long.
-	steadyStrain = 0.75
+	// slows down with each calmEvery since the first cut: a long run knows its limit, and seldom tests it.
+	approach, leastDistance, calmest = 0.5, 0.2, 8
+	calmEvery                        = 2 * time.Minute
+	fastestGrowth                    = 0.6
+	// steadyStrain is the part of max_write_delay at which a rate stays. Above it, the rate falls by
+	// up to easing per second, since the slowest writes wait many times as long as the measured ones.
+	steadyStrain, easing = 0.7, 0.1
 
 	// achievedOver is the longest time over which the achieved rate is measured.
 	achievedOver = 5 * time.Second
@@ -64,7 +65,7 @@ func (r *Rates) StartSlowly() {
 // achieved, which can be far below its throttle.
 func (r *Rates) NoteCopied(c Copied) {
 	r.copied = append(r.copied, c)
-	for len(r.copied) > 2 && c.At.Sub(r.copied[1].At) >= quotaWindow {
+	for len(r.copied) > 2 && c.At.Sub(r.copied[1].At) >= achievedOver {
 		r.copied = r.copied[1:]
 	}
 }
@@ -76,12 +77,9 @@ func (r *Rates) achieved(id state.BrokerID) float64 {
 	}
 	last := r.copied[len(r.copied)-1]
 	highest := 0.0
-	for _, from := range slices.Backward(r.copied[:len(r.copied)-1]) { // a rate that is rising shows in the shortest span
+	for _, from := range r.copied[:len(r.copied)-1] { // a rate that is rising shows in the shortest span
 		bytes := max(last.Received[id]-from.Received[id], last.Sent[id]-from.Sent[id])
 		highest = max(highest, float64(bytes)/last.At.Sub(from.At).Seconds())
-		if last.At.Sub(from.At) >= achievedOver {
-			break
-		}
 	}
 	return max(achievedMargin*highest, r.floor())
 }
@@ -97,7 +95,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		case b.used == 0, now.Sub(b.cutAt) < cutEvery:
 		case d.Delay <= d.Limit:
 			b.cutFor = 0
-			r.grow(now, b)
+			r.adjust(now, b)
 		case !isRecovering:
 			r.cut(now, id, d)
 		}
@@ -117,49 +115,44 @@ func (b *broker) noteStrain(d delay.Reading) {
 func (r *Rates) cut(now time.Time, id state.BrokerID, d delay.Reading) {
 	b := r.brokers[id]
 	factor := cutFactor
-	if d.Delay > deepCutAbove*d.Limit || b.cutFor > 0 {
+	if d.Delay > deepCutAbove*d.Limit {
 		factor = deepCutFactor
 	}
-	if b.cutFor == 0 {
-		b.episodes++
+	present := max(min(b.used, r.achieved(id)), r.floor())
+	if b.cutFor == 0 { // further cuts only let queues drain
+		b.tooHigh = present
 	}
-	b.tooHigh = max(min(b.used, r.achieved(id)), r.floor())
-	b.rate = max(factor*b.tooHigh, r.floor())
+	b.rate = max(factor*present, r.floor())
+	b.firstCut = cmp.Or(b.firstCut, now)
 	b.cutFor = d.Delay
 	b.cutAt = now
-	if w := r.windows[temporary.BrokerKey(id, state.FollowerRate)]; w != nil {
-		w.correct(r.measured(func(c Copied) int64 { return c.Received[id] }, 0))
-	}
-	if w := r.windows[temporary.BrokerKey(id, state.LeaderRate)]; w != nil {
-		w.correct(r.measured(func(c Copied) int64 { return c.Sent[id] }, w.live))
+	for _, name := range []string{state.FollowerRate, state.LeaderRate} {
+		if w := r.windows[temporary.BrokerKey(id, name)]; w != nil {
+			w.limitPast(r.achieved(id))
+		}
 	}
 }
 
-// measured returns the rates at which a total has grown in the last seconds, with another rate on top.
-func (r *Rates) measured(total func(Copied) int64, onTop float64) (steps []step) {
-	for i := 1; i < len(r.copied); i++ {
-		from, to := r.copied[i-1], r.copied[i]
-		steps = append(steps, step{since: from.At, rate: float64(total(to)-total(from))/to.At.Sub(from.At).Seconds() + onTop})
-	}
-	return steps
-}
-
-// grow raises a rate that is in use. An unused one would prove nothing, and arrive all at once later.
-func (r *Rates) grow(now time.Time, b *broker) {
-	if b.grownAt.IsZero() {
-		b.grownAt = now
-	}
-	if now.Sub(b.grownAt) < changeEvery || b.used < b.rate/2 {
+// adjust changes the rate of a broker whose delay is within its limit. Only a rate that is in use
+// grows. An unused one would prove nothing, and arrive all at once later.
+func (r *Rates) adjust(now time.Time, b *broker) {
+	b.adjustedAt = cmp.Or(b.adjustedAt, now)
+	passed := min(now.Sub(b.adjustedAt), 2*changeEvery)
+	if passed < changeEvery {
 		return
 	}
-	growth := fastestGrowth
-	if b.tooHigh > 0 {
+	b.adjustedAt = now
+	switch spare := 1 - b.strain/steadyStrain; {
+	case spare < 0:
+		b.rate = max(r.rateOf(b)*(1+easing*spare*passed.Seconds()), r.floor())
+	case b.used < b.rate/2:
+	case b.tooHigh == 0:
+		b.rate *= 1 + fastestGrowth*spare*spare
+	default:
 		distance := max(math.Abs(b.rate/b.tooHigh-1), leastDistance)
-		growth = min(approach*distance/float64(min(b.episodes, calmAfter)), fastestGrowth)
+		calm := min(1+float64(now.Sub(b.firstCut)/calmEvery), calmest)
+		b.rate *= 1 + min(approach*distance/calm*passed.Seconds(), fastestGrowth)*spare
 	}
-	b.grownAt = now
-	spare := max(1-b.strain/steadyStrain, 0) // a delay that is rising shows that the limit is near
-	b.rate *= 1 + growth*spare*spare
 	if b.rate >= float64(r.ceiling) {
 		b.rate = math.Inf(1)
 	}

@@ -94,22 +94,11 @@ func (w *window) mean(now time.Time) float64 {
 	return bytes / seconds
 }
 
-// correct replaces the past by what was measured. Copies can have been slower than demanded, and
-// any burst in the window would come back. It keeps the pauses, and the time before the first copy.
-func (w *window) correct(measured []step) {
+// limitPast corrects the past if copies have been slower than demanded. Kafka would otherwise let
+// them make up for that.
+func (w *window) limitPast(achieved float64) {
 	w.changedAt = time.Time{}
-	first := len(w.past)
-	for first > 0 && !w.past[first-1].paused {
-		first--
+	for i := range w.past {
+		w.past[i].rate = min(w.past[i].rate, achieved+w.live)
 	}
-	if first == len(w.past) || len(measured) == 0 {
-		return
-	}
-	began := w.past[first].since
-	w.past = w.past[:first]
-	for len(measured) > 1 && !measured[1].since.After(began) {
-		measured = measured[1:]
-	}
-	w.past = append(w.past, measured...)
-	w.past[first].since = began
 }

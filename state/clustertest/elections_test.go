@@ -29,3 +29,28 @@ func elections(s *suite) {
 		s.Errorf("an election that was not needed made %d the leader", p.Leader)
 	}
 }
+
+// electionInFlight: the first replica of a move's new list can be elected before the copy has
+// ended, and the move continues. Its log end and its high watermark can be read.
+func electionInFlight(s *suite) {
+	name := s.create(ids(1, 2))
+	partitions := []state.TopicPartition{{Topic: name}}
+	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
+	s.hold(name)
+	s.move(name, 0, ids(2, 3))
+	s.done(s.Cluster.ElectPreferred(s.ctx, partitions))
+	s.await("the planned leader leads, and reports its offsets", func() error {
+		if p := s.partition(name, 0); p.Leader != 2 || !p.InFlight() {
+			return fmt.Errorf("it is %+v", *p)
+		}
+		ends, endsErr := s.Cluster.LogEnds(s.ctx, 2, partitions)
+		marks, marksErr := s.Cluster.HighWatermarks(s.ctx, 2, partitions)
+		if end, mark := ends[partitions[0]], marks[partitions[0]]; end == 0 || mark != end {
+			return fmt.Errorf("the log ends at %d (%v), and its high watermark is %d (%v)", end, endsErr, mark, marksErr)
+		}
+		return nil
+	})
+	s.rate(2, "100000000")
+	s.rate(3, "100000000")
+	s.settled(name, 0, 2, 3)
+}

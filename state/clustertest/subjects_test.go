@@ -55,6 +55,7 @@ var subjects = []struct {
 	{"acks=all needs enough replicas in sync", minISR},
 	{"a refused move says why", moveErrors},
 	{"the preferred leader is elected", elections},
+	{"a leader is elected during a move", electionInFlight},
 	{"the voters of the metadata quorum are listed", quorum},
 	{"a broker dies and comes back", deaths},
 }
