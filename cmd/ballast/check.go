@@ -79,7 +79,7 @@ func checkSnapshot(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.
 	if err != nil {
 		return nil, err
 	}
-	o.Config = ws.Loaded.Desired
+	o.Config = ws.Declarations()
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, o)
 }
 
@@ -89,7 +89,7 @@ func checkLive(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Repo
 	if err := ws.LoadForCluster(); err != nil {
 		return nil, err
 	}
-	o.Config = ws.Loaded.Desired
+	o.Config = ws.Declarations()
 	traffic, err := ws.TrafficMeter()
 	if err != nil {
 		return nil, err

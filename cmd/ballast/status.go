@@ -67,7 +67,7 @@ func runStatus(c *cli.Context) error {
 	if err := ws.Open(c.Context); err != nil {
 		return err
 	}
-	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Loaded.Desired}
+	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Declarations()}
 	if c.Bool("watch") {
 		return watchStatus(c, from)
 	}
@@ -91,7 +91,7 @@ func savedStatus(c *cli.Context, ws *flow.Workspace) error {
 	if err != nil {
 		return err
 	}
-	return printStatus(c, status.OfSnapshot(snap, ws.Loaded.Desired))
+	return printStatus(c, status.OfSnapshot(snap, ws.Declarations()))
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster

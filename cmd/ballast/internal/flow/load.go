@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"os"
 	"strconv"
 
@@ -27,6 +28,14 @@ func (ws *Workspace) Load() {
 // Errors elsewhere then do not stop the command.
 func (ws *Workspace) NeedOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
+}
+
+// Declarations returns what findings are judged by, once the blocks of NeedOnly are loaded: the whole
+// configuration, or those blocks if the top folder cannot be evaluated. It reports no errors.
+func (ws *Workspace) Declarations() *config.Desired {
+	whole := ws.Options.Config
+	whole.Blocks = nil
+	return cmp.Or(config.Load(ws.Options.Dir, whole).Desired, ws.Loaded.Desired)
 }
 
 // LoadValid is Load for commands that need a valid configuration. It shows all
