@@ -160,7 +160,7 @@ func riskRackDiversity(c *cluster, t *topic, add addRisk) {
 	}
 	losesRack := func(a *plans.Assignment) bool { return racks(a.After) < min(racks(a.Before), len(a.After)) }
 	if which := countPartitions(t, losesRack); which != "" {
-		add("rack_diversity_lowered", "%s will span fewer racks than now, so fewer rack failures can make data unavailable.", which)
+		add("rack_diversity_lowered", "%s will span fewer racks than now, so a rack failure takes more replicas down.", which)
 	}
 }
 

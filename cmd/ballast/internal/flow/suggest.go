@@ -73,7 +73,7 @@ func targetFlags(addresses []string) (words []string) {
 
 // bareCommand matches a command without a directory, at the end of a line or before a backtick.
 var bareCommand = regexp.MustCompile(
-	"(?m)ballast (apply|cancel|drift|elect|plan|status|throttle)((?: show| clear| -target balance| -[a-z]+)*)(`|$)")
+	"(?m)ballast (apply|cancel|drift|elect|plan|status|throttle)((?: clear| -target (?:balance|broker\\.[0-9]+)| -[a-z]+)*)(`|$)")
 
 // CompleteCommands adds the inherited flags and the directory to the commands in advice. Other
 // packages write such advice, but know nothing of the command line. Until a configuration is

@@ -34,14 +34,19 @@ func allNotices(p *plans.Plan) []config.Diagnostic {
 	for _, d := range p.Diagnostics {
 		diagnosed[[2]string{d.Topic, d.Code}] = true
 	}
+	lowered := map[string]bool{} // these topics need no second warning about their few replicas
 	for _, c := range sortedChanges(p) {
 		for _, r := range c.Risks {
+			if r.Code == "redundancy_lowered" {
+				lowered[c.Topic] = true
+			}
 			if !diagnosed[[2]string{c.Topic, r.Code}] {
 				out = append(out, riskNotice(c, r))
 			}
 		}
 	}
 	out = append(out, p.Diagnostics...)
+	out = slices.DeleteFunc(out, func(d config.Diagnostic) bool { return d.Code == "few_replicas" && lowered[d.Topic] })
 	slices.SortStableFunc(out, func(a, b config.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
 	return out
 }
