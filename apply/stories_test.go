@@ -19,8 +19,7 @@ import (
 	"ballast/status"
 )
 
-// What apply is written for, on the embedded cluster. The table at the end of
-// docs/operations.md says which story is told where.
+// What apply is written for, on the embedded cluster.
 
 func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	t.Parallel()
