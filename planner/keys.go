@@ -154,14 +154,15 @@ func unfinishedKeys(c *cluster, topics []*topic, p *plans.Plan) (unfinished []pl
 // whyTopicWaits says why a partition will not follow a placement key after the plan, or returns "".
 func whyTopicWaits(c *cluster, t *topic, field plans.Field) string {
 	for i, p := range t.livePartitions() {
-		_, pinned := t.want.Replicas.Pin[p.ID]
+		pin, pinned := t.want.Replicas.Pin[p.ID]
 		down := state.Without(t.after[i], c.alive(t.after[i]))
 		var waits bool
 		switch field {
 		case plans.FieldReplicationFactor:
 			waits = t.keys.factor[p.ID] && !pinned && len(t.after[i]) != t.want.ReplicationFactor
 		case plans.FieldReplicas:
-			waits = t.keys.replicas && (t.rules.Partitions[i].Frozen || len(down) > 0)
+			yields := pinned && !slices.Equal(t.after[i], pin) // to a replica in sync, while the pinned leader lags
+			waits = t.keys.replicas && (t.rules.Partitions[i].Frozen || len(down) > 0 || yields)
 		default:
 			isBehind := t.rules.Partitions[i].Frozen || len(t.rules.Partitions[i].OutOfISR) > 0
 			waits = t.keys.leaders && t.choosesLeaders() && !pinned && isBehind

@@ -198,6 +198,15 @@ func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
 		p := planOf(desired(w), s)
 		unchanged(t, p, "t")
 		mentions(t, diagnostic(t, p, "leader_lags"), "t-0", "Wait for broker 2")
+
+		key := plans.TopicKey("t", plans.FieldLeaders, "")
+		if w.Replicas.Pin != nil {
+			key.Field = plans.FieldReplicas
+		}
+		merged := planner.Make(desired(w), s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{key}, key.Address)})
+		if open := merged.Scope.Unfinished; len(open) != 1 || open[0].Key != key {
+			t.Errorf("a merge of %v leaves open: %v", key, open)
+		}
 	}
 }
 
