@@ -92,7 +92,7 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 		if strings.HasPrefix(folder, team.Folder()) || folder == TeamsFolder {
 			l.partial = true
 			l.add(errorAt("unreadable", "Cannot read the folder "+quote(folder),
-				"The folders of teams must be readable directories, not symbolic links.", hcl.Range{}))
+				"The folders of teams must be readable directories, not symbolic links or submodules.", hcl.Range{}))
 		}
 	}
 	const bytesPerFile = 200 // so that there cannot be any number of empty ones

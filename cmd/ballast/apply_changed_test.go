@@ -419,6 +419,36 @@ func TestAnUnreadableTeamCountsAsItWas(t *testing.T) {
 	b.checkConfig("a", segment, "60000")
 }
 
+func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
+	const team = `team "one" { topics = ["a*"] }` + "\n"
+	b := newBranch(t, team+topicB)
+	b.write("teams/one/main.hcl", `principal "User:app" { reads = ["a"] }`)
+	b.merge(exitDone, "Granted", team+topicB)
+
+	b.git("rm", "--quiet", "-r", "prod/teams/one")
+	b.ok(os.MkdirAll(filepath.Join(b.dir, "teams/one"), 0o755))
+	b.git("update-index", "--add", "--cacheinfo", "160000,"+b.git("rev-parse", "HEAD")+",prod/teams/one")
+	b.merge(exitPartWay, "Cannot be read: team.one", team+topicB)
+	b.merge(exitDone, "1 config changed", team+topicWith("b", segmentOf("1h")))
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
+}
+
+func TestAFileThatGitAlwaysCallsModifiedStopsNobody(t *testing.T) {
+	const team = `team "one" { topics = ["a*"] }` + "\n"
+	const notes = "teams/one/notes.txt"
+	b := newBranch(t, team+topicB)
+	b.write(notes, "one\r\ntwo\n")
+	b.commit(team + topicWith("b", segmentOf("1h")))
+	b.write("teams/one/.gitattributes", "*.txt text eol=crlf\n")
+	b.git("add", "prod/teams/one/.gitattributes")
+	b.git("commit", "--quiet", "--message=attributes")
+
+	b.write(notes, "by hand\n")
+	b.job(exitError, "uncommitted changes")
+	b.write(notes, "one\r\ntwo\r\n") // as in a new clone
+	b.job(exitDone, "1 config changed")
+}
+
 func TestWithoutAUsableCursorNothingIsApplied(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.merge(exitDone, "1 config changed", topicWith("a", segmentOf("1h")))

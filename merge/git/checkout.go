@@ -112,7 +112,8 @@ func (c *Checkout) Tracked(ctx context.Context, file string) string {
 
 // Uncommitted returns the files of the directory, and those of some other paths, that differ from
 // the head. Files that git does not track count only if they are HCL. The others are returned
-// apart, except hidden ones, which no configuration can read.
+// apart, except hidden ones, which no configuration can read. So are files that differ only
+// through the attributes of git.
 func (c *Checkout) Uncommitted(ctx context.Context, paths ...string) (changed, untracked []string, err error) {
 	status := []string{"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir}
 	entries, err := c.entries(ctx, append(status, paths...)...)
@@ -121,6 +122,8 @@ func (c *Checkout) Uncommitted(ctx context.Context, paths ...string) (changed, u
 		isTracked := code != "??" && code != "!!"
 		switch {
 		case !isTracked && isHidden(strings.TrimPrefix(name, c.Dir+"/")):
+		case code == " M" && c.isAsCheckedOut(ctx, name):
+			untracked = append(untracked, name)
 		case isTracked, path.Ext(name) == ".hcl", path.Ext(name) == ".hclvars" && code == "??":
 			changed = append(changed, name)
 		default:
@@ -128,6 +131,23 @@ func (c *Checkout) Uncommitted(ctx context.Context, paths ...string) (changed, u
 		}
 	}
 	return changed, untracked, err
+}
+
+// isAsCheckedOut reports whether a file has the bytes that a checkout writes. A team can commit
+// line endings or a .gitattributes with which git calls such a file modified in every clone.
+func (c *Checkout) isAsCheckedOut(ctx context.Context, name string) bool {
+	file := filepath.Join(c.root, name)
+	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc([]string{"blob", "--filters"}, func(form string) bool { // it can be older than its attributes
+		want, err := c.run(ctx, nil, "cat-file", form, c.Head+":"+name)
+		return err == nil && bytes.Equal(content, want)
+	})
 }
 
 func isHidden(name string) bool {

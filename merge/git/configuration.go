@@ -41,24 +41,12 @@ func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles 
 	if now, err := c.text(ctx, "rev-parse", "--verify", "HEAD"); err != nil || now != c.Head {
 		return nil, fmt.Errorf("the checkout has left commit %.12s during this run\nRun the command again", c.Head)
 	}
-	if err := h.checkNoSubmodule(ctx); err != nil {
-		return nil, err
-	}
-	if len(untracked) == 0 { // otherwise file() can have read them
+	folders, err := c.entries(ctx, "ls-tree", "-r", "-d", "-z", c.Head, "--", path.Join(c.Dir, config.TeamsFolder))
+	hasSubmodule := slices.ContainsFunc(folders, func(entry string) bool { return strings.HasPrefix(entry, modeSubmodule) })
+	if len(untracked) == 0 && !hasSubmodule { // otherwise the head can have read what git does not have
 		h.loaded[c.Head] = head
 	}
-	return h, nil
-}
-
-// checkNoSubmodule refuses a team's folder whose earlier versions are in another repository.
-func (h *History) checkNoSubmodule(ctx context.Context) error {
-	entries, err := h.entries(ctx, "ls-tree", "-r", "-d", "-z", h.Head, "--", path.Join(h.Dir, config.TeamsFolder))
-	for _, entry := range entries {
-		if _, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(entry, modeSubmodule) {
-			return fmt.Errorf("%q is a submodule\nA merge reads only this repository. Commit the files of the team here", name)
-		}
-	}
-	return err
+	return h, err
 }
 
 // ConfigurationAt returns what the head or one of its ancestors declares. A team's folder, a topic

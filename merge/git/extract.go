@@ -8,6 +8,8 @@ import (
 	"path"
 	"strconv"
 	"strings"
+
+	"ballast/config"
 )
 
 // The modes of entries in a tree.
@@ -25,6 +27,7 @@ func (c *Checkout) extract(ctx context.Context, commit string, paths []string, t
 	}
 	type file struct{ mode, name string }
 	var files []file
+	var submodules []string
 	var objects strings.Builder
 	for _, entry := range entries {
 		about, name, _ := strings.Cut(entry, "\t")
@@ -32,6 +35,8 @@ func (c *Checkout) extract(ctx context.Context, commit string, paths []string, t
 		if fields[0] != modeSubmodule {
 			files = append(files, file{mode: fields[0], name: name})
 			objects.WriteString(fields[2] + "\n")
+		} else if strings.HasPrefix(name+"/", path.Join(c.Dir, config.TeamsFolder)+"/") {
+			submodules = append(submodules, name)
 		}
 	}
 	batch, err := c.run(ctx, strings.NewReader(objects.String()), "cat-file", "--batch")
@@ -43,6 +48,12 @@ func (c *Checkout) extract(ctx context.Context, commit string, paths []string, t
 		return err
 	}
 	defer root.Close()
+	// The files of a submodule are unknown, not absent. Like a link to a folder, it makes its team unreadable.
+	for _, name := range submodules {
+		if err := writeFile(root, name, []byte("."), true); err != nil {
+			return fmt.Errorf("cannot read %q of commit %.12s\n%w", name, commit, err)
+		}
+	}
 	for _, f := range files {
 		var content []byte
 		if content, batch, err = nextObject(batch); err == nil {

@@ -145,8 +145,12 @@ func (m *Merge) decide(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	head, err := m.history.Load(ctx, m.history.Head)
+	if err != nil {
+		return err
+	}
 	m.Notes = m.decision.Notes
-	m.Notes.AddErrors(base, m.Loaded)
+	m.Notes.AddErrors(base, head)
 	drift := m.driftPlan()
 	m.Plan.Outside = merge.Outside(m.Plan, drift)
 	m.Notes.AddDrift(m.Plan, drift, m.Since != "")
