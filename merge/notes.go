@@ -35,7 +35,11 @@ func (n *Notes) AddErrors(base, head *config.Loaded) {
 	for _, d := range head.Diagnostics {
 		if IsIsolated(d) && !noted[d.Address] {
 			noted[d.Address] = true
-			reason := fmt.Sprintf("%s (%s:%d). It counts as it was before that error", d.Summary, d.File, d.Line)
+			reason := d.Summary
+			if d.File != "" {
+				reason += fmt.Sprintf(" (%s:%d)", d.File, d.Line)
+			}
+			reason += ". It counts as it was before that error"
 			n.Unreadable = append(n.Unreadable, Note{Key: plans.Key{Address: plans.Address(d.Address)}, Reason: reason, Own: added[d.Address]})
 		}
 	}

@@ -428,7 +428,7 @@ func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	b.git("rm", "--quiet", "-r", "prod/teams/one")
 	b.ok(os.MkdirAll(filepath.Join(b.dir, "teams/one"), 0o755))
 	b.git("update-index", "--add", "--cacheinfo", "160000,"+b.git("rev-parse", "HEAD")+",prod/teams/one")
-	b.merge(exitPartWay, "Cannot be read: team.one", team+topicB)
+	b.merge(exitPartWay, `team.one: Cannot read the folder "teams/one/". It counts`, team+topicB)
 	b.merge(exitDone, "1 config changed", team+topicWith("b", segmentOf("1h")))
 	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
 }
