@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -110,6 +111,12 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 	if b.loader.budget.spend(len(r.resources)*len(r.operations)*len(r.hosts)*aclCost) != nil {
 		return nil
 	}
+	if isTooLong(principal) || slices.ContainsFunc(r.hosts, isTooLong) ||
+		slices.ContainsFunc(r.resources, func(r state.Resource) bool { return isTooLong(r.Name) }) {
+		b.fail("invalid_value", "A name in this block is too long",
+			fmt.Sprintf("Kafka takes at most %d bytes for a principal, a resource or a host.", math.MaxInt16), b.at)
+		return nil
+	}
 	for _, resource := range r.resources {
 		if !checkResource(b, team, resource, b.expression("resources").Range()) {
 			return nil
@@ -122,6 +129,10 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 	}
 	return acls
 }
+
+// isTooLong reports whether a text exceeds a string of Kafka's protocol. A request that has one
+// fails as a whole, with the ACLs of other teams in it.
+func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
 func readRuleAttributes(b *block) rule {
 	b.lines = map[string]Source{} // there can be several such blocks

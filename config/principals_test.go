@@ -93,3 +93,13 @@ func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
 		}
 	}
 }
+
+func TestAnACLMustFitInARequest(t *testing.T) {
+	long := strings.Repeat("x", 1<<15)
+	for _, names := range [][]any{{long, "g", "*"}, {"x", long, "*"}, {"x", "g", long}} {
+		const block = "principal \"User:%s\" {\nallow {\nresources = [\"group:%s\"]\nhosts = [%q]\noperations = [\"Read\"]\n}\n}"
+		if got := codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})); got != "invalid_value main.hcl:2" {
+			t.Errorf("got %q", got)
+		}
+	}
+}
