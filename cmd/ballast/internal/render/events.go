@@ -33,6 +33,7 @@ type Events struct {
 	lastHolds    string    // the reasons to wait that were last written
 	restored     int       // throttle values, summed up at the end
 	routine      int       // routine events so far
+	throttled    bool      // the first throttle was shown. Progress sums up its changes
 	written      bool      // whether any line was written
 }
 
@@ -52,6 +53,8 @@ func (v *Events) Event(e event.Event) {
 	case isProgress && !v.isProgressDue(e):
 		return
 	case v.Quiet && !isImportant:
+		return
+	case e.Kind == event.ThrottleSet && !v.showsThrottle():
 		return
 	case isRoutine(e) && !v.showsRoutine(e.At):
 		return
@@ -104,6 +107,14 @@ var routineKinds = []event.Kind{
 
 func isRoutine(e event.Event) bool {
 	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
+}
+
+// showsThrottle reports whether to write that a throttle was set. Lists change with every move, and
+// rates up to once a second, so a text log shows only the first.
+func (v *Events) showsThrottle() bool {
+	isFirst := !v.throttled
+	v.throttled = true
+	return isFirst || v.JSON || v.Full
 }
 
 // routineLines is how many routine events a text log shows. That is enough for a small run.

@@ -72,3 +72,16 @@ func TestRoutineEventsAreFolded(t *testing.T) {
 		}
 	}
 }
+
+func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
+	for full, want := range map[bool]int{false: 1, true: 3} {
+		var out strings.Builder
+		view := NewEvents(&out, EventOptions{Options: Options{Full: full}})
+		for range 3 {
+			view.Event(event.Event{Kind: event.ThrottleSet, Message: "Throttle set", Throttles: []event.ThrottleChange{{}}})
+		}
+		if got := strings.Count(out.String(), "Throttle set"); got != want {
+			t.Errorf("with -full %v: %d lines, want %d", full, got, want)
+		}
+	}
+}
