@@ -47,7 +47,7 @@ type scenario struct {
 // BenchmarkKafkaBehindLinks prints what producers feel while ballast copies over links that are
 // much slower than its default throttle. With the gate, it fails if that is beyond the limits.
 //
-//	make bench-kafka PICTURE=docs/write-delay.svg
+//	make bench-kafka PICTURE=docs/images/write-delay.svg
 func BenchmarkKafkaBehindLinks(b *testing.B) {
 	runs := map[string]*clients{}
 	for _, s := range []scenario{
