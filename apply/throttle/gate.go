@@ -102,6 +102,9 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 	}
 }
 
+// isStarting reports whether no write delay has held the broker's rate back yet.
+func (b *broker) isStarting() bool { return b.cutAt.IsZero() && b.strain < steadyStrain/2 }
+
 // noteStrain adds a reading to a moving average.
 func (b *broker) noteStrain(d delay.Reading) {
 	const weight = 0.4

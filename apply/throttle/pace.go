@@ -57,7 +57,7 @@ func (r *Rates) Limit() (Limit, []state.BrokerID) {
 	if len(slowed) == 0 {
 		return ByCeiling, nil
 	}
-	slowed = slices.DeleteFunc(slowed, func(id state.BrokerID) bool { return r.brokers[id].cutAt.IsZero() })
+	slowed = slices.DeleteFunc(slowed, func(id state.BrokerID) bool { return r.brokers[id].isStarting() })
 	if len(slowed) == 0 {
 		return BySlowStart, nil
 	}

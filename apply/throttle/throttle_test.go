@@ -200,6 +200,9 @@ func TestOnlyARateInUseWithLittleDelayGrows(t *testing.T) {
 	if receiver, sender := r.Of(2), r.Of(1); receiver > 2*firstRate || sender > 4*receiver {
 		t.Errorf("the receiver has %d, and the sender %d", receiver, sender)
 	}
+	if limit, _ := r.Limit(); limit != ByProducers {
+		t.Errorf("limited by %s", limit)
+	}
 }
 
 func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
