@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -484,7 +485,9 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 	if k == drainKey {
 		isApplied = h.declared[h.cursor][k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
 	}
-	staysOpen := strings.Contains(out, "Stays open: "+k.Words()+":") || strings.Contains(out, "Stays open: "+k.Address.Words()+": Topic")
+	// A topic that does not exist yet is named once, with a sentence instead of a field.
+	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Stays open: "+k.Address.Words()+": ") + "[A-Z]")
+	staysOpen := strings.Contains(out, "Stays open: "+k.Words()+":") || wholeTopic.MatchString(out)
 	switch {
 	case staysOpen, strings.Contains(out, "Stopped"), stopped:
 		if isApplied && !staysOpen {
