@@ -144,13 +144,13 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	p.Name, p.Metadata = "range", subscription.AppendTo(nil)
 	req.Protocols = append(req.Protocols, p)
 	// The first answer has the member's id (KIP-394). A coordinator that is still loading refuses both.
-	wait.Until(t, "the member has joined", func() bool {
+	wait.UntilNil(t, "the member has joined", func() error {
 		resp, err := req.RequestWith(t.Context(), m)
 		if err != nil {
 			t.Fatal(err)
 		}
 		req.MemberID = resp.MemberID
-		return resp.ErrorCode == 0
+		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	g := awaitGroup(t, c, "half", func(g *state.Group) bool { return g.State != state.GroupEmpty })
 	if g.State != "CompletingRebalance" || g.Assignor != "" || len(g.Members) != 1 || g.Members[0].ID != req.MemberID || g.Members[0].Topics != nil || g.Members[0].Malformed != "" {
