@@ -35,7 +35,7 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 				continue
 			}
 			for _, shown := range p.Diagnostics {
-				repeats := strings.HasPrefix(shown.Summary, f.Summary)
+				repeats := strings.HasPrefix(shown.Summary+" (", f.Summary+" (") // the old figure follows in brackets
 				if shown.Code == f.Code && shown.Severity == config.SeverityWarning && (repeats || len(p.Steps) == 0) {
 					t.Fatalf("%q is not new: %s", f.Summary, shown.Summary)
 				}
