@@ -3,87 +3,91 @@ package planner
 import (
 	"slices"
 
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/risks"
+	"ballast/planner/internal/topology"
+	"ballast/planner/internal/validate"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // changes compares every topic with its declaration and its placement. It returns the changes,
 // and points each topic to its own.
-func changes(c *cluster, topics []*topic) []plans.Change {
+func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
 	out := make([]plans.Change, 0, len(topics)) // large enough for the pointers to stay valid
 	for _, t := range topics {
-		checkWaitingPartitions(c, t)
+		validate.WaitingPartitions(c, t)
 		var change *plans.Change
 		switch {
-		case t.isDeleted() && t.live != nil:
+		case t.IsDeleted() && t.Live != nil:
 			change = deletionOf(t)
-		case t.changeable():
+		case t.Changeable():
 			change = changeOf(c, t)
 		}
 		if change == nil {
-			t.configs = c.configs.after(t, nil)
+			t.Configs = c.Configs.After(t, nil)
 			continue
 		}
-		if at := t.source(""); at.File != "" || t.role == roleAbsent {
+		if at := t.Source(""); at.File != "" || t.Role == model.RoleAbsent {
 			change.Source = &at
 		}
-		change.TopicID = orEmpty(t.live).ID
+		change.TopicID = model.OrEmpty(t.Live).ID
 		out = append(out, *change)
-		t.change = &out[len(out)-1]
-		t.configs = c.configs.after(t, change.Config)
+		t.Change = &out[len(out)-1]
+		t.Configs = c.Configs.After(t, change.Config)
 		markDataLoss(c, t)
-		if t.want != nil {
-			t.change.Rules = placementRules(c.config, t.want)
+		if t.Want != nil {
+			t.Change.Rules = placementRules(c.Config, t.Want)
 		}
-		t.change.Risks = risks(c, t)
+		t.Change.Risks = risks.Of(c, t)
 	}
 	return out
 }
 
-func deletionOf(t *topic) *plans.Change {
+func deletionOf(t *model.Topic) *plans.Change {
 	return &plans.Change{
-		Topic:             t.name,
+		Topic:             t.Name,
 		Action:            plans.Delete,
-		Partitions:        &plans.BeforeAfter{Before: len(t.live.Partitions)},
-		ReplicationFactor: &plans.BeforeAfter{Before: usualFactor(t.live)},
-		MaxBytes:          &t.absent.MaxBytes,
-		AllowRemote:       t.absent.AllowRemote,
-		HeldBytes:         t.live.Size().Bytes,
+		Partitions:        &plans.BeforeAfter{Before: len(t.Live.Partitions)},
+		ReplicationFactor: &plans.BeforeAfter{Before: model.UsualFactor(t.Live)},
+		MaxBytes:          &t.Absent.MaxBytes,
+		AllowRemote:       t.Absent.AllowRemote,
+		HeldBytes:         t.Live.Size().Bytes,
 	}
 }
 
 // changeOf returns how a topic is created or updated, or nil if it needs no change.
-func changeOf(c *cluster, t *topic) *plans.Change {
-	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: c.configs.changes(t)}
-	existing := len(t.livePartitions())
-	for i, after := range t.after {
+func changeOf(c *model.Cluster, t *model.Topic) *plans.Change {
+	out := &plans.Change{Topic: t.Name, Action: plans.Update, Config: c.Configs.Changes(t)}
+	existing := len(t.LivePartitions())
+	for i, after := range t.After {
 		if i >= existing {
 			out.Assignments = append(out.Assignments, plans.Assignment{
 				Partition:    int32(i),
 				Before:       []state.BrokerID{},
 				After:        after,
 				LeaderBefore: state.NoLeader,
-				LeaderAfter:  c.firstAlive(after),
+				LeaderAfter:  c.FirstAlive(after),
 				Reasons:      []plans.Reason{plans.ReasonNew},
 			})
-		} else if a, ok := newAssignment(c, t, &t.live.Partitions[i], after); ok {
+		} else if a, ok := newAssignment(c, t, &t.Live.Partitions[i], after); ok {
 			a.Causes = causesOf(c, t, &a)
 			out.Assignments = append(out.Assignments, a)
 		}
 	}
-	if t.live == nil {
+	if t.Live == nil {
 		out.Action = plans.Create
-		out.Partitions = &plans.BeforeAfter{After: t.want.Partitions}
-		out.ReplicationFactor = &plans.BeforeAfter{After: t.want.ReplicationFactor}
+		out.Partitions = &plans.BeforeAfter{After: t.Want.Partitions}
+		out.ReplicationFactor = &plans.BeforeAfter{After: t.Want.ReplicationFactor}
 		return out
 	}
 	if len(out.Assignments)+len(out.Config) == 0 {
 		return nil
 	}
-	if len(t.after) != existing {
-		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.after)}
+	if len(t.After) != existing {
+		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.After)}
 	}
-	if t.hasSettings() {
+	if t.HasSettings() {
 		out.ReplicationFactor = factorChange(t)
 	}
 	return out
@@ -91,16 +95,16 @@ func changeOf(c *cluster, t *topic) *plans.Change {
 
 // factorChange returns how the replication factor of an existing topic changes, or nil. Partitions
 // that are pinned to another number of brokers never get that factor, so they do not count.
-func factorChange(t *topic) *plans.BeforeAfter {
-	factor := t.want.ReplicationFactor
-	affected := *t.live
-	if len(t.want.Replicas.Pin) > 0 {
+func factorChange(t *model.Topic) *plans.BeforeAfter {
+	factor := t.Want.ReplicationFactor
+	affected := *t.Live
+	if len(t.Want.Replicas.Pin) > 0 {
 		affected.Partitions = slices.DeleteFunc(slices.Clone(affected.Partitions), func(p state.Partition) bool {
-			pin, pinned := t.want.Replicas.Pin[p.ID]
+			pin, pinned := t.Want.Replicas.Pin[p.ID]
 			return pinned && len(pin) != factor
 		})
 	}
-	was := usualFactor(&affected)
+	was := model.UsualFactor(&affected)
 	if factor == 0 || was == 0 || was == factor {
 		return nil
 	}
@@ -108,15 +112,15 @@ func factorChange(t *topic) *plans.BeforeAfter {
 }
 
 // newAssignment returns how a partition changes, if it does: its list, or only its leader.
-func newAssignment(c *cluster, t *topic, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
+func newAssignment(c *model.Cluster, t *model.Topic, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
 	before := p.Target()
-	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.firstAlive(after)}
+	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.FirstAlive(after)}
 	if slices.Equal(before, after) {
 		if p.InFlight() {
 			a.Reasons = append(a.Reasons, plans.ReasonInFlight)
 		}
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		return a, needsElection(c.topology, t, p)
+		return a, needsElection(c.Topology, t, p)
 	}
 	if added := state.Without(after, before); p.Size.Known && len(added) > 0 {
 		a.Bytes = new(p.Size.Bytes * int64(len(added)))
@@ -127,10 +131,10 @@ func newAssignment(c *cluster, t *topic, p *state.Partition, after []state.Broke
 
 // brokerChanges returns the brokers whose cordon changes. The broker table replaces this list
 // once the steps are verified.
-func brokerChanges(topo *topology) (out []plans.Broker) {
-	for i := range topo.brokers {
-		if b := &topo.brokers[i]; b.cordons != nil {
-			out = append(out, plans.Broker{ID: b.ID, Cordons: b.cordons})
+func brokerChanges(topo *topology.Topology) (out []plans.Broker) {
+	for i := range topo.Brokers {
+		if b := &topo.Brokers[i]; b.Cordons != nil {
+			out = append(out, plans.Broker{ID: b.ID, Cordons: b.Cordons})
 		}
 	}
 	return out
@@ -138,14 +142,14 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 
 // minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies,
 // and adds that to the risks of their changes.
-func minISRHolds(c *cluster, topics []*topic) (holds []plans.MinISRHold) {
+func minISRHolds(c *model.Cluster, topics []*model.Topic) (holds []plans.MinISRHold) {
 	for _, t := range topics {
-		if t.change == nil || t.live == nil {
+		if t.Change == nil || t.Live == nil {
 			continue
 		}
-		if h := plans.MinISRHoldFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
+		if h := plans.MinISRHoldFor(t.Change, c.Snapshot, c.Configs.MinISR(t.Live.Config)); h != nil {
 			holds = append(holds, *h)
-			t.change.Risks = append(t.change.Risks, h.Risk())
+			t.Change.Risks = append(t.Change.Risks, h.Risk())
 		}
 	}
 	return holds

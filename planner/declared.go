@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/planner/internal/access"
+	"ballast/planner/internal/model"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -14,10 +16,10 @@ import (
 // to the plan, since that depends on the cluster.
 func Undeclared(d *config.Desired, p *plans.Plan) string {
 	before := snapshotBefore(p)
-	c := newCluster(d, before)
-	topics := map[string]*topic{}
-	for _, t := range selectTopics(d, before) {
-		topics[t.name] = t
+	c := model.NewCluster(d, before)
+	topics := map[string]*model.Topic{}
+	for _, t := range model.SelectTopics(d, before) {
+		topics[t.Name] = t
 	}
 	for i := range p.Changes {
 		if what := undeclaredChange(c, topics[p.Changes[i].Topic], &p.Changes[i]); what != "" {
@@ -40,7 +42,7 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
-	return undeclaredAccess(d, p.Access)
+	return access.Undeclared(d, p.Access)
 }
 
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.
@@ -60,31 +62,31 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 }
 
 // undeclaredChange says what a change does that the configuration does not ask for, or "".
-func undeclaredChange(c *cluster, t *topic, change *plans.Change) string {
-	if config.IsKafkasOwn(t.name) && (change.Action != plans.Update || change.Partitions != nil) {
+func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) string {
+	if config.IsKafkasOwn(t.Name) && (change.Action != plans.Update || change.Partitions != nil) {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
-		withinLimit := t.role == roleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.absent.MaxBytes
-		if !withinLimit || (change.AllowRemote && !t.absent.AllowRemote) {
+		withinLimit := t.Role == model.RoleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.Absent.MaxBytes
+		if !withinLimit || (change.AllowRemote && !t.Absent.AllowRemote) {
 			return "deletes"
 		}
 		return ""
 	}
-	if t.role != roleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
+	if t.Role != model.RoleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
 		return "changes"
 	}
-	if !t.hasSettings() && len(change.Config) > 0 {
+	if !t.HasSettings() && len(change.Config) > 0 {
 		return "changes"
 	}
-	if change.Partitions != nil && change.Partitions.After != t.want.Partitions {
+	if change.Partitions != nil && change.Partitions.After != t.Want.Partitions {
 		return "adds partitions to"
 	}
-	if change.AllowDataLoss && (t.want == nil || !t.want.AllowDataLoss) {
+	if change.AllowDataLoss && (t.Want == nil || !t.Want.AllowDataLoss) {
 		return "allows data loss in"
 	}
 	for i := range change.Config {
-		if k := &change.Config[i]; !t.asksFor(k) {
+		if k := &change.Config[i]; !asksFor(t, k) {
 			return "changes " + k.Name + " of"
 		}
 	}
@@ -97,40 +99,40 @@ func undeclaredChange(c *cluster, t *topic, change *plans.Change) string {
 }
 
 // undeclaredMove says what a change of a partition does that the topic's rules do not allow.
-func undeclaredMove(c *cluster, t *topic, action plans.Action, a *plans.Assignment) string {
+func undeclaredMove(c *model.Cluster, t *model.Topic, action plans.Action, a *plans.Assignment) string {
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
 	if len(added)+len(removed) == 0 {
 		return "" // only the leader changes
 	}
-	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
+	isBeingEmptied := func(id state.BrokerID) bool { return c.Broker(id).Drains || len(c.Broker(id).LogDirBlocks) > 0 }
 	switch {
-	case t.want == nil: // without rules, replicas can only leave brokers that drain
-		canMove := t.role == roleLeavesDraining || t.role == roleLeavesDead || t.role == roleAbsent || t.role == roleBroken
+	case t.Want == nil: // without rules, replicas can only leave brokers that drain
+		canMove := slices.Contains([]model.Role{model.RoleLeavesDraining, model.RoleLeavesDead, model.RoleAbsent, model.RoleBroken}, t.Role)
 		if !canMove || len(added) != len(removed) || !slices.ContainsFunc(removed, isBeingEmptied) {
 			return "moves replicas of"
 		}
-	case t.want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
-		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
+	case t.Want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
+		if !state.SameSet(t.Want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
 	case len(a.Before) == 0 && action == plans.Update: // Kafka makes an added partition follow partition 0
-	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
+	case len(a.After) != len(a.Before) && len(a.After) != t.Want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}
 	for _, id := range added {
-		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
+		if b := c.Broker(id); b.Unregistered || b.Drains || !c.Allows(t.Want, b) {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
-	inRackBefore := c.countRacks(c.indexes(a.Before))
-	inRackAfter := c.countRacks(c.indexes(a.After))
+	inRackBefore := c.CountRacks(c.Indexes(a.Before))
+	inRackAfter := c.CountRacks(c.Indexes(a.After))
 	for _, id := range added {
-		b := c.broker(id)
+		b := c.Broker(id)
 		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
-		rackLimit := max(mostInRack(t.want, b.Rack), int(inRackBefore[b.rackIndex]))
-		if int(inRackAfter[b.rackIndex]) > rackLimit {
+		rackLimit := max(mostInRack(t.Want, b.Rack), int(inRackBefore[b.RackIndex]))
+		if int(inRackAfter[b.RackIndex]) > rackLimit {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
@@ -151,10 +153,10 @@ func mostInRack(want *config.Topic, rack string) int {
 }
 
 // asksFor reports whether the topic's declaration leads to a change of an override.
-func (t *topic) asksFor(k *plans.ConfigChange) bool {
-	value, isDeclared := t.want.Config[k.Name]
+func asksFor(t *model.Topic, k *plans.ConfigChange) bool {
+	value, isDeclared := t.Want.Config[k.Name]
 	if override := k.Step().After; override != nil {
 		return isDeclared && config.SameValue(k.Name, *override, value)
 	}
-	return !isDeclared && t.role == roleDeclared && !config.IsForeignKey(k.Name, t.ignoredKeys())
+	return !isDeclared && t.Role == model.RoleDeclared && !config.IsForeignKey(k.Name, t.IgnoredKeys())
 }

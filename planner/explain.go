@@ -8,6 +8,10 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/topology"
+	"ballast/planner/internal/validate"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -60,70 +64,71 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 // Explain makes a plan and explains the placement of one partition: which rules it follows,
 // and what every other broker would have cost. It returns an error if the plan does not place it.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
-	r := &report{}
+	r := &report.Report{}
 	if o.WhatIf {
 		s, _ = withFutureBrokers(d, s)
 	}
 	scope, _ := ScopeOf(d, s, o)
-	c, topics := newScoped(d, s, scope)
+	c, topics := model.NewScoped(d, s, scope)
+	findOverflow(c, topics)
 	if !checkCluster(c, r) {
-		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
+		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.List[0].Summary)
 	}
-	validate(c, topics, o.Refused, r)
+	validate.All(c, topics, o.Refused, r)
 	place(c, topics, r)
 	changes(c, topics)
-	t := &topic{}
-	if i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == name }); i >= 0 {
+	t := &model.Topic{}
+	if i := slices.IndexFunc(topics, func(t *model.Topic) bool { return t.Name == name }); i >= 0 {
 		t = topics[i]
 	}
 	switch {
-	case t.rules != nil && int(partition) < len(t.after):
+	case t.Rules != nil && int(partition) < len(t.After):
 		return explainPartition(c, topics, t, partition), nil
-	case len(t.errors) > 0:
-		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
-	case t.isDeleted() && t.live != nil:
+	case len(t.Errors) > 0:
+		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.Errors[0].Summary)
+	case t.IsDeleted() && t.Live != nil:
 		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
-	case t.role == roleJournal:
+	case t.Role == model.RoleJournal:
 		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only if one of its brokers drains", name)
-	case t.role == roleBroken:
+	case t.Role == model.RoleBroken:
 		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
-	case t.outOfScope:
+	case t.OutOfScope:
 		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
 	}
 	return nil, fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", name, partition)
 }
 
-func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *Explanation {
+func explainPartition(c *model.Cluster, topics []*model.Topic, t *model.Topic, partition int32) *Explanation {
 	e := &Explanation{
-		Topic:     t.name,
+		Topic:     t.Name,
 		Partition: partition,
 		Before:    []state.BrokerID{},
-		After:     t.after[partition],
+		After:     t.After[partition],
 		Reasons:   []plans.Reason{},
 		Rules:     rulesOf(c, t, partition),
 		Replicas:  []ExplainedReplica{},
-		Failed:    t.errors,
+		Failed:    t.Errors,
 	}
-	if int(partition) < len(t.livePartitions()) {
-		e.Before = t.live.Partitions[partition].Target()
+	if int(partition) < len(t.LivePartitions()) {
+		e.Before = t.Live.Partitions[partition].Target()
 	}
-	if !t.planned() {
+	if !t.Planned() {
 		return e
 	}
-	for _, a := range t.assignments() {
+	for _, a := range t.Assignments() {
 		if a.Partition == partition {
 			e.Reasons = a.Reasons
 		}
 	}
 	loadIfMoved := replicaCountsIfMoved(topics, t)
-	if balanced, ok := t.balanced[partition]; ok && !balanced.Failover {
+	if balanced, ok := t.Balanced[partition]; ok && !balanced.Failover {
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
 	for _, id := range e.After {
-		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
-		for i := range c.brokers {
-			other := &c.brokers[i]
+		replica := ExplainedReplica{Broker: id, Rack: c.Broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
+		for i := range c.Brokers {
+			other := &c.Brokers[i]
 			if other.Unregistered || slices.Contains(e.After, other.ID) {
 				continue
 			}
@@ -142,12 +147,12 @@ func explainPartition(c *cluster, topics []*topic, t *topic, partition int32) *E
 func (a Alternative) needsNoExtraCopy() bool { return a.Allowed && a.Copies <= 0 }
 
 // whyThere says why a replica is on its broker.
-func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32) string {
-	balanced, byBalance := t.balanced[partition]
+func whyThere(c *model.Cluster, t *model.Topic, r *ExplainedReplica, partition int32) string {
+	balanced, byBalance := t.Balanced[partition]
 	switch {
-	case t.rules.Partitions[partition].Pin != nil:
+	case t.Rules.Partitions[partition].Pin != nil:
 		return "it is pinned there"
-	case r.Kept && !c.broker(r.Broker).Alive:
+	case r.Kept && !c.Broker(r.Broker).Alive:
 		return "its broker is down and can come back"
 	case r.Kept:
 		return "it is already there, so nothing has to be copied"
@@ -160,41 +165,41 @@ func whyThere(c *cluster, t *topic, r *ExplainedReplica, partition int32) string
 }
 
 // rulesOf returns the rules that a partition must follow, in words.
-func rulesOf(c *cluster, t *topic, partition int32) []string {
-	p := &t.rules.Partitions[partition]
+func rulesOf(c *model.Cluster, t *model.Topic, partition int32) []string {
+	p := &t.Rules.Partitions[partition]
 	switch {
-	case t.role == roleUnmanaged && !t.outOfScope:
+	case t.Role == model.RoleUnmanaged && !t.OutOfScope:
 		return []string{"the topic is not declared, so its replicas do not move"}
-	case !t.planned():
+	case !t.Planned():
 		return []string{"the topic's replicas do not move"}
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case p.Frozen && !p.Movable:
 		return []string{"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk"}
 	}
-	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
+	eligible := phrase.List("%d", c.IDs(t.Rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
-	for rack, b := range rackBounds(c.topology, t, p, int(p.RF)) {
+	for rack, b := range model.RackBounds(c.Topology, t, p, int(p.RF)) {
 		replicas := fmt.Sprintf("%d to %d replicas", b.Lo, b.Hi)
 		if b.Lo == b.Hi {
 			replicas = phrase.Count(int(b.Lo), "replica")
 		}
-		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.racks[rack]))
+		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.Racks[rack]))
 	}
-	if t.rules.LeaderRequired {
-		rules = append(rules, "leaders only "+preferredPlaces(&t.want.Leaders))
+	if t.Rules.LeaderRequired {
+		rules = append(rules, "leaders only "+model.PreferredPlaces(&t.Want.Leaders))
 	}
-	if t.rules.EvenReplicas {
+	if t.Rules.EvenReplicas {
 		rules = append(rules, "replicas balanced by topic")
 	}
 	return rules
 }
 
 // replicasAfter counts the replicas of some topics on each broker after the plan.
-func replicasAfter(topics ...*topic) map[state.BrokerID]int {
+func replicasAfter(topics ...*model.Topic) map[state.BrokerID]int {
 	out := map[state.BrokerID]int{}
 	for _, t := range topics {
-		for _, list := range t.after {
+		for _, list := range t.After {
 			for _, b := range list {
 				out[b]++
 			}
@@ -204,7 +209,7 @@ func replicasAfter(topics ...*topic) map[state.BrokerID]int {
 }
 
 // alternativeOn returns what another broker for the replica on b would cost, or the rule against it.
-func alternativeOn(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *broker) Alternative {
+func alternativeOn(c *model.Cluster, t *model.Topic, e *Explanation, b state.BrokerID, other *topology.Broker) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
 	a.Allowed = a.Verdict == ""
 	if !a.Allowed || len(e.Before) == 0 {
@@ -216,7 +221,7 @@ func alternativeOn(c *cluster, t *topic, e *Explanation, b state.BrokerID, other
 	if !slices.Contains(e.Before, b) {
 		a.Copies--
 	}
-	if size := t.live.Partitions[e.Partition].Size; a.Copies != 0 && size.Known {
+	if size := t.Live.Partitions[e.Partition].Size; a.Copies != 0 && size.Known {
 		a.Bytes = new(int64(a.Copies) * size.Bytes)
 	}
 	switch a.Copies {
@@ -229,30 +234,30 @@ func alternativeOn(c *cluster, t *topic, e *Explanation, b state.BrokerID, other
 }
 
 // ruleAgainst returns the rule against another broker for the replica on b, or "".
-func ruleAgainst(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *broker) string {
-	p := &t.rules.Partitions[e.Partition]
+func ruleAgainst(c *model.Cluster, t *model.Topic, e *Explanation, b state.BrokerID, other *topology.Broker) string {
+	p := &t.Rules.Partitions[e.Partition]
 	if p.Pin != nil {
 		return "is not in the pin"
 	}
 	if p.Frozen && !p.Movable {
 		return "the partition does not move"
 	}
-	if why := c.unusable(t.want, other); why != "" {
+	if why := c.Unusable(t.Want, other); why != "" {
 		return "is " + why
 	}
 	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)
-	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
+	if t.Rules.LeaderRequired && !model.HasPreferredPlace(c.Topology, t.Rules, c.Alive(list)) {
 		return "no replica would be in the required place for leaders"
 	}
-	inRack := c.countRacks(c.indexes(list))
-	bounds := rackBounds(c.topology, t, p, int(p.RF))
-	from := c.broker(b).rackIndex
-	to := other.rackIndex
+	inRack := c.CountRacks(c.Indexes(list))
+	bounds := model.RackBounds(c.Topology, t, p, int(p.RF))
+	from := c.Broker(b).RackIndex
+	to := other.RackIndex
 	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Hi {
 		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Hi)
 	}
 	if int(from) < len(bounds) && inRack[from] < bounds[from].Lo {
-		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Lo)
+		return fmt.Sprintf("rack %q needs at least %d", c.Racks[from], bounds[from].Lo)
 	}
 	return ""
 }
@@ -260,7 +265,7 @@ func ruleAgainst(c *cluster, t *topic, e *Explanation, b state.BrokerID, other *
 // loadDescriber says what load two brokers would have if a replica moved from one to the other.
 type loadDescriber func(from, to state.BrokerID) string
 
-func replicaCountsIfMoved(topics []*topic, t *topic) loadDescriber {
+func replicaCountsIfMoved(topics []*model.Topic, t *model.Topic) loadDescriber {
 	ofTopic := replicasAfter(t)
 	ofAll := replicasAfter(topics...)
 	return func(from, to state.BrokerID) string {
@@ -270,17 +275,17 @@ func replicaCountsIfMoved(topics []*topic, t *topic) loadDescriber {
 }
 
 // measureIfMoved describes the measure for which the balance block changes a partition.
-func measureIfMoved(c *cluster, topics []*topic, explained *topic, partition int32) loadDescriber {
-	measure := explained.balanced[partition].Serves
-	loadOn := func(id state.BrokerID, t *topic, partition int) int64 {
-		return t.rules.Partitions[partition].LoadOn(c.indexOf[id], c.indexes(t.after[partition]), measure)
+func measureIfMoved(c *model.Cluster, topics []*model.Topic, explained *model.Topic, partition int32) loadDescriber {
+	measure := explained.Balanced[partition].Serves
+	loadOn := func(id state.BrokerID, t *model.Topic, partition int) int64 {
+		return t.Rules.Partitions[partition].LoadOn(c.IndexOf[id], c.Indexes(t.After[partition]), measure)
 	}
 	total := map[state.BrokerID]int64{}
 	for _, t := range topics {
-		if t.rules == nil {
+		if t.Rules == nil {
 			continue
 		}
-		for i, replicas := range t.after {
+		for i, replicas := range t.After {
 			for _, id := range replicas {
 				total[id] += loadOn(id, t, i)
 			}

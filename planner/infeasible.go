@@ -9,42 +9,45 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/state"
 )
 
 // checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
 // replicas only on brokers that are down. It reports whether the placement is acceptable.
-func checkPlacement(topo *topology, t *topic) bool {
-	for i := range t.livePartitions() {
-		p := &t.live.Partitions[i]
+func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
+	for i := range t.LivePartitions() {
+		p := &t.Live.Partitions[i]
 		was := p.Target()
-		if alive := topo.online(p, was); len(alive) > 0 && len(topo.online(p, t.after[i])) == 0 {
-			t.reject("no_live_replica", t.source("replication_factor"),
-				fmt.Sprintf("The rules would leave %s without a live replica", partitionName(t.name, int32(i))),
+		if alive := topo.Online(p, was); len(alive) > 0 && len(topo.Online(p, t.After[i])) == 0 {
+			t.Reject("no_live_replica", t.Source("replication_factor"),
+				fmt.Sprintf("The rules would leave %s without a live replica", model.PartitionName(t.Name, int32(i))),
 				fmt.Sprintf("It is on brokers %v now. Of these, %v are alive but must not keep it, and no other broker is eligible. "+
 					"Nothing is planned for this topic. Add brokers, drain later, or drain those that are down, too.",
 					was, alive))
 			return false
 		}
 	}
-	return t.live == nil || checkNewPartitions(topo, t)
+	return t.Live == nil || checkNewPartitions(topo, t)
 }
 
 // checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
 // It reports whether they are acceptable.
-func checkNewPartitions(topo *topology, t *topic) bool {
-	for i := len(t.live.Partitions); i < len(t.after); i++ {
-		if len(t.after[i]) == len(t.after[0]) {
+func checkNewPartitions(topo *topology.Topology, t *model.Topic) bool {
+	for i := len(t.Live.Partitions); i < len(t.After); i++ {
+		if len(t.After[i]) == len(t.After[0]) {
 			continue
 		}
 		fix := "Declare replication_factor and pins with that many replicas."
-		if t.rules.Partitions[0].Frozen {
+		if t.Rules.Partitions[0].Frozen {
 			fix = "Partition 0 cannot move because " + whyFrozen(topo, t, 0)
 		}
-		t.reject("growth_factor", t.source("partitions"),
+		t.Reject("growth_factor", t.Source("partitions"),
 			fmt.Sprintf("Cannot add partitions to topic %q: partition %d would have %s, but partition 0 has %d",
-				t.name, i, phrase.Count(len(t.after[i]), "replica"), len(t.after[0])),
+				t.Name, i, phrase.Count(len(t.After[i]), "replica"), len(t.After[0])),
 			"Kafka needs the same number for both. "+fix)
 		return false
 	}
@@ -52,16 +55,16 @@ func checkNewPartitions(topo *topology, t *topic) bool {
 }
 
 // whyFrozen says why rules cannot change the replicas of a live partition, and what to do.
-func whyFrozen(topo *topology, t *topic, partition int32) string {
-	p := &t.live.Partitions[partition]
-	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
-	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
+func whyFrozen(topo *topology.Topology, t *model.Topic, partition int32) string {
+	p := &t.Live.Partitions[partition]
+	isCordoned := func(id state.BrokerID) bool { return topo.Broker(id).Cordoned }
+	hasUnknownRack := func(id state.BrokerID) bool { return topo.Broker(id).HasUnknownRack() }
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."
-	case topo.namesUnregistered(p.Target()):
+	case topo.NamesUnregistered(p.Target()):
 		return "one of its brokers is not registered. Start that broker, or declare dead = true for it."
-	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
+	case t.AwaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
 		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`
 	case slices.ContainsFunc(p.Target(), isCordoned):
 		return "one of its brokers is cordoned. Drain that broker, or lift the cordon."
@@ -107,45 +110,45 @@ const spreadLess = "declare rack_spread = \"none\", change replication_factor, o
 
 // rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
 // can use. It says which brokers to wait for, or else how to relax the rule.
-func rejectInfeasible(c *cluster, t *topic, in *placement.Infeasible, awaited []state.BrokerID) {
+func rejectInfeasible(c *model.Cluster, t *model.Topic, in *placement.Infeasible, awaited []state.BrokerID) {
 	rule := infeasibleRules[in.Rule]
-	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
-	if limits := limitsOf(t.want); fitsWithoutLimits && len(limits) > 0 {
+	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.Eligible(nil)) >= in.Need
+	if limits := limitsOf(t.Want); fitsWithoutLimits && len(limits) > 0 {
 		rule.attribute = limits[0]
 		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(limits, " and ")
 	}
-	source := t.source(rule.attribute)
-	if t.want == nil {
-		source = c.config.Unmanaged.Source
+	source := t.Source(rule.attribute)
+	if t.Want == nil {
+		source = c.Config.Unmanaged.Source
 		rule.fix = "drain fewer brokers at once, or list the topic in unmanaged.exclude"
 	}
 	where := ""
-	if in.Rack >= 0 && in.Rack < len(c.racks) {
-		where = fmt.Sprintf(" in rack %q", c.racks[in.Rack])
+	if in.Rack >= 0 && in.Rack < len(c.Racks) {
+		where = fmt.Sprintf(" in rack %q", c.Racks[in.Rack])
 	}
-	eligible := c.eligible(t.want)
+	eligible := c.Eligible(t.Want)
 	unusable := ""
 	for _, why := range []string{"down", "dead", "draining", "cordoned"} {
-		if n := len(c.where(func(b *broker) bool { return c.allows(t.want, b) && c.unusable(t.want, b) == why })); n > 0 {
+		if n := len(c.Where(func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Unusable(t.Want, b) == why })); n > 0 {
 			unusable += fmt.Sprintf(", %d %s", n, why)
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
 	if len(awaited) > 0 {
-		rule.problem = nounAndList("broker", "%d", awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
-		advice = waitAdvice(awaited)
+		rule.problem = phrase.NounAndList("broker", "%d", awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
+		advice = report.WaitAdvice(awaited)
 	}
-	t.reject("infeasible_"+string(in.Rule), source,
+	t.Reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
-			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
+			phrase.Count(in.RF, "replica"), model.PartitionName(t.Name, in.Partition), rule.problem, in.Need, where, in.Have),
 		fmt.Sprintf("Eligible: %s (%s)%s. Nothing is planned for this topic. %s",
-			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice))
+			phrase.Count(len(eligible), "broker"), c.ByRack(eligible), unusable, advice))
 }
 
 // brokersToWaitFor returns the restarting brokers that a topic can use, if it could be placed with
 // them. One whose rack is unknown may be in any rack that the topic needs.
-func brokersToWaitFor(c *cluster, problem *placement.Problem, t *topic) []state.BrokerID {
-	restarting := c.where(func(b *broker) bool { return b.isRestarting() && (b.hasUnknownRack() || c.allows(t.want, b)) })
+func brokersToWaitFor(c *model.Cluster, problem *placement.Problem, t *model.Topic) []state.BrokerID {
+	restarting := c.Where(func(b *topology.Broker) bool { return b.IsRestarting() && (b.HasUnknownRack() || c.Allows(t.Want, b)) })
 	if len(restarting) == 0 {
 		return nil
 	}
@@ -153,16 +156,16 @@ func brokersToWaitFor(c *cluster, problem *placement.Problem, t *topic) []state.
 	for _, at := range restarting {
 		brokers[at].Alive = true
 	}
-	rules := *t.rules
+	rules := *t.Rules
 	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, restarting)))
-	if len(c.rackless(restarting)) > 0 {
+	if len(c.Rackless(restarting)) > 0 {
 		rules.Spread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}
 	if !placement.Feasible(brokers, problem.Racks, &rules) {
 		return nil
 	}
-	return c.ids(restarting)
+	return c.IDs(restarting)
 }
 
 // limitsOf returns the attributes that keep a topic off brokers.

@@ -6,19 +6,20 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/topology"
 	"ballast/planner/logdirs"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // This file is the last stage of placement: it gives brokers with several log dirs to package
-// logdirs. log_dir_blocks.go has what happens before brokers are chosen, and
-// log_dir_warnings.go the diagnostics.
+// logdirs. log_dir_warnings.go has the diagnostics.
 
 // layout is what the log dirs of one broker hold.
 type layout struct {
 	logdirs.Broker
-	owner    *broker
+	owner    *topology.Broker
 	stored   map[*logdirs.Dir]int64 // bytes of the replicas that are there now
 	stays    []state.TopicPartition // replicas in draining log dirs that cannot be moved
 	unplaced []*logdirs.Replica     // copies that fit into no log dir
@@ -27,25 +28,25 @@ type layout struct {
 
 // newLayouts returns the log dirs of some brokers, by broker index, with the replicas that
 // they have after the plan; nil for the other brokers. Nothing is placed or moved yet.
-func newLayouts(c *cluster, topics []*topic, wanted func(*broker) bool) []*layout {
-	chosen := c.where(wanted)
+func newLayouts(c *model.Cluster, topics []*model.Topic, wanted func(*topology.Broker) bool) []*layout {
+	chosen := c.Where(wanted)
 	if len(chosen) == 0 {
 		return nil
 	}
-	layouts := make([]*layout, len(c.brokers))
+	layouts := make([]*layout, len(c.Brokers))
 	for _, at := range chosen {
-		layouts[at] = newLayout(c, &c.brokers[at])
+		layouts[at] = newLayout(c, &c.Brokers[at])
 	}
 	for _, t := range topics {
-		for i := range t.livePartitions() {
-			p := &t.live.Partitions[i]
+		for i := range t.LivePartitions() {
+			p := &t.Live.Partitions[i]
 			for _, id := range p.Replicas {
-				if l := layouts[c.indexOf[id]]; l != nil {
+				if l := layouts[c.IndexOf[id]]; l != nil {
 					addReplica(c, l, t, p)
 				}
 			}
 		}
-		for _, a := range t.assignments() {
+		for _, a := range t.Assignments() {
 			addArrivals(c, layouts, t, &a)
 		}
 	}
@@ -58,17 +59,17 @@ func newLayouts(c *cluster, topics []*topic, wanted func(*broker) bool) []*layou
 	return layouts
 }
 
-func newLayout(c *cluster, b *broker) *layout {
+func newLayout(c *model.Cluster, b *topology.Broker) *layout {
 	l := &layout{owner: b, stored: map[*logdirs.Dir]int64{}}
-	l.Headroom = max(1, c.config.Apply.DiskHeadroom)
-	l.ByShare = c.config.Balance.Uses(config.ByDisk)
+	l.Headroom = max(1, c.Config.Apply.DiskHeadroom)
+	l.ByShare = c.Config.Balance.Uses(config.ByDisk)
 	for _, d := range b.LogDirs {
-		dir := &logdirs.Dir{Path: d.Path, Closed: !d.AcceptsReplicas(), Drains: b.logDirBlocks.At(d.Path).Drain}
+		dir := &logdirs.Dir{Path: d.Path, Closed: !d.AcceptsReplicas(), Drains: b.LogDirBlocks.At(d.Path).Drain}
 		switch {
 		case d.Total.Known && d.Usable.Known:
 			dir.Total = d.Total.Bytes
 		case !d.Offline:
-			dir.Total = b.disk / int64(len(b.LogDirs))
+			dir.Total = b.Disk / int64(len(b.LogDirs))
 		}
 		l.Dirs = append(l.Dirs, dir)
 	}
@@ -94,23 +95,23 @@ func (l *layout) dir(path string) *logdirs.Dir {
 }
 
 // addReplica adds a replica that a broker has now. Copies in flight count as complete.
-func addReplica(c *cluster, l *layout, t *topic, p *state.Partition) {
+func addReplica(c *model.Cluster, l *layout, t *model.Topic, p *state.Partition) {
 	id := l.owner.ID
 	dir := l.dir(l.owner.LogDirOf(p))
 	if dir == nil || slices.Contains(p.Offline, id) {
 		return
 	}
-	tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
+	tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 	size := p.Size.Bytes
 	l.stored[dir] += size - p.LeftToCopy(id)
 	dir.Used += p.LeftToCopy(id)
 	future := l.dir(p.Future[id].Path)
 	switch {
-	case t.isDeleted():
-		if c.config.Apply.ReclaimFirst {
+	case t.IsDeleted():
+		if c.Config.Apply.ReclaimFirst {
 			dir.Used -= size
 		}
-	case !t.keeps(p, id):
+	case !keeps(t, p, id):
 		dir.Used -= size
 		dir.Leaving += size
 	case future != nil:
@@ -121,7 +122,7 @@ func addReplica(c *cluster, l *layout, t *topic, p *state.Partition) {
 		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
-	case dir.Drains && t.role != roleDeclared && config.MatchesAny(c.config.Unmanaged.Exclude, t.name):
+	case dir.Drains && t.Role != model.RoleDeclared && config.MatchesAny(c.Config.Unmanaged.Exclude, t.Name):
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c, t)
@@ -130,16 +131,16 @@ func addReplica(c *cluster, l *layout, t *topic, p *state.Partition) {
 }
 
 // keeps reports whether a replica stays on its broker, as far as that is decided.
-func (t *topic) keeps(p *state.Partition, id state.BrokerID) bool {
-	return !slices.Contains(p.Removing, id) && (t.after == nil || slices.Contains(t.after[p.ID], id))
+func keeps(t *model.Topic, p *state.Partition, id state.BrokerID) bool {
+	return !slices.Contains(p.Removing, id) && (t.After == nil || slices.Contains(t.After[p.ID], id))
 }
 
 // addArrivals adds the new replicas of an assignment. Those of a new partition are left to
 // Kafka, unless the broker has a log dir that they must avoid.
-func addArrivals(c *cluster, layouts []*layout, t *topic, a *plans.Assignment) {
-	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
+func addArrivals(c *model.Cluster, layouts []*layout, t *model.Topic, a *plans.Assignment) {
+	tp := state.TopicPartition{Topic: t.Name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
-		l := layouts[c.indexOf[id]]
+		l := layouts[c.IndexOf[id]]
 		isNew := len(a.Before) == 0
 		if l == nil || (isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided)) {
 			continue
@@ -163,8 +164,8 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 
 // placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the
 // others. It sets the log dirs of the plan's assignments and its moves between log dirs.
-func placeInLogDirs(c *cluster, topics []*topic, p *plans.Plan, ours func(state.AlterLogDir) bool) []*layout {
-	layouts := newLayouts(c, topics, func(b *broker) bool { return b.Alive && (len(b.LogDirs) > 1 || b.drainsLogDir()) })
+func placeInLogDirs(c *model.Cluster, topics []*model.Topic, p *plans.Plan, ours func(state.AlterLogDir) bool) []*layout {
+	layouts := newLayouts(c, topics, func(b *topology.Broker) bool { return b.Alive && (len(b.LogDirs) > 1 || b.DrainsLogDir()) })
 	layouts = slices.DeleteFunc(layouts, func(l *layout) bool { return l == nil })
 	var balanced []*logdirs.Broker
 	for _, l := range layouts {
@@ -180,13 +181,13 @@ func placeInLogDirs(c *cluster, topics []*topic, p *plans.Plan, ours func(state.
 		}
 	}
 	if len(balanced) > 0 {
-		logdirs.Balance(balanced, c.config.Balance.Tolerance, copyBudgetLeft(c, p))
+		logdirs.Balance(balanced, c.Config.Balance.Tolerance, copyBudgetLeft(c, p))
 	}
 	for _, l := range layouts {
 		recordLayout(c, l, topics, p)
 		for _, move := range l.inFlight {
 			isOurs := ours != nil && ours(move.Request())
-			if move.Cause != plans.BalanceAddress || (isOurs && c.config.Balance != nil) {
+			if move.Cause != plans.BalanceAddress || (isOurs && c.Config.Balance != nil) {
 				p.LogDirMoves = append(p.LogDirMoves, move)
 			}
 		}
@@ -197,33 +198,33 @@ func placeInLogDirs(c *cluster, topics []*topic, p *plans.Plan, ours func(state.
 
 // placeIn places the replicas of a layout, and returns those that have no place. If the cluster
 // does not let ballast choose, it returns all replicas in draining log dirs.
-func placeIn(c *cluster, l *layout) []*logdirs.Replica {
-	if !c.snapshot.FixedLogDirs {
+func placeIn(c *model.Cluster, l *layout) []*logdirs.Replica {
+	if !c.Snapshot.FixedLogDirs {
 		return l.Place()
 	}
 	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r *logdirs.Replica) bool { return r.From == nil || !r.From.Drains })
 }
 
 // balancesLogDirs reports whether the plan evens out the log dirs of a broker.
-func balancesLogDirs(c *cluster, l *layout, p *plans.Plan) bool {
-	balancing := c.config.Balance.Uses(config.ByDisk) && p.Balance != nil && len(p.Balance.PausedFor) == 0
-	return balancing && !c.snapshot.FixedLogDirs && !l.owner.drains
+func balancesLogDirs(c *model.Cluster, l *layout, p *plans.Plan) bool {
+	balancing := c.Config.Balance.Uses(config.ByDisk) && p.Balance != nil && len(p.Balance.PausedFor) == 0
+	return balancing && !c.Snapshot.FixedLogDirs && !l.owner.Drains
 }
 
 // copyBudgetLeft returns the bytes of max_copy that the balance between brokers has not used.
-func copyBudgetLeft(c *cluster, p *plans.Plan) int64 {
-	if c.config.Balance.MaxCopy == nil {
+func copyBudgetLeft(c *model.Cluster, p *plans.Plan) int64 {
+	if c.Config.Balance.MaxCopy == nil {
 		return math.MaxInt64
 	}
-	return *c.config.Balance.MaxCopy - p.Balance.Bytes
+	return *c.Config.Balance.MaxCopy - p.Balance.Bytes
 }
 
 // recordLayout writes the decisions for one broker into the plan.
-func recordLayout(c *cluster, l *layout, topics []*topic, p *plans.Plan) {
+func recordLayout(c *model.Cluster, l *layout, topics []*model.Topic, p *plans.Plan) {
 	for _, r := range l.Replicas {
 		switch {
 		case r.Moves():
-			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, c.snapshot.Partition(r.TopicPartition).Size))
+			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, c.Snapshot.Partition(r.TopicPartition).Size))
 		case r.From == nil && r.To != nil:
 			a := assignmentOf(topics, r.TopicPartition)
 			a.LogDirs = append(a.LogDirs, state.ReplicaDir{Broker: l.owner.ID, Path: r.To.Path})
@@ -232,15 +233,15 @@ func recordLayout(c *cluster, l *layout, topics []*topic, p *plans.Plan) {
 }
 
 // assignmentOf returns the assignment of a partition that the plan changes.
-func assignmentOf(topics []*topic, tp state.TopicPartition) *plans.Assignment {
-	at, _ := slices.BinarySearchFunc(topics, tp.Topic, func(t *topic, name string) int { return cmp.Compare(t.name, name) })
-	return topics[at].change.Assignment(tp.Partition)
+func assignmentOf(topics []*model.Topic, tp state.TopicPartition) *plans.Assignment {
+	at, _ := slices.BinarySearchFunc(topics, tp.Topic, func(t *model.Topic, name string) int { return cmp.Compare(t.Name, name) })
+	return topics[at].Change.Assignment(tp.Partition)
 }
 
 // summarizeLogDirs adds the log dirs to the plan's brokers.
-func summarizeLogDirs(c *cluster, layouts []*layout, p *plans.Plan) {
+func summarizeLogDirs(c *model.Cluster, layouts []*layout, p *plans.Plan) {
 	for _, l := range layouts {
-		b := &p.Brokers[c.indexOf[l.owner.ID]]
+		b := &p.Brokers[c.IndexOf[l.owner.ID]]
 		for i, d := range l.Dirs {
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
 				Path:       d.Path,
@@ -248,8 +249,22 @@ func summarizeLogDirs(c *cluster, layouts []*layout, p *plans.Plan) {
 				UsedBefore: max(0, l.usedBefore(i)),
 				UsedAfter:  max(0, d.Used),
 				Offline:    l.owner.LogDirs[i].Offline,
-				Closed:     slices.Contains(l.owner.emptiedDirs, d.Path),
+				Closed:     slices.Contains(l.owner.EmptiedDirs, d.Path),
 			})
+		}
+	}
+}
+
+// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their
+// broker.
+func findOverflow(c *model.Cluster, topics []*model.Topic) {
+	for _, l := range newLayouts(c, topics, (*topology.Broker).DrainsLogDir) {
+		if l == nil {
+			continue
+		}
+		l.owner.Overflow = map[*state.Partition]bool{}
+		for _, r := range placeIn(c, l) {
+			l.owner.Overflow[c.Snapshot.Partition(r.TopicPartition)] = true
 		}
 	}
 }

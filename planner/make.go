@@ -8,6 +8,14 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/planner/internal/access"
+	"ballast/planner/internal/estimate"
+	"ballast/planner/internal/loads"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/policies"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/validate"
+	"ballast/planner/internal/warnings"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -17,65 +25,66 @@ import (
 // plan is errored, its diagnostics say why, and it has all changes that do not depend on that.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
-	r := &report{}
+	r := &report.Report{}
 	if o.WhatIf {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}
 	scope, unknownTargets := ScopeOf(d, s, o)
 	p.Scope = scope
-	c, topics := newScoped(d, s, scope)
+	c, topics := model.NewScoped(d, s, scope)
+	findOverflow(c, topics)
 	if !checkCluster(c, r) {
 		return finish(p, d, o, r)
 	}
-	r.list = append(r.list, unknownTargets...)
+	r.List = append(r.List, unknownTargets...)
 	if o.WhatIf {
 		checkWhatIf(p.WhatIf, r)
 	}
-	validate(c, topics, o.Refused, r)
+	validate.All(c, topics, o.Refused, r)
 
 	solution, balance := place(c, topics, r)
 	p.Balance = balance
-	planAccess(c, p, r)
+	access.Plan(d, s, p, r)
 	p.Changes = changes(c, topics)
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
-	p.Brokers = brokerChanges(c.topology)
+	p.Brokers = brokerChanges(c.Topology)
 	if o.OnlyEdits {
-		r.addErrorsOf(topics)
+		addErrorsOf(r, topics)
 		return finish(p, d, o, r)
 	}
 
 	// For a large plan, the simulation takes as long as the verification. Both only read the topics.
-	simulated := make(chan *simulation, 1)
-	go func() { simulated <- simulateMoves(c, topics) }()
+	simulated := make(chan *estimate.Simulation, 1)
+	go func() { simulated <- estimate.Simulate(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
 	p.Steps = plans.Order(p)
 	after := verify(c, topics, p.Steps, r)
 
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
-	p.Brokers = brokerTable(c, after)
-	p.Takeover = takeover(c, after)
+	p.Brokers = loads.Table(c.Topology, s, after)
+	p.Takeover = loads.Takeover(d, c.Topology, s, after)
 	sim := <-simulated
-	addTransfers(p.Brokers, sim)
-	p.Estimate = estimate(p, sim)
-	addUsage(c, after, p.Brokers)
-	estimateLogDirMoves(c, p)
+	estimate.AddTransfers(p.Brokers, sim)
+	p.Estimate = estimate.Duration(p, sim)
+	loads.AddUsage(d, c.Topology, s, after, p.Brokers)
+	estimate.AddLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
 	p.Bound = basis(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
-	warnSlowCopies(c, sim, r)
-	failDiskFull(c, topics, sim, r)
-	checkDisks(c, topics, p.Brokers, sim, r)
+	estimate.WarnSlowCopies(c, sim, r)
+	estimate.FailDiskFull(c, topics, sim, r)
+	estimate.CheckDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, layouts, p, r)
-	warnings(c, topics, p, r)
+	warnings.All(c, topics, p, r)
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
 	addFindings(c, p, after, r)
-	checkPolicies(c, topics, p, after, r)
-	r.addErrorsOf(topics)
+	policies.Check(c, topics, p, after, r)
+	addErrorsOf(r, topics)
 	return finish(p, d, o, r)
 }
 
@@ -105,7 +114,7 @@ type Options struct {
 // Errored returns the plan of a run that could not even begin: nothing was loaded,
 // and the diagnostics say why. Its digest is that of a plan without changes.
 func Errored(o Options, diags []config.Diagnostic) *plans.Plan {
-	return finish(newPlan(nil, nil, o), nil, o, &report{list: diags})
+	return finish(newPlan(nil, nil, o), nil, o, &report.Report{List: diags})
 }
 
 // newPlan returns a plan without changes. Its lists are empty, not null.
@@ -142,33 +151,39 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 const maxBrokers = math.MaxInt16
 
 // checkCluster reports whether a plan can be made at all.
-func checkCluster(c *cluster, r *report) bool {
-	want := c.config.Cluster.ClusterID
-	actual := c.snapshot.ClusterID
+func checkCluster(c *model.Cluster, r *report.Report) bool {
+	want := c.Config.Cluster.ClusterID
+	actual := c.Snapshot.ClusterID
 	switch {
-	case len(c.brokers) > maxBrokers:
-		r.fail("too_many_brokers", "", config.Source{},
+	case len(c.Brokers) > maxBrokers:
+		r.Fail("too_many_brokers", "", config.Source{},
 			"The cluster has too many brokers",
-			fmt.Sprintf("It has %d; the limit is %d.", len(c.brokers), maxBrokers))
+			fmt.Sprintf("It has %d; the limit is %d.", len(c.Brokers), maxBrokers))
 	case want != "" && want != actual:
-		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is another cluster",
+		r.Fail("cluster_id_mismatch", "", c.Config.Cluster.Source, "This is another cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
 	}
-	return len(r.list) == 0
+	return len(r.List) == 0
 }
 
 // finish adds the diagnostics, and the digest over the changes.
-func finish(p *plans.Plan, desired *config.Desired, o Options, r *report) *plans.Plan {
+func finish(p *plans.Plan, desired *config.Desired, o Options, r *report.Report) *plans.Plan {
 	for _, d := range DiagnosticsIn(p.Scope, desired, o.ConfigDiagnostics) {
-		if !r.supersedes(&d) {
+		if !r.Supersedes(&d) {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
-	slices.SortStableFunc(r.list, func(a, b config.Diagnostic) int {
+	slices.SortStableFunc(r.List, func(a, b config.Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
 	})
-	p.Diagnostics = append(p.Diagnostics, r.list...)
+	p.Diagnostics = append(p.Diagnostics, r.List...)
 	p.Errored = p.Errored || config.HasErrors(p.Diagnostics)
 	p.Digest = plans.Digest(p)
 	return p
+}
+
+func addErrorsOf(r *report.Report, topics []*model.Topic) {
+	for _, t := range topics {
+		r.List = append(r.List, t.Errors...)
+	}
 }

@@ -3,44 +3,36 @@ package planner
 import (
 	"slices"
 
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// topicPlacement is the input and the result of placement for one topic.
-type topicPlacement struct {
-	rules         *placement.Topic // nil if the topic does not count as load
-	eligibleIn    []int16          // by rack: the number of eligible brokers
-	leavesCordons map[int32]bool   // by partition, see leaveCordons
-
-	after    [][]state.BrokerID           // by partition: its replicas after the plan
-	balanced map[int32]placement.Balanced // by partition: what the balance block changes
-	noRoom   []int16                      // brokers without the disk space for their share of the topic
-}
-
 // place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
 // whose rules cannot be met gets an error and keeps its replicas. The balance is nil without a
 // balance block.
-func place(c *cluster, topics []*topic, r *report) (*placement.Solution, *plans.Balance) {
+func place(c *model.Cluster, topics []*model.Topic, r *report.Report) (*placement.Solution, *plans.Balance) {
 	problem := &placement.Problem{
 		Brokers:  placementBrokers(c, topics),
-		Racks:    len(c.racks),
-		Headroom: c.config.Apply.DiskHeadroom,
+		Racks:    len(c.Racks),
+		Headroom: c.Config.Apply.DiskHeadroom,
 		Balance:  balanceGoal(c, r),
 	}
 	for _, t := range topics {
-		t.after = unmovedReplicas(c.topology, t)
+		t.After = unmovedReplicas(c.Topology, t)
 	}
 	// A discarded placement changes the load that other topics counted on, so all are placed again.
-	// This ends, because each repeat rejects a topic or adds to its leavesCordons.
+	// This ends, because each repeat rejects a topic or adds to its LeavesCordons.
 	for {
-		placing := slices.DeleteFunc(slices.Clone(topics), func(t *topic) bool { return !t.countsAsLoad() })
+		placing := slices.DeleteFunc(slices.Clone(topics), func(t *model.Topic) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))
 		for i, t := range placing {
 			problem.Topics[i] = placementTopic(c, t, problem.Balance)
-			t.rules = &problem.Topics[i]
-			t.eligibleIn = c.countRacks(t.rules.Eligible)
+			t.Rules = &problem.Topics[i]
+			t.EligibleIn = c.CountRacks(t.Rules.Eligible)
 		}
 		solution := placement.Solve(problem)
 		accepted := true
@@ -56,18 +48,18 @@ func place(c *cluster, topics []*topic, r *report) (*placement.Solution, *plans.
 }
 
 // countsAsLoad reports whether placement counts the topic's replicas.
-func (t *topic) countsAsLoad() bool {
-	exists := t.live != nil || t.planned()
-	return exists && !t.isDeleted() && t.role != roleJournal
+func countsAsLoad(t *model.Topic) bool {
+	exists := t.Live != nil || t.Planned()
+	return exists && !t.IsDeleted() && t.Role != model.RoleJournal
 }
 
 // unmovedReplicas returns the replicas of a topic that is not placed, by partition: those that it has
 // once all moves in flight have ended.
-func unmovedReplicas(topo *topology, t *topic) (out [][]state.BrokerID) {
-	for i := range t.livePartitions() {
-		p := &t.live.Partitions[i]
+func unmovedReplicas(topo *topology.Topology, t *model.Topic) (out [][]state.BrokerID) {
+	for i := range t.LivePartitions() {
+		p := &t.Live.Partitions[i]
 		out = append(out, p.Target())
-		if t.changeable() {
+		if t.Changeable() {
 			out[i] = withAllowedLeader(topo, p, out[i])
 		}
 	}
@@ -75,29 +67,51 @@ func unmovedReplicas(topo *topology, t *topic) (out [][]state.BrokerID) {
 }
 
 // acceptPlacement stores the solution for a topic. It returns false if it discards the solution.
-func acceptPlacement(c *cluster, problem *placement.Problem, t *topic, s *placement.TopicSolution) bool {
-	t.balanced = s.Balanced
-	t.noRoom = s.NoRoom
-	if t.planned() && s.Infeasible != nil {
+func acceptPlacement(c *model.Cluster, problem *placement.Problem, t *model.Topic, s *placement.TopicSolution) bool {
+	t.Balanced = s.Balanced
+	t.NoRoom = s.NoRoom
+	if t.Planned() && s.Infeasible != nil {
 		rejectInfeasible(c, t, s.Infeasible, brokersToWaitFor(c, problem, t))
 	}
-	if !t.planned() {
-		t.after = unmovedReplicas(c.topology, t)
+	if !t.Planned() {
+		t.After = unmovedReplicas(c.Topology, t)
 		return true
 	}
-	t.after = make([][]state.BrokerID, len(s.Replicas))
+	t.After = make([][]state.BrokerID, len(s.Replicas))
 	for i, list := range s.Replicas {
-		t.after[i] = c.ids(list)
-		if i < len(t.livePartitions()) {
-			t.after[i] = withAllowedLeader(c.topology, &t.live.Partitions[i], t.after[i])
+		t.After[i] = c.IDs(list)
+		if i < len(t.LivePartitions()) {
+			t.After[i] = withAllowedLeader(c.Topology, &t.Live.Partitions[i], t.After[i])
 		}
 	}
 	if leaveCordons(c, t) {
 		return false
 	}
-	if checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t) {
+	if checkPlacement(c.Topology, t) && checkVendorConstraint(c.Topology, t) {
 		return true
 	}
-	t.after = unmovedReplicas(c.topology, t)
+	t.After = unmovedReplicas(c.Topology, t)
 	return false
+}
+
+// leaveCordons finds the partitions that get other replicas, but would keep one on a broker that
+// is cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions
+// leave that broker now. It reports whether the topic must be placed again.
+func leaveCordons(c *model.Cluster, t *model.Topic) (again bool) {
+	isCordoned := func(id state.BrokerID) bool { return c.Broker(id).Closed && c.Broker(id).Cordoned }
+	if !c.Scope.Limited {
+		return false
+	}
+	for i := range t.LivePartitions() {
+		p := &t.Live.Partitions[i]
+		if t.LeavesCordons[p.ID] || state.SameSet(p.Target(), t.After[i]) || !slices.ContainsFunc(t.After[i], isCordoned) {
+			continue
+		}
+		if t.LeavesCordons == nil {
+			t.LeavesCordons = map[int32]bool{}
+		}
+		t.LeavesCordons[p.ID] = true
+		again = true
+	}
+	return again
 }

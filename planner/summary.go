@@ -4,22 +4,23 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/planner/internal/model"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // summarize counts what changes, and the topics that do not.
-func summarize(p *plans.Plan, topics []*topic) (s plans.Summary) {
+func summarize(p *plans.Plan, topics []*model.Topic) (s plans.Summary) {
 	s.Add(p.Edits())
 	for _, t := range topics {
 		switch {
-		case t.change != nil, t.outOfScope:
-		case t.role == roleDeclared:
-			if len(t.errors) == 0 {
+		case t.Change != nil, t.OutOfScope:
+		case t.Role == model.RoleDeclared:
+			if len(t.Errors) == 0 {
 				s.TopicsUnchanged++
 			}
-		case t.role != roleAbsent && t.role != roleBroken && t.role != roleJournal:
+		case t.Role != model.RoleAbsent && t.Role != model.RoleBroken && t.Role != model.RoleJournal:
 			s.TopicsUnmanaged++
 		}
 	}
@@ -27,11 +28,11 @@ func summarize(p *plans.Plan, topics []*topic) (s plans.Summary) {
 }
 
 // optimality returns how much a plan copies, with the least that any plan needs.
-func optimality(c *cluster, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
+func optimality(c *model.Cluster, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
 	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
-			if c.broker(a.LeaderBefore).noLeaders && slices.Contains(a.After, a.LeaderBefore) {
+			if c.Broker(a.LeaderBefore).NoLeaders && slices.Contains(a.After, a.LeaderBefore) {
 				leaders++ // placement counts only leaders whose replica leaves
 			}
 		}
@@ -43,21 +44,21 @@ func optimality(c *cluster, changes []plans.Change, s *plans.Summary, solution *
 }
 
 // movesInFlight lists the reassignments that already run.
-func movesInFlight(c *cluster, topics []*topic, ours func(topic string, partition int32) bool) []plans.InFlight {
+func movesInFlight(c *model.Cluster, topics []*model.Topic, ours func(topic string, partition int32) bool) []plans.InFlight {
 	out := []plans.InFlight{}
 	for _, t := range topics {
-		for i := range t.livePartitions() {
-			p := &t.live.Partitions[i]
+		for i := range t.LivePartitions() {
+			p := &t.Live.Partitions[i]
 			if !p.InFlight() {
 				continue
 			}
 			move := plans.InFlight{
-				Topic:     t.name,
+				Topic:     t.Name,
 				Partition: p.ID,
 				Target:    p.Target(),
 				Adding:    append([]state.BrokerID{}, p.Adding...),
 				Removing:  p.Removing,
-				Ours:      ours != nil && ours(t.name, p.ID),
+				Ours:      ours != nil && ours(t.Name, p.ID),
 			}
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
@@ -68,61 +69,28 @@ func movesInFlight(c *cluster, topics []*topic, ours func(topic string, partitio
 }
 
 // basis notes what the plan read, so that apply can find out what has changed since.
-func basis(c *cluster, topics []*topic) plans.Bound {
+func basis(c *model.Cluster, topics []*model.Topic) plans.Bound {
 	out := plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}}
-	for _, b := range c.snapshot.Brokers {
+	for _, b := range c.Snapshot.Brokers {
 		out.Brokers = append(out.Brokers, plans.BoundBroker{ID: b.ID, Rack: b.Rack})
 	}
 	for _, t := range topics {
-		if t.change == nil || t.live == nil || t.live.Config == nil {
+		if t.Change == nil || t.Live == nil || t.Live.Config == nil {
 			continue
 		}
-		ignored := t.ignoredKeys()
-		overrides := t.live.Overrides()
+		ignored := t.IgnoredKeys()
+		overrides := t.Live.Overrides()
 		for key := range overrides {
-			if config.IsForeignKey(key, ignored) && t.change.Changed(key) == nil {
+			if config.IsForeignKey(key, ignored) && t.Change.Changed(key) == nil {
 				delete(overrides, key)
 			}
 		}
-		out.Overrides[t.name] = overrides
+		out.Overrides[t.Name] = overrides
 		if len(ignored) > 0 {
 			if out.Ignored == nil {
 				out.Ignored = map[string][]string{}
 			}
-			out.Ignored[t.name] = ignored
-		}
-	}
-	return out
-}
-
-// brokerTable compares the brokers before and after the plan.
-func brokerTable(c *cluster, after *state.Snapshot) []plans.Broker {
-	out := make([]plans.Broker, len(c.brokers))
-	loadsBefore := brokerLoads(c.topology, c.snapshot)
-	loadsAfter := brokerLoads(c.topology, after)
-	for i := range c.brokers {
-		b := &c.brokers[i]
-		out[i] = plans.Broker{ID: b.ID, Rack: b.Rack, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i]}
-	}
-	return out
-}
-
-// brokerLoads returns what each broker holds once all moves in flight have ended.
-func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
-	out := make([]plans.Load, len(topo.brokers))
-	for i := range s.Topics {
-		for j := range s.Topics[i].Partitions {
-			p := &s.Topics[i].Partitions[j]
-			for k, b := range p.Target() {
-				load := &out[topo.indexOf[b]]
-				load.Replicas++
-				if p.Size.Known {
-					load.Bytes += p.Size.Bytes
-				}
-				if k == 0 {
-					load.Leaders++
-				}
-			}
+			out.Ignored[t.Name] = ignored
 		}
 	}
 	return out

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/state"
 )
@@ -18,10 +20,10 @@ const constraintKey = "confluent.placement.constraints"
 type rackConstraint map[string]int16
 
 // vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
-func (t *topic) vendorConstraint() rackConstraint {
-	text := orEmpty(t.live).Config[constraintKey].Value
-	if t.hasSettings() {
-		text = cmp.Or(t.want.Config[constraintKey], text)
+func vendorConstraint(t *model.Topic) rackConstraint {
+	text := model.OrEmpty(t.Live).Config[constraintKey].Value
+	if t.HasSettings() {
+		text = cmp.Or(t.Want.Config[constraintKey], text)
 	}
 	if text == "" {
 		return nil
@@ -44,13 +46,13 @@ func (t *topic) vendorConstraint() rackConstraint {
 // bounds returns by rack how many replicas a partition can have: as many as now, as many as
 // the constraint requires, or a number in between. So it starts no move, and allows none against it.
 // It returns nil if rf replicas do not fit.
-func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
+func (constraint rackConstraint) bounds(topo *topology.Topology, replicas []int16, rf int16) []placement.Bound {
 	var bounds []placement.Bound
 	var total placement.Bound
-	for rack, now := range topo.countRacks(replicas)[:len(topo.racks)] {
+	for rack, now := range topo.CountRacks(replicas)[:len(topo.Racks)] {
 		wanted := now
 		if len(constraint) > 0 {
-			wanted = constraint[topo.racks[rack]]
+			wanted = constraint[topo.Racks[rack]]
 		}
 		bounds = append(bounds, placement.Bound{Lo: min(now, wanted), Hi: max(now, wanted)})
 		total.Lo += bounds[rack].Lo
@@ -64,25 +66,25 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 
 // checkVendorConstraint rejects a topic whose declared rules lead against its vendor's
 // constraint. It reports whether the placement is acceptable.
-func checkVendorConstraint(topo *topology, t *topic) bool {
-	constraint := t.vendorConstraint()
+func checkVendorConstraint(topo *topology.Topology, t *model.Topic) bool {
+	constraint := vendorConstraint(t)
 	if constraint == nil {
 		return true
 	}
 	withinBound := func(b placement.Bound, n int16) bool { return b.Lo <= n && n <= b.Hi }
-	for i, after := range t.after {
+	for i, after := range t.After {
 		var before []state.BrokerID
-		if i < len(t.livePartitions()) {
-			before = t.live.Partitions[i].Target()
+		if i < len(t.LivePartitions()) {
+			before = t.Live.Partitions[i].Target()
 		}
-		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
-		inRacks := topo.countRacks(topo.indexes(after))[:len(topo.racks)]
+		bounds := constraint.bounds(topo, topo.Indexes(before), int16(len(after)))
+		inRacks := topo.CountRacks(topo.Indexes(after))[:len(topo.Racks)]
 		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, withinBound) {
-			t.reject("placement_constraint", t.source(""),
-				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
+			t.Reject("placement_constraint", t.Source(""),
+				fmt.Sprintf("Topic %q would be placed against its %s", t.Name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+
 					"Declare a replication factor and rules that match the constraint, or change the constraint.",
-					partitionName(t.name, int32(i)), after))
+					model.PartitionName(t.Name, int32(i)), after))
 			return false
 		}
 	}

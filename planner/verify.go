@@ -6,6 +6,10 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/replay"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -14,118 +18,60 @@ import (
 // maxViolations is how many violations of the safety check a plan shows.
 const maxViolations = 5
 
-// violation is a failure of that check.
-type violation struct{ topic, problem string }
-
 // verify runs the steps of a plan in memory and returns the resulting cluster. It reports an error
 // if the plan passes through an unsafe state, or does not end as declared. That would be a bug in
 // the planner, and must not cost any data.
-func verify(c *cluster, topics []*topic, steps []plans.Step, r *report) *state.Snapshot {
-	replayed := newReplay(c)
-	violations := verifySteps(replayed, steps)
+func verify(c *model.Cluster, topics []*model.Topic, steps []plans.Step, r *report.Report) *state.Snapshot {
+	replayed := replay.New(c.Snapshot, c.Topology)
+	violations := replay.Check(replayed, steps)
 	for _, t := range topics {
-		if problem := remainingDifference(c, t, replayed.topic(t.name)); problem != "" {
-			violations = append(violations, violation{topic: t.name, problem: problem})
+		if problem := remainingDifference(c, t, replayed.Topic(t.Name)); problem != "" {
+			violations = append(violations, replay.Violation{Topic: t.Name, Problem: problem})
 		}
 	}
 	for _, v := range violations[:min(len(violations), maxViolations)] {
-		r.fail("internal_proof", v.topic, config.Source{},
-			"This plan fails its own safety check: "+v.problem,
+		r.Fail("internal_proof", v.Topic, config.Source{},
+			"This plan fails its own safety check: "+v.Problem,
 			"This is a bug in ballast, not in your configuration. The plan cannot be applied. "+
 				"Please report it with the configuration and the output of `ballast snapshot`.")
 	}
-	return replayed.snapshot()
-}
-
-// verifySteps applies the steps, and checks the state after each one.
-func verifySteps(replayed *replay, steps []plans.Step) (violations []violation) {
-	fail := func(s *plans.Step, problem string) {
-		violations = append(violations, violation{topic: s.Topic, problem: fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)})
-	}
-	type drop struct {
-		step      *plans.Step
-		partition int
-	}
-	var belowMinISR []drop
-	for i := range steps {
-		s := &steps[i]
-		before := replayed.isrSizes(s.Topic)
-		if problem := replayed.apply(s); problem != "" {
-			fail(s, "is impossible: "+problem)
-		}
-		after := replayed.isrSizes(s.Topic)
-		for p := range min(len(before.byPartition), len(after.byPartition)) {
-			if before.byPartition[p] > 0 && after.byPartition[p] == 0 {
-				fail(s, fmt.Sprintf("leaves partition %d without a live replica", p))
-			} else if before.meetsMinISR(p) && !after.meetsMinISR(p) {
-				belowMinISR = append(belowMinISR, drop{step: s, partition: p})
-			}
-		}
-	}
-	// A drop that a later step repairs means that the order is wrong. A lasting one is declared.
-	for _, d := range belowMinISR {
-		if replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition) {
-			fail(d.step, fmt.Sprintf("leaves partition %d with fewer in-sync replicas than min.insync.replicas", d.partition))
-		}
-	}
-	return violations
-}
-
-// isrSizes is how many replicas of a topic are alive and in sync.
-type isrSizes struct {
-	byPartition []int
-	minISR      int
-}
-
-func (s isrSizes) meetsMinISR(partition int) bool {
-	return partition < len(s.byPartition) && s.byPartition[partition] >= s.minISR
-}
-
-func (r *replay) isrSizes(topic string) (sizes isrSizes) {
-	if t := r.topic(topic); t != nil {
-		sizes.minISR = max(1, r.configs.minISR(t.Config))
-		sizes.byPartition = make([]int, len(t.Partitions))
-		for i := range t.Partitions {
-			sizes.byPartition[i] = len(r.topology.alive(t.Partitions[i].ISR))
-		}
-	}
-	return sizes
+	return replayed.Snapshot()
 }
 
 // remainingDifference says how a topic differs from its declaration after the plan, or "".
-func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
+func remainingDifference(c *model.Cluster, t *model.Topic, end *state.Topic) string {
 	switch {
-	case t.isDeleted() && end != nil:
+	case t.IsDeleted() && end != nil:
 		return "it does not delete the topic"
-	case !t.changeable():
+	case !t.Changeable():
 		return ""
 	case end == nil:
 		return "it does not create the topic"
 	}
 	ended := *t
-	ended.live = end
-	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.topology, t, rest) {
+	ended.Live = end
+	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.Topology, t, rest) {
 		return "after its steps, the topic is not as declared"
 	}
-	if t.planned() {
-		for i, replicas := range t.after {
-			if why := brokenPlacement(c.topology, t, int32(i)); why != "" {
+	if t.Planned() {
+		for i, replicas := range t.After {
+			if why := brokenPlacement(c.Topology, t, int32(i)); why != "" {
 				return fmt.Sprintf("partition %d ends on %v, which %s", i, replicas, why)
 			}
 		}
 	}
-	for _, a := range t.assignments() {
-		if why := unfitBroker(c.topology, t, &a); why != "" {
+	for _, a := range t.Assignments() {
+		if why := unfitBroker(c.Topology, t, &a); why != "" {
 			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
 		}
-		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
+		expectsPreferred := a.LeaderAfter == a.After[0] && c.Broker(a.LeaderAfter).Alive
 		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
 	}
 	for i := range end.Partitions {
 		p := &end.Partitions[i]
-		if why := brokenLeaderRule(c.topology, t, p); why != "" {
+		if why := brokenLeaderRule(c.Topology, t, p); why != "" {
 			return fmt.Sprintf("partition %d ends on %v with leader %d, %s", i, p.Replicas, p.Leader, why)
 		}
 	}
@@ -134,25 +80,25 @@ func remainingDifference(c *cluster, t *topic, end *state.Topic) string {
 
 // onlyElectsLagging reports whether all that a change does is to elect replicas that lagged before
 // the plan. The replay lets them catch up during a move, but a plan does not count on that.
-func onlyElectsLagging(topo *topology, t *topic, change *plans.Change) bool {
+func onlyElectsLagging(topo *topology.Topology, t *model.Topic, change *plans.Change) bool {
 	doesMore := func(a plans.Assignment) bool {
-		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
-		return !isElection || topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) != state.Lagging
+		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.LivePartitions())
+		return !isElection || topo.Broker(a.After[0]).ReplicaState(&t.Live.Partitions[a.Partition]) != state.Lagging
 	}
 	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
 }
 
 // unfitBroker says why Kafka would refuse the list of an assignment, or could not elect its leader
 // although it could elect another one. It returns "" if neither is the case.
-func unfitBroker(topo *topology, t *topic, a *plans.Assignment) string {
+func unfitBroker(topo *topology.Topology, t *model.Topic, a *plans.Assignment) string {
 	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
 		return ""
 	}
-	if topo.namesUnregistered(a.After) {
+	if topo.NamesUnregistered(a.After) {
 		return "with a broker that is not registered"
 	}
 	canLead := func(id state.BrokerID) bool {
-		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
+		return topo.Broker(id).ReplicaState(&t.Live.Partitions[a.Partition]).CanLead()
 	}
 	if !canLead(a.LeaderAfter) && slices.ContainsFunc(a.After, canLead) {
 		return "led by a replica that is out of sync"
@@ -162,25 +108,25 @@ func unfitBroker(topo *topology, t *topic, a *plans.Assignment) string {
 
 // brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or
 // "". A wrong leader counts only if another replica could lead.
-func brokenLeaderRule(topo *topology, t *topic, end *state.Partition) string {
-	if topo.namesUnregistered(end.Replicas) {
+func brokenLeaderRule(topo *topology.Topology, t *model.Topic, end *state.Partition) string {
+	if topo.NamesUnregistered(end.Replicas) {
 		return "" // its list cannot change
 	}
-	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
+	if topo.Broker(end.Leader).NoLeaders && len(electable(topo, t, end)) > 0 {
 		return "which has leaders = false"
 	}
-	if !t.planned() || !t.rules.LeaderRequired {
+	if !t.Planned() || !t.Rules.LeaderRequired {
 		return ""
 	}
-	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
+	if p := &t.Rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
 		return ""
 	}
-	if !hasPreferredPlace(topo, t.rules, end.Replicas) {
+	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas) {
 		return "but has no replica where leaders are required"
 	}
-	isIneligible := func(id state.BrokerID) bool { return !slices.Contains(t.rules.Eligible, topo.indexOf[id]) }
+	isIneligible := func(id state.BrokerID) bool { return !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]) }
 	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
-	if !hasPreferredPlace(topo, t.rules, end.Replicas[:1]) && hasPreferredPlace(topo, t.rules, candidates) {
+	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas[:1]) && model.HasPreferredPlace(topo, t.Rules, candidates) {
 		return "but its preferred leader is not where leaders are required"
 	}
 	return ""
@@ -188,24 +134,24 @@ func brokenLeaderRule(topo *topology, t *topic, end *state.Partition) string {
 
 // electable returns the replicas that can lead a partition after the plan. The replay assumes that
 // lagging replicas catch up, but a plan need not count on that.
-func electable(topo *topology, t *topic, end *state.Partition) []state.BrokerID {
+func electable(topo *topology.Topology, t *model.Topic, end *state.Partition) []state.BrokerID {
 	before := &state.Partition{}
-	if live := t.livePartitions(); int(end.ID) < len(live) {
+	if live := t.LivePartitions(); int(end.ID) < len(live) {
 		before = &live[end.ID]
 	}
-	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) })
+	return slices.DeleteFunc(topo.Online(end, end.ISR), func(id state.BrokerID) bool { return !topo.Broker(id).CanLead(before) })
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can
 // wait for brokers that are down, and then racks do not count.
-func brokenPlacement(topo *topology, t *topic, partition int32) string {
-	p := &t.rules.Partitions[partition]
-	list := t.after[partition]
+func brokenPlacement(topo *topology.Topology, t *model.Topic, partition int32) string {
+	p := &t.Rules.Partitions[partition]
+	list := t.After[partition]
 	switch {
 	case p.Frozen:
 		return worsePlacement(topo, t, p, list)
 	case p.Pin != nil:
-		if !slices.Equal(list, topo.ids(p.Pin)) {
+		if !slices.Equal(list, topo.IDs(p.Pin)) {
 			return "is not its pin"
 		}
 		return ""
@@ -214,14 +160,14 @@ func brokenPlacement(topo *topology, t *topic, partition int32) string {
 	}
 	waits := false
 	for _, id := range list {
-		switch b := topo.broker(id); {
-		case slices.Contains(p.Stays, topo.indexOf[id]), b.isDown():
+		switch b := topo.Broker(id); {
+		case slices.Contains(p.Stays, topo.IndexOf[id]), b.IsDown():
 			waits = true
-		case !slices.Contains(t.rules.Eligible, topo.indexOf[id]):
+		case !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]):
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	if !waits && breaksRacks(topo, t, partition, list, len(list)) {
+	if !waits && model.BreaksRacks(topo, t, partition, list, len(list)) {
 		return "breaks the rack rule"
 	}
 	return ""
@@ -229,8 +175,8 @@ func brokenPlacement(topo *topology, t *topic, partition int32) string {
 
 // worsePlacement says how a list is further from the rules than the present one, or "". It is for
 // partitions that only the balance block can move.
-func worsePlacement(topo *topology, t *topic, p *placement.Partition, list []state.BrokerID) string {
-	before := topo.ids(p.Replicas)
+func worsePlacement(topo *topology.Topology, t *model.Topic, p *placement.Partition, list []state.BrokerID) string {
+	before := topo.IDs(p.Replicas)
 	if state.SameSet(before, list) {
 		return ""
 	}
@@ -238,16 +184,16 @@ func worsePlacement(topo *topology, t *topic, p *placement.Partition, list []sta
 		return "changes replicas that must stay"
 	}
 	for _, id := range state.Without(list, before) {
-		if !slices.Contains(t.rules.Eligible, topo.indexOf[id]) {
+		if !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]) {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
 	if len(p.Stays) > 0 {
 		return "" // their racks count for the spread, too
 	}
-	inRackBefore := topo.countRacks(p.Replicas)
-	inRackAfter := topo.countRacks(topo.indexes(list))
-	for rack, bound := range rackBounds(topo, t, p, len(list)) {
+	inRackBefore := topo.CountRacks(p.Replicas)
+	inRackAfter := topo.CountRacks(topo.Indexes(list))
+	for rack, bound := range model.RackBounds(topo, t, p, len(list)) {
 		if inRackAfter[rack] > max(bound.Hi, inRackBefore[rack]) || inRackAfter[rack] < min(bound.Lo, inRackBefore[rack]) {
 			return "breaks the rack rule"
 		}

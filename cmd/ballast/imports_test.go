@@ -17,7 +17,7 @@ var layers = map[string]string{
 	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
 	"config":                      "state",
 	"config/importer":             "config state",
-	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
+	"planner":                     "planner/internal planner/internal/replay planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/logdirs planner/placement config state",
 	"findings":                    "plans config state",
 	"plans":                       "planner/schedule config state",
 	"internal/phrase":             "",
@@ -56,6 +56,14 @@ var layers = map[string]string{
 	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
+
+	// The stages of the planner share the packages that follow them here, and do not import each other.
+	"planner/internal":          "planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/placement planner/schedule config state",
+	"planner/internal/replay":   "planner/internal/model planner/internal/topology plans state",
+	"planner/internal/space":    "planner/internal/model planner/internal/topology planner/placement planner/schedule state",
+	"planner/internal/model":    "planner/internal/topology planner/internal/report plans planner/placement config state",
+	"planner/internal/topology": "config state",
+	"planner/internal/report":   "plans config state",
 
 	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
 	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox merge merge/git",
@@ -108,8 +116,9 @@ func TestImports(t *testing.T) {
 // layer returns a package's name in layers.
 func layer(importPath string) string {
 	name := strings.TrimPrefix(importPath, "ballast/")
-	if _, listed := layers[name]; !listed && strings.HasPrefix(name, "cmd/ballast/internal/") {
-		return "cmd/ballast/internal"
+	parent, _, isInternal := strings.Cut(name, "/internal/")
+	if _, listed := layers[name]; !listed && isInternal {
+		return parent + "/internal"
 	}
 	return name
 }

@@ -43,3 +43,8 @@ func fold[T any](items []T, limit int, name func(T) string, separator, beforeRes
 
 // Bytes returns a size in decimal units, such as "2.9 MB". A negative size counts as 0.
 func Bytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
+
+// NounAndList returns "broker 1" or "brokers 1, 2". The verb is that of List.
+func NounAndList[T any](noun, verb string, items []T) string {
+	return english.PluralWord(len(items), noun, "") + " " + List(verb, items)
+}

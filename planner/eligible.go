@@ -1,0 +1,25 @@
+package planner
+
+import (
+	"ballast/config"
+	"ballast/planner/internal/model"
+	"ballast/state"
+)
+
+// EligibleBroker is a broker that a topic can have replicas on.
+type EligibleBroker struct {
+	ID     state.BrokerID
+	Rack   string // "" if it has none
+	Weight int    // 1 is an even share
+}
+
+// Eligible returns the brokers that a topic can have new replicas on, sorted by id.
+func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleBroker {
+	c := model.NewCluster(d, s)
+	out := []EligibleBroker{}
+	for _, at := range c.Eligible(t) {
+		b := &c.Brokers[at]
+		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Weight: int(b.Weight)})
+	}
+	return out
+}

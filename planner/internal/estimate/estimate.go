@@ -1,0 +1,271 @@
+package estimate
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/space"
+	"ballast/planner/internal/topology"
+	"ballast/planner/schedule"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// move is the reassignment of an existing partition, as package schedule sees it.
+type move struct {
+	schedule.Move
+	position   int // in the plan
+	topic      *model.Topic
+	assignment *plans.Assignment
+}
+
+// Simulation is how apply would schedule the moves of a plan if nothing went wrong.
+type Simulation struct {
+	moves   []*move
+	brokers []schedule.Broker // before the first move
+	schedule.Simulation
+}
+
+// Simulate schedules the moves of the topics' changes as apply would.
+func Simulate(c *model.Cluster, topics []*model.Topic) *Simulation {
+	sim := &Simulation{moves: scheduledMoves(c.Topology, topics), brokers: space.ForSchedule(c, topics)}
+	scheduled := make([]*schedule.Move, len(sim.moves))
+	for i, m := range sim.moves {
+		scheduled[i] = &m.Move
+	}
+	for _, i := range schedule.Handovers(scheduled, len(sim.brokers), c.Config.Apply.BytesPerSecond) {
+		scheduled[i].Source = scheduled[i].Successor
+	}
+	addExistingThrottles(c, sim)
+	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.Config.Apply), sim.brokers)
+	return sim
+}
+
+// scheduledMoves returns the moves of a plan in the order in which they start: partitions that
+// lack replicas first, then the largest.
+func scheduledMoves(topo *topology.Topology, topics []*model.Topic) []*move {
+	var out []*move
+	for _, t := range topics {
+		for i := range t.Assignments() {
+			a := &t.Change.Assignments[i]
+			if len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
+				m := newMove(topo, t, a)
+				m.position = len(out)
+				out = append(out, m)
+			}
+		}
+	}
+	// A stable sort gives the same order, but is slower for a large plan.
+	slices.SortFunc(out, func(a, b *move) int {
+		return cmp.Or(schedule.Compare(&a.Move, &b.Move), cmp.Compare(a.position, b.position))
+	})
+	return out
+}
+
+func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move {
+	p := &t.Live.Partitions[a.Partition]
+	m := schedule.Move{
+		Bytes:     -1,
+		Source:    schedule.None,
+		Successor: schedule.None,
+		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
+		Live:      len(topo.Online(p, a.Before)),
+		WriteRate: p.WriteRate.BytesPerSecond,
+	}
+	for _, id := range state.Without(a.After, a.Before) {
+		m.To = append(m.To, int32(topo.IndexOf[id]))
+	}
+	for _, id := range state.Without(a.Before, a.After) {
+		m.From = append(m.From, int32(topo.IndexOf[id]))
+	}
+	m.Urgent = len(topo.Online(p, a.After)) > m.Live
+	if p.Size.Known {
+		m.Bytes = p.Size.Bytes
+	}
+	if topo.Broker(p.Leader).Alive {
+		m.Source = int32(topo.IndexOf[p.Leader])
+		if next := a.After[0]; slices.Contains(p.ISR, next) && topo.Broker(next).Alive {
+			m.Successor = int32(topo.IndexOf[next])
+		}
+	}
+	return &move{Move: m, topic: t, assignment: a}
+}
+
+// addExistingThrottles limits the speed of brokers that have a throttle which apply does not
+// replace, such as one that another tool has left.
+func addExistingThrottles(c *model.Cluster, sim *Simulation) {
+	replacesIn := c.Config.Apply.BytesPerSecond > 0
+	replacesOut := replacesIn && c.Config.Apply.ThrottleSide == config.BothSides
+	for _, m := range sim.moves {
+		for _, to := range m.To {
+			if !replacesIn {
+				receiver := &sim.brokers[to]
+				receiver.In = max(receiver.In, m.existingThrottle(&c.Brokers[to], state.FollowerRate, state.FollowerList))
+			}
+			if !replacesOut && m.Source != schedule.None {
+				sender := &sim.brokers[m.Source]
+				sender.Out = max(sender.Out, m.existingThrottle(&c.Brokers[m.Source], state.LeaderRate, state.LeaderList))
+			}
+		}
+	}
+}
+
+// existingThrottle returns the bytes per second to which a broker limits the move, or 0. A rate
+// applies only to the replicas in the topic's list (KIP-73).
+func (m *move) existingThrottle(b *topology.Broker, rateKey, listKey string) int64 {
+	rate := b.Config[rateKey].Value
+	if rate == "" {
+		return 0
+	}
+	throttled := strings.Split(strings.ReplaceAll(m.topic.Live.Config[listKey].Value, " ", ""), ",")
+	replica := fmt.Sprintf("%d:%d", m.assignment.Partition, b.ID)
+	if !slices.Contains(throttled, "*") && !slices.Contains(throttled, replica) {
+		return 0
+	}
+	return int64(config.IntValue(rate))
+}
+
+// AddTransfers adds to the broker table the bytes that each broker sends and receives, and its peak load.
+func AddTransfers(table []plans.Broker, sim *Simulation) {
+	for _, m := range sim.moves {
+		if m.Bytes < 0 {
+			continue
+		}
+		for _, to := range m.To {
+			table[to].BytesIn += m.Bytes
+			if m.Source != schedule.None {
+				table[m.Source].BytesOut += m.Bytes
+			}
+		}
+	}
+	for i := range table {
+		b := &table[i]
+		b.Peak = plans.Load{
+			Bytes:    max(b.Before.Bytes+sim.Peak[i], b.After.Bytes),
+			Replicas: max(b.Before.Replicas+sim.Copies[i], b.After.Replicas),
+			Leaders:  max(b.Before.Leaders, b.After.Leaders),
+		}
+	}
+}
+
+// movesPerSecond is how many partitions without data Kafka moves per second.
+const movesPerSecond = 200
+
+// Duration returns how long the moves between brokers take. Call AddTransfers first.
+func Duration(p *plans.Plan, sim *Simulation) plans.Estimate {
+	seconds := max(sim.Seconds, electionSeconds(p))
+	seconds += slowStartSeconds(p, sim)
+	overheadSeconds := len(sim.moves) / movesPerSecond
+	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
+	for _, m := range sim.moves {
+		if m.Live < len(m.assignment.Before) {
+			out.RestoredSeconds = int64(math.Ceil(sim.Restored))
+		}
+		if len(m.To) == 0 {
+			continue
+		}
+		out.WriteRate += m.WriteRate
+		if m.Bytes < 0 {
+			out.UnknownSizes++
+		}
+	}
+	var mostBytes int64
+	for i := range p.Brokers {
+		b := &p.Brokers[i]
+		out.Bytes += b.BytesIn
+		if bytes := max(b.BytesIn, b.BytesOut); bytes > mostBytes {
+			mostBytes = bytes
+			out.BottleneckBroker = &b.ID
+		}
+	}
+	return out
+}
+
+// slowStartSeconds returns the time that apply loses on a cluster with producers. It measures their
+// write delay first, and then raises the rate step by step.
+func slowStartSeconds(p *plans.Plan, sim *Simulation) float64 {
+	const baseline, ramp = 1.5, 8
+	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
+	if p.Apply.BytesPerSecond == 0 || p.Apply.MaxWriteDelay == 0 || !slices.ContainsFunc(sim.moves, isWritten) {
+		return 0
+	}
+	return baseline + min(ramp, ramp*sim.Seconds)
+}
+
+// WarnSlowCopies warns of copies that may never catch up with the producers of their partitions.
+func WarnSlowCopies(c *model.Cluster, sim *Simulation, r *report.Report) {
+	throttle := c.Config.Apply.BytesPerSecond
+	var names []string
+	var busiest *move
+	for _, m := range sim.moves {
+		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {
+			names = append(names, model.PartitionName(m.topic.Name, m.assignment.Partition))
+			if busiest == nil || m.WriteRate > busiest.WriteRate {
+				busiest = m
+			}
+		}
+	}
+	if busiest == nil {
+		return
+	}
+	writes := phrase.Bytes(busiest.WriteRate)
+	needed := max(schedule.NeededThrottle(busiest.WriteRate), throttle)
+	r.Warn("copy_too_slow", busiest.topic.Name, config.Source{},
+		fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", names)),
+		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
+			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
+			writes, phrase.Bytes(busiest.WriteRate+needed), phrase.Bytes(needed)))
+}
+
+// mayNeverCatchUp reports whether producers write too fast for the copies of a move. A throttle
+// that apply does not replace is not raised for them.
+func (sim *Simulation) mayNeverCatchUp(m *move, throttle int64) bool {
+	isTooLow := func(rate int64) bool { return rate > 0 && rate <= m.WriteRate }
+	if m.Source != schedule.None && isTooLow(sim.brokers[m.Source].Out) {
+		return true
+	}
+	if throttle > 0 {
+		return throttle < schedule.NeededThrottle(m.WriteRate)
+	}
+	return slices.ContainsFunc(m.To, func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) })
+}
+
+// electionSeconds returns the sum of the pauses between the plan's batches of elections.
+func electionSeconds(p *plans.Plan) float64 {
+	elections := 0
+	for _, change := range p.Changes {
+		for _, a := range change.Assignments {
+			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
+				elections++
+			}
+		}
+	}
+	pauses := max(elections-1, 0) / max(p.Apply.Elections.Count, 1)
+	return float64(pauses) * float64(p.Apply.Elections.Every)
+}
+
+// AddLogDirMoves adds the moves between log dirs to a plan's estimate. They follow the
+// other moves, one at a time on each broker.
+func AddLogDirMoves(c *model.Cluster, p *plans.Plan) {
+	seconds := map[state.BrokerID]float64{}
+	longest := 0.0
+	for _, m := range p.LogDirMoves {
+		if m.Bytes == nil {
+			p.Estimate.UnknownSizes++
+			continue
+		}
+		writeRate := c.Snapshot.Partition(m.TopicPartition).WriteRate.BytesPerSecond
+		seconds[m.Broker] += schedule.CopySeconds(*m.Bytes, p.Apply.BytesPerSecond, writeRate)
+		longest = max(longest, seconds[m.Broker])
+		p.Estimate.Bytes += *m.Bytes
+		p.Estimate.WriteRate += writeRate
+	}
+	p.Estimate.Seconds += int64(math.Ceil(longest))
+}

@@ -1,0 +1,145 @@
+package estimate
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/space"
+	"ballast/planner/internal/topology"
+	"ballast/planner/schedule"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// FailDiskFull reports the first broker that lacks the disk space for its copies, in any order of
+// the moves.
+func FailDiskFull(c *model.Cluster, topics []*model.Topic, sim *Simulation, r *report.Report) {
+	full := firstFullBroker(sim, c.Config.Apply.DiskHeadroom)
+	if full == schedule.None {
+		return
+	}
+	b := &c.Brokers[full]
+	var bytes int64
+	var names []string
+	var heldInRack []*model.Topic
+	for _, m := range sim.moves {
+		if m.Bytes > 0 && slices.Contains(m.To, full) {
+			bytes += m.Bytes
+			names = append(names, model.PartitionName(m.topic.Name, m.assignment.Partition))
+			if !slices.Contains(heldInRack, m.topic) && onlyRackRulePrevents(c, m, b) {
+				heldInRack = append(heldInRack, m.topic)
+			}
+		}
+	}
+	r.Fail("disk_full", "", config.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID),
+		fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers.%s",
+			describeFree(space.Of(c, b), space.Uses(c.Topology, topics)[full]), phrase.Bytes(bytes), c.Config.Apply.DiskHeadroom,
+			phrase.List("%s", names), fewerRacksAdvice(b, heldInRack)))
+}
+
+// firstFullBroker returns the index of a broker that blocks a move for lack of space, or schedule.None.
+func firstFullBroker(sim *Simulation, headroom float64) int32 {
+	for _, i := range sim.Blocked {
+		m := sim.moves[i]
+		for _, to := range m.To {
+			if free := sim.Free[to]; free >= 0 && free < int64(float64(m.Bytes)*headroom) {
+				return to
+			}
+		}
+	}
+	return schedule.None
+}
+
+// describeFree says how much space a broker has now, and what is already on its way there.
+func describeFree(space space.Broker, use space.Use) string {
+	if !space.Free.Known {
+		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.Capacity-use.Held))
+	}
+	words := fmt.Sprintf("It has %s free", phrase.Bytes(space.Free.Bytes))
+	if after, _ := space.FreeAfterArrivals(use); after < space.Free.Bytes {
+		words += fmt.Sprintf(" and must still fetch %s for the replicas that it has", phrase.Bytes(space.Free.Bytes-after))
+	}
+	return words
+}
+
+// onlyRackRulePrevents reports whether a copy could go to a broker in another rack without the rack rule.
+func onlyRackRulePrevents(c *model.Cluster, m *move, receiver *topology.Broker) bool {
+	p := &m.topic.Rules.Partitions[m.assignment.Partition]
+	inOtherRack := func(at int16) bool {
+		return c.Brokers[at].Rack != receiver.Rack && !slices.Contains(m.assignment.After, c.Brokers[at].ID)
+	}
+	hasRule := model.RackBounds(c.Topology, m.topic, p, int(p.RF)) != nil
+	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.Rules.Eligible, inOtherRack)
+}
+
+// fewerRacksAdvice says how some topics can do without the rack of a full broker, or returns "".
+func fewerRacksAdvice(full *topology.Broker, topics []*model.Topic) string {
+	if len(topics) == 0 {
+		return ""
+	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q. To place them in fewer racks for now, "+
+		"declare replicas { rack_spread = \"none\" } in defaults, or for %s.", full.Rack, phrase.List("%q", names))
+	if slices.ContainsFunc(topics, func(t *model.Topic) bool { return t.Want == nil }) {
+		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
+	}
+	if slices.ContainsFunc(topics, func(t *model.Topic) bool { return t.Want != nil && t.Want.Replicas.PerRack != nil }) {
+		advice += " Remove their per_rack, too."
+	}
+	return advice
+}
+
+// lowSpacePercent is the share of a broker's capacity below which its free space is a risk.
+const lowSpacePercent = 10
+
+// CheckDisks adds a risk to each topic that copies to a broker with little disk space at its peak,
+// and warns of brokers whose disk space is unknown.
+func CheckDisks(c *model.Cluster, topics []*model.Topic, table []plans.Broker, sim *Simulation, r *report.Report) {
+	lowSpace := map[state.BrokerID]string{}
+	var unknown []state.BrokerID
+	for i := range table {
+		b := &table[i]
+		free := sim.brokers[i].Free
+		growth := b.Peak.Bytes - b.Before.Bytes
+		reserve := space.Of(c, &c.Brokers[i]).Capacity / 100 * lowSpacePercent
+		switch {
+		case b.BytesIn == 0:
+		case free < 0:
+			unknown = append(unknown, b.ID)
+		case sim.Tight[i] || free-growth < reserve:
+			lowSpace[b.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more.",
+				b.ID, phrase.Bytes(free), phrase.Bytes(growth))
+		}
+	}
+	for _, t := range topics {
+		for _, id := range receivers(t.Assignments()) {
+			if message, isLow := lowSpace[id]; isLow {
+				risk := plans.Risk{Code: "disk_headroom", Severity: config.SeverityWarning, Message: message}
+				t.Change.Risks = append(t.Change.Risks, risk)
+			}
+		}
+	}
+	if len(unknown) > 0 {
+		r.Warn("disk_unchecked", "", config.Source{}, "Unknown free disk space on "+phrase.NounAndList("broker", "%d", unknown),
+			"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")
+	}
+}
+
+// receivers returns the brokers that get copies of known size, sorted.
+func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
+	for _, a := range assignments {
+		if a.Bytes != nil {
+			ids = append(ids, state.Without(a.After, a.Before)...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

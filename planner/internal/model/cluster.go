@@ -1,0 +1,93 @@
+package model
+
+import (
+	"slices"
+	"sync"
+
+	"ballast/config"
+	"ballast/planner/internal/topology"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// Cluster is what a plan is made from: the configuration, the snapshot, and the brokers
+// with what both say about them. No stage changes it. Its methods say which brokers a topic
+// can use; the stages are functions.
+type Cluster struct {
+	*topology.Topology
+	Config    *config.Desired
+	Declared  *config.Desired // config, with what is outside of the scope
+	Snapshot  *state.Snapshot
+	Scope     plans.Scope // config has no drains and no balance outside of it
+	Configs   ConfigResolver
+	ShownKeys func() []string // the snapshot's ShownConfigKeys, computed once
+}
+
+// NewCluster returns the input of a plan without a limited scope.
+func NewCluster(d *config.Desired, s *state.Snapshot) *Cluster {
+	return &Cluster{
+		Topology:  topology.New(d, s),
+		Config:    d,
+		Declared:  d,
+		Snapshot:  s,
+		Configs:   NewConfigResolver(s),
+		ShownKeys: sync.OnceValue(s.ShownConfigKeys),
+	}
+}
+
+// Allows reports whether a topic's racks, brokers and class include a broker. An undeclared
+// topic (nil) allows all.
+func (c *Cluster) Allows(want *config.Topic, b *topology.Broker) bool {
+	if want == nil {
+		return true
+	}
+	rules := &want.Replicas
+	if rules.Racks != nil && !slices.Contains(rules.Racks, b.Rack) {
+		return false
+	}
+	if rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID) {
+		return false
+	}
+	if rules.Class == "" {
+		return true
+	}
+	class := ClassOf(c.Config, want)
+	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
+}
+
+// Unusable says why a topic cannot have new replicas on a broker: it is "dead", for
+// instance. "" means that it can.
+func (c *Cluster) Unusable(want *config.Topic, b *topology.Broker) string {
+	switch {
+	case b.Unregistered:
+		return "not registered"
+	case b.Dead:
+		return "dead"
+	case !b.Alive:
+		return "down"
+	case b.Closed && len(b.EmptiedDirs) > 0:
+		return "closed by a log_dir block"
+	case b.Drains || b.Closed:
+		return "draining"
+	case b.Cordoned:
+		return "cordoned"
+	case !c.Allows(want, b):
+		return "outside of the topic's racks, brokers or class"
+	}
+	return ""
+}
+
+// Eligible returns the indexes of the brokers that a topic can have new replicas on.
+func (c *Cluster) Eligible(want *config.Topic) []int16 {
+	return c.Where(func(b *topology.Broker) bool { return c.Unusable(want, b) == "" })
+}
+
+// ClassOf returns the broker class that a topic names, or nil.
+func ClassOf(d *config.Desired, want *config.Topic) *config.BrokerClass {
+	for i := range d.Classes {
+		if want != nil && d.Classes[i].Name == want.Replicas.Class {
+			return &d.Classes[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// ConfigResolver finds the effective values of topic configs: a topic's override, or else the value
+// that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
+type ConfigResolver struct{ Inheritance *state.Inheritance }
+
+// NewConfigResolver returns a resolver with the defaults that a snapshot shows.
+func NewConfigResolver(s *state.Snapshot) ConfigResolver {
+	return ConfigResolver{Inheritance: state.NewInheritance(s)}
+}
+
+// Value returns the effective value of a key, or false if it is unknown.
+func (r ConfigResolver) Value(configs map[string]state.ConfigValue, key string) (string, bool) {
+	if configs == nil {
+		return "", false
+	}
+	v, known := configs[key]
+	if !known {
+		v, known = r.Inheritance.Inherited(key)
+	}
+	return v.Value, known
+}
+
+// ValueOrDefault is like value, but assumes Kafka's default for a key that no topic shows. That is a
+// guess, so it must never prove that a change is safe.
+func (r ConfigResolver) ValueOrDefault(configs map[string]state.ConfigValue, key string) string {
+	v, known := r.Value(configs, key)
+	if !known && configs != nil {
+		info, _ := config.KnownKey(key)
+		return info.Default
+	}
+	return v
+}
+
+// MinISR returns min.insync.replicas, or 0 if the configs are unreadable.
+func (r ConfigResolver) MinISR(configs map[string]state.ConfigValue) int {
+	return config.IntValue(r.ValueOrDefault(configs, state.MinISRConfig))
+}
+
+// DeclaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
+func (r ConfigResolver) DeclaredMinISR(t *Topic) int { return r.MinISR(r.After(t, r.Changes(t))) }
+
+// Changes returns the changes of a topic's overrides, sorted by name. A topic block declares all
+// overrides, so others are reset unless they belong to another tool.
+func (r ConfigResolver) Changes(t *Topic) []plans.ConfigChange {
+	unreadable := t.Live != nil && t.Live.Config == nil
+	if !t.HasSettings() || unreadable {
+		return nil
+	}
+	var out []plans.ConfigChange
+	live := OrEmpty(t.Live).Config
+	for key, value := range t.Want.Config {
+		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
+		now, known := live[key]
+		if known {
+			set.Before = &now.Value
+			set.BeforeSource = now.Source
+		} else if t.Live == nil {
+			now, known = r.Inheritance.Inherited(key)
+		}
+		same := known && config.SameValue(key, now.Value, value)
+		set.Pins = same && now.Source != state.SourceTopic
+		if !same || set.Pins {
+			out = append(out, set)
+		}
+	}
+	for key, now := range live {
+		_, isDeclared := t.Want.Config[key]
+		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic || config.IsForeignKey(key, t.IgnoredKeys()) {
+			continue
+		}
+		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}
+		if inherited, known := r.Inheritance.Inherited(key); known {
+			reset.After = &inherited.Value
+			reset.AfterSource = inherited.Source
+		}
+		out = append(out, reset)
+	}
+	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// After returns a topic's configs after some changes.
+func (r ConfigResolver) After(t *Topic, changes []plans.ConfigChange) map[string]state.ConfigValue {
+	live := map[string]state.ConfigValue{}
+	if t.Live != nil {
+		live = t.Live.Config
+	}
+	steps := make([]plans.StepConfig, len(changes))
+	for i := range changes {
+		steps[i] = changes[i].Step()
+	}
+	return r.AfterStep(live, steps)
+}
+
+// AfterStep returns a topic's configs after a step. It does not modify its arguments.
+func (r ConfigResolver) AfterStep(configs map[string]state.ConfigValue, changes []plans.StepConfig) map[string]state.ConfigValue {
+	if len(changes) == 0 {
+		return configs
+	}
+	out := make(map[string]state.ConfigValue, len(configs)+len(changes))
+	maps.Copy(out, configs)
+	for _, change := range changes {
+		if change.After != nil {
+			out[change.Name] = state.ConfigValue{Value: *change.After, Source: state.SourceTopic}
+		} else if inherited, known := r.Inheritance.Inherited(change.Name); known {
+			out[change.Name] = inherited
+		} else {
+			delete(out, change.Name)
+		}
+	}
+	return out
+}

@@ -1,0 +1,29 @@
+package model
+
+import (
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/internal/topology"
+	"ballast/planner/placement"
+	"ballast/state"
+)
+
+// PreferredPlaces describes a leader preference: "on broker 1, then in rack "r1"".
+func PreferredPlaces(l *config.Leaders) string {
+	var places []string
+	if len(l.Brokers) > 0 {
+		places = append(places, "on "+phrase.NounAndList("broker", "%d", l.Brokers))
+	}
+	if len(l.Racks) > 0 {
+		places = append(places, "in "+phrase.NounAndList("rack", "%q", l.Racks))
+	}
+	return strings.Join(places, ", then ")
+}
+
+// HasPreferredPlace reports whether a list has a broker that the topic's leader preference names.
+func HasPreferredPlace(topo *topology.Topology, rules *placement.Topic, list []state.BrokerID) bool {
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return rules.LeaderRank[topo.IndexOf[id]] < rules.LeaderRanks })
+}

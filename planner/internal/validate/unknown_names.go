@@ -1,0 +1,138 @@
+package validate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/topology"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// nameList is the racks and brokers that one rule of a topic names.
+type nameList struct {
+	rule        string // such as "replicas.racks"
+	source      config.Source
+	racks       []string
+	brokers     []state.BrokerID
+	onlyLeaders bool // the rule does not restrict replicas
+}
+
+// checkNames reports racks and brokers in a topic's rules that the cluster does not have. In a rule
+// for replicas that is an error, so that a typo cannot move data. It is only a warning if a broker
+// block declares the name.
+func checkNames(c *model.Cluster, t *model.Topic, r *report.Report) {
+	for _, names := range nameLists(c.Config, t.Want) {
+		for _, rack := range names.racks {
+			names.checkRack(c, t, rack, r)
+		}
+		for _, id := range names.brokers {
+			names.checkBroker(c, t, id, r)
+		}
+	}
+}
+
+func nameLists(d *config.Desired, want *config.Topic) []nameList {
+	perRack := slices.Sorted(maps.Keys(want.Replicas.PerRack))
+	perRack = slices.DeleteFunc(perRack, func(rack string) bool { return want.Replicas.PerRack[rack] == 0 })
+	lists := []nameList{
+		{rule: "replicas.racks", racks: want.Replicas.Racks},
+		{rule: "replicas.brokers", brokers: want.Replicas.Brokers},
+		{rule: "replicas.per_rack", racks: perRack},
+		{rule: "leaders.racks", racks: want.Leaders.Racks, onlyLeaders: true},
+		{rule: "leaders.brokers", brokers: want.Leaders.Brokers, onlyLeaders: true},
+	}
+	for i := range lists {
+		lists[i].source = want.At(lists[i].rule)
+	}
+	if class := model.ClassOf(d, want); class != nil {
+		rule := fmt.Sprintf("broker_class %q", class.Name)
+		lists = append(lists, nameList{rule: rule, source: class.Source, racks: class.Racks, brokers: class.Brokers})
+	}
+	return lists
+}
+
+const unknownNameAdvice = " The plan does not change the topic, since replicas could move to the wrong place. " +
+	"If the broker is new or down, declare it with a broker block."
+
+func (n nameList) checkRack(c *model.Cluster, t *model.Topic, rack string, r *report.Report) {
+	isDeclared := slices.ContainsFunc(c.Config.Brokers, func(b config.Broker) bool { return b.Rack == rack })
+	switch {
+	case slices.Contains(c.UsedRacks(), rack):
+	case isDeclared || n.onlyLeaders:
+		r.Warn("rack_without_brokers", t.Name, n.source,
+			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
+			listRacks(c.Topology, rack))
+	case canAwaitRack(c.Topology, t):
+		t.AwaitsRack = true
+		r.Warn("rack_down", t.Name, n.source,
+			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
+			listRacks(c.Topology, rack)+" Brokers with an unknown rack are down, so the topic's replicas do not move. "+
+				"To move them, declare these racks in broker blocks.")
+	default:
+		t.Reject("no_such_rack", n.source,
+			fmt.Sprintf("Unknown rack %q in %s", rack, n.rule),
+			listRacks(c.Topology, rack)+unknownNameAdvice)
+	}
+}
+
+func (n nameList) checkBroker(c *model.Cluster, t *model.Topic, id state.BrokerID, r *report.Report) {
+	_, exists := c.IndexOf[id]
+	isDeclared := slices.ContainsFunc(c.Config.Brokers, func(b config.Broker) bool { return b.ID == id })
+	switch {
+	case exists:
+	case isDeclared || n.onlyLeaders:
+		r.Warn("broker_not_registered", t.Name, n.source,
+			fmt.Sprintf("%s names broker %d, which the cluster does not have", n.rule, id),
+			topology.ListBrokers(c.Topology))
+	default:
+		t.Reject("no_such_broker", n.source, fmt.Sprintf("Unknown broker %d in %s", id, n.rule),
+			topology.ListBrokers(c.Topology)+unknownNameAdvice)
+	}
+}
+
+// listRacks lists the cluster's racks and suggests one.
+func listRacks(topo *topology.Topology, given string) string {
+	racks := topo.UsedRacks()
+	if len(racks) == 0 {
+		return "No broker has a rack."
+	}
+	out := "The cluster's racks are " + phrase.List("%q", racks) + "."
+	if near := config.Nearest(given, racks); near != "" {
+		out += fmt.Sprintf(" Did you mean %q?", near)
+	}
+	return out
+}
+
+// canAwaitRack reports whether a rack that the cluster does not show can be that of a
+// broker that is down, and the topic needs no new replicas until it is back.
+func canAwaitRack(topo *topology.Topology, t *model.Topic) bool {
+	keepsCounts := t.Live != nil && t.PartitionCount() == len(t.Live.Partitions) && t.Factor() == model.UsualFactor(t.Live)
+	needsRebuild := slices.ContainsFunc(topo.Brokers, func(b topology.Broker) bool { return b.Dead && t.Live.HasReplicasOn(b.ID) })
+	canHaveRack := func(b topology.Broker) bool { return b.HasUnknownRack() && !b.Drains }
+	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.Brokers, canHaveRack)
+}
+
+// warnFutureBrokers names the declared brokers in scope that the plan cannot use yet.
+func warnFutureBrokers(c *model.Cluster, r *report.Report) {
+	var ids []state.BrokerID
+	var at config.Source
+	for _, b := range topology.FutureBrokers(c.Declared, c.Snapshot) {
+		if c.Scope.Has(plans.BrokerAddress(b.ID)) || c.Config.Balance != nil {
+			ids = append(ids, b.ID)
+			at = cmp.Or(at, b.Source)
+		}
+	}
+	if len(ids) > 0 {
+		r.Warn("broker_not_registered", "", at,
+			fmt.Sprintf("The cluster does not have %s, so this plan places nothing there", phrase.NounAndList("broker", "%d", ids)),
+			"The cluster has "+phrase.Count(len(c.Snapshot.Brokers), "broker")+". To see a plan with the declared ones, "+
+				"run `ballast plan -what-if`. If a broker is gone for good, remove its block.")
+	}
+}
