@@ -24,6 +24,10 @@ type Options struct {
 	// from its default.
 	InRepository func(varFile string) bool
 
+	// Submodules are the folders that git does not have, such as "teams/payments/". Their files
+	// are unknown, not absent, so their teams are Broken.
+	Submodules []string
+
 	// Blocks is nil, or has the only kinds of blocks to read from the top folder, such as "cluster".
 	// Errors in other blocks are then not reported, and cost nothing.
 	Blocks []string
@@ -85,6 +89,7 @@ func Load(dir string, o Options) *Loaded {
 		return l.load(l.onlyNeeded(files))
 	}
 	l.subfolders = listSubfolders(dir)
+	l.subfolders.skipped = append(l.subfolders.skipped, o.Submodules...)
 	return l.load(files)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -19,6 +20,7 @@ type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 // unit is keys that are written together or not at all.
 type unit struct {
 	address plans.Address // that the plan's errors about it have
+	team    string        // that owns the address, or ""
 	changes []*change
 	keys    []plans.Key // for the scope
 	reason  string      // why it was not admitted
@@ -50,6 +52,9 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 			units = append(units, groups[g])
 		}
 		groups[g].add(c, head, live)
+	}
+	for _, u := range units {
+		u.team = u.address.Team(head.Desired)
 	}
 	isOld := func(u *unit) bool { return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.fresh }) }
 	return slices.Concat(slices.DeleteFunc(slices.Clone(units), isOld), slices.DeleteFunc(units, func(u *unit) bool { return !isOld(u) }))
@@ -114,8 +119,9 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	return &d
 }
 
-// maxPlans limits the search for the keys that cause an error.
-const maxPlans = 64
+// maxPlans limits the search for the keys that cause an error. It is the number of failed plans per
+// team, so that one team's errors use up no other's share. Keys without a team share one limit.
+const maxPlans = 16
 
 // admission widens a plan, unit by unit, for as long as it can be applied.
 type admission struct {
@@ -126,7 +132,7 @@ type admission struct {
 	plan     *plans.Plan // of the admitted units
 	admitted []*unit
 	refused  []*unit
-	tries    int
+	failures map[string]int // by team
 }
 
 // admitAll returns a plan with as many units as possible, and lets the others wait. The plan is
@@ -140,13 +146,14 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	if a.plan = a.makePlan(a.desired, scopeOf(nil)); a.plan.Errored {
 		return a.plan
 	}
+	a.failures = map[string]int{}
 	a.split(units, objections)
 	// A key can need another one of its topic, as a higher min ISR needs more replicas.
 	progressed := map[plans.Address]bool{}
 	for _, u := range a.admitted {
 		progressed[u.address] = true
 	}
-	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] }))
+	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] || a.isSpent(u) }))
 	for _, u := range a.refused {
 		if u.reason == "" {
 			continue
@@ -160,11 +167,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 
 // admit adds as many candidates to the plan as it can.
 func (a *admission) admit(candidates []*unit) {
-	if len(candidates) == 0 {
-		return
-	}
-	if a.tries++; a.tries > maxPlans {
-		a.refuse(candidates, map[plans.Address]string{"": "too many other keys have errors"})
+	a.refuse(lists.Filter(candidates, a.isSpent), map[plans.Address]string{"": "too many other keys have errors"})
+	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isSpent); len(candidates) == 0 {
 		return
 	}
 	p := a.makePlan(a.desired, scopeOf(slices.Concat(a.admitted, candidates)))
@@ -178,6 +182,8 @@ func (a *admission) admit(candidates []*unit) {
 		u.reason = ""
 	}
 }
+
+func (a *admission) isSpent(u *unit) bool { return a.failures[u.team] >= maxPlans }
 
 // split tries parts of the candidates that have failed together.
 func (a *admission) split(candidates []*unit, objections map[plans.Address]string) {
@@ -194,10 +200,21 @@ func (a *admission) split(candidates []*unit, objections map[plans.Address]strin
 		}
 		seen[u.address] = true
 	}
+	teams, blamed := teamsOf(candidates), teamsOf(first)
+	if len(teams) == 1 {
+		blamed = teams
+	}
+	for _, team := range blamed {
+		a.failures[team]++
+	}
 	switch {
 	case len(candidates) == 1, len(first) == len(candidates):
 		a.refuse(candidates, objections)
-	case len(first) == 0: // the error names no candidate, as that of a policy about the whole plan
+	case len(blamed) == 0: // the error names no candidate, as that of a policy about the whole plan
+		for half := range slices.Chunk(teams, (len(teams)+1)/2) {
+			a.admit(lists.Filter(candidates, func(u *unit) bool { return slices.Contains(half, u.team) }))
+		}
+	case len(first) == 0:
 		a.admit(blameless[:len(blameless)/2])
 		a.admit(blameless[len(blameless)/2:])
 	default:
@@ -205,6 +222,16 @@ func (a *admission) split(candidates []*unit, objections map[plans.Address]strin
 		a.admit(first)
 		a.admit(further)
 	}
+}
+
+// teamsOf returns the teams of some units, in the order of their first ones.
+func teamsOf(units []*unit) (teams []string) {
+	for _, u := range units {
+		if !slices.Contains(teams, u.team) {
+			teams = append(teams, u.team)
+		}
+	}
+	return teams
 }
 
 func (a *admission) refuse(units []*unit, objections map[plans.Address]string) {

@@ -73,7 +73,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 func (d *Decision) add(c *change, live *state.Snapshot) {
 	own := c.fresh || c.Started
 	if c.conflict != "" {
-		d.Conflicts = append(d.Conflicts, Note{Key: c.Key, Reason: c.conflict, Own: own})
+		d.Conflicts = append(d.Conflicts, Note{Key: c.Key, Reason: c.conflict, Own: own || c.inDoubt})
 	}
 	if c.Reason != "" {
 		note := Note{Key: shownKey(c.Key, live), Reason: c.Reason, Own: own}
@@ -137,7 +137,7 @@ func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
 
 // Pending returns the open keys that the next run would still work on or wait for, given the
 // present configuration. The others are applied, or were changed by hand.
-func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot) (pending []journal.OpenKey) {
+func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, now time.Time) (pending []journal.OpenKey) {
 	if len(open) == 0 {
 		return nil
 	}
@@ -148,7 +148,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot) (p
 	}
 	var changes []*change
 	for _, key := range open {
-		c := &change{OpenKey: key, target: head.value(key.Key)}
+		c := &change{OpenKey: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
 		if acl, exists := acls[key.Key]; exists {
 			c.was.acl = &acl
 		} else if key.Field == plans.FieldACL && !c.target.isDeclared() && live.Access != nil {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -147,5 +148,42 @@ func TestARevocationWaitsForTheGrantThatReplacesIt(t *testing.T) {
 	})
 	if err != nil || len(d.Plan.Scope.Keys) > 0 || len(d.Waiting) != 2 {
 		t.Errorf("got %+v, %v", d, err)
+	}
+}
+
+// A policy about the whole plan names no topic, so only a search finds the keys that fail it.
+func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
+	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
+	commits := map[string]string{"base": teams, "head": teams + `topic "two" {}`}
+	for i := range 200 {
+		commits["head"] += fmt.Sprintf("\ntopic \"one%d\" {}", i)
+	}
+	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base"}, Live: cluster("")}
+	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+	made := 0
+	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		if made++; strings.Contains(fmt.Sprint(scope.Addresses), "one") {
+			return &plans.Plan{Errored: true, Diagnostics: []config.Diagnostic{{Severity: config.SeverityError, Summary: "No"}}}
+		}
+		return &plans.Plan{Scope: scope}
+	})
+	if err != nil || !d.Plan.Scope.Has("topic.two") || len(d.Waiting) != 200 || made > maxPlans+3 {
+		t.Errorf("after %d plans, the scope is %v and %d keys wait: %v", made, d.Plan.Scope.Addresses, len(d.Waiting), err)
+	}
+}
+
+func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
+	commits := map[string]string{"base": `topic "a" {}`, "head": `topic "a" { config = { "segment.ms" = 2 } }`}
+	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	key := journal.OpenKey{
+		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: "base", Expected: []string{plans.Absent}, Sent: []journal.Sent{{At: sent}},
+	}
+	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
+		m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "head", Open: []journal.OpenKey{key}}, Live: cluster(""), Now: sent.Add(after)}
+		m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+		d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} })
+		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Own().Conflicts) == 0) != repeats {
+			t.Errorf("after %s: got %+v, %v", after, d, err)
+		}
 	}
 }

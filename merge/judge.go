@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -109,11 +110,19 @@ func (c *change) compare(live, target string) {
 	c.expectIfNew(live)
 	switch {
 	case same(c.Key, live, target):
-	case c.expects(live):
-		c.verdict = writes
-	default:
+	case !c.expects(live):
 		c.conflict = fmt.Sprintf("it is %s, not %s as expected", show(c.Key, live), c.expectedWords())
+	case len(c.doubtful) > 0:
+		c.doubt("it is " + show(c.Key, live))
+	default:
+		c.verdict = writes
 	}
+}
+
+// doubt makes a key conflict that has its old value, although a run has sent the new one.
+func (c *change) doubt(live string) {
+	c.inDoubt = true
+	c.conflict = live + ", although a run that ended early has sent the new value. Somebody may have taken that back"
 }
 
 // expectIfNew makes a key that was undeclared expect its live values.
@@ -139,28 +148,36 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	}
 	c.expectIfNew(factors...)
 	closed := slices.Sorted(slices.Values(c.Closed))
-	var conflicting []int32
+	var conflicting, doubted []int32
 	c.Closed = nil
 	for i, factor := range factors {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // the pin has its own length
 		isDone := wasClosed || isPinned || (factor == c.target.text && !p.InFlight())
-		if !isDone && (factor == c.target.text || c.expects(factor)) {
+		switch {
+		case isDone:
+		case factor != c.target.text && !c.expects(factor):
+			conflicting = append(conflicting, p.ID)
+		case factor != c.target.text && slices.ContainsFunc(c.doubtful, func(s journal.Sent) bool { return s.N == p.ID }):
+			doubted = append(doubted, p.ID)
+		default:
 			c.partitions = append(c.partitions, p.ID)
 			continue
 		}
 		c.Closed = append(c.Closed, p.ID)
-		if !isDone {
-			conflicting = append(conflicting, p.ID)
-		}
 	}
 	if len(c.partitions) > 0 {
 		c.verdict = writes
 	}
+	live := func(ids []int32) string {
+		return fmt.Sprintf("partition %s has %s", phrase.List("%d", ids), phrase.Count(len(t.Partitions[ids[0]].Target()), "replica"))
+	}
+	if len(doubted) > 0 {
+		c.doubt(live(doubted))
+	}
 	if len(conflicting) > 0 {
-		c.conflict = fmt.Sprintf("partition %s has %s, not %s as expected", phrase.List("%d", conflicting),
-			phrase.Count(len(t.Partitions[conflicting[0]].Target()), "replica"), c.expectedWords())
+		c.conflict = fmt.Sprintf("%s, not %s as expected", live(slices.Concat(conflicting, doubted)), c.expectedWords())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"ballast/apply/journal"
 	"ballast/plans"
@@ -15,10 +16,12 @@ import (
 type change struct {
 	journal.OpenKey
 	was, target value
-	fresh       bool // this run has opened it
+	fresh       bool           // this run has opened it
+	doubtful    []journal.Sent // see doubtfulOf
 
 	verdict    verdict
 	conflict   string  // how the cluster differs from what is expected; "" if it does not
+	inDoubt    bool    // the conflict is about a doubtful request
 	partitions []int32 // of a replication factor: those to change
 }
 
@@ -49,7 +52,12 @@ func (m *Merge) open() (changes []*change, unconfirmed []plans.Key, err error) {
 		case err != nil || !differs(earlier.Key, old, head):
 			unconfirmed = append(unconfirmed, earlier.Key)
 		default:
-			all[earlier.Key] = &change{OpenKey: carriedOver(earlier), was: old.value(earlier.Key), target: head.value(earlier.Key)}
+			all[earlier.Key] = &change{
+				OpenKey:  carriedOver(earlier),
+				was:      old.value(earlier.Key),
+				target:   head.value(earlier.Key),
+				doubtful: doubtfulOf(earlier, m.Now),
+			}
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *change) int { return a.Compare(b.Key) }), unconfirmed, nil
@@ -103,6 +111,15 @@ func carriedOver(k journal.OpenKey) journal.OpenKey {
 	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
 	k.Copied = max(0, k.Copied) // a journal cannot raise a limit
 	return k
+}
+
+// repeatWithin is how long a run repeats a request whose outcome is unknown, and whose effect is not
+// there. Later, it is as likely that the request has succeeded and somebody has taken it back.
+const repeatWithin = 2 * time.Minute
+
+// doubtfulOf returns the requests for a key that are too old to be repeated.
+func doubtfulOf(k journal.OpenKey, now time.Time) []journal.Sent {
+	return slices.DeleteFunc(slices.Clone(k.Sent), func(s journal.Sent) bool { return now.Sub(s.At) <= repeatWithin })
 }
 
 // canConflict reports whether the key has a live value. Rules, drains and the balance have none.

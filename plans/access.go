@@ -31,6 +31,18 @@ func (a Address) Grantee() (g config.Grantee, ok bool) {
 	return g, ok
 }
 
+// Team returns the team that owns an address in a configuration, or "".
+func (a Address) Team(d *config.Desired) string {
+	if topic, ok := a.Topic(); ok {
+		return d.TeamOf(topic)
+	}
+	if rest, ok := strings.CutPrefix(string(a), "team."); ok {
+		team, _, _ := strings.Cut(rest, ".")
+		return team
+	}
+	return ""
+}
+
 // ChangedACLs returns all ACLs that some changes grant and revoke, sorted.
 func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 	for i := range changes {

@@ -28,12 +28,19 @@ type OpenKey struct {
 	TopicID string  `json:"topic_id,omitempty"` // of a deletion: the only topic that it can delete
 	Closed  []int32 `json:"closed,omitempty"`   // of a replication factor: the partitions that are done
 	Copied  int64   `json:"copied,omitempty"`   // of the balance: the bytes of the copies that were started
+	Sent    []Sent  `json:"sent,omitempty"`     // the requests for the key whose outcome no run has seen
 
 	// The other fields are about the cursor's plan.
 	Started bool      `json:"started,omitempty"` // the plan has the key
 	Partial bool      `json:"partial,omitempty"` // the key stays open after the plan
 	Awaits  []Request `json:"awaits,omitempty"`  // the last of these to succeed closes the key
 	Copies  []Copy    `json:"copies,omitempty"`  // that do not count in Copied yet
+}
+
+// Sent is a request without an answer, or a move that has not ended.
+type Sent struct {
+	Request
+	At time.Time `json:"at"`
 }
 
 // Copy is a request with the bytes that it copies.
@@ -80,6 +87,7 @@ func (s *State) addCursors(r Record) {
 		open := make([]OpenKey, 0, len(c.Open))
 		for _, key := range c.Open {
 			key.countCopies(sent)
+			key.noteSent(sent, succeeded, r.At)
 			if closed := key.advance(succeeded); !closed {
 				open = append(open, key)
 			}
@@ -89,8 +97,8 @@ func (s *State) addCursors(r Record) {
 	}
 }
 
-// requestsIn returns the requests that a record sends, and those that it shows to have
-// succeeded. A move has succeeded only when it has ended.
+// requestsIn returns the requests that a record sends, and for those that it shows to be over,
+// whether they have succeeded. A move that was accepted is over only when it has ended.
 func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	sent, succeeded = map[Request]bool{}, map[Request]bool{}
 	switch w := s.Last.Write; {
@@ -98,13 +106,15 @@ func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 		for _, item := range r.Write.Items {
 			sent[Request{r.Write.Op, item}] = true
 		}
-	case r.Answer != nil && w != nil && w.Op != opReassign:
+	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
-			succeeded[Request{w.Op, item}] = r.Answer.of(i) == Accepted
+			if accepted := r.Answer.of(i) == Accepted; !accepted || w.Op != opReassign {
+				succeeded[Request{w.Op, item}] = accepted
+			}
 		}
-	case r.Kind == KindEnded:
+	case r.Kind == KindEnded, r.Kind == KindLost:
 		for _, move := range r.Moves {
-			succeeded[MoveRequest(plans.Reassign, move.Topic, move.Partition)] = true
+			succeeded[MoveRequest(plans.Reassign, move.Topic, move.Partition)] = r.Kind == KindEnded
 		}
 	}
 	return sent, succeeded
@@ -130,6 +140,22 @@ func (k *OpenKey) countCopies(sent map[Request]bool) {
 		}
 	}
 	k.Copies = left
+}
+
+// noteSent updates Sent. Keys without a live value do not need it.
+func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
+	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
+		_, isOver := over[s.Request]
+		return isOver || sent[s.Request]
+	})
+	for _, request := range k.Awaits {
+		if sent[request] && len(k.Expected) > 0 {
+			k.Sent = append(k.Sent, Sent{Request: request, At: at})
+		}
+	}
+	if len(k.Sent) == 0 {
+		k.Sent = nil // as it is once it has been read again
+	}
 }
 
 // advance notes the requests that have succeeded, and reports whether they close the key.

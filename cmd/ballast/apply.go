@@ -154,13 +154,13 @@ func (r *applyRun) showNewPlan(makePlan func(context.Context)) error {
 
 // applyPlan applies the plan, or the journal's.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
+	env.Holder.Commit = r.commit()
 	return r.Run(ctx, r.options(ctx, env))
 }
 
 // options returns those options of a run that come from the command line and its terminal.
 func (r *applyRun) options(ctx context.Context, env apply.Env) apply.Options {
 	env.Events = r.warnOfLocalJournal(env.Events)
-	env.Holder.Commit = r.commit()
 	return apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
 }
 

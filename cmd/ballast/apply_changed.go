@@ -43,9 +43,9 @@ func (r *applyRun) applyChanged() error {
 }
 
 // lock takes the journal's lock, and returns what earlier runs have left.
-func (r *applyRun) lock(ctx context.Context) (*journal.State, error) {
+func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
 	holder := lockHolder(r.c)
-	holder.Commit = r.commit()
+	holder.Commit = commit
 	memory, err := apply.Lock(ctx, apply.Env{
 		Journal:     r.Journal,
 		Events:      render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,7 +84,14 @@ func (b *branch) ok(err error) {
 
 func (b *branch) git(args ...string) string {
 	b.Helper()
-	cmd := exec.Command("git", append([]string{"-C", b.root, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
+	return b.gitWith("", args...)
+}
+
+func (b *branch) gitWith(input string, args ...string) string {
+	b.Helper()
+	options := []string{"-C", b.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.fsync=none", "-c", "maintenance.auto=false"}
+	cmd := exec.Command("git", append(options, args...)...)
+	cmd.Stdin = strings.NewReader(input)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -202,6 +210,81 @@ func (b *branch) forgeKey(key plans.Key, since string) {
 		cursor.Open = append(cursor.Open, journal.OpenKey{Key: key, Since: since})
 		return j.SaveCursor(b.Context(), s, "prod", cursor, time.Now())
 	})
+}
+
+// letAnHourPass dates the requests in the journal back, since a change by hand takes its time.
+func (b *branch) letAnHourPass() {
+	b.editJournal(func(j *journal.Journal, s *journal.State) error {
+		cursor := s.Cursors["prod"]
+		for _, key := range cursor.Open {
+			for i := range key.Sent {
+				key.Sent[i].At = key.Sent[i].At.Add(-time.Hour)
+			}
+		}
+		return j.SaveCursor(b.Context(), s, "prod", cursor, time.Now())
+	})
+}
+
+// stopJobAt runs a job that gets a signal while the cluster has its nth write, and reports whether
+// it has come that far. If that write is lost, the cluster does not carry it out.
+func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, out string, stopped bool) {
+	var printed strings.Builder
+	cmd := exec.Command(os.Args[0], "apply", "-changed", b.dir)
+	cmd.Stdout, cmd.Stderr = &printed, &printed
+	var writes atomic.Int32
+	started, handled := make(chan struct{}), make(chan struct{})
+	isNth := func(r kmsg.Request) bool {
+		if <-started; onlyValidates(r) || writes.Add(1) != nth {
+			return false
+		}
+		_ = cmd.Process.Signal(signal)
+		return true
+	}
+	for _, request := range []kmsg.Key{
+		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
+		kmsg.CreateACLs, kmsg.DeleteACLs,
+	} {
+		defer b.box.Order(sandbox.Fault{Key: request.Int16(), Only: isNth, NoRequest: isLost, Rewrite: func(kmsg.Response) { close(handled) }})()
+	}
+	b.ok(cmd.Start())
+	close(started)
+	_ = cmd.Wait()
+	if stopped = writes.Load() >= nth; stopped && !isLost {
+		<-handled
+	}
+	return cmd.ProcessState.ExitCode(), printed.String(), stopped
+}
+
+func onlyValidates(r kmsg.Request) bool {
+	create, isCreate := r.(*kmsg.CreateTopicsRequest)
+	alter, isAlter := r.(*kmsg.IncrementalAlterConfigsRequest)
+	return (isCreate && create.ValidateOnly) || (isAlter && alter.ValidateOnly)
+}
+
+func TestAWriteWithoutAnAnswerIsNotRepeatedOverARollback(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.commit(topicWith("a", segmentOf("1h")))
+	b.stopJobAt(1, os.Kill, false)
+	b.checkConfig("a", segment, anHour)
+	b.letAnHourPass()
+	b.setByHand("a", segment, "")
+	b.ballast(exitChanges, "segment.ms", "drift")
+	b.job(exitPartWay, `Conflict: topic "a": segment.ms: it is unset, although a run`)
+	b.job(exitDone, "Nothing to do")
+	b.checkConfig("a", segment, "")
+}
+
+func TestAMoveThatOutlastsItsRunIsNotRepeatedOverARollback(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.box.StallMove("a", 0)
+	b.commit(topicWith("a", "replication_factor = 3"))
+	b.applyUntil(aMoves, "-changed")(os.Interrupt)
+	b.letAnHourPass()
+	b.box.ResumeMove("a", 0)
+	wait.Until(b, "the move has ended", func() bool { return !aMoves(b.box.Snapshot()) })
+	b.moveByHand("a", 0, 1, 2)
+	b.job(exitPartWay, "partition 0 has 2 replicas, although a run")
+	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[1 2]")
 }
 
 func TestAMergeKeepsWhatItDoesNotChange(t *testing.T) {
@@ -430,6 +513,9 @@ func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	b.git("update-index", "--add", "--cacheinfo", "160000,"+b.git("rev-parse", "HEAD")+",prod/teams/one")
 	b.merge(exitPartWay, `team.one: Cannot read the folder "teams/one/". It counts`, team+topicB)
 	b.merge(exitDone, "1 config changed", team+topicWith("b", segmentOf("1h")))
+	b.ballast(exitError, "submodules", "plan", "-base", t.TempDir())
+	b.write("main.hcl", team+`principal "User:app" {}`)
+	b.ballast(exitError, "submodules", "apply", "-auto-approve")
 	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
 }
 

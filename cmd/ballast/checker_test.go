@@ -25,6 +25,7 @@ func (m withCheckers) Run() int {
 	}
 	defer os.RemoveAll(dir)
 	os.Setenv(checkersVariable, dir)
+	executePlan = checkers().Run
 	return m.M.Run()
 }
 

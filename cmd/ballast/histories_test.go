@@ -1,25 +1,27 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
 	"ballast/internal/wait"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/state/kafka"
 	"ballast/state/sandbox"
 )
 
@@ -54,13 +56,16 @@ type history struct {
 	files    values          // as written, also in folders that cannot be read
 	broken   map[string]bool // by team
 	consent  bool            // all topics allow data loss
-	commits  []string
-	declared []values // by commit, with each team as it was last readable
-	cursor   int      // into commits
-	hands    int      // counts changes by hand, so that each has a value of its own
+	pending  string          // commits that git does not have yet, for `git fast-import`
+	declared []values        // by commit, with each team as it was last readable
+	cursor   int             // into declared
+	hands    int             // counts changes by hand, so that each has a value of its own
+
+	beforeJob         values // of the cluster
+	replicasBeforeJob map[string][]state.BrokerID
 
 	owed    map[plans.Key]bool // a merge has changed it, and no job has applied it or reported a conflict
-	allowed map[plans.Key]bool // a job can write it, but need not: it was forged, or a job was killed
+	allowed map[plans.Key]bool // a job can write it, but need not: it was forged, or is the drain of a killed job
 	byHand  map[plans.Key]bool // it has a value that nobody has declared or seen before
 }
 
@@ -91,6 +96,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{branch: startBranch(t, snap), Rand: rand.New(rand.NewPCG(seed, 0)), files: files, broken: map[string]bool{}}
 	h.push()
 	h.startAnew()
+	h.beforeJob, h.replicasBeforeJob = h.live()
 	return h
 }
 
@@ -104,7 +110,7 @@ func (h *history) play() {
 	events := []func(){
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
-		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent,
+		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
 	}
 	for range 20 {
 		events[h.IntN(len(events))]()
@@ -186,6 +192,7 @@ func (h *history) breakOrFix() {
 // push commits the files.
 func (h *history) push() {
 	declared := maps.Clone(h.files)
+	texts := map[string]string{}
 	top := ""
 	if declared[drainKey] != "" {
 		top = "broker \"4\" { drain = true }\n"
@@ -203,11 +210,42 @@ func (h *history) push() {
 				}
 			}
 		}
-		h.write("teams/"+team+"/main.hcl", text)
+		texts["teams/"+team+"/main.hcl"] = text
 	}
-	h.commits = append(h.commits, h.commit(top))
+	texts["main.hcl"] = top
+	h.addCommit(texts)
 	h.declared = append(h.declared, declared)
-	h.Logf("commit %d: %v, broken: %v, consent: %v", len(h.commits)-1, h.files, h.broken, h.consent)
+	h.Logf("commit %d: %v, broken: %v, consent: %v", len(h.declared)-1, h.files, h.broken, h.consent)
+}
+
+// addCommit adds a commit to those that are pending. Three processes per commit would cost more
+// than the jobs do.
+func (h *history) addCommit(texts map[string]string) {
+	isFirst := h.pending == ""
+	h.pending += "commit refs/heads/main\ncommitter test <test@example.com> 0 +0000\ndata 0\n"
+	if len(h.declared) == 0 {
+		texts["cluster.hcl"] = read(filepath.Join(h.dir, "cluster.hcl"))
+	} else if isFirst {
+		h.pending += "from refs/heads/main^0\n"
+	}
+	for name, text := range texts {
+		h.pending += fmt.Sprintf("M 644 inline prod/%s\ndata %d\n%s\n", name, len(text), text)
+	}
+}
+
+// checkOut gives git the pending commits, and checks out the last one.
+func (h *history) checkOut() {
+	if h.pending != "" {
+		h.gitWith(h.pending, "-c", "fastimport.unpackLimit=0", "fast-import", "--quiet")
+		h.git("reset", "--quiet", "--hard")
+		h.pending = ""
+	}
+}
+
+// commitID returns the id of a commit, given by its number.
+func (h *history) commitID(n int) string {
+	h.checkOut()
+	return h.git("rev-parse", fmt.Sprint("main~", len(h.declared)-1-n))
 }
 
 func (h *history) folderOf(team string) (text string) {
@@ -236,8 +274,9 @@ func (h *history) folderOf(team string) (text string) {
 	return text
 }
 
-// live returns the values of the cluster once its moves have ended, and the replicas by topic.
-func (h *history) live() (values, map[string]string) {
+// live returns the values of the cluster once its moves have ended, and the replicas of each
+// topic's first partition.
+func (h *history) live() (values, map[string][]state.BrokerID) {
 	var s *state.Snapshot
 	wait.Until(h, "all moves have ended", func() bool {
 		s = h.box.Snapshot()
@@ -248,7 +287,7 @@ func (h *history) live() (values, map[string]string) {
 		}
 		return true
 	})
-	v, replicas := values{}, map[string]string{}
+	v, replicas := values{}, map[string][]state.BrokerID{}
 	for _, acl := range s.ACLs() {
 		v[plans.ACLKey(acl)] = plans.Present
 	}
@@ -256,7 +295,7 @@ func (h *history) live() (values, map[string]string) {
 		v[topicKey(t.Name, plans.FieldExists)] = plans.Present
 		v[topicKey(t.Name, plans.FieldPartitions)] = strconv.Itoa(len(t.Partitions))
 		v[topicKey(t.Name, plans.FieldReplicationFactor)] = strconv.Itoa(len(t.Partitions[0].Replicas))
-		replicas[t.Name] = fmt.Sprint(t.Partitions[0].Replicas)
+		replicas[t.Name] = t.Partitions[0].Replicas
 		for _, name := range []string{segment, "retention.ms"} {
 			if value := t.Overrides()[name]; value != "" {
 				v[topicKey(t.Name, plans.FieldConfig, name)] = value
@@ -269,7 +308,10 @@ func (h *history) live() (values, map[string]string) {
 func (h *history) changeByHand() {
 	topic := h.pick(historyTopics...)
 	t := h.box.Snapshot().Topic(topic)
-	switch choice := h.IntN(8); {
+	h.letAnHourPass()
+	switch choice := h.IntN(10); {
+	case choice >= 8:
+		h.setACLByHand(topic, choice == 8)
 	case t == nil:
 	case choice == 0:
 		h.Logf("by hand: delete %s", topic)
@@ -289,16 +331,50 @@ func (h *history) setConfigByHand(topic, name string) {
 	h.byHand[topicKey(topic, plans.FieldConfig, name)] = true
 }
 
-// rollBackByHand gives a config the value of the commit before the cursor.
+func (h *history) setACLByHand(topic string, exists bool) {
+	h.Logf("by hand: ACL on %s: %v", topic, exists)
+	client, err := kafka.Dial(h.Context(), kafka.Options{Bootstrap: h.box.Bootstrap()})
+	h.ok(err)
+	defer client.Close()
+	write := client.DeleteACLs
+	if exists {
+		write = client.CreateACLs
+	}
+	errs, err := write(h.Context(), []state.ACL{readACL("User:app", topic)})
+	h.ok(errors.Join(append(errs, err)...))
+}
+
+// rollBackByHand takes back what the last job has written.
 func (h *history) rollBackByHand() {
+	h.letAnHourPass()
+	now, _ := h.live()
 	for _, topic := range historyTopics {
-		k := topicKey(topic, plans.FieldConfig, segment)
-		if old := h.declared[max(0, h.cursor-1)][k]; old != h.declared[h.cursor][k] && h.box.Snapshot().Topic(topic) != nil {
-			h.Logf("by hand: roll %s back to %q", k.Words(), old)
-			h.setByHand(topic, segment, old)
-			delete(h.byHand, k)
+		differs := func(k plans.Key) bool { return now[k] != h.beforeJob[k] }
+		if k := aclKey(topic); differs(k) {
+			h.setACLByHand(topic, h.beforeJob[k] != "")
+		}
+		if now[topicKey(topic, plans.FieldExists)] == "" {
+			continue
+		}
+		for _, name := range []string{segment, "retention.ms"} {
+			if k := topicKey(topic, plans.FieldConfig, name); differs(k) {
+				h.Logf("by hand: roll %s back to %q", k.Words(), h.beforeJob[k])
+				h.setByHand(topic, name, h.beforeJob[k])
+				delete(h.byHand, k)
+			}
+		}
+		if old := h.replicasBeforeJob[topic]; old != nil && differs(topicKey(topic, plans.FieldReplicationFactor)) && h.box.Snapshot().Broker(3).Alive {
+			h.Logf("by hand: move %s back to %v", topic, old)
+			_ = h.box.ForeignReassignment(topic, 0, old...) // it fails for a cordoned broker
 		}
 	}
+}
+
+// killAndRollBack leads to a write that no run has seen succeed, and that is taken back.
+func (h *history) killAndRollBack() {
+	h.edit()
+	h.killJob()
+	h.rollBackByHand()
 }
 
 func (h *history) restartBroker() {
@@ -328,20 +404,22 @@ func (h *history) loseJournal() {
 	h.runJob() // without its journal, nobody restores what a killed job has set
 	h.Log("the journal is lost")
 	h.ok(os.RemoveAll(filepath.Join(h.dir, journal.LocalDir)))
-	h.checkChangesNothing(func() { h.job(exitError, "-since") })
+	h.checkJobChangesNothing(exitError, "-since")
 	h.startAnew()
 }
 
 func (h *history) startAnew() {
-	h.checkChangesNothing(func() { h.job(exitDone, "", "-since", "HEAD") })
-	h.cursor = len(h.commits) - 1
+	h.checkJobChangesNothing(exitDone, "", "-since", "HEAD")
+	h.cursor = len(h.declared) - 1
 	h.owed, h.allowed, h.byHand = map[plans.Key]bool{}, map[plans.Key]bool{}, map[plans.Key]bool{}
 }
 
-func (h *history) checkChangesNothing(job func()) {
+func (h *history) checkJobChangesNothing(want int, says string, flags ...string) {
 	before, replicasBefore := h.live()
-	job()
-	if after, replicas := h.live(); !maps.Equal(before, after) || !maps.Equal(replicasBefore, replicas) {
+	if code, out, _ := h.startJob(0, flags...); code != want || !strings.Contains(out, says) {
+		h.Fatalf("the job ends with %d, want %d and %q:\n%s", code, want, says, out)
+	}
+	if after, replicas := h.live(); !maps.Equal(before, after) || !maps.EqualFunc(replicasBefore, replicas, slices.Equal) {
 		h.Fatalf("the cluster has changed from %v to %v", before, after)
 	}
 }
@@ -354,7 +432,7 @@ func (h *history) forge() {
 		return // it would hide that change
 	}
 	h.Logf("forged: %s since commit %d", k.Words(), since)
-	h.forgeKey(k, h.commits[since])
+	h.forgeKey(k, h.commitID(since))
 	for _, later := range h.declared[since:] {
 		exists := topicKey(topic, plans.FieldExists)
 		h.allowed[k] = h.allowed[k] || later[k] != h.declared[since][k] || (k.Field == plans.FieldConfig && later[exists] != h.declared[since][exists])
@@ -365,8 +443,9 @@ func (h *history) forge() {
 
 func (h *history) runOldJob() {
 	if h.cursor > 0 {
-		h.git("checkout", "--quiet", h.commits[h.IntN(h.cursor)])
-		h.checkChangesNothing(func() { h.job(exitError, "is newer than the checkout") })
+		h.Log("an old job runs again")
+		h.git("checkout", "--quiet", h.commitID(h.IntN(h.cursor)))
+		h.checkJobChangesNothing(exitError, "is newer than the checkout")
 		h.git("checkout", "--quiet", "main")
 	}
 }
@@ -379,6 +458,7 @@ func (h *history) killJob() { h.checkJob(1 + h.Int32N(4)) }
 func (h *history) checkJob(stopAt int32) {
 	h.openKeys()
 	before, replicasBefore := h.live()
+	h.beforeJob, h.replicasBeforeJob = before, replicasBefore
 	code, out, stopped := h.startJob(stopAt)
 	after, replicas := h.live()
 	h.Logf("job at commit %d: exit %d, stopped: %v\n%s", h.cursor, code, stopped, out)
@@ -392,8 +472,8 @@ func (h *history) checkJob(stopAt int32) {
 	}
 	for topic, was := range replicasBefore {
 		canMove := h.canWrite(drainKey) || h.canWrite(topicKey(topic, plans.FieldReplicationFactor))
-		if now, exists := replicas[topic]; exists && now != was && !canMove {
-			h.Fatalf("no merge has asked to move %s from %s to %s", topic, was, now)
+		if now, exists := replicas[topic]; exists && !slices.Equal(now, was) && !canMove {
+			h.Fatalf("no merge has asked to move %s from %v to %v", topic, was, now)
 		}
 	}
 	if !stopped {
@@ -409,7 +489,7 @@ func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] 
 // openKeys notes what has been merged since the last job.
 func (h *history) openKeys() {
 	base, head := h.declared[h.cursor], h.declared[len(h.declared)-1]
-	h.cursor = len(h.commits) - 1
+	h.cursor = len(h.declared) - 1
 	for _, v := range []values{base, head} {
 		for k := range v {
 			h.owed[k] = h.owed[k] || base[k] != head[k]
@@ -421,34 +501,25 @@ func (h *history) openKeys() {
 	maps.DeleteFunc(h.owed, func(_ plans.Key, owed bool) bool { return !owed })
 }
 
-func (h *history) startJob(stopAt int32) (code int, out string, stopped bool) {
-	var printed strings.Builder
-	cmd := exec.Command(os.Args[0], "apply", "-changed", h.dir)
-	cmd.Stdout, cmd.Stderr = &printed, &printed
-	signal := []os.Signal{os.Interrupt, os.Kill}[h.IntN(2)]
-	var writes atomic.Int32
-	started := make(chan struct{})
-	for _, request := range []kmsg.Key{
-		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
-		kmsg.CreateACLs, kmsg.DeleteACLs,
-	} {
-		defer h.box.Order(sandbox.Fault{Key: request.Int16(), Only: func(r kmsg.Request) bool {
-			if <-started; !onlyValidates(r) && writes.Add(1) == stopAt {
-				_ = cmd.Process.Signal(signal)
-			}
-			return false
-		}})()
+// startJob runs the job. Only one that gets a signal needs a process of its own.
+func (h *history) startJob(stopAt int32, flags ...string) (code int, out string, stopped bool) {
+	h.checkOut()
+	if stopAt > 0 {
+		return h.stopJobAt(stopAt, []os.Signal{os.Interrupt, os.Kill, os.Kill}[h.IntN(3)], h.IntN(3) == 0)
 	}
-	h.ok(cmd.Start())
-	close(started)
-	_ = cmd.Wait()
-	return cmd.ProcessState.ExitCode(), printed.String(), stopAt > 0 && writes.Load() >= stopAt
-}
-
-func onlyValidates(r kmsg.Request) bool {
-	create, isCreate := r.(*kmsg.CreateTopicsRequest)
-	alter, isAlter := r.(*kmsg.IncrementalAlterConfigsRequest)
-	return (isCreate && create.ValidateOnly) || (isAlter && alter.ValidateOnly)
+	inProcess.Lock()
+	unlock := sync.OnceFunc(inProcess.Unlock)
+	defer unlock()
+	var printed strings.Builder
+	app := newApp()
+	app.Reader, app.Writer, app.ErrWriter = strings.NewReader(""), &printed, &printed
+	action := app.Command("apply").Action
+	app.Command("apply").Action = func(c *cli.Context) error {
+		unlock() // the flags are read, and other tests must not wait for the run
+		return action(c)
+	}
+	err := app.RunContext(h.Context(), reorderArgs(app, slices.Concat([]string{"ballast", "apply", "-changed", h.dir}, flags)))
+	return printError(app, err), printed.String(), false
 }
 
 // target returns the live value that a declaration asks for, or false if it asks for none.
@@ -491,7 +562,7 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 	switch {
 	case staysOpen, strings.Contains(out, "Stopped"), stopped:
 		if isApplied && !staysOpen {
-			h.allowed[k] = true // the job may not have seen the answer
+			h.allowed[k] = h.allowed[k] || k == drainKey
 			delete(h.owed, k)
 		}
 		if strings.Contains(out, "Conflict: "+k.Words()+":") && k.Field != plans.FieldReplicationFactor {

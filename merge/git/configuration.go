@@ -17,14 +17,15 @@ import (
 // History evaluates the configuration of a checkout at its commits.
 type History struct {
 	*Checkout
-	varFiles []string                  // by their paths in the repository
-	loaded   map[string]*config.Loaded // by commit
+	varFiles []string                   // by their paths in the repository
+	loaded   map[string]*config.Loaded  // by commit
+	declared map[string]*config.Desired // the same, with what ConfigurationAt has recalled
 }
 
 // NewHistory returns the history of a configuration that was loaded from the checkout, with some
 // variable files. It refuses a directory with uncommitted changes.
 func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles []string) (*History, error) {
-	h := &History{Checkout: c, loaded: map[string]*config.Loaded{}}
+	h := &History{Checkout: c, loaded: map[string]*config.Loaded{}, declared: map[string]*config.Desired{}}
 	for _, file := range varFiles {
 		if name := c.Tracked(ctx, file); name != "" { // others have only secrets
 			h.varFiles = append(h.varFiles, name)
@@ -41,18 +42,19 @@ func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles 
 	if now, err := c.text(ctx, "rev-parse", "--verify", "HEAD"); err != nil || now != c.Head {
 		return nil, fmt.Errorf("the checkout has left commit %.12s during this run\nRun the command again", c.Head)
 	}
-	folders, err := c.entries(ctx, "ls-tree", "-r", "-d", "-z", c.Head, "--", path.Join(c.Dir, config.TeamsFolder))
-	hasSubmodule := slices.ContainsFunc(folders, func(entry string) bool { return strings.HasPrefix(entry, modeSubmodule) })
-	if len(untracked) == 0 && !hasSubmodule { // otherwise the head can have read what git does not have
+	if len(untracked) == 0 { // otherwise the head can have read what git does not have
 		h.loaded[c.Head] = head
 	}
-	return h, err
+	return h, nil
 }
 
 // ConfigurationAt returns what the head or one of its ancestors declares. A team's folder, a topic
 // or a principal with errors counts as it was at the last commit without them. A commit
 // without the directory declares nothing.
 func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.Desired, error) {
+	if d := h.declared[commit]; d != nil {
+		return d, nil
+	}
 	if err := h.CheckAncestor(ctx, commit); err != nil {
 		return nil, err
 	}
@@ -66,7 +68,8 @@ func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.D
 	if loaded.Desired == nil {
 		return nil, unusable("the configuration of commit %.12s cannot be read without the files that git does not track", commit)
 	}
-	return h.recall(ctx, commit, merge.NewRecall(loaded.Desired))
+	h.declared[commit], err = h.recall(ctx, commit, merge.NewRecall(loaded.Desired))
+	return h.declared[commit], err
 }
 
 // recall goes back along the branch until it has found all that a commit cannot read.
@@ -111,10 +114,11 @@ func (h *History) Load(ctx context.Context, commit string) (*config.Loaded, erro
 		return nil, err
 	}
 	defer os.RemoveAll(root)
-	if err := h.extract(ctx, commit, append([]string{h.Dir}, h.varFiles...), root); err != nil {
+	submodules, err := h.extract(ctx, commit, append([]string{h.Dir}, h.varFiles...), root)
+	if err != nil {
 		return nil, err
 	}
-	options := config.Options{Offline: true}
+	options := config.Options{Offline: true, Submodules: submodules}
 	for _, name := range h.varFiles {
 		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() {
 			options.VarFiles = append(options.VarFiles, filepath.Join(root, name))

@@ -8,8 +8,6 @@ import (
 	"path"
 	"strconv"
 	"strings"
-
-	"ballast/config"
 )
 
 // The modes of entries in a tree.
@@ -20,14 +18,14 @@ const (
 
 // extract writes the files of a commit below some paths to an empty directory. Unlike `git archive`
 // and `git checkout`, it follows no attribute that a pull request could set, and runs no hook.
-func (c *Checkout) extract(ctx context.Context, commit string, paths []string, to string) error {
+// It returns the submodules of teams.
+func (c *Checkout) extract(ctx context.Context, commit string, paths []string, to string) (submodules []string, err error) {
 	entries, err := c.entries(ctx, append([]string{"ls-tree", "-r", "-z", commit, "--"}, paths...)...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	type file struct{ mode, name string }
 	var files []file
-	var submodules []string
 	var objects strings.Builder
 	for _, entry := range entries {
 		about, name, _ := strings.Cut(entry, "\t")
@@ -35,35 +33,27 @@ func (c *Checkout) extract(ctx context.Context, commit string, paths []string, t
 		if fields[0] != modeSubmodule {
 			files = append(files, file{mode: fields[0], name: name})
 			objects.WriteString(fields[2] + "\n")
-		} else if strings.HasPrefix(name+"/", path.Join(c.Dir, config.TeamsFolder)+"/") {
-			submodules = append(submodules, name)
 		}
 	}
 	batch, err := c.run(ctx, strings.NewReader(objects.String()), "cat-file", "--batch")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	root, err := os.OpenRoot(to)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer root.Close()
-	// The files of a submodule are unknown, not absent. Like a link to a folder, it makes its team unreadable.
-	for _, name := range submodules {
-		if err := writeFile(root, name, []byte("."), true); err != nil {
-			return fmt.Errorf("cannot read %q of commit %.12s\n%w", name, commit, err)
-		}
-	}
 	for _, f := range files {
 		var content []byte
 		if content, batch, err = nextObject(batch); err == nil {
 			err = writeFile(root, f.name, content, f.mode == modeLink)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot read %q of commit %.12s\n%w", f.name, commit, err)
+			return nil, fmt.Errorf("cannot read %q of commit %.12s\n%w", f.name, commit, err)
 		}
 	}
-	return nil
+	return c.submodulesIn(entries), nil
 }
 
 // nextObject splits the output of `git cat-file --batch`: "ID TYPE SIZE\nCONTENT\n" for each object.

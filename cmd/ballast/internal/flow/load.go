@@ -2,12 +2,14 @@ package flow
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"strconv"
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/merge/git"
 	"ballast/planner"
 	"ballast/plans"
 )
@@ -18,10 +20,18 @@ func (ws *Workspace) Load() {
 	if o.Blocks != nil { // findings need these blocks, but their errors must not stop it
 		o.Blocks = append([]string{"broker", "builtin_policies"}, o.Blocks...)
 	}
-	ws.Loaded = config.Load(ws.Options.Dir, o)
+	ws.Loaded = load(ws.Options.Dir, o)
 	if o.Blocks != nil && config.HasErrors(ws.Loaded.Diagnostics) {
-		ws.Loaded = config.Load(ws.Options.Dir, ws.Options.Config)
+		ws.Loaded = load(ws.Options.Dir, ws.Options.Config)
 	}
+}
+
+// load is config.Load for a directory that can be in a checkout.
+func load(dir string, o config.Options) *config.Loaded {
+	if o.Blocks == nil {
+		o.Submodules = git.Submodules(context.Background(), dir)
+	}
+	return config.Load(dir, o)
 }
 
 // NeedOnly makes the workspace read only the cluster and journal blocks, and those of more kinds.
@@ -35,7 +45,7 @@ func (ws *Workspace) NeedOnly(kinds ...string) {
 func (ws *Workspace) Declarations() *config.Desired {
 	whole := ws.Options.Config
 	whole.Blocks = nil
-	return cmp.Or(config.Load(ws.Options.Dir, whole).Desired, ws.Loaded.Desired)
+	return cmp.Or(load(ws.Options.Dir, whole).Desired, ws.Loaded.Desired)
 }
 
 // LoadValid is Load for commands that need a valid configuration. It shows all

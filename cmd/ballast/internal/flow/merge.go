@@ -30,8 +30,8 @@ const mergeTrafficWindow = 15 * time.Second
 type Merge struct {
 	*Apply
 	Since string // a commit that replaces the cursor, or ""
-	// Lock takes the journal's lock, and returns its state.
-	Lock func(context.Context) (*journal.State, error)
+	// Lock takes the journal's lock for a run of a commit, and returns its state.
+	Lock func(ctx context.Context, commit string) (*journal.State, error)
 
 	Notes merge.Notes // set by MakePlan
 
@@ -84,7 +84,7 @@ func (m *Merge) refuse(ctx context.Context, err error) {
 
 // readCursor takes the lock, finds the commit to compare with, and notes what to read of the cluster.
 func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (err error) {
-	if m.memory, err = m.Lock(ctx); errors.As(err, new(*journal.DamagedError)) {
+	if m.memory, err = m.Lock(ctx, checkout.Head); errors.As(err, new(*journal.DamagedError)) {
 		return failure.New("Cannot read the journal", "%v\nAfter that, -changed needs -since.", err)
 	} else if err != nil {
 		return err
@@ -200,6 +200,7 @@ func (ws *Workspace) saveCursor(ctx context.Context, memory *journal.State, dir 
 
 // Run applies the plan. An error means that nothing was written to the cluster.
 func (m *Merge) Run(ctx context.Context, o apply.Options) (apply.Result, error) {
+	o.Holder.Commit = m.history.Head
 	o.LeftOut = m.Notes.Addresses()
 	o.Throttle = m.decision.Throttle
 	return m.Apply.Run(ctx, o)
@@ -284,7 +285,7 @@ func (m *Planning) PendingKeys(ctx context.Context) []journal.OpenKey {
 		}
 	}
 	scope := m.Plan.Scope // of -target
-	return slices.DeleteFunc(merge.Pending(open, m.Loaded.Desired, m.Snapshot), func(key journal.OpenKey) bool {
+	return slices.DeleteFunc(merge.Pending(open, m.Loaded.Desired, m.Snapshot, time.Now()), func(key journal.OpenKey) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
 	})

@@ -75,7 +75,7 @@ func loadBase(head Options, baseDir string) *config.Loaded {
 			options.VarFiles = append(options.VarFiles, earlier)
 		}
 	}
-	return config.Load(baseDir, options)
+	return load(baseDir, options)
 }
 
 // inBase returns the base's version of a variable file, or "" if it has none.
