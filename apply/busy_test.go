@@ -15,6 +15,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/throttle"
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -131,7 +132,7 @@ func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
 	l.run = func(o *apply.Options) { o.Stop = stop }
 	l.after(2*time.Minute, func() { close(stop) })
 	l.stopped(l.plan(d))
-	if rate := config.IntValue(l.Sandbox.Snapshot().Broker(4).Config[followers].Value); rate == 0 || rate > 50*mb {
+	if rate := topicconfig.IntValue(l.Sandbox.Snapshot().Broker(4).Config[followers].Value); rate == 0 || rate > 50*mb {
 		t.Errorf("left: %s", l.throttles())
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/checker/harness"
 	"ballast/plans"
 	"ballast/state"
@@ -144,7 +145,7 @@ func (s *soak) converge() {
 		plan := s.tryPlan(s.desired)
 		if plan.Errored {
 			for _, d := range plan.Diagnostics {
-				if d.Severity == config.SeverityError && d.Code != "growth_factor" { // a lost disk explains only that one
+				if d.Severity == diag.SeverityError && d.Code != "growth_factor" { // a lost disk explains only that one
 					s.Errorf("%+v", d)
 				}
 			}

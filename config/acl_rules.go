@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +8,9 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/internal/budget"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -53,12 +55,12 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 		return state.WholeCluster, nil
 	}
 	kindText, name, _ := strings.Cut(text, ":")
-	kind, err := oneOf(state.ResourceKinds...)(cty.StringVal(kindText))
+	kind, err := values.OneOf(state.ResourceKinds...)(cty.StringVal(kindText))
 	if name == "" {
-		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`, quote(text))
+		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`, phrase.Quote(text))
 	}
 	if err != nil {
-		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", quote(kindText), err)
+		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", phrase.Quote(kindText), err)
 	}
 	r := state.Resource{Kind: kind, Name: name, Prefixed: pattern == prefixedPattern}
 	if pattern != byLastCharacter || name == state.Wildcard {
@@ -66,27 +68,10 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 	}
 	r.Name, r.Prefixed = strings.CutSuffix(name, "*")
 	if strings.Contains(r.Name, "*") {
-		return r, fmt.Errorf("ACLs have only whole names, and prefixes that end in *. If the name %s really has a *, set pattern_type", quote(name))
+		return r, fmt.Errorf("ACLs have only whole names, and prefixes that end in *. If the name %s really has a *, set pattern_type",
+			phrase.Quote(name))
 	}
 	return r, nil
-}
-
-// asEach takes a list of strings that is not empty, and converts each.
-func asEach[T any](convert func(string) (T, error)) func(cty.Value) ([]T, error) {
-	return func(v cty.Value) (out []T, err error) {
-		texts, err := asStrings(v)
-		if err == nil && len(texts) == 0 {
-			err = errors.New("the list is empty, so the block has no effect. Remove the block")
-		}
-		for _, text := range texts {
-			item, invalid := convert(text)
-			if invalid != nil {
-				return nil, invalid
-			}
-			out = append(out, item)
-		}
-		return out, err
-	}
 }
 
 // rule is an allow or deny block. It has an ACL for each resource, operation and host.
@@ -108,7 +93,7 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 		return nil
 	}
 	r := readRuleAttributes(b)
-	if b.loader.budget.spend(len(r.resources)*len(r.operations)*len(r.hosts)*aclCost) != nil {
+	if b.loader.budget.Spend(len(r.resources)*len(r.operations)*len(r.hosts)*budget.ACLCost) != nil {
 		return nil
 	}
 	if isTooLong(principal) || slices.ContainsFunc(r.hosts, isTooLong) ||
@@ -138,12 +123,12 @@ func readRuleAttributes(b *block) rule {
 	b.lines = map[string]Source{} // there can be several such blocks
 	r := rule{hosts: []string{state.Wildcard}}
 	var pattern PatternType
-	read(b, "pattern_type", &pattern, oneOf(literalPattern, prefixedPattern))
-	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
-	read(b, "operations", &r.operations, asEach(func(text string) (state.Operation, error) {
-		return oneOf(state.Operations...)(cty.StringVal(text))
+	read(b, "pattern_type", &pattern, values.OneOf(literalPattern, prefixedPattern))
+	read(b, "resources", &r.resources, values.AsEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
+	read(b, "operations", &r.operations, values.AsEach(func(text string) (state.Operation, error) {
+		return values.OneOf(state.Operations...)(cty.StringVal(text))
 	}))
-	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
+	read(b, "hosts", &r.hosts, values.AsEach(func(host string) (string, error) { return host, nil }))
 	for _, name := range []string{"resources", "operations"} {
 		if e := b.expression(name); e != nil && !b.has(name) {
 			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())

@@ -8,6 +8,10 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/habits"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 )
 
 // ClusterBalance is the balance block: it evens out the load of the brokers.
@@ -44,7 +48,7 @@ func (l *loader) readBalance() *ClusterBalance {
 	read(b, "by", &out.By, asMeasures)
 	read(b, "tolerance", &out.Tolerance, asTolerance)
 	var maxCopy int64
-	read(b, "max_copy", &maxCopy, asBytes)
+	read(b, "max_copy", &maxCopy, values.AsBytes)
 	if b.has("max_copy") {
 		out.MaxCopy = &maxCopy
 	}
@@ -56,7 +60,7 @@ func (l *loader) readBalance() *ClusterBalance {
 
 // asMeasures takes a list of measures that is not empty.
 func asMeasures(v cty.Value) ([]Measure, error) {
-	names, err := asList[string](cty.String, `a list such as ["disk", "network"]`)(v)
+	names, err := values.AsList[string](cty.String, `a list such as ["disk", "network"]`)(v)
 	if err != nil {
 		return nil, err
 	}
@@ -65,9 +69,9 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 	}
 	var out []Measure
 	for _, name := range names {
-		measure, err := oneOf(ByDisk, ByNetwork, ByReplicas, ByLeaders)(cty.StringVal(name))
+		measure, err := values.OneOf(ByDisk, ByNetwork, ByReplicas, ByLeaders)(cty.StringVal(name))
 		if err != nil {
-			return nil, fmt.Errorf("%s is not a measure: %w", quote(name), err)
+			return nil, fmt.Errorf("%s is not a measure: %w", phrase.Quote(name), err)
 		}
 		out = append(out, measure)
 	}
@@ -77,7 +81,7 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 
 // asTolerance takes a percentage such as "10%", and returns it as a fraction.
 func asTolerance(v cty.Value) (float64, error) {
-	text, _ := asText(v)
+	text, _ := values.AsText(v)
 	number, hasSign := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	inRange := percent >= 1 && percent <= 100
@@ -87,14 +91,10 @@ func asTolerance(v cty.Value) (float64, error) {
 	return percent / 100, nil
 }
 
-// useBalanceBlock is the advice for topics that ask for balance over the whole cluster.
-const useBalanceBlock = `To balance the whole cluster, remove the line and add a top-level block: ` +
-	`balance { by = ["disk", "replicas", "leaders"] }`
-
 // asBalance takes the balance attribute of a topic's replicas or leaders.
 func asBalance(v cty.Value) (Balance, error) {
-	if word, _ := asText(v); word == "cluster" {
-		return "", errors.New(`use "keep" or "topic". ` + useBalanceBlock)
+	if word, _ := values.AsText(v); word == "cluster" {
+		return "", errors.New(`use "keep" or "topic". ` + habits.UseBalanceBlock)
 	}
-	return oneOf(BalanceKeep, BalanceTopic)(v)
+	return values.OneOf(BalanceKeep, BalanceTopic)(v)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ballast/config/diag"
 )
 
 func TestBalanceBlock(t *testing.T) {
@@ -28,7 +30,7 @@ func TestMistakesAboutBalanceSayWhatToWrite(t *testing.T) {
 		"topic \"t\" {\nreplicas { balance_by = \"bytes\" }\n}": "balance { by =",
 	} {
 		l := load(t, text)
-		if !HasErrors(l.Diagnostics) || !strings.Contains(l.Diagnostics[0].Detail, advice) || l.Desired.Balance != nil {
+		if !diag.HasErrors(l.Diagnostics) || !strings.Contains(l.Diagnostics[0].Detail, advice) || l.Desired.Balance != nil {
 			t.Errorf("%s: %+v", text, l.Diagnostics)
 		}
 	}

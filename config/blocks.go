@@ -1,9 +1,17 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/internal/values"
+	"ballast/config/specialtopics"
+	"ballast/config/units"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -13,7 +21,7 @@ func (l *loader) readJournal() Journal {
 	b := l.single("journal")
 	j := Journal{Backend: LocalJournal, Source: sourceOf(b.at)}
 	topic := DefaultJournalTopic
-	read(b, "backend", &j.Backend, oneOf(LocalJournal, KafkaJournal))
+	read(b, "backend", &j.Backend, values.OneOf(LocalJournal, KafkaJournal))
 	read(b, "topic", &topic, asJournalTopic)
 	if j.Backend == KafkaJournal {
 		j.Topic = topic
@@ -29,18 +37,18 @@ func (l *loader) readApply() Apply {
 	b := l.single("apply")
 	a := DefaultApply()
 	read(b, "throttle", &a.Throttle, asThrottle)
-	read(b, "throttle_side", &a.ThrottleSide, oneOf(FollowerSide, BothSides))
+	read(b, "throttle_side", &a.ThrottleSide, values.OneOf(FollowerSide, BothSides))
 	read(b, "max_write_delay", &a.MaxWriteDelay, asWriteDelay)
-	read(b, "max_moves_per_broker", &a.MaxMovesPerBroker, integer(1, 100_000))
-	read(b, "max_batch_partitions", &a.MaxBatchPartitions, integer(1, maxPartitions))
-	read(b, "max_batch_bytes", &a.MaxBatchBytes, positive(asBytes))
-	read(b, "disk_headroom", &a.DiskHeadroom, decimal(1, 100))
+	read(b, "max_moves_per_broker", &a.MaxMovesPerBroker, values.Integer(1, 100_000))
+	read(b, "max_batch_partitions", &a.MaxBatchPartitions, values.Integer(1, maxPartitions))
+	read(b, "max_batch_bytes", &a.MaxBatchBytes, positive(values.AsBytes))
+	read(b, "disk_headroom", &a.DiskHeadroom, values.Decimal(1, 100))
 	read(b, "gate_timeout", &a.GateTimeout, asSeconds)
 	read(b, "gate_settle", &a.GateSettle, asSeconds)
 	read(b, "stall_timeout", &a.StallTimeout, positive(asSeconds))
 	read(b, "elections", &a.Elections, asElections)
-	read(b, "reclaim_first", &a.ReclaimFirst, asBool)
-	read(b, "on_failed_gate", &a.OnFailedGate, oneOf(StopOnFailedGate, CancelOnFailedGate))
+	read(b, "reclaim_first", &a.ReclaimFirst, values.AsBool)
+	read(b, "on_failed_gate", &a.OnFailedGate, values.OneOf(StopOnFailedGate, CancelOnFailedGate))
 	return a
 }
 
@@ -48,21 +56,21 @@ func (l *loader) readBrokers() []Broker {
 	var out []Broker
 	for _, syntax := range l.unique("broker") {
 		b := l.open(syntax, l.ctx)
-		id, isValid := parseID(syntax.Labels[0])
+		id, isValid := values.ParseID(syntax.Labels[0])
 		if !isValid {
-			b.fail("invalid_broker_id", "Invalid broker id "+quote(syntax.Labels[0]),
+			b.fail("invalid_broker_id", "Invalid broker id "+phrase.Quote(syntax.Labels[0]),
 				"Use the broker's number, for instance: broker \"3\" { … }", syntax.LabelRanges[0])
 		}
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(syntax.DefRange)}
 		leaders := true
-		read(b, "drain", &broker.Drain, asBool)
+		read(b, "drain", &broker.Drain, values.AsBool)
 		broker.Undrain = b.has("drain") && !broker.Drain
-		read(b, "leaders", &leaders, asBool)
+		read(b, "leaders", &leaders, values.AsBool)
 		broker.NoLeaders = !leaders
-		read(b, "dead", &broker.Dead, asBool)
-		read(b, "rack", &broker.Rack, asText)
-		read(b, "weight", &broker.Weight, integer(1, 10_000))
-		read(b, "disk", &broker.Disk, positive(asBytes))
+		read(b, "dead", &broker.Dead, values.AsBool)
+		read(b, "rack", &broker.Rack, values.AsText)
+		read(b, "weight", &broker.Weight, values.Integer(1, 10_000))
+		read(b, "disk", &broker.Disk, positive(values.AsBytes))
 		broker.LogDirs = readLogDirs(b)
 		if isValid {
 			out = append(out, broker)
@@ -81,10 +89,10 @@ func (l *loader) readClasses() []BrokerClass {
 			b.fail("invalid_name", "Empty name of a broker_class", "Topics need a name to refer to.", syntax.LabelRanges[0])
 			continue
 		}
-		read(b, "brokers", &c.Brokers, asBrokers)
-		read(b, "racks", &c.Racks, asNames)
+		read(b, "brokers", &c.Brokers, values.AsBrokers)
+		read(b, "racks", &c.Racks, values.AsNames)
 		if b.has("brokers") == b.has("racks") {
-			b.fail("invalid_broker_class", "Invalid broker_class "+quote(c.Name), "Set either brokers or racks.", syntax.DefRange)
+			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name), "Set either brokers or racks.", syntax.DefRange)
 		}
 		if *b.failed {
 			c.Brokers = nil
@@ -99,8 +107,98 @@ func (l *loader) readClasses() []BrokerClass {
 func (l *loader) readUnmanaged() Unmanaged {
 	b := l.single("unmanaged")
 	u := Unmanaged{Source: sourceOf(b.at)}
-	read(b, "replicas", &u.Replicas, oneOf(UnmanagedKeep, UnmanagedDrain, UnmanagedPlace))
-	read(b, "exclude", &u.Exclude, asStrings)
-	read(b, "expected", &u.Expected, asStrings)
+	read(b, "replicas", &u.Replicas, values.OneOf(UnmanagedKeep, UnmanagedDrain, UnmanagedPlace))
+	read(b, "exclude", &u.Exclude, values.AsStrings)
+	read(b, "expected", &u.Expected, values.AsStrings)
 	return u
+}
+
+// asJournalTopic takes the name of a topic that is not known to belong to another program.
+func asJournalTopic(v cty.Value) (string, error) {
+	name, err := values.AsText(v)
+	if err != nil {
+		return "", err
+	}
+	if kind, _ := specialtopics.Of(name); kind != nil {
+		return "", fmt.Errorf("this topic belongs to %s and is not a journal; use another name, such as %q", kind.Owner, DefaultJournalTopic)
+	}
+	return name, CheckTopicName(name)
+}
+
+// asSeconds takes a duration such as "30m".
+func asSeconds(v cty.Value) (Seconds, error) {
+	s, err := values.AsText(v)
+	if err != nil {
+		return 0, err
+	}
+	d, err := units.ParseDuration(s)
+	return Seconds(d.Seconds()), err
+}
+
+// positive refuses zero.
+func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Value) (T, error) {
+	return func(v cty.Value) (T, error) {
+		n, err := convert(v)
+		if err == nil && n == 0 {
+			err = errors.New("it must be more than 0")
+		}
+		return n, err
+	}
+}
+
+// asThrottle takes a rate or "none".
+func asThrottle(v cty.Value) (Throttle, error) {
+	if !v.Type().IsPrimitiveType() {
+		return Throttle{}, errors.New(`write the highest rate that copies can use, such as throttle = "500MB/s". ` +
+			"Apply starts lower, and slows down if writes are delayed by more than max_write_delay")
+	}
+	s, err := values.AsText(v)
+	if err != nil {
+		return Throttle{}, err
+	}
+	return ParseThrottle(s)
+}
+
+// ParseThrottle reads a throttle: a rate per broker, or "none".
+func ParseThrottle(s string) (Throttle, error) {
+	if s == "none" {
+		return Throttle{}, nil
+	}
+	n, err := units.ParseRate(s)
+	if err != nil {
+		return Throttle{}, fmt.Errorf(`invalid throttle %s; use a rate such as "50MB/s", or "none"`, phrase.Quote(s))
+	}
+	if n < lowestRate {
+		return Throttle{}, fmt.Errorf("throttle %s is too low: copies would never finish. The minimum is 1kB/s", phrase.Quote(s))
+	}
+	return Throttle{BytesPerSecond: n}, nil
+}
+
+// lowestRate is the lowest throttle in bytes per second. Kafka accepts 0, and
+// then nothing moves.
+const lowestRate = 1000
+
+// asWriteDelay takes a duration such as "100ms", or "none", which is 0.
+func asWriteDelay(v cty.Value) (Seconds, error) {
+	if s, err := values.AsText(v); err == nil && s == "none" {
+		return 0, nil
+	}
+	delay, err := asSeconds(v)
+	if err != nil || delay < 0.01 || delay > 10 {
+		return 0, errors.New(`use a duration from "10ms" to "10s", or "none"`)
+	}
+	return delay, nil
+}
+
+// asElections takes an object with count and every.
+func asElections(v cty.Value) (Elections, error) {
+	out := DefaultApply().Elections
+	fields, err := values.AsFields(v, "count", "every")
+	if err == nil && fields["count"] != "" {
+		out.Count, err = values.Integer(1, 100_000)(cty.StringVal(fields["count"]))
+	}
+	if err == nil && fields["every"] != "" {
+		out.Every, err = asSeconds(cty.StringVal(fields["every"]))
+	}
+	return out, err
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"ballast/internal/phrase"
 )
 
 func TestShortFilesCannotAskForUnlimitedWork(t *testing.T) {
@@ -62,7 +64,7 @@ topic "all" {
 // The budget does not count the comparison, whose work grows with the product of the lengths.
 func TestVeryLongNamesGetNoSuggestion(t *testing.T) {
 	long := strings.Repeat("a", 1000)
-	if Nearest("x"+long, []string{"y" + long}) != "" {
+	if phrase.Nearest("x"+long, []string{"y" + long}) != "" {
 		t.Error("the names were compared")
 	}
 }

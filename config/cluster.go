@@ -3,18 +3,24 @@ package config
 import (
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 )
 
 // readCluster reads the cluster block. Offline, it accepts values that come from secrets,
 // because ballast does not connect.
 func (l *loader) readCluster() Cluster {
-	defer l.budget.setAside()() // the length of a password must not change what others can do
+	defer l.budget.SetAside()() // the length of a password must not change what others can do
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()
 	b := l.single("cluster")
@@ -34,14 +40,14 @@ func (l *loader) readCluster() Cluster {
 	read(b, "properties_file", &c.PropertiesFile, l.asPath)
 	b.scope = shown
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
-	read(b, "cluster_id", &c.ClusterID, asText)
+	read(b, "cluster_id", &c.ClusterID, values.AsText)
 	if b.has("properties_file") && (c.TLS != nil || c.SASL != nil) {
 		b.fail("unused_attribute", "properties_file cannot be used with tls or sasl blocks",
 			"The file has these settings. Remove the blocks, or the line.", b.expression("properties_file").Range())
 	}
 	sendsSecret := c.SASL != nil && (c.SASL.Mechanism == SASLPlain || c.SASL.Mechanism == SASLOAuthBearer)
 	if sendsSecret && c.TLS == nil {
-		l.add(warningAt("secret_in_clear", "Credentials are sent without encryption",
+		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
 	c.Broken = *b.failed
@@ -65,7 +71,7 @@ func (l *loader) readTLS(b *block) *TLS {
 	readSecret(b, "cert_pem", &t.CertPEM)
 	readSecret(b, "key_pem", &t.KeyPEM)
 	readSecret(b, "key_password", &t.KeyPassword)
-	read(b, "server_name", &t.ServerName, asNonEmptyText)
+	read(b, "server_name", &t.ServerName, values.AsNonEmptyText)
 	has := map[string]bool{}
 	for _, part := range []string{"ca", "cert", "key"} {
 		file := part + "_file"
@@ -87,7 +93,7 @@ func (l *loader) readTLS(b *block) *TLS {
 
 // asCertificates takes PEM text that is not secret.
 func asCertificates(v cty.Value) (string, error) {
-	text, err := asNonEmptyText(v)
+	text, err := values.AsNonEmptyText(v)
 	if err == nil && (!strings.Contains(text, "BEGIN CERTIFICATE") || strings.Contains(text, "PRIVATE KEY")) {
 		return "", errors.New("use the text of certificates in PEM format, without a key")
 	}
@@ -106,12 +112,12 @@ var saslAttributes = map[string][]string{
 func (l *loader) readSASL(b *block) *SASL {
 	b.ownLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
-	read(b, "mechanism", &s.Mechanism, oneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
-	read(b, "username", &s.Username, asNonEmptyText)
+	read(b, "mechanism", &s.Mechanism, values.OneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
+	read(b, "username", &s.Username, values.AsNonEmptyText)
 	readSecret(b, "password", &s.Password)
 	readSecret(b, "token", &s.Token)
 	read(b, "token_file", &s.TokenFile, l.asPath)
-	read(b, "region", &s.Region, asNonEmptyText)
+	read(b, "region", &s.Region, values.AsNonEmptyText)
 	if !b.exists() {
 		return nil
 	}
@@ -148,12 +154,12 @@ func readSecret(b *block, name string, to *Secret) {
 		}
 		return
 	}
-	read(b, name, &to.text, asNonEmptyText)
+	read(b, name, &to.text, values.AsNonEmptyText)
 }
 
 // asPath takes a path and joins it to the configuration's directory.
 func (l *loader) asPath(v cty.Value) (string, error) {
-	p, err := asNonEmptyText(v)
+	p, err := values.AsNonEmptyText(v)
 	if strings.Contains(p, "\n") || strings.Contains(p, "-----BEGIN") {
 		return "", errors.New("use the path of a file, not its content")
 	}
@@ -161,4 +167,25 @@ func (l *loader) asPath(v cty.Value) (string, error) {
 		return p, err
 	}
 	return filepath.Join(l.dir, p), nil
+}
+
+// asAddresses takes a list of HOST:PORT.
+func asAddresses(v cty.Value) ([]string, error) {
+	list, err := values.AsNames(v)
+	for i, address := range list {
+		if CheckAddress(address) != nil {
+			return nil, fmt.Errorf("address %d is not HOST:PORT; credentials go into a sasl block", i+1)
+		}
+	}
+	return list, err
+}
+
+// CheckAddress returns an error if an address is not HOST:PORT.
+func CheckAddress(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	n, badPort := strconv.ParseUint(port, 10, 16)
+	if err != nil || host == "" || badPort != nil || n == 0 || strings.ContainsAny(host, "@/ ") {
+		return fmt.Errorf("%s is not HOST:PORT", phrase.Quote(address))
+	}
+	return nil
 }

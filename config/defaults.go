@@ -6,9 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/state"
-
 	"github.com/hashicorp/hcl/v2"
+
+	"ballast/config/diag"
+	"ballast/config/internal/values"
+	"ballast/config/specialtopics"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/state"
 )
 
 // Pattern is a defaults block with a name. It overrides the plain defaults for the topics
@@ -48,14 +53,14 @@ func (l *loader) readDefaults(d *Desired) {
 func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	b := l.open(syntax, l.ctx)
 	p := Pattern{Name: syntax.Labels[0], Topics: readPatterns(b)}
-	read(b, "undeclared", &p.Undeclared, asBool)
+	read(b, "undeclared", &p.Undeclared, values.AsBool)
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // the block is broken, and could be meant for any topic
 	}
 	clear(b.lines) // these two are not settings of topics
 	p.layer = *readLayer(b)
 	if p.Undeclared && !slices.ContainsFunc(slices.Collect(maps.Keys(p.stated)), appliesToUndeclared) {
-		l.add(warningAt("unused_attribute", "undeclared = true has no effect here",
+		l.add(diag.WarningAt("unused_attribute", "undeclared = true has no effect here",
 			"Undeclared topics take only replication_factor, min_insync_replicas, replicas and leaders. "+
 				"Set one of them, or remove the line.",
 			b.expression("undeclared").Range()))
@@ -69,7 +74,7 @@ type patterns []*Pattern
 func (d *Desired) patternsOf(topic string) patterns {
 	var matches patterns
 	for i := range d.Patterns {
-		if MatchesAny(d.Patterns[i].Topics, topic) {
+		if wildcard.MatchAny(d.Patterns[i].Topics, topic) {
 			matches = append(matches, &d.Patterns[i])
 		}
 	}
@@ -111,15 +116,15 @@ func (matches patterns) conflicts() []conflict {
 	return found
 }
 
-func (c conflict) diagnostic(topic string) Diagnostic {
+func (c conflict) diagnostic(topic string) diag.Diagnostic {
 	first := c.first.stated[c.path]
 	second := c.second.stated[c.path]
 	summary := fmt.Sprintf("Defaults %s and %s disagree on %s",
-		quote(c.first.Name), quote(c.second.Name), strings.TrimPrefix(c.path, "config."))
+		phrase.Quote(c.first.Name), phrase.Quote(c.second.Name), strings.TrimPrefix(c.path, "config."))
 	detail := fmt.Sprintf("Both match topic %s. The other value is at %s. "+
 		"Narrow their topics, or set the value in the topic's own block.",
-		quote(topic), first.place())
-	return errorAt("defaults_conflict", summary, detail, second.asRange()).about(topic)
+		phrase.Quote(topic), first.place())
+	return diag.ErrorAt("defaults_conflict", summary, detail, second.asRange()).About(topic)
 }
 
 // DefaultsOf returns the settings that an empty block for a topic would get. It also returns
@@ -136,7 +141,7 @@ func (d *Desired) DefaultsOf(topic string) (defaults Topic, ambiguous []string) 
 // inheritedBy returns the part of some defaults that a topic takes. Kafka's own topics take
 // neither partitions nor configs, because the brokers have chosen these.
 func inheritedBy(topic string, defaults Topic) Topic {
-	if IsKafkasOwn(topic) {
+	if specialtopics.IsKafkasOwn(topic) {
 		defaults.Partitions = 0
 		defaults.Config = nil
 	}
@@ -154,7 +159,7 @@ func appliesToUndeclared(path string) bool {
 func (p *Pattern) governs(topic string) bool {
 	return p.Undeclared && slices.ContainsFunc(p.Topics, func(glob string) bool {
 		accidental := strings.HasPrefix(topic, "__") && !strings.HasPrefix(glob, "__")
-		return !accidental && MatchGlob(glob, topic)
+		return !accidental && wildcard.Match(glob, topic)
 	})
 }
 
@@ -164,10 +169,10 @@ func (p *Pattern) governs(topic string) bool {
 // and pins, and ignore all configs but a stated min.insync.replicas.
 //
 // The diagnostics are errors about this topic, such as defaults that disagree.
-func (d *Desired) UndeclaredRules(topic string) (*Topic, []Diagnostic) {
+func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.governs(topic) })
 	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
-	if (len(matches) == 0 && !placesAll) || MatchesAny(d.Unmanaged.Exclude, topic) {
+	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
@@ -188,14 +193,14 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []Diagnostic) {
 		return nil, nil // loading has reported the error
 	}
 	t.Source = matches[0].Settings.Source
-	var errs []Diagnostic
+	var errs []diag.Diagnostic
 	for _, c := range matches.conflicts() {
 		if appliesToUndeclared(c.path) {
 			errs = append(errs, c.diagnostic(topic))
 		}
 	}
 	for _, diag := range checkTopic(&t, d) {
-		errs = append(errs, diag.about(topic))
+		errs = append(errs, diag.About(topic))
 	}
 	return &t, errs
 }

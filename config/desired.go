@@ -7,6 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/hcl/v2"
+
+	"ballast/config/specialtopics"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -56,7 +60,7 @@ func (d *Desired) Declares(name string) bool {
 // Expects reports whether a live topic needs no declaration: it is one of Kafka's own, or
 // in unmanaged.expected.
 func (d *Desired) Expects(t *state.Topic) bool {
-	return t.Internal || IsKafkasOwn(t.Name) || MatchesAny(d.Unmanaged.Expected, t.Name)
+	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
 }
 
 // Source is a line of a configuration. It is zero for something that is not declared.
@@ -352,3 +356,8 @@ func DefaultApply() Apply {
 		OnFailedGate:       StopOnFailedGate,
 	}
 }
+
+func (s Source) place() string { return fmt.Sprintf("%s:%d", s.File, s.Line) }
+
+// asRange returns the range for a diagnostic about the whole line.
+func (s Source) asRange() hcl.Range { return hcl.Range{Filename: s.File, Start: hcl.Pos{Line: s.Line}} }

@@ -13,6 +13,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/phrase"
 )
 
 var update = flag.Bool("update", false, "write what the diagnostics are now into testdata/diagnostics")
@@ -100,7 +104,7 @@ func printedWithCodes(t *testing.T, l *Loaded, dir string) string {
 	for _, d := range l.Diagnostics {
 		b.WriteString(strings.TrimSpace(d.Code+" "+quoteUnlessEmpty(d.Topic)) + "\n")
 		d.Detail = strings.ReplaceAll(d.Detail, dir, "DIR") // before lines are wrapped
-		if err := l.Print(&b, []Diagnostic{d}, PrintOptions{Width: 100}); err != nil {
+		if err := l.Print(&b, []diag.Diagnostic{d}, hclfile.PrintOptions{Width: 100}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -121,14 +125,14 @@ func quoteUnlessEmpty(s string) string {
 	if s == "" {
 		return ""
 	}
-	return quote(s)
+	return phrase.Quote(s)
 }
 
 func TestPrintShowsTheSourceLine(t *testing.T) {
 	l := load(t, "topic \"clicks\" {\n  partitions = 3\n}\n")
 	var b strings.Builder
-	diags := []Diagnostic{{Severity: SeverityError, Summary: "Partitions can only grow", Detail: strings.Repeat("word ", 20) + "24.", Topic: "clicks", File: "main.hcl", Line: 2}, {Severity: SeverityWarning, Summary: "x", File: "gone.hcl", Line: 9}, {Severity: SeverityWarning, Summary: "y", Topic: "z"}}
-	if err := l.Print(&b, diags, PrintOptions{Width: 60}); err != nil {
+	diags := []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Partitions can only grow", Detail: strings.Repeat("word ", 20) + "24.", Topic: "clicks", File: "main.hcl", Line: 2}, {Severity: diag.SeverityWarning, Summary: "x", File: "gone.hcl", Line: 9}, {Severity: diag.SeverityWarning, Summary: "y", Topic: "z"}}
+	if err := l.Print(&b, diags, hclfile.PrintOptions{Width: 60}); err != nil {
 		t.Fatal(err)
 	}
 	want := `Error: Partitions can only grow
@@ -152,7 +156,7 @@ Warning: y
 		t.Errorf("%s", cmp.Diff(want, b.String()))
 	}
 	b.Reset()
-	if err := l.Print(&b, diags[:1], PrintOptions{Color: true}); err != nil {
+	if err := l.Print(&b, diags[:1], hclfile.PrintOptions{Color: true}); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(b.String(), "\x1b[31mError:\x1b[0m \x1b[1mPartitions") {
@@ -190,7 +194,7 @@ func TestAcceptanceCases(t *testing.T) {
 				t.Fatal(err)
 			}
 			l := Load(dir, Options{})
-			if failed := HasErrors(l.Diagnostics); failed != (want.Exit == 1) {
+			if failed := diag.HasErrors(l.Diagnostics); failed != (want.Exit == 1) {
 				t.Errorf("errors: %v\n%s", failed, printed(t, l))
 			}
 			blocks := regexp.MustCompile(`(?m)^[^\w\n]*(?:Error|Warning)\b`).Split(printed(t, l), -1)[1:]

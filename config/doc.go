@@ -5,16 +5,16 @@
 //
 // To add an attribute:
 //
-//  1. add a field to a type in desired.go, and its name to schema.go,
+//  1. add a field to a type in desired.go, and its name to internal/schema,
 //  2. read it in layers.go (for topics and defaults), or in the function for its block,
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md. A test compares the two.
 //
 // team_folders.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
-// settings that contradict each other. kafka.go knows the topic configs of Kafka.
+// settings that contradict each other.
 //
-// A configuration can come from a stranger's pull request. paths.go keeps it inside its
-// directory, secrets.go keeps passwords out of its reach, and budget.go limits its work.
+// A configuration can come from a stranger's pull request. Package hclfile keeps it inside its
+// directory, secrets.go keeps passwords out of its reach, and internal/budget limits its work.
 //
 // Package importer does the reverse: it writes the topics of a cluster as HCL.
 package config

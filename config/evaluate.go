@@ -11,6 +11,14 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
+	"github.com/zclconf/go-cty/cty/function"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/budget"
+	"ballast/config/internal/functions"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 )
 
 // scope says what an expression sees, and how its errors are reported.
@@ -24,7 +32,7 @@ type scope struct {
 // value evaluates an expression, and reports its errors. It returns false unless the
 // whole value is known.
 func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
-	if l.budget.err != nil {
+	if l.budget.Err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
@@ -32,25 +40,25 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	if !l.checkReach(e, references, in) || !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
 	}
-	v, diags := l.budget.evaluate(e, in.ctx)
-	if l.budget.err != nil {
+	v, diags := l.budget.Evaluate(e, in.ctx)
+	if l.budget.Err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
-	for _, d := range fromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
+	for _, d := range diag.FromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
 		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && in.reach != allSecrets {
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}
-		l.add(d.about(in.topic))
+		l.add(d.About(in.topic))
 	}
 	if diags.HasErrors() {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
 	// A variable or local with an error is unknown, too, but one message about it is enough.
-	if !known && !in.allowsUnknown && !l.hasGeneralError {
+	if !known && !in.allowsUnknown && !l.HasGeneralError {
 		const detail = "It passes null to a function. Give that input a value."
-		l.add(errorAt("invalid_expression", "The expression has no value", detail, e.Range()).about(in.topic))
+		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
 	}
 	return v, known
 }
@@ -60,14 +68,14 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool {
 	ok := true
 	for _, t := range references {
-		name := referencedName(t)
+		name := hclfile.ReferencedName(t)
 		if name == "" {
 			continue
 		}
-		if l.budget.err != nil {
+		if l.budget.Err != nil {
 			return false
 		}
-		var missing *Diagnostic
+		var missing *diag.Diagnostic
 		switch t.RootName() {
 		case "var":
 			missing = unknownName(l.variables, "variable", "variable", name, t.SourceRange())
@@ -75,10 +83,10 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			missing = unknownName(l.locals, "local", "locals", name, t.SourceRange())
 		}
 		if missing != nil {
-			_ = l.budget.spend((len(l.variables) + len(l.locals)) * (expressionCost + len(name)*len(name)/16)) // for the suggestion
+			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16)) // for the suggestion
 		}
 		if missing != nil && !l.partial {
-			l.add(missing.about(topic))
+			l.add(missing.About(topic))
 		}
 		ok = ok && missing == nil
 	}
@@ -86,29 +94,13 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 }
 
 // unknownName returns the error for a name that is not declared, or nil.
-func unknownName[V any](names map[string]V, what, block, name string, at hcl.Range) *Diagnostic {
+func unknownName[V any](names map[string]V, what, block, name string, at hcl.Range) *diag.Diagnostic {
 	if _, ok := names[name]; ok {
 		return nil
 	}
-	detail := cmp.Or(didYouMean(name, slices.Collect(maps.Keys(names))), fmt.Sprintf("Declare it in a %s block.", block))
-	d := errorAt("unknown_variable", fmt.Sprintf("Unknown %s %s", what, quote(name)), detail, at)
+	detail := cmp.Or(phrase.DidYouMean(name, slices.Collect(maps.Keys(names))), fmt.Sprintf("Declare it in a %s block.", block))
+	d := diag.ErrorAt("unknown_variable", fmt.Sprintf("Unknown %s %s", what, phrase.Quote(name)), detail, at)
 	return &d
-}
-
-// referencedName returns the NAME of var.NAME or var["NAME"], or "".
-func referencedName(t hcl.Traversal) string {
-	if len(t) < 2 {
-		return ""
-	}
-	switch step := t[1].(type) {
-	case hcl.TraverseAttr:
-		return step.Name
-	case hcl.TraverseIndex:
-		if step.Key.Type() == cty.String && !step.Key.IsNull() {
-			return step.Key.AsString()
-		}
-	}
-	return ""
 }
 
 // condition evaluates the condition and, if that is false, the error_message of
@@ -123,7 +115,7 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	}
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
-		l.add(errorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).about(in.topic))
+		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
 		return ""
 	}
 	if holds.True() {
@@ -137,7 +129,7 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	if !ok || v.IsNull() {
 		return otherwise
 	}
-	text, err := asText(v)
+	text, err := values.AsText(v)
 	if err != nil || strings.TrimSpace(text) == "" {
 		return otherwise
 	}
@@ -148,5 +140,48 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 func inOrder(attributes hclsyntax.Attributes) []*hclsyntax.Attribute {
 	return slices.SortedFunc(maps.Values(attributes), func(a, b *hclsyntax.Attribute) int {
 		return cmp.Compare(a.SrcRange.Start.Byte, b.SrcRange.Start.Byte)
+	})
+}
+
+// reportBudget reports, once, that the budget was used up at a place.
+func (l *loader) reportBudget(at hcl.Range) {
+	if !l.budget.Reported {
+		l.Set.Add(diag.ErrorAt("too_expensive", "The configuration is too large to evaluate",
+			phrase.Sentence(l.budget.Err)+" Use smaller values and fewer nested loops.", at))
+	}
+	l.budget.Reported = true
+}
+
+// functions returns all functions of the language but env, which only the cluster block has.
+// file reads within a folder, as in fileFunction.
+func (l *loader) functions(folder string) map[string]function.Function {
+	out := functions.Pure(l.budget)
+	out["file"] = l.fileFunction(folder, noSecrets)
+	return out
+}
+
+// fileFunction reads a text file within a folder, such as "teams/a/", or "" for the whole
+// configuration. Paths are always relative to the configuration's directory.
+func (l *loader) fileFunction(folder string, r reach) function.Function {
+	return function.New(&function.Spec{
+		Params: []function.Parameter{{Name: "path", Type: cty.String}},
+		Type:   function.StaticReturnType(cty.String),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			if err := l.budget.Spend(budget.FileCost); err != nil {
+				return cty.NilVal, err
+			}
+			path, err := hclfile.ResolvePath(l.dir, folder, args[0].AsString())
+			if err != nil {
+				return cty.NilVal, err
+			}
+			src, err := hclfile.Read(path)
+			if err = cmp.Or(err, l.budget.Spend(len(src)/2)); err != nil {
+				return cty.NilVal, err
+			}
+			if r != allSecrets && credentialText.Match(src) {
+				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read", phrase.Quote(args[0].AsString()))
+			}
+			return cty.StringVal(string(src)), budget.CheckText(string(src))
+		},
 	})
 }

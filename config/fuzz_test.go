@@ -8,6 +8,10 @@ import (
 	"testing"
 
 	"golang.org/x/tools/txtar"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/policyvars"
 )
 
 // seeds gives the fuzzers all that the other tests load.
@@ -36,9 +40,9 @@ func FuzzLoad(f *testing.F) {
 	seeds(f)
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, src []byte) {
-		l := newLoader(dir, Options{}).load([]*file{newFile("main.hcl", src)}) // what Load does, without the disk
+		l := newLoader(dir, Options{}).load([]*hclfile.File{hclfile.Parse("main.hcl", src)}) // what Load does, without the disk
 		var out bytes.Buffer
-		if err := l.Print(&out, l.Diagnostics, PrintOptions{Width: 80}); err != nil {
+		if err := l.Print(&out, l.Diagnostics, hclfile.PrintOptions{Width: 80}); err != nil {
 			t.Fatal(err)
 		}
 		for _, r := range out.String() {
@@ -55,7 +59,7 @@ func FuzzLoad(f *testing.F) {
 			return
 		}
 		for _, p := range l.Desired.Policies {
-			p.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "a"}})
+			p.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "a"}})
 		}
 		for _, topic := range l.Desired.Topics {
 			if CheckTopicName(topic.Name) != nil || topic.Partitions < 0 {
@@ -69,12 +73,12 @@ func FuzzLoad(f *testing.F) {
 func FuzzFormat(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, src []byte) {
-		once, diags := Format("main.hcl", src)
-		if HasErrors(diags) {
+		once, diags := hclfile.Format("main.hcl", src)
+		if diag.HasErrors(diags) {
 			return
 		}
-		twice, diags := Format("main.hcl", once)
-		if HasErrors(diags) {
+		twice, diags := hclfile.Format("main.hcl", once)
+		if diag.HasErrors(diags) {
 			t.Fatalf("%q became %q: %+v", src, once, diags)
 		}
 		if !bytes.Equal(once, twice) {

@@ -1,12 +1,18 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/internal/values"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -15,23 +21,23 @@ import (
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
 var settings = []setting{
-	newSetting("partitions", integer(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
-	newSetting("replication_factor", integer(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
-	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
-	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
+	newSetting("partitions", values.Integer(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
+	newSetting("replication_factor", values.Integer(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
+	newSetting("keyed", values.AsBool, func(t *Topic) *bool { return &t.Keyed }),
+	newSetting("ignore_config", values.AsStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
-	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
-	newSetting("replicas.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Replicas.Brokers }),
-	newSetting("replicas.class", asText, func(t *Topic) *string { return &t.Replicas.Class }),
-	newSetting("replicas.rack_spread", oneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone),
+	newSetting("replicas.racks", values.AsNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
+	newSetting("replicas.brokers", values.AsBrokers, func(t *Topic) *[]state.BrokerID { return &t.Replicas.Brokers }),
+	newSetting("replicas.class", values.AsText, func(t *Topic) *string { return &t.Replicas.Class }),
+	newSetting("replicas.rack_spread", values.OneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone),
 		func(t *Topic) *RackSpread { return &t.Replicas.RackSpread }),
 	newSetting("replicas.per_rack", asPerRack, func(t *Topic) *map[string]int { return &t.Replicas.PerRack }),
 	newSetting("replicas.pin", asPins, func(t *Topic) *map[int32][]state.BrokerID { return &t.Replicas.Pin }),
 	newSetting("replicas.balance", asBalance, func(t *Topic) *Balance { return &t.Replicas.Balance }),
 
-	newSetting("leaders.racks", asNames, func(t *Topic) *[]string { return &t.Leaders.Racks }),
-	newSetting("leaders.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Leaders.Brokers }),
-	newSetting("leaders.required", asBool, func(t *Topic) *bool { return &t.Leaders.Required }),
+	newSetting("leaders.racks", values.AsNames, func(t *Topic) *[]string { return &t.Leaders.Racks }),
+	newSetting("leaders.brokers", values.AsBrokers, func(t *Topic) *[]state.BrokerID { return &t.Leaders.Brokers }),
+	newSetting("leaders.required", values.AsBool, func(t *Topic) *bool { return &t.Leaders.Required }),
 	newSetting("leaders.balance", asBalance, func(t *Topic) *Balance { return &t.Leaders.Balance }),
 }
 
@@ -140,7 +146,7 @@ func (l *layer) states(path string) bool {
 // hides reports whether the layers below no longer count for an attribute.
 func (l *layer) hides(path string) bool {
 	key, isConfig := strings.CutPrefix(path, "config.")
-	if isConfig && (l.clearsConfig || MatchesAny(l.Settings.IgnoreConfig, key)) {
+	if isConfig && (l.clearsConfig || wildcard.MatchAny(l.Settings.IgnoreConfig, key)) {
 		return true
 	}
 	return l.states(path)
@@ -154,7 +160,7 @@ func (l *layer) agrees(other *layer, path string) bool {
 		}
 	}
 	key := strings.TrimPrefix(path, "config.")
-	return SameValue(key, l.Settings.Config[key], other.Settings.Config[key])
+	return topicconfig.SameValue(key, l.Settings.Config[key], other.Settings.Config[key])
 }
 
 // breaks reports whether a topic takes something from the layer that has an error.
@@ -165,4 +171,42 @@ func (l *layer) breaks(t *Topic) bool {
 		}
 	}
 	return l.broken
+}
+
+// asPerRack takes a map of numbers of replicas by rack.
+func asPerRack(v cty.Value) (map[string]int, error) {
+	out, err := values.As[map[string]int](v, cty.Map(cty.Number), "a map such as { r1 = 2, r2 = 1 }")
+	for _, n := range out {
+		if n < 0 || n > maxReplicas {
+			return nil, fmt.Errorf("use whole numbers from 0 to %d", maxReplicas)
+		}
+	}
+	if err == nil && len(out) == 0 {
+		err = errors.New("the map is empty, so no rack could hold a replica")
+	}
+	return out, err
+}
+
+// asPins takes a map of lists of broker ids by partition. It reports all
+// mistakes at once.
+func asPins(v cty.Value) (map[int32][]state.BrokerID, error) {
+	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
+		return nil, errors.New(`use a map such as { "0" = [1, 4, 7] }`)
+	}
+	out := map[int32][]state.BrokerID{}
+	var errs []error
+	for it := v.ElementIterator(); it.Next(); {
+		key, list := it.Element()
+		partition, isValid := values.ParseID(key.AsString())
+		if !isValid {
+			errs = append(errs, fmt.Errorf("%s is not a partition", phrase.Quote(key.AsString())))
+			continue
+		}
+		brokers, err := values.AsBrokers(list)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("partition %d: %w", partition, err))
+		}
+		out[partition] = brokers
+	}
+	return out, values.JoinFirstErrors(errs)
 }

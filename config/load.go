@@ -1,12 +1,21 @@
 package config
 
 import (
-	"fmt"
+	"cmp"
+	"io"
+	"maps"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/budget"
+	"ballast/config/internal/schema"
+	"ballast/internal/phrase"
 )
 
 // Options are the inputs of a configuration other than its files.
@@ -40,16 +49,16 @@ type Loaded struct {
 	// Desired is nil if a file of the top folder could not be parsed or evaluated. Topics with
 	// errors are not in Topics but in Broken. Principals and teams have a field Broken.
 	Desired     *Desired
-	Diagnostics []Diagnostic // in file order
+	Diagnostics []diag.Diagnostic // in file order
 
-	files   map[string]*file // by the names in Diagnostic.File
+	files   map[string]*hclfile.File // by the names in Diagnostic.File
 	dir     string
 	options Options
 	loader  *loader // nil if there are no files
 }
 
 // Text returns the text of one of Desired.Files. The caller must not change it.
-func (l *Loaded) Text(name string) []byte { return l.files[name].src }
+func (l *Loaded) Text(name string) []byte { return l.files[name].Src }
 
 // With loads the configuration again, as if some of its files had other texts.
 func (l *Loaded) With(texts map[string][]byte) *Loaded {
@@ -58,61 +67,53 @@ func (l *Loaded) With(texts map[string][]byte) *Loaded {
 	return Load(l.dir, o)
 }
 
-// file is a file of the configuration, or one with variables.
-type file struct {
-	name  string
-	src   []byte
-	lines []int           // the byte offset of each line
-	body  *hclsyntax.Body // nil if there are syntax errors
-	diags []Diagnostic
-}
-
 // Load reads all *.hcl files of a directory and of its teams as one configuration.
 // It reports all errors at once, in the Diagnostics of what it returns.
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
-	names, err := hclFiles(dir)
+	names, err := hclfile.List(dir)
 	if err != nil {
-		l.add(errorAt("unreadable", "Cannot read the configuration", sentence(err), hcl.Range{}))
-		return &Loaded{Diagnostics: l.diagnostics}
+		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
+		return &Loaded{Diagnostics: l.All}
 	}
 	if len(names) == 0 {
-		l.add(errorAt("no_configuration", "No configuration in "+quote(dir),
+		l.add(diag.ErrorAt("no_configuration", "No configuration in "+phrase.Quote(dir),
 			"It has no *.hcl files. Add your configuration's DIR to the command, or start one: ballast init", hcl.Range{}))
-		return &Loaded{Diagnostics: l.diagnostics}
+		return &Loaded{Diagnostics: l.All}
 	}
-	var files []*file
+	var files []*hclfile.File
 	for _, name := range names {
 		files = append(files, l.readFile(name))
 	}
 	if o.Blocks != nil {
 		return l.load(l.onlyNeeded(files))
 	}
-	l.subfolders = listSubfolders(dir)
-	l.subfolders.skipped = append(l.subfolders.skipped, o.Submodules...)
+	l.subfolders = hclfile.ListSubfolders(dir)
+	l.subfolders.Skipped = append(l.subfolders.Skipped, o.Submodules...)
 	return l.load(files)
 }
 
 // readFile reads and parses a file, given by its path within the directory.
-func (l *loader) readFile(name string) *file {
+func (l *loader) readFile(name string) *hclfile.File {
 	if src, ok := l.options.edited[name]; ok {
-		return newFile(name, src)
+		return hclfile.Parse(name, src)
 	}
 	var src []byte
 	path := filepath.Join(l.dir, name)
-	err := CheckFile(l.dir, path)
+	err := hclfile.CheckFile(l.dir, path)
 	if err == nil {
-		src, err = readRegular(path)
+		src, err = hclfile.Read(path)
 	}
 	if err != nil {
-		return &file{name: name, diags: []Diagnostic{errorAt("unreadable", "Cannot read a file", sentence(err), startOfFile(name))}}
+		unreadable := diag.ErrorAt("unreadable", "Cannot read a file", phrase.Sentence(err), hclfile.Start(name))
+		return &hclfile.File{Name: name, Diags: []diag.Diagnostic{unreadable}}
 	}
-	return newFile(name, src)
+	return hclfile.Parse(name, src)
 }
 
 // loader reads the files of the top folder, or those of one team.
 type loader struct {
-	findings
+	diag.Set
 	address       string                  // of the principal block that is being read, or ""
 	blocks        map[string][]*hcl.Block // by type
 	locals        map[string]*local
@@ -120,35 +121,36 @@ type loader struct {
 	ctx           *hcl.EvalContext // the functions, var and local
 	dir           string
 	options       Options
-	files         map[string]*file
-	subfolders    subfolders
+	files         map[string]*hclfile.File
+	subfolders    hclfile.Subfolders
 	partial       bool // a file could not be parsed, so declarations can be missing
 	variables     map[string]*variable
-	defaults      *layer               // the defaults block without a name
-	ownPrincipal  string               // that of ballast, if it is known without secrets
-	skipped       map[string]*variable // those that Options.Blocks do not need
-	policyBudgets map[string]budget    // what is left for the topics of each team
-	budget        *budget
+	defaults      *layer                   // the defaults block without a name
+	ownPrincipal  string                   // that of ballast, if it is known without secrets
+	skipped       map[string]*variable     // those that Options.Blocks do not need
+	policyBudgets map[string]budget.Budget // what is left for the topics of each team
+	budget        *budget.Budget
 }
 
 func newLoader(dir string, o Options) *loader {
 	if o.Env == nil {
 		o.Env = func(string) (string, bool) { return "", false }
 	}
-	l := &loader{dir: dir, options: o, files: map[string]*file{}, skipped: map[string]*variable{}, policyBudgets: map[string]budget{}}
+	l := &loader{dir: dir, options: o, files: map[string]*hclfile.File{}, skipped: map[string]*variable{}}
+	l.policyBudgets = map[string]budget.Budget{}
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}
-	l.budget = &budget{left: totalBudget}
+	l.budget = &budget.Budget{Left: budget.Total}
 	l.ctx = &hcl.EvalContext{Functions: l.functions(""), Variables: map[string]cty.Value{}}
 	return l
 }
 
 // load evaluates the files. The order matters: later blocks use the results of earlier ones.
-func (l *loader) load(files []*file) *Loaded {
+func (l *loader) load(files []*hclfile.File) *Loaded {
 	d := &Desired{}
 	for _, f := range files {
 		l.addFile(f)
-		d.Files = append(d.Files, f.name)
+		d.Files = append(d.Files, f.Name)
 	}
 	l.readVariables()
 	l.readLocals()
@@ -165,40 +167,40 @@ func (l *loader) load(files []*file) *Loaded {
 	l.readDefaults(d)
 	d.Principals = l.readPrincipals(nil)
 	l.readTopics(d)
-	if l.budget.err != nil {
+	if l.budget.Err != nil {
 		l.reportBudget(hcl.Range{}) // unless an expression has done so
 	}
 	d.Digest = digest(*d)
-	if l.partial || l.budget.err != nil {
+	if l.partial || l.budget.Err != nil {
 		d = nil
 	} else {
 		l.warnOfUnreadFiles(d.Teams)
 	}
-	return &Loaded{Desired: d, Diagnostics: l.sorted(), files: l.files, dir: l.dir, options: l.options, loader: l}
+	return &Loaded{Desired: d, Diagnostics: l.Sorted(), files: l.files, dir: l.dir, options: l.options, loader: l}
 }
 
 // addFile adds the blocks and the diagnostics of a file.
-func (l *loader) addFile(f *file) {
-	l.files[f.name] = f
-	for _, d := range f.diags {
+func (l *loader) addFile(f *hclfile.File) {
+	l.files[f.Name] = f
+	for _, d := range f.Diags {
 		l.add(d)
 	}
-	if f.body == nil {
+	if f.Body == nil {
 		l.partial = true
 		return
 	}
-	l.budget.meter(f.body)
-	body := *f.body
+	l.budget.Meter(f.Body)
+	body := *f.Body
 	body.Blocks = nil
-	for _, b := range f.body.Blocks {
+	for _, b := range f.Body.Blocks {
 		if b.Type == "defaults" && len(b.Labels) == 1 { // hcl's schemas have no optional labels
 			l.blocks[namedDefaults] = append(l.blocks[namedDefaults], b.AsHCLBlock())
 		} else {
 			body.Blocks = append(body.Blocks, b)
 		}
 	}
-	content, diags := body.Content(topLevel)
-	for _, d := range fromHCL(diags, "invalid_block") {
+	content, diags := body.Content(schema.TopLevel)
+	for _, d := range diag.FromHCL(diags, "invalid_block") {
 		l.add(l.withHint(d, ""))
 	}
 	for _, b := range content.Blocks {
@@ -206,36 +208,55 @@ func (l *loader) addFile(f *file) {
 	}
 }
 
-// newFile parses a text.
-func newFile(name string, src []byte) *file {
-	f := &file{name: name, src: src, lines: []int{0}}
-	for i, c := range src {
-		if c == '\n' {
-			f.lines = append(f.lines, i+1)
-		}
-	}
-	if d := checkLimits(name, src); d != nil {
-		f.diags = []Diagnostic{*d}
-		return f
-	}
-	parsed, diags := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
-	f.diags = fromHCL(diags, "syntax_error")
-	if !diags.HasErrors() {
-		f.body = parsed.Body.(*hclsyntax.Body)
-	}
-	for i, d := range f.diags {
-		if !f.isPrintable(d.Line) {
-			f.diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. "+
-				"The line is not shown because it can contain a secret.", d.at.Start.Column)
-		}
-	}
-	return f
+// text returns the source text at a range.
+func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].Src)) }
+
+// Print writes diagnostics, each with its source line unless the line could
+// hold a secret. They can be the configuration's own or a plan's.
+func (l *Loaded) Print(w io.Writer, diags []diag.Diagnostic, o hclfile.PrintOptions) error {
+	return hclfile.Print(w, diags, l.files, o)
 }
 
-// text returns the source text at a range.
-func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].src)) }
+// add reports a diagnostic, and takes the work of making it from the budget.
+func (l *loader) add(d diag.Diagnostic) {
+	_ = l.budget.Spend(budget.DiagnosticCost) // the next expression reports it
+	d.Address = cmp.Or(d.Address, l.address)
+	l.Set.Add(d)
+}
 
-// startOfFile returns the range for a diagnostic about a whole file.
-func startOfFile(name string) hcl.Range {
-	return hcl.Range{Filename: name, Start: hcl.InitialPos, End: hcl.InitialPos}
+// onlyNeeded returns the files with only the blocks of Options.Blocks, and the variables and
+// locals that these use. Commands such as status and cancel must work during an incident, even if
+// somebody has just merged an error.
+func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
+	kinds := l.options.Blocks
+	var all []*hclsyntax.Block
+	for _, f := range files {
+		if f.Body == nil {
+			f.RecoverBlocks(kinds)
+		}
+		if f.Body != nil {
+			all = append(all, f.Body.Blocks...)
+		}
+	}
+	used := hclfile.UsedNames(all, kinds)
+	for _, f := range files {
+		if f.Body == nil {
+			continue
+		}
+		f.Body.Attributes = nil
+		f.Body.Blocks = slices.DeleteFunc(f.Body.Blocks, func(b *hclsyntax.Block) bool {
+			switch {
+			case b.Type == "locals":
+				b.Body.Blocks = nil
+				maps.DeleteFunc(b.Body.Attributes, func(name string, _ *hclsyntax.Attribute) bool { return !used.Has("local", name) })
+				return false
+			case b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0]):
+				return false
+			case b.Type == "variable" && len(b.Labels) == 1:
+				l.skipped[b.Labels[0]] = &variable{name: b.Labels[0], sensitive: b.Body.Attributes["sensitive"] != nil}
+			}
+			return !hclfile.CouldBeOneOf(kinds, b.Type)
+		})
+	}
+	return files
 }

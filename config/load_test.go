@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
 )
 
 // write puts files, given as name and text in turn, into a new directory.
@@ -36,7 +39,7 @@ func load(t testing.TB, text string) *Loaded {
 func printed(t testing.TB, l *Loaded) string {
 	t.Helper()
 	var b strings.Builder
-	if err := l.Print(&b, l.Diagnostics, PrintOptions{}); err != nil {
+	if err := l.Print(&b, l.Diagnostics, hclfile.PrintOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -115,7 +118,7 @@ func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
 			if out := printed(t, l); len(out) > 4000 {
 				t.Errorf("%d bytes printed", len(out))
 			}
-			if _, diags := Format("main.hcl", []byte(c.text)); !HasErrors(diags) {
+			if _, diags := hclfile.Format("main.hcl", []byte(c.text)); !diag.HasErrors(diags) {
 				t.Error("Format takes it")
 			}
 		})
@@ -134,7 +137,7 @@ func TestOrdinaryDepthIsAllowed(t *testing.T) {
 		strings.Repeat("# a - b + c ( [ {\n", 2000) + "topic \"a\" {}\n",
 	}
 	for _, text := range texts {
-		if l := load(t, text); HasErrors(l.Diagnostics) {
+		if l := load(t, text); diag.HasErrors(l.Diagnostics) {
 			t.Errorf("%.100s: %.1000s", text, printed(t, l))
 		}
 	}
@@ -204,7 +207,7 @@ func TestStarterDeclaresNoTopics(t *testing.T) {
 		if len(d.Topics) != 0 || len(d.Absent) != 0 {
 			t.Errorf("it declares topics: %v %v", d.Topics, d.Absent)
 		}
-		again, diags := Format("main.hcl", text)
+		again, diags := hclfile.Format("main.hcl", text)
 		if len(diags) > 0 || string(again) != string(text) {
 			t.Errorf("it is not in the canonical layout: %v", diags)
 		}

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/internal/phrase"
 )
 
@@ -34,7 +36,7 @@ func (l *loader) readLocals() {
 	for _, b := range l.blocks["locals"] {
 		body := b.Body.(*hclsyntax.Body)
 		for _, inner := range body.Blocks {
-			l.add(errorAt("unknown_block", "Unexpected block in locals",
+			l.add(diag.ErrorAt("unknown_block", "Unexpected block in locals",
 				"A locals block has only attributes: NAME = EXPRESSION", inner.TypeRange))
 		}
 		for _, a := range inOrder(body.Attributes) {
@@ -56,7 +58,7 @@ func (l *loader) readLocals() {
 // evaluateLocal evaluates a local after those that it uses. path has the locals that wait for it.
 // It reports at most one cycle per local, since a few locals can form very many.
 func (l *loader) evaluateLocal(current *local, path []string) {
-	if current.started || l.budget.err != nil {
+	if current.started || l.budget.Err != nil {
 		return
 	}
 	current.started = true
@@ -64,13 +66,13 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
-		other := l.locals[cmp.Or(referencedName(t), current.name)] // local as a whole has this one, too
+		other := l.locals[cmp.Or(hclfile.ReferencedName(t), current.name)] // local as a whole has this one, too
 		if t.RootName() != "local" || other == nil {
 			continue
 		}
 		if other.started && !other.done {
 			cycle := path[slices.Index(path, "local."+other.name):]
-			l.add(errorAt("cycle", "Locals depend on each other in a cycle",
+			l.add(diag.ErrorAt("cycle", "Locals depend on each other in a cycle",
 				"Each of these uses the next, and the last uses the first: "+phrase.List("%s", cycle)+".", other.attr.SrcRange))
 			return
 		}

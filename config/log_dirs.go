@@ -3,6 +3,9 @@ package config
 import (
 	"cmp"
 	"slices"
+
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 )
 
 // LogDir is a log_dir block of a broker.
@@ -35,14 +38,14 @@ func readLogDirs(broker *block) LogDirs {
 	first := map[string]*block{}
 	for _, b := range broker.all("log_dir") {
 		dir := LogDir{Source: sourceOf(b.at)}
-		read(b, "drain", &dir.Drain, asBool)
-		read(b, "dead", &dir.Dead, asBool)
+		read(b, "drain", &dir.Drain, values.AsBool)
+		read(b, "dead", &dir.Dead, values.AsBool)
 		if len(b.labels) != 1 {
 			continue // there is no such block, or checkNames has reported it
 		}
 		dir.Path = b.labels[0]
 		if earlier := first[dir.Path]; earlier != nil {
-			b.loader.add(duplicate("log_dir "+quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
+			b.loader.add(duplicate("log_dir "+phrase.Quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
 			continue
 		}
 		first[dir.Path] = b

@@ -11,6 +11,11 @@ import (
 	"testing"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/schema"
+	"ballast/config/policyvars"
 )
 
 func manual(t *testing.T) string {
@@ -26,7 +31,7 @@ func manual(t *testing.T) string {
 // reads. defaults has what topics have, and deny what allow has.
 func attributesOf() map[string]bool {
 	out := map[string]bool{}
-	for path, names := range language {
+	for path, names := range schema.ByPath {
 		if strings.HasPrefix(path, "defaults") || path == "principal.deny" {
 			continue
 		}
@@ -47,7 +52,7 @@ func TestManualDescribesEveryAttribute(t *testing.T) {
 		if m := regexp.MustCompile(`^##+ (.*)\n`).FindStringSubmatch(line); m != nil {
 			heading = m[1]
 		}
-		if m := regexp.MustCompile("^\\| `([a-z_]+)` \\|").FindStringSubmatch(line); m != nil && language[heading] != nil {
+		if m := regexp.MustCompile("^\\| `([a-z_]+)` \\|").FindStringSubmatch(line); m != nil && schema.ByPath[heading] != nil {
 			if path := heading + "." + m[1]; !known[path] {
 				t.Errorf("%s does not exist, or is there twice", path)
 			} else {
@@ -77,10 +82,10 @@ func TestManualsExamplesWork(t *testing.T) {
 		if l := load(t, m[1]); len(l.Diagnostics) > 0 {
 			t.Errorf("%s\n%s", m[1], printed(t, l))
 		}
-		if out, _ := Format("main.hcl", []byte(m[1])); string(out) != m[1] {
+		if out, _ := hclfile.Format("main.hcl", []byte(m[1])); string(out) != m[1] {
 			t.Errorf("not formatted:\n%s\nbut\n%s", m[1], out)
 		}
-		note("", newFile("main.hcl", []byte(m[1])).body)
+		note("", hclfile.Parse("main.hcl", []byte(m[1])).Body)
 	}
 	for path := range unused {
 		t.Errorf("no example has %s", path)
@@ -93,7 +98,7 @@ func TestManualHasEveryName(t *testing.T) {
 	for name := range (&loader{}).functions("") {
 		names = append(names, name)
 	}
-	for object, value := range (PolicyInput{}).values() {
+	for object, value := range (policyvars.Input{}).Values() {
 		for name := range value.Type().AttributeTypes() {
 			names = append(names, object+"."+name)
 		}
@@ -109,19 +114,20 @@ func TestManualHasEveryName(t *testing.T) {
 // source. Run it with -update to write them.
 func TestManualHasEveryCode(t *testing.T) {
 	found := map[string]bool{}
-	for _, code := range hclCodes {
+	for _, code := range diag.HCLCodes {
 		found[code] = true
 	}
 	paths, _ := filepath.Glob("*.go")
-	for _, path := range paths {
+	ofParts, _ := filepath.Glob("*/*.go")
+	for _, path := range slices.Concat(paths, ofParts) {
 		src, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.HasSuffix(path, "_test.go") {
+		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "importer" {
 			continue
 		}
-		for _, m := range regexp.MustCompile(`\b(?:errorAt|warningAt|fail|report|refuse|newDiagnostic|duplicate|fromHCL)\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`).FindAllStringSubmatch(string(src), -1) {
+		for _, m := range regexp.MustCompile(`\b(?:ErrorAt|WarningAt|fail|report|refuse|diag\.New|duplicate|FromHCL)\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`).FindAllStringSubmatch(string(src), -1) {
 			found[m[1]] = true
 		}
 	}

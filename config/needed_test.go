@@ -2,6 +2,8 @@ package config
 
 import (
 	"testing"
+
+	"ballast/config/diag"
 )
 
 func TestOnlyErrorsInNeededBlocksCount(t *testing.T) {
@@ -27,7 +29,7 @@ cluster "a" {
 	} {
 		for _, files := range [][]string{{"main.hcl", needed + text}, {"main.hcl", needed, "other.hcl", text}} {
 			l := Load(write(t, files...), Options{Blocks: []string{"cluster", "journal"}})
-			if HasErrors(l.Diagnostics) != counts {
+			if diag.HasErrors(l.Diagnostics) != counts {
 				t.Errorf("%s gives %s", text, printed(t, l))
 			} else if !counts && (l.Desired.Cluster.Bootstrap[0] != "kafka:1" || l.Desired.Journal.Source.Line != 0) {
 				t.Errorf("%s gives %+v", text, l.Desired)

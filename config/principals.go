@@ -9,6 +9,9 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/internal/budget"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -65,7 +68,9 @@ func isName(name string, syntax *regexp.Regexp) bool {
 }
 
 // isWritable reports whether HCL can have a text, and does not normalize it to another.
-func isWritable(text string) bool { return checkText(text) == nil && text == cty.NormalizeString(text) }
+func isWritable(text string) bool {
+	return budget.CheckText(text) == nil && text == cty.NormalizeString(text)
+}
 
 // AttributeOf returns the attribute of a principal block in which acl.Glob() grants exactly
 // this ACL. It returns "" for ACLs that need an allow or deny block.
@@ -110,26 +115,26 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	switch {
 	// Kafka takes any name, and so do allow and deny blocks. For attributes, an unusual one is a mistake.
 	case !strings.Contains(p.Name, ":") || (len(b.body.Attributes) > 0 && !isName(p.Name, principalName)):
-		b.fail("invalid_name", "Invalid principal "+quote(p.Name),
+		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
-		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
+		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"It stands for everybody. Move the block to the top of the configuration.", label)
 	case p.Folder != "" && p.Name == b.loader.ownPrincipal:
-		b.fail("not_allowed_in_team", "A team cannot declare principal "+quote(p.Name),
+		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"It is ballast's own. Move the block to the top of the configuration.", label)
 	}
 }
 
 func readActivity(b *block, principal string, activity Activity, team *Team) []state.ACL {
 	var names []string
-	read(b, activity.Attribute, &names, asStrings)
+	read(b, activity.Attribute, &names, values.AsStrings)
 	var acls []state.ACL
 	for _, name := range names {
 		at := b.expression(activity.Attribute).Range()
 		acl, valid := activity.acl(principal, name)
 		if !valid {
-			b.fail("invalid_value", "Invalid name "+quote(name)+" in "+activity.Attribute,
+			b.fail("invalid_value", "Invalid name "+phrase.Quote(name)+" in "+activity.Attribute,
 				`Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
 			return nil
 		}
@@ -138,7 +143,7 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 		}
 		acls = append(acls, acl)
 	}
-	if b.loader.budget.spend(len(acls)*aclCost) != nil {
+	if b.loader.budget.Spend(len(acls)*budget.ACLCost) != nil {
 		return nil
 	}
 	return acls
@@ -155,6 +160,6 @@ func checkResource(b *block, team *Team, r state.Resource, at hcl.Range) bool {
 	if team.reachesJournal(r) {
 		detail = "It includes ballast's journal, which belongs to no team. Use a longer prefix, or whole names."
 	}
-	b.fail("not_allowed_in_team", fmt.Sprintf("Team %s does not own %s", quote(team.Name), r.Words()), detail, at)
+	b.fail("not_allowed_in_team", fmt.Sprintf("Team %s does not own %s", phrase.Quote(team.Name), r.Words()), detail, at)
 	return false
 }

@@ -6,10 +6,17 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/habits"
+	"ballast/config/internal/schema"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // block is a block of the configuration from which Go code reads attributes by
-// their names. schema.go declares which names it can have.
+// their names. Package schema declares which names it can have.
 type block struct {
 	scope
 	loader *loader
@@ -58,7 +65,7 @@ func (l *loader) unique(name string) []*hcl.Block {
 	first := map[string]*hcl.Block{}
 	for _, syntax := range l.blocks[name] {
 		if before := first[syntax.Labels[0]]; before != nil {
-			l.add(duplicate(syntax.Type+" "+quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
+			l.add(duplicate(syntax.Type+" "+phrase.Quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
 			continue
 		}
 		first[syntax.Labels[0]] = syntax
@@ -68,8 +75,8 @@ func (l *loader) unique(name string) []*hcl.Block {
 }
 
 // duplicate is the error for something that is declared twice.
-func duplicate(what, code string, first, second hcl.Range) Diagnostic {
-	return errorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first)), second)
+func duplicate(what, code string, first, second hcl.Range) diag.Diagnostic {
+	return diag.ErrorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first)), second)
 }
 
 // inner returns a block inside of the block. If there is none, it is empty.
@@ -113,7 +120,7 @@ func (b *block) exists() bool { return b.at.Filename != "" }
 // fail reports an error in the block.
 func (b *block) fail(code, summary, detail string, at hcl.Range) {
 	*b.failed = true
-	b.loader.add(errorAt(code, summary, detail, at).about(b.topic))
+	b.loader.add(diag.ErrorAt(code, summary, detail, at).About(b.topic))
 }
 
 // find returns an attribute, or nil.
@@ -154,11 +161,11 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	out, err := convert(v)
 	if err != nil {
 		*b.failed = true
-		invalid := errorAt("invalid_value", "Invalid value for "+name, sentence(err), a.Expr.Range())
+		invalid := diag.ErrorAt("invalid_value", "Invalid value for "+name, phrase.Sentence(err), a.Expr.Range())
 		if b.reach == noSecrets {
-			invalid = invalid.evaluating(a.Expr, b.ctx)
+			invalid = invalid.Evaluating(a.Expr, b.ctx)
 		}
-		b.loader.add(invalid.about(b.topic))
+		b.loader.add(invalid.About(b.topic))
 		return
 	}
 	*to = out
@@ -167,9 +174,34 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 // checkNames reports attributes and blocks that the language does not have, and
 // attributes that are missing.
 func (b *block) checkNames() {
-	_, diags := b.body.Content(language[b.path])
-	for _, d := range fromHCL(diags, "invalid_block") {
+	_, diags := b.body.Content(schema.ByPath[b.path])
+	for _, d := range diag.FromHCL(diags, "invalid_block") {
 		*b.failed = true
-		b.loader.add(b.loader.withHint(d, b.path).about(b.topic))
+		b.loader.add(b.loader.withHint(d, b.path).About(b.topic))
 	}
+}
+
+// place returns the start of a range for messages: main.hcl:7.
+func place(at hcl.Range) string { return sourceOf(at).place() }
+
+func sourceOf(at hcl.Range) Source { return Source{File: at.Filename, Line: at.Start.Line} }
+
+// withHint replaces hcl's message about an unknown attribute or block, if there is a better
+// hint. path is that of the surrounding block, or "" at the top of a file.
+func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
+	if d.Code != "unknown_attribute" && d.Code != "unknown_block" {
+		return d
+	}
+	name := l.text(d.At)
+	hasConfig := schema.HasName(path, "config")
+	key := topicconfig.SuggestKey(name)
+	switch hint := habits.Hint(habits.Name, name); {
+	case path == "defaults" && schema.HasName("topic", name) && !schema.HasName(path, name):
+		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
+	case hint != "":
+		d.Detail = hint
+	case hasConfig && key != "" && key != state.MinISRConfig:
+		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", key)
+	}
+	return d
 }

@@ -9,8 +9,9 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/hclfile"
 )
 
 // This file finds the edits of a pull request that change no topic, but that a reviewer must see.
@@ -123,8 +124,8 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	path, isText := l.plainText(e)
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		if resolved, err := l.resolvePath("", filepath.Clean(path)); err == nil {
-			content, _ := readRegular(resolved) // connecting reports a file that cannot be read
+		if resolved, err := hclfile.ResolvePath(l.dir, "", filepath.Clean(path)); err == nil {
+			content, _ := hclfile.Read(resolved) // connecting reports a file that cannot be read
 			lines[0].hidden = string(content)
 		}
 		return lines
@@ -145,7 +146,7 @@ func hide(lines []reviewLine) reviewLine {
 // returns the source text, and a comment for each variable, local and file that it uses.
 func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
-		return []reviewLine{{shown: valueText(v)}}
+		return []reviewLine{{shown: hclfile.ValueText(v)}}
 	}
 	inputs := map[string]hclsyntax.Expression{}
 	for _, t := range e.Variables() {
@@ -160,7 +161,7 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		v := l.quietValue(inputs[name])
 		if _, isFile := inputs[name].(*hclsyntax.FunctionCallExpr); v.IsWhollyKnown() && !isFile {
-			lines = append(lines, reviewLine{shown: "# " + name + " = " + valueText(v)})
+			lines = append(lines, reviewLine{shown: "# " + name + " = " + hclfile.ValueText(v)})
 		} else {
 			lines = append(lines, reviewLine{shown: "# " + name + " is not shown", hidden: v.GoString()})
 		}
@@ -170,7 +171,7 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 
 // quietValue evaluates an expression. It returns an unknown value instead of errors.
 func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
-	v, diags := l.budget.evaluate(e, l.ctx)
+	v, diags := l.budget.Evaluate(e, l.ctx)
 	if diags.HasErrors() {
 		return cty.DynamicVal
 	}
@@ -185,8 +186,6 @@ func (l *loader) plainText(e hclsyntax.Expression) (string, bool) {
 	}
 	return v.AsString(), true
 }
-
-func valueText(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
 
 // callsOf returns the calls of a function below a node, in the order of the file.
 func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/config/diag"
+	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -28,12 +30,12 @@ type topicCheck struct {
 	desired   *Desired
 	allowed   []state.BrokerID // nil: all
 	allowedBy string           // names the attributes that allow these, for messages
-	found     []Diagnostic
+	found     []diag.Diagnostic
 }
 
 // checkTopic returns errors for the settings of a topic that contradict each other. That
 // includes settings from defaults.
-func checkTopic(t *Topic, d *Desired) []Diagnostic {
+func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	c := &topicCheck{Topic: t, desired: d}
 	c.allowed, c.allowedBy = c.allowedBrokers()
 	for _, check := range topicChecks {
@@ -43,7 +45,7 @@ func checkTopic(t *Topic, d *Desired) []Diagnostic {
 }
 
 func (c *topicCheck) fail(code, attribute, summary, detail string, args ...any) {
-	c.found = append(c.found, errorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).asRange()))
+	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).asRange()))
 }
 
 // cite names an attribute with its line: "partitions (main.hcl:7)".
@@ -77,8 +79,8 @@ func (c *topicCheck) brokers() {
 		for _, x := range c.desired.Classes {
 			names = append(names, x.Name)
 		}
-		c.fail("unknown_broker_class", "replicas.class", "Unknown broker_class "+quote(class),
-			"%s", cmp.Or(didYouMean(class, names), "Declare it: broker_class "+quote(class)+" { … }"))
+		c.fail("unknown_broker_class", "replicas.class", "Unknown broker_class "+phrase.Quote(class),
+			"%s", cmp.Or(phrase.DidYouMean(class, names), "Declare it: broker_class "+phrase.Quote(class)+" { … }"))
 	}
 	if c.allowed == nil {
 		return
@@ -109,7 +111,7 @@ func (c *topicCheck) racks() {
 		total += r.PerRack[rack]
 		if r.PerRack[rack] > 0 && r.Racks != nil && !slices.Contains(r.Racks, rack) {
 			c.fail("invalid_per_rack", "replicas.per_rack", "Unknown rack in per_rack",
-				"%s does not have %s.%s", c.cite("replicas.racks"), quote(rack), didYouMean(rack, r.Racks))
+				"%s does not have %s.%s", c.cite("replicas.racks"), phrase.Quote(rack), phrase.DidYouMean(rack, r.Racks))
 		}
 	}
 	if r.PerRack != nil && rf > 0 && total != rf {
@@ -138,8 +140,8 @@ func (c *topicCheck) pins() {
 			}
 		}
 	}
-	if err := joinFirstErrors(errs); err != nil {
-		c.fail("invalid_pin", "replicas.pin", "Invalid pin", "%s", sentence(err))
+	if err := values.JoinFirstErrors(errs); err != nil {
+		c.fail("invalid_pin", "replicas.pin", "Invalid pin", "%s", phrase.Sentence(err))
 	}
 }
 
@@ -153,7 +155,7 @@ func (c *topicCheck) leaders() {
 	for _, rack := range leaders.Racks {
 		if racks != nil && !slices.Contains(racks, rack) {
 			c.fail("invalid_leaders", "leaders.racks", "Leaders in a rack without replicas",
-				"%s does not have %s.%s", c.cite("replicas.racks"), quote(rack), didYouMean(rack, racks))
+				"%s does not have %s.%s", c.cite("replicas.racks"), phrase.Quote(rack), phrase.DidYouMean(rack, racks))
 		}
 	}
 	for _, id := range leaders.Brokers {

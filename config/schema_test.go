@@ -4,31 +4,34 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ballast/config/diag"
+	"ballast/config/internal/schema"
 )
 
 // An attribute that no code reads would be accepted and do nothing. So each one gets a
 // value that cannot be evaluated, which must be reported on its line.
 func TestEveryDeclaredAttributeIsRead(t *testing.T) {
-	var check func(opening string, depth int, b blockSchema)
-	check = func(opening string, depth int, b blockSchema) {
-		opening += b.name + strings.Repeat(` "1"`, len(b.labels)) + " {\n"
-		for _, name := range slices.Concat(b.required, b.optional) {
+	var check func(opening string, depth int, b schema.BlockSchema)
+	check = func(opening string, depth int, b schema.BlockSchema) {
+		opening += b.Name + strings.Repeat(` "1"`, len(b.Labels)) + " {\n"
+		for _, name := range slices.Concat(b.Required, b.Optional) {
 			text := opening + name + " = nope()\n"
-			for _, other := range b.required {
+			for _, other := range b.Required {
 				if other != name {
 					text += other + " = false\n"
 				}
 			}
 			l := load(t, text+strings.Repeat("}\n", depth))
-			if !slices.ContainsFunc(l.Diagnostics, func(d Diagnostic) bool { return d.Line == depth+1 }) {
+			if !slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Line == depth+1 }) {
 				t.Errorf("nothing reads\n%s", text)
 			}
 		}
-		for _, inner := range b.blocks {
+		for _, inner := range b.Blocks {
 			check(opening, depth+1, inner)
 		}
 	}
-	for _, b := range schema {
+	for _, b := range schema.Language {
 		check("", 1, b)
 	}
 }

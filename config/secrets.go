@@ -12,6 +12,11 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/budget"
+	"ballast/internal/phrase"
 )
 
 // An expression that can see a secret can reveal it, for instance letter by letter with can and
@@ -58,7 +63,7 @@ func (l *loader) clusterScopes() (shown, private scope) {
 	shown.ctx.Functions = map[string]function.Function{
 		"env": l.envFunction(func(name string) error {
 			if isCredential[name] || credentialName.MatchString(name) {
-				return fmt.Errorf("%s holds credentials, but messages show this attribute. Use another variable", quote(name))
+				return fmt.Errorf("%s holds credentials, but messages show this attribute. Use another variable", phrase.Quote(name))
 			}
 			return nil
 		}),
@@ -83,7 +88,7 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 			}
 			if !l.options.Offline {
 				if value, ok := l.options.Env(name); ok {
-					return cty.StringVal(value), checkText(value)
+					return cty.StringVal(value), budget.CheckText(value)
 				}
 			}
 			if len(args) == 2 {
@@ -92,7 +97,8 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 			if l.options.Offline {
 				return cty.UnknownVal(cty.String), nil
 			}
-			return cty.NilVal, fmt.Errorf("the environment variable %s is not set. Set it, or add a default: env(%s, \"…\")", name, quote(name))
+			return cty.NilVal, fmt.Errorf("the environment variable %s is not set. Set it, or add a default: env(%s, \"…\")",
+				name, phrase.Quote(name))
 		},
 	})
 }
@@ -103,7 +109,7 @@ func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, 
 	ok := true
 	refuse := func(code, summary, detail string, at hcl.Range) {
 		ok = false
-		l.add(errorAt(code, summary, detail, at).about(in.topic))
+		l.add(diag.ErrorAt(code, summary, detail, at).About(in.topic))
 	}
 	for _, call := range callsOf(e, "env") {
 		if in.reach == noSecrets {
@@ -113,11 +119,11 @@ func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, 
 		}
 	}
 	for _, t := range references {
-		name := t.RootName() + "." + referencedName(t)
-		v := l.variables[referencedName(t)]
+		name := t.RootName() + "." + hclfile.ReferencedName(t)
+		v := l.variables[hclfile.ReferencedName(t)]
 		switch {
 		case in.reach != allSecrets && t.RootName() == "var" && v != nil && v.sensitive:
-			refuse("sensitive_value", "Sensitive variable "+quote(v.name)+" cannot be used here",
+			refuse("sensitive_value", "Sensitive variable "+phrase.Quote(v.name)+" cannot be used here",
 				"Only the credentials in the cluster block can use it. Use a variable that is not sensitive.",
 				t.SourceRange())
 		case l.hidden[name]:
@@ -161,7 +167,7 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	}
 	public, isText := l.plainText(call.Args[0])
 	actual, _ := call.Args[0].Value(d.EvalContext)
-	return isText && public == textOf(actual) && len(callsOf(call.Args[0], "file")) == 0
+	return isText && public == budget.TextOf(actual) && len(callsOf(call.Args[0], "file")) == 0
 }
 
 // credentialInputs returns the variables and locals, as "var.NAME" and "local.NAME", that the
@@ -225,7 +231,7 @@ func valueReferences(e hclsyntax.Expression) []hcl.Traversal {
 // "local.NAME". A reference to var or local as a whole reads all.
 func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	for _, t := range references {
-		read := []string{referencedName(t)}
+		read := []string{hclfile.ReferencedName(t)}
 		if read[0] == "" && t.RootName() == "var" {
 			read = slices.Sorted(maps.Keys(l.variables))
 		} else if read[0] == "" && t.RootName() == "local" {

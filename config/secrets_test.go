@@ -7,6 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/policyvars"
 )
 
 // TestMistakesShowNoSecret writes the password hunter2 in many wrong ways.
@@ -66,8 +70,8 @@ func checkHidden(t *testing.T, text string) {
 		t.Fatal(err)
 	}
 	var formatted strings.Builder
-	_, diags := Format("main.hcl", []byte(text))
-	if err := PrintDiagnostics(&formatted, diags, "main.hcl", []byte(text), PrintOptions{}); err != nil {
+	_, diags := hclfile.Format("main.hcl", []byte(text))
+	if err := hclfile.PrintDiagnostics(&formatted, diags, "main.hcl", []byte(text), hclfile.PrintOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, shown := range []string{printed(t, l), string(document), formatted.String()} {
@@ -121,7 +125,7 @@ func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
 		".hidden": false, "secret": false, "": false, ".": false, "..": false, "/": false, "none": false, "/dev/zero": false,
 	} {
 		l := Load(dir, Options{Vars: []string{"path=" + path}})
-		if HasErrors(l.Diagnostics) == ok {
+		if diag.HasErrors(l.Diagnostics) == ok {
 			t.Errorf("file(%q): %s", path, printed(t, l))
 		}
 	}
@@ -155,7 +159,7 @@ cluster "prod" {
 func TestConfigKeysCannotCarryMarkup(t *testing.T) {
 	for _, key := range []string{`a\nb`, "`x`", "a b", "<b>", "é", `a\u202eb`, ""} {
 		l := load(t, "topic \"a\" {\n  config = { \""+key+"\" = 1 }\n}\n")
-		if !HasErrors(l.Diagnostics) || len(l.Desired.Topics) > 0 {
+		if !diag.HasErrors(l.Diagnostics) || len(l.Desired.Topics) > 0 {
 			t.Errorf("%q is accepted", key)
 		}
 	}
@@ -194,13 +198,13 @@ func outputWith(t *testing.T, password string, files ...string) (output string, 
 	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
 	l.Desired.Cluster = Cluster{}
 	for _, p := range l.Desired.Policies {
-		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyInput{})...)
+		l.Diagnostics = append(l.Diagnostics, p.Evaluate(policyvars.Input{})...)
 	}
 	document, err := json.Marshal(l.Desired)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.ReplaceAll(printed(t, l)+string(document), dir, "DIR"), HasErrors(l.Diagnostics)
+	return strings.ReplaceAll(printed(t, l)+string(document), dir, "DIR"), diag.HasErrors(l.Diagnostics)
 }
 
 func TestNoOutputDependsOnASecret(t *testing.T) {

@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/hclfile"
 )
 
 // Starter returns a first configuration with comments. It is valid and declares
 // no topic, so a plan of it changes nothing. It takes the name, addresses, id and
 // properties file of the cluster, and has examples for those that are empty.
 func Starter(c Cluster) []byte {
-	text := func(s string) string { return valueText(cty.StringVal(s)) }
+	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 	var addresses []string
 	for _, address := range c.Bootstrap {
 		addresses = append(addresses, text(address))
@@ -27,7 +29,7 @@ func Starter(c Cluster) []byte {
 	if c.ClusterID != "" {
 		id = "cluster_id = " + text(c.ClusterID) + " # refuse any other cluster"
 	}
-	out, _ := Format("cluster.hcl", []byte(strings.NewReplacer(
+	out, _ := hclfile.Format("cluster.hcl", []byte(strings.NewReplacer(
 		"NAME", text(cmp.Or(c.Name, "main")),
 		"CONNECTION", strings.Join(connection, "\n"),
 		"CLUSTER_ID", id,

@@ -2,9 +2,7 @@ package config
 
 import (
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +10,9 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -35,12 +36,12 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	principals := own.readPrincipals(team)
 	topics := slices.DeleteFunc(own.readDeclarations(d), func(t *declaration) bool { return !own.checkOwner(d, team, t) })
 
-	found := own.sorted()
-	if own.budget.err != nil { // the other errors can be its consequences
+	found := own.Sorted()
+	if own.budget.Err != nil { // the other errors can be its consequences
 		own.reportBudget(team.Source.asRange())
-		found = slices.DeleteFunc(own.sorted(), func(d Diagnostic) bool { return d.Code != "too_expensive" })
+		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
 	}
-	team.Broken = own.partial || own.budget.err != nil || slices.ContainsFunc(found, isGeneralError)
+	team.Broken = own.partial || own.budget.Err != nil || slices.ContainsFunc(found, diag.IsGeneralError)
 	if team.Broken {
 		found = firstErrors(found)
 	}
@@ -48,7 +49,7 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 		if diag.Address == "" || team.Broken {
 			diag.Address = team.Address()
 		}
-		l.findings.add(diag) // the team has paid for it
+		l.Set.Add(diag) // the team has paid for it
 	}
 	if team.Broken {
 		return nil
@@ -58,12 +59,12 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 }
 
 // firstErrors returns up to maxTeamErrors errors, with those that are about no address first.
-func firstErrors(diags []Diagnostic) []Diagnostic {
-	var general, others []Diagnostic
+func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
+	var general, others []diag.Diagnostic
 	for _, d := range diags {
-		if isGeneralError(d) {
+		if diag.IsGeneralError(d) {
 			general = append(general, d)
-		} else if d.Severity == SeverityError {
+		} else if d.Severity == diag.SeverityError {
 			others = append(others, d)
 		}
 	}
@@ -74,8 +75,8 @@ func firstErrors(diags []Diagnostic) []Diagnostic {
 // loaderFor returns the loader of a team's folder, which cannot use the hidden variables and locals.
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l
-	own.findings = findings{hasGeneralError: l.hasGeneralError}
-	own.budget = &budget{left: teamBudget}
+	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
+	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
 	own.locals = maps.Clone(l.locals)
 	own.hidden = hidden
@@ -88,27 +89,28 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 
 // addTeamFiles reads the files in a team's folder, and returns their names.
 func (l *loader) addTeamFiles(team *Team) (names []string) {
-	for _, folder := range l.subfolders.skipped {
-		if strings.HasPrefix(folder, team.Folder()) || folder == TeamsFolder {
+	for _, folder := range l.subfolders.Skipped {
+		if strings.HasPrefix(folder, team.Folder()) || folder == hclfile.TeamsFolder {
 			l.partial = true
-			l.add(errorAt("unreadable", "Cannot read the folder "+quote(folder),
+			l.add(diag.ErrorAt("unreadable", "Cannot read the folder "+phrase.Quote(folder),
 				"The folders of teams must be readable directories, not symbolic links or submodules.", hcl.Range{}))
 		}
 	}
 	const bytesPerFile = 200 // so that there cannot be any number of empty ones
 	size := 0
-	for _, name := range l.subfolders.files {
+	for _, name := range l.subfolders.Files {
 		if !strings.HasPrefix(name, team.Folder()) {
 			continue
 		}
-		if size > maxFileBytes {
+		if size > hclfile.MaxFileBytes {
 			l.partial = true
-			l.add(errorAt("file_too_large", "The folder "+quote(team.Folder())+" is too large",
-				fmt.Sprintf("The files of a team can have %d bytes in all. Use for_each, or split the team.", maxFileBytes), startOfFile(name)))
+			l.add(diag.ErrorAt("file_too_large", "The folder "+phrase.Quote(team.Folder())+" is too large",
+				fmt.Sprintf("The files of a team can have %d bytes in all. Use for_each, or split the team.", hclfile.MaxFileBytes),
+				hclfile.Start(name)))
 			break
 		}
 		f := l.readFile(name)
-		size += bytesPerFile + len(f.src)
+		size += bytesPerFile + len(f.Src)
 		l.addFile(f)
 		names = append(names, name)
 	}
@@ -118,8 +120,8 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 		}
 		for _, syntax := range blocks {
 			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. Move it to the top of the configuration.",
-				quote(team.Name), strings.Join(teamBlocks, ", "))
-			l.add(errorAt("not_allowed_in_team", "The "+syntax.Type+" block is not allowed in a team's folder", detail, syntax.DefRange))
+				phrase.Quote(team.Name), strings.Join(teamBlocks, ", "))
+			l.add(diag.ErrorAt("not_allowed_in_team", "The "+syntax.Type+" block is not allowed in a team's folder", detail, syntax.DefRange))
 		}
 	}
 	return names
@@ -138,14 +140,14 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.place())
 	switch owner := d.TeamOf(t.name); {
 	case owner != "":
-		detail += fmt.Sprintf(" Move the block to the folder of team %s.", quote(owner))
+		detail += fmt.Sprintf(" Move the block to the folder of team %s.", phrase.Quote(owner))
 	case slices.Contains(team.journals, t.name):
 		detail = "The names of ballast's journal belong to no team. Rename the topic."
 	default:
 		detail += " Rename the topic, or add it to the team's topics."
 	}
-	summary := fmt.Sprintf("Topic %s does not belong to team %s", quote(t.name), quote(team.Name))
-	l.add(errorAt("not_allowed_in_team", summary, detail, t.nameAt))
+	summary := fmt.Sprintf("Topic %s does not belong to team %s", phrase.Quote(t.name), phrase.Quote(team.Name))
+	l.add(diag.ErrorAt("not_allowed_in_team", summary, detail, t.nameAt))
 	return false
 }
 
@@ -180,47 +182,10 @@ func filter[T any](items []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
-// subfolders lists the content of a configuration's subfolders. Paths are relative to its
-// directory, with slashes.
-type subfolders struct {
-	files   []string // *.hcl
-	skipped []string // links to folders, and folders that cannot be read; each ends in a slash
-}
-
-// listSubfolders walks the subfolders of a directory, except hidden ones.
-func listSubfolders(dir string) subfolders {
-	var found subfolders
-	root := os.DirFS(dir)
-	_ = fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			found.skipped = append(found.skipped, name+"/")
-		case name != "." && strings.HasPrefix(entry.Name(), "."):
-			if entry.IsDir() {
-				return fs.SkipDir
-			}
-		case !entry.IsDir() && strings.HasSuffix(name, ".hcl") && strings.Contains(name, "/"):
-			found.files = append(found.files, name)
-		case entry.Type() == fs.ModeSymlink:
-			if target, err := fs.Stat(root, name); err == nil && target.IsDir() {
-				found.skipped = append(found.skipped, name+"/")
-			}
-		}
-		return nil
-	})
-	return found
-}
-
-// TeamFiles returns the *.hcl files below the TeamsFolder of a directory, relative to the
-// directory and with slashes.
-func TeamFiles(dir string) []string {
-	return slices.DeleteFunc(listSubfolders(dir).files, func(name string) bool { return !strings.HasPrefix(name, TeamsFolder) })
-}
-
 // warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team.
 func (l *loader) warnOfUnreadFiles(teams []Team) {
 	const maxWarnings = 20
-	unread := slices.DeleteFunc(slices.Clone(l.subfolders.files), func(name string) bool {
+	unread := slices.DeleteFunc(slices.Clone(l.subfolders.Files), func(name string) bool {
 		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
 		isOfTeam := slices.ContainsFunc(teams, func(t Team) bool { return strings.HasPrefix(name, t.Folder()) })
 		return isOfTeam || isVarFile
@@ -233,6 +198,6 @@ func (l *loader) warnOfUnreadFiles(teams []Team) {
 		if i == warned-1 && len(others) > 0 {
 			detail += " The same applies to " + phrase.List("%q", others) + "."
 		}
-		l.add(warningAt("file_not_read", "File "+quote(name)+" is not read", detail, hcl.Range{Filename: name}))
+		l.add(diag.WarningAt("file_not_read", "File "+phrase.Quote(name)+" is not read", detail, hcl.Range{Filename: name}))
 	}
 }

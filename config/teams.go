@@ -10,6 +10,10 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/hclfile"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -34,7 +38,7 @@ func (t *Team) declares(at Source) bool { return strings.HasPrefix(at.File, t.Fo
 
 // OwnsTopic reports whether a name matches the team's globs, and is not that of a journal.
 func (t *Team) OwnsTopic(name string) bool {
-	return MatchesAny(t.Topics, name) && !slices.Contains(t.journals, name)
+	return wildcard.MatchAny(t.Topics, name) && !slices.Contains(t.journals, name)
 }
 
 // owns reports whether every name of a resource belongs to the team.
@@ -44,7 +48,7 @@ func (t *Team) owns(r state.Resource) bool {
 	}
 	name, isPrefix := r.Prefix()
 	return slices.ContainsFunc(t.Topics, func(glob string) bool {
-		return MatchGlob(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
+		return wildcard.Match(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
 	})
 }
 
@@ -59,11 +63,8 @@ func (d *Desired) IsOfBrokenTeam(topic string) bool {
 	return slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.OwnsTopic(topic) })
 }
 
-// TeamsFolder is the folder of a configuration that has a subfolder for each team.
-const TeamsFolder = "teams/"
-
 // Folder returns the team's folder within the configuration, such as "teams/payments/".
-func (t *Team) Folder() string { return TeamsFolder + t.Name + "/" }
+func (t *Team) Folder() string { return hclfile.TeamsFolder + t.Name + "/" }
 
 // TeamOf returns the name of the team that owns a topic, or "". Only the topic's name
 // counts: it need not be declared, or be declared in the team's folder.
@@ -85,8 +86,8 @@ func (d *Desired) Team(name string) (*Team, error) {
 		}
 		names = append(names, d.Teams[i].Name)
 	}
-	advice := cmp.Or(didYouMean(name, names), " Declare it with a team block.")
-	return nil, fmt.Errorf("the configuration has no team %s.%s", quote(name), advice)
+	advice := cmp.Or(phrase.DidYouMean(name, names), " Declare it with a team block.")
+	return nil, fmt.Errorf("the configuration has no team %s.%s", phrase.Quote(name), advice)
 }
 
 // ExpandTargets replaces each target "team.NAME" with the globs of the addresses that
@@ -108,7 +109,7 @@ func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 			return nil, err
 		}
 		if team.Topics == nil {
-			return nil, fmt.Errorf("the block of team %s has errors", quote(name))
+			return nil, fmt.Errorf("the block of team %s has errors", phrase.Quote(name))
 		}
 		expanded = append(expanded, target, target+".principal.*")
 		for _, glob := range team.Topics {
@@ -128,7 +129,7 @@ const maxPatterns = 1000
 
 // asPatterns takes one or more globs that can match topic names.
 func asPatterns(v cty.Value) ([]string, error) {
-	globs, err := asTopicGlobs(v)
+	globs, err := values.AsTopicGlobs(v)
 	if len(globs) > maxPatterns {
 		return nil, fmt.Errorf("use at most %d globs", maxPatterns)
 	}
@@ -158,7 +159,7 @@ func (l *loader) readTeams(j Journal) []Team {
 		b := l.open(syntax, l.ctx)
 		team := Team{Name: syntax.Labels[0], Topics: readPatterns(b), Source: sourceOf(syntax.DefRange), journals: journals}
 		if !teamName.MatchString(team.Name) {
-			b.fail("invalid_name", "Invalid team name "+quote(team.Name),
+			b.fail("invalid_name", "Invalid team name "+phrase.Quote(team.Name),
 				"It is also the name of the team's folder. Use letters, digits, '_' and '-'.", syntax.LabelRanges[0])
 			continue
 		}
@@ -174,13 +175,13 @@ func (l *loader) readTeams(j Journal) []Team {
 // checkOverlap reports an error if a name could belong to two teams.
 func checkOverlap(b *block, team, other *Team) {
 	for _, glob := range team.Topics {
-		i := slices.IndexFunc(other.Topics, func(theirs string) bool { return globsOverlap(glob, theirs) })
+		i := slices.IndexFunc(other.Topics, func(theirs string) bool { return wildcard.Overlap(glob, theirs) })
 		if i < 0 {
 			continue
 		}
-		summary := fmt.Sprintf("The topics of teams %s and %s overlap", quote(team.Name), quote(other.Name))
+		summary := fmt.Sprintf("The topics of teams %s and %s overlap", phrase.Quote(team.Name), phrase.Quote(other.Name))
 		detail := fmt.Sprintf("A name can match both %s and %s (%s), but a topic has only one team. Narrow one of the globs.",
-			quote(glob), quote(other.Topics[i]), other.Source.place())
+			phrase.Quote(glob), phrase.Quote(other.Topics[i]), other.Source.place())
 		b.fail("teams_overlap", summary, detail, b.expression("topics").Range())
 		return
 	}

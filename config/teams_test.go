@@ -10,6 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ballast/config/diag"
+	"ballast/config/policyvars"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -119,12 +122,12 @@ policy "p" {
   condition     = length(regexall(".{0,200}z|.", lookup(topic.config, "v", ""))) == 0
   error_message = "no"
 }`, "teams/a/x.hcl", `topic "x_1" {}`, "teams/b/x.hcl", `topic "x.1" {}`), Options{})
-	if HasErrors(l.Diagnostics) || len(l.Desired.Topics) != 2 || codesAt(l) != "topic_name_collision teams/b/x.hcl:1" {
+	if diag.HasErrors(l.Diagnostics) || len(l.Desired.Topics) != 2 || codesAt(l) != "topic_name_collision teams/b/x.hcl:1" {
 		t.Error(printed(t, l))
 	}
 	policy := l.Desired.Policies[0]
-	costly := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
-	if other := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !HasErrors(costly) || other != nil {
+	costly := policy.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
+	if other := policy.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
 		t.Errorf("%v, then %v", costly, other)
 	}
 }
@@ -139,7 +142,7 @@ func TestTheJournalBelongsToNoTeam(t *testing.T) {
 		`principal "User:x" { owns = ["books.*", "bi*"] }`:  true,
 	} {
 		l := Load(write(t, "main.hcl", top, "teams/b/x.hcl", text), Options{})
-		if HasErrors(l.Diagnostics) == allowed || l.Desired.TeamOf("books") != "" {
+		if diag.HasErrors(l.Diagnostics) == allowed || l.Desired.TeamOf("books") != "" {
 			t.Errorf("%s gives %s", text, printed(t, l))
 		}
 	}
@@ -188,8 +191,8 @@ func TestGlobsOverlapIfATextMatchesBoth(t *testing.T) {
 	globs := words("ab?*", 3)
 	for _, a := range globs {
 		for _, b := range globs {
-			want := slices.ContainsFunc(texts, func(s string) bool { return MatchGlob(a, s) && MatchGlob(b, s) })
-			if globsOverlap(a, b) != want {
+			want := slices.ContainsFunc(texts, func(s string) bool { return wildcard.Match(a, s) && wildcard.Match(b, s) })
+			if wildcard.Overlap(a, b) != want {
 				t.Fatalf("%q and %q: want %v", a, b, want)
 			}
 		}

@@ -10,6 +10,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
+	"ballast/config/habits"
+	"ballast/config/internal/budget"
+	"ballast/config/internal/values"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -36,7 +42,7 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 		return configs, keysKnown
 	}
 	var minISR int
-	read(&b, "min_insync_replicas", &minISR, integer(1, maxReplicas))
+	read(&b, "min_insync_replicas", &minISR, values.Integer(1, maxReplicas))
 	if first, twice := configs[state.MinISRConfig]; twice {
 		b.fail("duplicate_config", "Duplicate min.insync.replicas",
 			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
@@ -82,13 +88,13 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	}
 	for _, item := range object.Items {
 		v, _ := item.KeyExpr.Value(b.ctx)
-		key, err := asText(v)
+		key, err := values.AsText(v)
 		if err != nil {
 			continue
 		}
 		at := hcl.RangeBetween(item.KeyExpr.Range(), item.ValueExpr.Range())
 		if before, twice := out[key]; twice {
-			b.fail("duplicate_config", "Duplicate config "+quote(key),
+			b.fail("duplicate_config", "Duplicate config "+phrase.Quote(key),
 				fmt.Sprintf("It is also at %s. Remove one of them.", place(before)), at)
 		}
 		out[key] = at
@@ -98,36 +104,36 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 
 // configText returns the value of a config as Kafka takes it, and reports its problems.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
-	if _, known := kafkaKeys[key]; !known && !IsVendorKey(key) && b.loader.budget.spend(len(key)*suggestionCost) != nil {
+	info, known := topicconfig.KnownKey(key)
+	if !known && !topicconfig.IsVendorKey(key) && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
 		return "", true
 	}
 	given, err := asConfigText(v)
 	if err == nil {
-		text, err = inKafkaUnits(key, given)
+		text, err = topicconfig.InKafkaUnits(key, given)
 	}
-	keyType := kafkaKeys[key].Type
-	if keyType == state.TypeLong {
-		if hint := Hint(HabitValue, given); hint != "" {
+	if info.Type == state.TypeLong {
+		if hint := habits.Hint(habits.Value, given); hint != "" {
 			err = errors.New(hint)
 		}
 	}
 	if err != nil {
-		b.fail("invalid_config_value", "Invalid value for config "+quote(key), sentence(err), at)
+		b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key), phrase.Sentence(err), at)
 		return "", true
 	}
-	problem := checkConfig(key, text, at)
+	problem := topicconfig.Check(key, text, at)
 	if problem.Code == "" {
-		problem = checkBareNumber(key, given, at)
+		problem = topicconfig.CheckBareNumber(key, given, at)
 	}
 	if problem.Code != "" {
-		b.loader.add(problem.about(b.topic))
+		b.loader.add(problem.About(b.topic))
 	}
-	if problem.Severity == SeverityError {
+	if problem.Severity == diag.SeverityError {
 		*b.failed = true
 		return text, true
 	}
-	if keyType != state.TypeList {
-		text, _ = canonical(keyType, text) // " 5" as "5", so that others can compare numbers
+	if info.Type != state.TypeList {
+		text, _ = topicconfig.Canonical(info.Type, text) // " 5" as "5", so that others can compare numbers
 	}
 	return text, false
 }
@@ -135,10 +141,10 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 // asConfigText takes a single value, or a list, which it joins with commas.
 func asConfigText(v cty.Value) (string, error) {
 	if t := v.Type(); t.IsTupleType() || t.IsListType() || t.IsSetType() {
-		items, err := as[[]string](v, cty.List(cty.String), "a list of strings")
+		items, err := values.As[[]string](v, cty.List(cty.String), "a list of strings")
 		return strings.Join(items, ","), err
 	}
-	return asText(v)
+	return values.AsText(v)
 }
 
 // isConstantNull reports whether an expression is null without any variable or function. A

@@ -3,12 +3,19 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/internal/budget"
+	"ballast/config/internal/values"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
 )
 
 const (
@@ -33,7 +40,7 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 	for _, syntax := range l.blocks["topic"] {
 		for _, t := range l.instances(syntax) {
 			l.readTopic(t, d)
-			if l.budget.spend(len(t.topic.Config)*configCost) != nil {
+			if l.budget.Spend(len(t.topic.Config)*budget.ConfigCost) != nil {
 				l.reportBudget(syntax.DefRange)
 				return nil
 			}
@@ -44,8 +51,8 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 		b := l.open(syntax, l.ctx)
 		b.topic = syntax.Labels[0]
 		a := &AbsentTopic{Name: b.topic, Source: sourceOf(syntax.DefRange)}
-		read(b, "max_bytes", &a.MaxBytes, asBytes)
-		read(b, "allow_remote", &a.AllowRemote, asBool)
+		read(b, "max_bytes", &a.MaxBytes, values.AsBytes)
+		read(b, "allow_remote", &a.AllowRemote, values.AsBool)
 		all = append(all, &declaration{name: b.topic, nameAt: syntax.LabelRanges[0], block: b, absent: a, broken: *b.failed})
 	}
 	return all
@@ -84,9 +91,9 @@ func (d *Desired) sortTopics() {
 // readTopic reads the block of a topic, and puts it over its defaults.
 func (l *loader) readTopic(t *declaration, d *Desired) {
 	var allowDataLoss bool
-	read(t.block, "allow_data_loss", &allowDataLoss, asBool)
+	read(t.block, "allow_data_loss", &allowDataLoss, values.AsBool)
 	own := readLayer(t.block)
-	if l.budget.spend(comparisonCost(&own.Settings)) != nil {
+	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
 		own = &layer{}
 	}
 	matches := d.patternsOf(t.name)
@@ -104,7 +111,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 		}
 	}
 	for _, diag := range errs {
-		l.add(diag.about(t.name))
+		l.add(diag.About(t.name))
 	}
 	inheritsError := l.defaults.breaks(&topic) || matches.breaks(&topic) || d.isBrokenClass(topic.Replicas.Class)
 	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
@@ -121,7 +128,7 @@ func (l *loader) instances(syntax *hcl.Block) []*declaration {
 	elements, ok := l.forEachElements(forEach.Expr)
 	if attributes["name"] == nil {
 		detail := fmt.Sprintf("A topic block with for_each needs it, for instance:\n  name = \"%s-${each.key}\"", syntax.Labels[0])
-		l.add(errorAt("missing_attribute", "Missing attribute name", detail, forEach.NameRange))
+		l.add(diag.ErrorAt("missing_attribute", "Missing attribute name", detail, forEach.NameRange))
 		ok = false
 	}
 	if !ok { // read it once, to find more errors
@@ -132,9 +139,9 @@ func (l *loader) instances(syntax *hcl.Block) []*declaration {
 		return []*declaration{t}
 	}
 	var topics []*declaration
-	repeatedBytes := lengthOf(syntax.Body.(*hclsyntax.Body)) - lengthOf(forEach)
+	repeatedBytes := budget.LengthOf(syntax.Body.(*hclsyntax.Body)) - budget.LengthOf(forEach)
 	for _, each := range elements {
-		if l.budget.spend(instanceCost+repeatedBytes/bytesPerUnit) != nil {
+		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
 			l.reportBudget(forEach.Expr.Range())
 			return nil
 		}
@@ -147,7 +154,7 @@ func (l *loader) instances(syntax *hcl.Block) []*declaration {
 func (l *loader) openTopic(syntax *hcl.Block, ctx *hcl.EvalContext) *declaration {
 	t := &declaration{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], block: l.open(syntax, ctx)}
 	if name := t.block.expression("name"); name != nil {
-		read(t.block, "name", &t.name, asText)
+		read(t.block, "name", &t.name, values.AsText)
 		t.nameAt = name.Range()
 		delete(t.block.lines, "name")
 	}
@@ -174,7 +181,7 @@ func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool
 	}
 	elements, err := asForEach(v)
 	if err != nil {
-		l.add(errorAt("invalid_for_each", "Invalid value for for_each", sentence(err), e.Range()))
+		l.add(diag.ErrorAt("invalid_for_each", "Invalid value for for_each", phrase.Sentence(err), e.Range()))
 		return nil, false
 	}
 	return elements, true
@@ -197,7 +204,7 @@ func asForEach(v cty.Value) ([]forEachElement, error) {
 		}
 		return elements, nil
 	}
-	names, err := as[[]string](v, cty.List(cty.String), use)
+	names, err := values.As[[]string](v, cty.List(cty.String), use)
 	for _, name := range names {
 		elements = append(elements, forEachElement{key: cty.StringVal(name), value: cty.StringVal(name)})
 	}
@@ -212,11 +219,11 @@ const maxTopicName = 249
 func CheckTopicName(name string) error {
 	switch {
 	case name == "" || name == "." || name == "..":
-		return fmt.Errorf("%s is not a valid topic name", quote(name))
+		return fmt.Errorf("%s is not a valid topic name", phrase.Quote(name))
 	case len(name) > maxTopicName:
-		return fmt.Errorf("the topic name %s has %d characters; Kafka accepts %d", quoteShort(name, 30), len(name), maxTopicName)
-	case !legalName.MatchString(name):
-		return fmt.Errorf("the topic name %s has characters other than letters, digits, '.', '_' and '-'", quote(name))
+		return fmt.Errorf("the topic name %s has %d characters; Kafka accepts %d", phrase.QuoteShort(name, 30), len(name), maxTopicName)
+	case !topicconfig.LegalName.MatchString(name):
+		return fmt.Errorf("the topic name %s has characters other than letters, digits, '.', '_' and '-'", phrase.Quote(name))
 	}
 	return nil
 }
@@ -234,14 +241,14 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		report := func(code, summary, detail string) {
 			t.broken = true
-			l.findings.add(errorAt(code, summary, detail, t.nameAt).about(t.name))
+			l.Set.Add(diag.ErrorAt(code, summary, detail, t.nameAt).About(t.name))
 		}
 		if err := CheckTopicName(t.name); err != nil {
-			report("invalid_topic_name", "Invalid topic name", sentence(err))
+			report("invalid_topic_name", "Invalid topic name", phrase.Sentence(err))
 			continue
 		}
 		if t.name == j.Topic {
-			report("journal_topic_declared", "Topic "+quote(t.name)+" holds the journal",
+			report("journal_topic_declared", "Topic "+phrase.Quote(t.name)+" holds the journal",
 				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", j.Source.place()))
 		}
 		if first := byName[t.name]; first != nil {
@@ -250,7 +257,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 			if first.block.at == t.block.at {
 				detail = "for_each declares it for several elements. Use each.key in its name."
 			}
-			report("duplicate_topic", "Duplicate topic "+quote(t.name), detail)
+			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), detail)
 			continue
 		}
 		byName[t.name] = t
@@ -266,13 +273,27 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 // reportCollision reports two topics whose names differ only in '.' and '_'. Between teams it is a
 // warning: one team must not stop the other, and only the cluster knows which topic came first.
 func (l *loader) reportCollision(d *Desired, first, second *declaration) {
-	severity := SeverityWarning
+	severity := diag.SeverityWarning
 	if d.TeamOf(first.name) == d.TeamOf(second.name) {
-		severity = SeverityError
+		severity = diag.SeverityError
 		first.broken = true
 		second.broken = true
 	}
 	detail := fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. Rename one of them.",
-		quote(second.name), quote(first.name), place(first.block.at))
-	l.findings.add(newDiagnostic(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt).about(second.name))
+		phrase.Quote(second.name), phrase.Quote(first.name), place(first.block.at))
+	l.Set.Add(diag.New(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt).About(second.name))
+}
+
+// comparisonCost is the cost of checking the lists of a topic against each other.
+func comparisonCost(t *Topic) int {
+	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
+	const inherited = 100 // bytes of keys and racks from defaults
+	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
+	racks := bytesOf(t.Leaders.Racks, slices.Collect(maps.Keys(t.Replicas.PerRack)))
+	brokers := len(t.Leaders.Brokers)
+	for _, pin := range t.Replicas.Pin {
+		brokers += len(pin)
+	}
+	const comparisonsPerUnit = 16
+	return (bytesOf(t.IgnoreConfig)*keys + racks*(bytesOf(t.Replicas.Racks)+inherited) + brokers*len(t.Replicas.Brokers)) / comparisonsPerUnit
 }

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/state"
-
 	"github.com/google/go-cmp/cmp"
+
+	"ballast/config/units"
+	"ballast/state"
 )
 
 const plain = `cluster "prod" {
@@ -295,7 +296,7 @@ func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 
 func TestSizesWithFractionsAreExact(t *testing.T) {
 	for size, want := range map[string]int64{"4.1MB": 4_100_000, "1.5 KiB": 1536, "010kB": 10_000, "7": 7} {
-		if got, err := ParseBytes(size); got != want {
+		if got, err := units.ParseBytes(size); got != want {
 			t.Errorf("%s: got %d, %v", size, got, err)
 		}
 	}

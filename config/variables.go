@@ -13,6 +13,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/internal/budget"
+	"ballast/config/internal/values"
+	"ballast/internal/phrase"
 )
 
 // variable is a variable block.
@@ -45,7 +51,7 @@ func (l *loader) readVariables() {
 	for _, b := range l.blocks["variable"] {
 		v := l.readVariable(b)
 		if first := l.variables[v.name]; first != nil {
-			l.add(duplicate("variable "+quote(v.name), "duplicate_variable", first.at, v.at))
+			l.add(duplicate("variable "+phrase.Quote(v.name), "duplicate_variable", first.at, v.at))
 			continue
 		}
 		l.variables[v.name] = v
@@ -82,7 +88,7 @@ func (l *loader) evaluateVariable(v *variable) {
 	if v.input != nil {
 		v.value = l.evaluateInput(v, v.input)
 	} else if v.defaultExpr == nil && !v.failed {
-		l.add(errorAt("missing_variable", "No value for variable "+quote(v.name),
+		l.add(diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name),
 			fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at))
 	}
 }
@@ -93,7 +99,7 @@ func (l *loader) checkInRepository(v *variable) {
 	if inRepository == nil || v.input == nil || (v.input.expr != nil && inRepository(v.input.from)) {
 		return
 	}
-	l.add(errorAt("variable_not_in_repository", "The value of variable "+quote(v.name)+" is not in the repository",
+	l.add(diag.ErrorAt("variable_not_in_repository", "The value of variable "+phrase.Quote(v.name)+" is not in the repository",
 		"It comes from "+v.input.from+", so no diff shows when it changes. Set it in a -var-file of the repository. "+
 			"If only the credentials use it, declare it with sensitive = true.", v.at))
 	v.input = nil
@@ -107,7 +113,7 @@ func (l *loader) validateVariables() {
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
 			if message := l.condition(condition, b.expression("error_message"), in); message != "" {
-				l.add(errorAt("invalid_variable", "Invalid value for variable "+quote(name), message, condition.Range()))
+				l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(name), message, condition.Range()))
 			}
 		}
 	}
@@ -117,16 +123,16 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 	b := l.open(syntax, l.ctx)
 	v := &variable{name: syntax.Labels[0], at: syntax.DefRange, declaredType: cty.DynamicPseudoType, value: cty.DynamicVal}
 	if !hclsyntax.ValidIdentifier(v.name) {
-		b.fail("invalid_name", "Invalid variable name "+quote(v.name),
+		b.fail("invalid_name", "Invalid variable name "+phrase.Quote(v.name),
 			"Use letters, digits, '_' and '-', and begin with a letter.", syntax.LabelRanges[0])
 	}
 	var description string
-	read(b, "description", &description, asText)
-	read(b, "sensitive", &v.sensitive, asBool)
+	read(b, "description", &description, values.AsText)
+	read(b, "sensitive", &v.sensitive, values.AsBool)
 	v.defaultExpr = b.expression("default")
 	if e := b.expression("type"); e != nil {
 		wanted, defaults, diags := typeexpr.TypeConstraintWithDefaults(e)
-		for _, d := range fromHCL(diags, "invalid_type") {
+		for _, d := range diag.FromHCL(diags, "invalid_type") {
 			*b.failed = true
 			l.add(d)
 		}
@@ -152,7 +158,7 @@ func (l *loader) inputs() map[string]*input {
 	for _, path := range l.options.VarFiles {
 		for _, a := range l.readVarFile(path) {
 			if l.variables[a.Name] == nil {
-				l.reportUndeclared(SeverityWarning, a.Name, a.NameRange)
+				l.reportUndeclared(diag.SeverityWarning, a.Name, a.NameRange)
 				continue
 			}
 			out[a.Name] = &input{expr: a.Expr, from: path}
@@ -162,9 +168,9 @@ func (l *loader) inputs() map[string]*input {
 		name, text, ok := strings.Cut(arg, "=")
 		switch {
 		case !ok || name == "":
-			l.add(errorAt("invalid_variable", "Invalid -var", "Write it as -var NAME=VALUE.", hcl.Range{}))
+			l.add(diag.ErrorAt("invalid_variable", "Invalid -var", "Write it as -var NAME=VALUE.", hcl.Range{}))
 		case l.variables[name] == nil:
-			l.reportUndeclared(SeverityError, name, hcl.Range{})
+			l.reportUndeclared(diag.SeverityError, name, hcl.Range{})
 		default:
 			out[name] = &input{text: text, from: "-var"}
 		}
@@ -174,32 +180,32 @@ func (l *loader) inputs() map[string]*input {
 
 // readVarFile returns the attributes of a -var-file, and reports its errors.
 func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
-	src, err := readRegular(path)
+	src, err := hclfile.Read(path)
 	if err != nil {
-		l.add(errorAt("unreadable", "Cannot read a -var-file", sentence(err), hcl.Range{}))
+		l.add(diag.ErrorAt("unreadable", "Cannot read a -var-file", phrase.Sentence(err), hcl.Range{}))
 		return nil
 	}
-	f := newFile(path, src)
+	f := hclfile.Parse(path, src)
 	l.files[path] = f
-	for _, d := range f.diags {
+	for _, d := range f.Diags {
 		l.add(d)
 	}
-	if f.body == nil {
+	if f.Body == nil {
 		return nil
 	}
-	l.budget.meter(f.body)
-	for _, b := range f.body.Blocks {
-		l.add(errorAt("unknown_block", "Unexpected block in a file of variables",
+	l.budget.Meter(f.Body)
+	for _, b := range f.Body.Blocks {
+		l.add(diag.ErrorAt("unknown_block", "Unexpected block in a file of variables",
 			"Such a file has only attributes: NAME = VALUE", b.TypeRange))
 	}
-	return inOrder(f.body.Attributes)
+	return inOrder(f.Body.Attributes)
 }
 
 // reportUndeclared reports a value for a variable that has no block.
-func (l *loader) reportUndeclared(severity Severity, name string, at hcl.Range) {
+func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Range) {
 	if !l.partial && l.skipped[name] == nil {
-		detail := cmp.Or(didYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
-		l.add(newDiagnostic(severity, "undeclared_variable", "Undeclared variable "+quote(name), detail, at))
+		detail := cmp.Or(phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
+		l.add(diag.New(severity, "undeclared_variable", "Undeclared variable "+phrase.Quote(name), detail, at))
 	}
 }
 
@@ -217,11 +223,11 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	case v.textType().IsPrimitiveType(): // -var env=prod needs no quotes
 		wanted = v.textType()
 		value = cty.StringVal(in.text)
-		err = checkText(in.text)
+		err = budget.CheckText(in.text)
 	default:
 		value, err = l.parseValue(in.from, in.text)
 	}
-	if l.budget.spendOn(value) != nil {
+	if l.budget.SpendOn(value) != nil {
 		l.reportBudget(at)
 		return cty.DynamicVal
 	}
@@ -238,7 +244,7 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	if !v.sensitive && !wanted.IsPrimitiveType() {
 		detail += ": " + err.Error()
 	}
-	l.add(errorAt("invalid_variable", "Invalid value for variable "+quote(v.name), strings.TrimSuffix(detail, ".")+".", at))
+	l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), strings.TrimSuffix(detail, ".")+".", at))
 	return cty.DynamicVal
 }
 
@@ -256,14 +262,14 @@ func (v *variable) textType() cty.Type {
 
 // parseValue evaluates HCL from the command line or the environment.
 func (l *loader) parseValue(name, text string) (cty.Value, error) {
-	if d := checkLimits(name, []byte(text)); d != nil {
+	if d := hclfile.CheckLimits(name, []byte(text)); d != nil {
 		return cty.DynamicVal, errors.New(d.Detail)
 	}
 	e, diags := hclsyntax.ParseExpression([]byte(text), name, hcl.InitialPos)
 	if diags.HasErrors() {
 		return cty.DynamicVal, errors.New(diags[0].Detail)
 	}
-	l.budget.meter(e)
+	l.budget.Meter(e)
 	return constantValue(e)
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ballast/config/diag"
 )
 
 // partitions loads one topic with an expression for its partitions.
@@ -71,7 +73,7 @@ func TestVariablesComeFromTheNearestSource(t *testing.T) {
 			o.VarFiles[i] = filepath.Join(dir, f)
 		}
 		l := Load(dir, o)
-		if HasErrors(l.Diagnostics) {
+		if diag.HasErrors(l.Diagnostics) {
 			t.Fatal(printed(t, l))
 		}
 		d := l.Desired

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"ballast/config"
+	"ballast/config/specialtopics"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -102,7 +103,7 @@ func lostPartitions(c *cluster) (found []Finding) {
 	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others
 	for _, tp := range c.partitionsWhere(c.isLost) {
 		group := ""
-		if kind, _ := config.SpecialTopicOf(tp.Topic); kind != nil {
+		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
 			group = tp.Topic
 			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + keepTheRest
 		}

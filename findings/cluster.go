@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/state"
 )
 
@@ -42,7 +43,9 @@ func (c *cluster) value(t *state.Topic, key string) string {
 }
 
 // minISR returns min.insync.replicas, or 0 if the topic's configs are unreadable.
-func (c *cluster) minISR(t *state.Topic) int { return config.IntValue(c.value(t, state.MinISRConfig)) }
+func (c *cluster) minISR(t *state.Topic) int {
+	return topicconfig.IntValue(c.value(t, state.MinISRConfig))
+}
 
 // source returns the line that declares an attribute of a topic, or else its block.
 func (c *cluster) source(topic, attribute string) config.Source {

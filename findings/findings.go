@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -137,9 +138,9 @@ func (f *Finding) Concerns(inScope func(plans.Address) bool) bool {
 }
 
 // Warning returns the finding as a diagnostic.
-func (f *Finding) Warning() config.Diagnostic {
-	d := config.Diagnostic{
-		Severity: config.SeverityWarning,
+func (f *Finding) Warning() diag.Diagnostic {
+	d := diag.Diagnostic{
+		Severity: diag.SeverityWarning,
 		Code:     f.Code,
 		Summary:  f.Summary,
 		Detail:   f.Detail,
@@ -155,12 +156,12 @@ func (f *Finding) Warning() config.Diagnostic {
 
 // Diagnostics returns findings for a report on a live cluster, in which a failure is an error. The
 // result is never nil.
-func Diagnostics(found []Finding) []config.Diagnostic {
-	out := make([]config.Diagnostic, len(found))
+func Diagnostics(found []Finding) []diag.Diagnostic {
+	out := make([]diag.Diagnostic, len(found))
 	for i := range found {
 		out[i] = found[i].Warning()
 		if found[i].Kind <= Outage {
-			out[i].Severity = config.SeverityError
+			out[i].Severity = diag.SeverityError
 		}
 	}
 	return out

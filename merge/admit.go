@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
@@ -252,7 +254,7 @@ func (a *admission) objections(p *plans.Plan) map[plans.Address]string {
 		}
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {
-		if d.Severity == config.SeverityError {
+		if d.Severity == diag.SeverityError {
 			objections[plans.Address(d.Address)] = strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
 		}
 	}
@@ -275,7 +277,7 @@ func (a *admission) objectionToLoss(c *plans.Change) string {
 		declared := plans.Absent
 		if text, isSet := want.Config[name]; isSet {
 			declared = strconv.Quote(text)
-		} else if config.IsForeignKey(name, want.IgnoreConfig) {
+		} else if topicconfig.IsForeignKey(name, want.IgnoreConfig) {
 			continue
 		}
 		key, live := plans.TopicKey(c.Topic, plans.FieldConfig, name), liveConfig(t, name)

@@ -11,6 +11,7 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -22,7 +23,7 @@ func load(t *testing.T, hcl string) *config.Desired {
 		t.Fatal(err)
 	}
 	loaded := config.Load(dir, config.Options{})
-	if config.HasErrors(loaded.Diagnostics) {
+	if diag.HasErrors(loaded.Diagnostics) {
 		t.Fatalf("%s: %+v", hcl, loaded.Diagnostics)
 	}
 	return loaded.Desired
@@ -142,7 +143,7 @@ func TestARevocationWaitsForTheGrantThatReplacesIt(t *testing.T) {
 	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
 	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if scope.HasKey(grant) {
-			return &plans.Plan{Errored: true, Diagnostics: []config.Diagnostic{{Severity: config.SeverityError, Summary: "No"}}}
+			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
 		}
 		return &plans.Plan{Scope: scope}
 	})
@@ -163,7 +164,7 @@ func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
 	made := 0
 	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if made++; strings.Contains(fmt.Sprint(scope.Addresses), "one") {
-			return &plans.Plan{Errored: true, Diagnostics: []config.Diagnostic{{Severity: config.SeverityError, Summary: "No"}}}
+			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
 		}
 		return &plans.Plan{Scope: scope}
 	})

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -144,7 +145,7 @@ func (d *declarations) value(key plans.Key) value {
 	if named || key.Field != plans.FieldConfig {
 		return v
 	}
-	if t := d.Topic(topicOf(key)); t != nil && !config.IsForeignKey(key.Item, t.IgnoreConfig) {
+	if t := d.Topic(topicOf(key)); t != nil && !topicconfig.IsForeignKey(key.Item, t.IgnoreConfig) {
 		return value{text: plans.Absent}
 	}
 	return value{}
@@ -176,7 +177,7 @@ func same(key plans.Key, a, b string) bool {
 	}
 	first, isSet := override(a)
 	second, isAlsoSet := override(b)
-	return isSet && isAlsoSet && config.SameValue(key.Item, first, second)
+	return isSet && isAlsoSet && topicconfig.SameValue(key.Item, first, second)
 }
 
 // override returns the text in the value of a config, or false if the topic does not set it.

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -36,7 +38,7 @@ func Review(base, head *config.Loaded, live *state.Snapshot, makePlan Planner) *
 	r.warnOfNewConsent()
 	r.warnOfUnreadableTeams()
 	r.checkConsent()
-	r.plan.Errored = config.HasErrors(r.plan.Diagnostics)
+	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
 }
 
@@ -124,7 +126,7 @@ func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransitio
 	if live := r.live.Topic(before.Name); live != nil {
 		t.Partitions = live.Partitions
 		for name, v := range live.Config {
-			if v.Source != state.SourceTopic || config.IsForeignKey(name, before.IgnoreConfig) {
+			if v.Source != state.SourceTopic || topicconfig.IsForeignKey(name, before.IgnoreConfig) {
 				t.Config[name] = v
 			}
 		}
@@ -132,7 +134,7 @@ func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransitio
 	var changes []plans.ConfigChange
 	for name, text := range before.Config {
 		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
-		if _, stays := after.Config[name]; !stays && !config.IsForeignKey(name, after.IgnoreConfig) {
+		if _, stays := after.Config[name]; !stays && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
 			changes = append(changes, plans.ConfigChange{Name: name, AfterSource: state.SourceDefault})
 		}
 	}
@@ -152,7 +154,7 @@ func (r *reviewer) checkConsent() {
 		}
 		d := about(name, "data_loss", fmt.Sprintf("Topic %q would lose %s", name, k.Loss),
 			fmt.Sprintf("The merge would not change %s. If you agree to the loss, add allow_data_loss = true to the topic's block.", k.Item))
-		d.Severity = config.SeverityError
+		d.Severity = diag.SeverityError
 		if t != nil {
 			at := t.At("config." + k.Item)
 			d.File, d.Line = at.File, at.Line
@@ -162,8 +164,8 @@ func (r *reviewer) checkConsent() {
 }
 
 // about returns a warning. The topic can be "".
-func about(topic, code, summary, detail string) config.Diagnostic {
-	d := config.Diagnostic{Severity: config.SeverityWarning, Code: code, Topic: topic, Summary: summary, Detail: detail}
+func about(topic, code, summary, detail string) diag.Diagnostic {
+	d := diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Detail: detail}
 	if topic != "" {
 		d.Address = string(plans.TopicAddress(topic))
 	}

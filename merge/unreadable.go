@@ -7,33 +7,34 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 )
 
 // This file has the rule for a team's folder, a topic or a principal with errors: it counts as it was when it
 // could last be read. So its errors stop nobody else, and their fix opens only what it changes.
 
 // IsIsolated reports whether a diagnostic is an error of one topic, principal or team's folder.
-func IsIsolated(d config.Diagnostic) bool {
+func IsIsolated(d diag.Diagnostic) bool {
 	kind, _, _ := strings.Cut(d.Address, ".")
-	return d.Severity == config.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, kind)
+	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, kind)
 }
 
 // SharedErrors returns the errors that keep a whole configuration from being used.
-func SharedErrors(l *config.Loaded) []config.Diagnostic {
-	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d config.Diagnostic) bool {
-		return d.Severity != config.SeverityError || (IsIsolated(d) && l.Desired != nil)
+func SharedErrors(l *config.Loaded) []diag.Diagnostic {
+	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d diag.Diagnostic) bool {
+		return d.Severity != diag.SeverityError || (IsIsolated(d) && l.Desired != nil)
 	})
 }
 
 // NewErrors returns the errors in later that are not in earlier. It ignores line numbers.
-func NewErrors(earlier, later []config.Diagnostic) []config.Diagnostic {
+func NewErrors(earlier, later []diag.Diagnostic) []diag.Diagnostic {
 	type message struct{ address, summary, detail string }
 	known := map[message]bool{}
 	for _, d := range earlier {
 		known[message{address: d.Address, summary: d.Summary, detail: d.Detail}] = true
 	}
-	return slices.DeleteFunc(slices.Clone(later), func(d config.Diagnostic) bool {
-		return d.Severity != config.SeverityError || known[message{address: d.Address, summary: d.Summary, detail: d.Detail}]
+	return slices.DeleteFunc(slices.Clone(later), func(d diag.Diagnostic) bool {
+		return d.Severity != diag.SeverityError || known[message{address: d.Address, summary: d.Summary, detail: d.Detail}]
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -76,7 +77,7 @@ func planOf(d *config.Desired, s *state.Snapshot) *plans.Plan {
 }
 
 // diagnostic returns the first diagnostic with a code, and fails without one.
-func diagnostic(t *testing.T, p *plans.Plan, code string) config.Diagnostic {
+func diagnostic(t *testing.T, p *plans.Plan, code string) diag.Diagnostic {
 	t.Helper()
 	for _, d := range p.Diagnostics {
 		if d.Code == code {
@@ -84,7 +85,7 @@ func diagnostic(t *testing.T, p *plans.Plan, code string) config.Diagnostic {
 		}
 	}
 	t.Fatalf("no diagnostic %q among %v", code, codes(p))
-	return config.Diagnostic{}
+	return diag.Diagnostic{}
 }
 
 func codes(p *plans.Plan) []string {

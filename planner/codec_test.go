@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -113,7 +114,7 @@ func TestListsAreNeverNull(t *testing.T) {
 }
 
 func TestWithoutAConfigurationThereIsStillADocument(t *testing.T) {
-	o := planner.Options{Tool: "ballast test", ConfigDiagnostics: []config.Diagnostic{{Severity: config.SeverityError, Code: "syntax", Summary: "no"}}}
+	o := planner.Options{Tool: "ballast test", ConfigDiagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Code: "syntax", Summary: "no"}}}
 	p := planner.Errored(o, nil)
 	if _, err := plans.Decode(strings.NewReader(write(t, p)), "p"); err != nil || !p.Errored || len(p.Diagnostics) != 1 {
 		t.Errorf("%v: %+v", err, p)

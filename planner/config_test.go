@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -96,12 +98,12 @@ func TestConfigsThatCouldNotBeReadAreNotEmpty(t *testing.T) {
 	p := planOf(desired(want("t", 2, 1, "retention.ms", "1000")), s)
 	unchanged(t, p, "t")
 	d := diagnostic(t, p, "config_unreadable")
-	if d.Severity != config.SeverityError || d.Topic != "t" || !strings.Contains(d.Detail, "DescribeConfigs") {
+	if d.Severity != diag.SeverityError || d.Topic != "t" || !strings.Contains(d.Detail, "DescribeConfigs") {
 		t.Errorf("%+v", d)
 	}
 	p = planOf(desired(want("t", 2, 1)), s)
 	noErrors(t, p)
-	if d := diagnostic(t, p, "config_unreadable"); d.Severity != config.SeverityWarning || p.Summary.PartitionsAdded != 1 {
+	if d := diagnostic(t, p, "config_unreadable"); d.Severity != diag.SeverityWarning || p.Summary.PartitionsAdded != 1 {
 		t.Errorf("%+v", d)
 	}
 }
@@ -110,9 +112,9 @@ func TestAKeyThatTheBrokersDoNotKnowIsAnErrorOnALiveCluster(t *testing.T) {
 	live := topic("t", on(1))
 	d := desired(want("t", 1, 1, "retention.hours", "1"))
 	complete := cluster(1, 0, live)
-	complete.TopicConfigKeys = config.KnownKeys()
+	complete.TopicConfigKeys = topicconfig.KnownKeys()
 	p := planOf(d, complete)
-	if got := diagnostic(t, p, "config_key_unknown"); got.Severity != config.SeverityError || !strings.Contains(got.Detail, "retention.ms") {
+	if got := diagnostic(t, p, "config_key_unknown"); got.Severity != diag.SeverityError || !strings.Contains(got.Detail, "retention.ms") {
 		t.Errorf("%+v", got)
 	}
 	unchanged(t, p, "t")
@@ -137,7 +139,7 @@ func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 		}
 		return n
 	}
-	if n := count(append(config.KnownKeys(), "segment.hours")); n["config_key_unknown"] != 1 || n["unknown_config_key"] != 1 {
+	if n := count(append(topicconfig.KnownKeys(), "segment.hours")); n["config_key_unknown"] != 1 || n["unknown_config_key"] != 1 {
 		t.Errorf("live: %v", n)
 	}
 	if n := count(nil); n["config_key_unknown"] != 0 || n["unknown_config_key"] != 2 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/internal/wildcard"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -119,7 +120,7 @@ func TestEveryTopicConfigIsClassified(t *testing.T) {
 	for _, k := range state.TopicConfigs {
 		reason := ""
 		for why, globs := range harmless {
-			if config.MatchesAny(globs, k.Name) {
+			if wildcard.MatchAny(globs, k.Name) {
 				reason = why
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/specialtopics"
+	"ballast/config/topicconfig"
 	"ballast/planner/internal/access"
 	"ballast/planner/internal/model"
 	"ballast/plans"
@@ -63,7 +65,7 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 
 // undeclaredChange says what a change does that the configuration does not ask for, or "".
 func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) string {
-	if config.IsKafkasOwn(t.Name) && (change.Action != plans.Update || change.Partitions != nil) {
+	if specialtopics.IsKafkasOwn(t.Name) && (change.Action != plans.Update || change.Partitions != nil) {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
@@ -156,7 +158,7 @@ func mostInRack(want *config.Topic, rack string) int {
 func asksFor(t *model.Topic, k *plans.ConfigChange) bool {
 	value, isDeclared := t.Want.Config[k.Name]
 	if override := k.Step().After; override != nil {
-		return isDeclared && config.SameValue(k.Name, *override, value)
+		return isDeclared && topicconfig.SameValue(k.Name, *override, value)
 	}
-	return !isDeclared && t.Role == model.RoleDeclared && !config.IsForeignKey(k.Name, t.IgnoredKeys())
+	return !isDeclared && t.Role == model.RoleDeclared && !topicconfig.IsForeignKey(k.Name, t.IgnoredKeys())
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -19,15 +20,15 @@ import (
 
 // Explanation has the reasons for the placement of a partition.
 type Explanation struct {
-	Topic     string              `json:"topic"`
-	Partition int32               `json:"partition"`
-	Before    []state.BrokerID    `json:"before"` // empty for a new partition
-	After     []state.BrokerID    `json:"after"`
-	Reasons   []plans.Reason      `json:"reasons"`          // of a partition that changes
-	Serves    plans.Measure       `json:"serves,omitempty"` // if the balance block changes it: the measure that gains most
-	Rules     []string            `json:"rules"`            // in force for it, in words
-	Replicas  []ExplainedReplica  `json:"replicas"`
-	Failed    []config.Diagnostic `json:"failed,omitempty"` // why nothing is planned for the topic
+	Topic     string             `json:"topic"`
+	Partition int32              `json:"partition"`
+	Before    []state.BrokerID   `json:"before"` // empty for a new partition
+	After     []state.BrokerID   `json:"after"`
+	Reasons   []plans.Reason     `json:"reasons"`          // of a partition that changes
+	Serves    plans.Measure      `json:"serves,omitempty"` // if the balance block changes it: the measure that gains most
+	Rules     []string           `json:"rules"`            // in force for it, in words
+	Replicas  []ExplainedReplica `json:"replicas"`
+	Failed    []diag.Diagnostic  `json:"failed,omitempty"` // why nothing is planned for the topic
 }
 
 // ExplainedReplica is one replica and every other broker that it could be on.

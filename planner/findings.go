@@ -1,7 +1,7 @@
 package planner
 
 import (
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/replay"
@@ -30,7 +30,7 @@ func addFindings(c *model.Cluster, p *plans.Plan, after *state.Snapshot, r *repo
 	for _, f := range findings.Compare(c.Declared, effect) {
 		r.List = append(r.List, f.Warning())
 		if change := changes[f.Address]; change != nil {
-			change.Risks = append(change.Risks, plans.Risk{Code: f.Code, Severity: config.SeverityWarning, Message: f.Summary + ". " + f.Detail})
+			change.Risks = append(change.Risks, plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: f.Summary + ". " + f.Detail})
 		}
 	}
 }

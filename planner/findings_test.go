@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/planner"
 	"ballast/plans"
@@ -36,14 +37,14 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 			}
 			for _, shown := range p.Diagnostics {
 				repeats := strings.HasPrefix(shown.Summary+" (", f.Summary+" (") // the old figure follows in brackets
-				if shown.Code == f.Code && shown.Severity == config.SeverityWarning && (repeats || len(p.Steps) == 0) {
+				if shown.Code == f.Code && shown.Severity == diag.SeverityWarning && (repeats || len(p.Steps) == 0) {
 					t.Fatalf("%q is not new: %s", f.Summary, shown.Summary)
 				}
 			}
 		}
 		nothing := planner.Make(d, s, planner.Options{Scope: plans.Only()})
 		for _, f := range findings.Diagnose(d, s) {
-			if slices.ContainsFunc(nothing.Diagnostics, func(shown config.Diagnostic) bool { return shown.Summary == f.Summary }) {
+			if slices.ContainsFunc(nothing.Diagnostics, func(shown diag.Diagnostic) bool { return shown.Summary == f.Summary }) {
 				t.Fatalf("%q is outside of the scope", f.Summary)
 			}
 		}

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/policies"
 	"ballast/planner/internal/replay"
@@ -11,7 +12,7 @@ import (
 
 // Judge evaluates a configuration's policies on a saved plan, which may have been made
 // with another configuration. Make already evaluates them for its own plan.
-func Judge(d *config.Desired, p *plans.Plan, s *state.Snapshot) []config.Diagnostic {
+func Judge(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := model.NewCluster(d, s)
 	replayed := replay.New(c.Snapshot, c.Topology)
 	for i := range p.Steps {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -71,7 +72,7 @@ func checkLogDirBlocks(b *topology.Broker, r *report.Report) {
 
 // failUnplaced reports copies that fit into no log dir, unless the plan already lacks space.
 func (l *layout) failUnplaced(r *report.Report) {
-	reported := slices.ContainsFunc(r.List, func(d config.Diagnostic) bool { return d.Code == "disk_full" })
+	reported := slices.ContainsFunc(r.List, func(d diag.Diagnostic) bool { return d.Code == "disk_full" })
 	if len(l.unplaced) == 0 || reported {
 		return
 	}

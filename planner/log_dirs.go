@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/wildcard"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/topology"
 	"ballast/planner/logdirs"
@@ -122,7 +123,7 @@ func addReplica(c *model.Cluster, l *layout, t *model.Topic, p *state.Partition)
 		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
-	case dir.Drains && t.Role != model.RoleDeclared && config.MatchesAny(c.Config.Unmanaged.Exclude, t.Name):
+	case dir.Drains && t.Role != model.RoleDeclared && wildcard.MatchAny(c.Config.Unmanaged.Exclude, t.Name):
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c, t)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner/internal/access"
 	"ballast/planner/internal/estimate"
 	"ballast/planner/internal/loads"
@@ -102,7 +103,7 @@ type Options struct {
 	OnlyEdits bool
 	// ConfigDiagnostics are what loading the configuration and the snapshot
 	// found; they come first in the plan's diagnostics.
-	ConfigDiagnostics []config.Diagnostic
+	ConfigDiagnostics []diag.Diagnostic
 	// Ours reports whether ballast began a move in flight; nil: it began none.
 	Ours func(topic string, partition int32) bool
 	// OursInLogDir is the same for a move between log dirs.
@@ -113,7 +114,7 @@ type Options struct {
 
 // Errored returns the plan of a run that could not even begin: nothing was loaded,
 // and the diagnostics say why. Its digest is that of a plan without changes.
-func Errored(o Options, diags []config.Diagnostic) *plans.Plan {
+func Errored(o Options, diags []diag.Diagnostic) *plans.Plan {
 	return finish(newPlan(nil, nil, o), nil, o, &report.Report{List: diags})
 }
 
@@ -131,7 +132,7 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		InFlight:    []plans.InFlight{},
 		Brokers:     []plans.Broker{},
 		Steps:       []plans.Step{},
-		Diagnostics: []config.Diagnostic{},
+		Diagnostics: []diag.Diagnostic{},
 		Targets:     slices.Sorted(slices.Values(o.Targets)),
 		Bound:       plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}},
 	}
@@ -173,11 +174,11 @@ func finish(p *plans.Plan, desired *config.Desired, o Options, r *report.Report)
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
-	slices.SortStableFunc(r.List, func(a, b config.Diagnostic) int {
+	slices.SortStableFunc(r.List, func(a, b diag.Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
 	})
 	p.Diagnostics = append(p.Diagnostics, r.List...)
-	p.Errored = p.Errored || config.HasErrors(p.Diagnostics)
+	p.Errored = p.Errored || diag.HasErrors(p.Diagnostics)
 	p.Digest = plans.Digest(p)
 	return p
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/policyvars"
 	"ballast/planner"
 	"ballast/state"
 )
@@ -19,7 +21,7 @@ func loaded(t *testing.T, hcl string) *config.Desired {
 		t.Fatal(err)
 	}
 	l := config.Load(dir, config.Options{})
-	if config.HasErrors(l.Diagnostics) {
+	if diag.HasErrors(l.Diagnostics) {
 		t.Fatalf("%+v", l.Diagnostics)
 	}
 	return l.Desired
@@ -85,7 +87,7 @@ policy "everything" {
 	s := cluster(4, 2, topic("low", on(2)), topic("raised", on(1, 2)))
 	p := planOf(d, s)
 	got := planner.Judge(d, p, s)
-	if len(got) != 1 || got[0].Detail != "raised 2 3 true 1000 6 update 100 1" || got[0].Severity != config.SeverityError || got[0].Line == 0 {
+	if len(got) != 1 || got[0].Detail != "raised 2 3 true 1000 6 update 100 1" || got[0].Severity != diag.SeverityError || got[0].Line == 0 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -114,7 +116,7 @@ policy "every second" {
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy" {
 			of++
-		} else if x.Severity == config.SeverityError {
+		} else if x.Severity == diag.SeverityError {
 			said = append(said, x.Topic+": "+x.Detail)
 		}
 	}
@@ -178,7 +180,7 @@ policy "of the plan" {
 }
 `)
 	p := planOf(d, cluster(4, 2))
-	var said []config.Diagnostic
+	var said []diag.Diagnostic
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy" {
 			said = append(said, x)
@@ -214,7 +216,7 @@ policy "of the plan" {
 }
 `)
 	p := planner.Make(d, cluster(2, 2, topic("orders", on(1)), topic("old-1", on(2))), planner.Options{Targets: []string{"topic.orders"}})
-	var said []config.Diagnostic
+	var said []diag.Diagnostic
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy_unused" {
 			said = append(said, x)
@@ -256,7 +258,7 @@ func TestAPolicyCanRefuseAGrant(t *testing.T) {
 team "shop" { topics = ["shop.*"] }
 principal "`+principal+`" { reads = ["shop.*"] }`)
 		p := planOf(d, s)
-		if p.Errored != refused || config.HasErrors(planner.Judge(d, p, s)) != refused {
+		if p.Errored != refused || diag.HasErrors(planner.Judge(d, p, s)) != refused {
 			t.Errorf("%s: %+v", principal, p.Diagnostics)
 		}
 	}
@@ -266,12 +268,12 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 	if testing.Short() {
 		t.Skip("evaluates a long list")
 	}
-	edits := func(yield func(config.PolicyEdit) bool) {
+	edits := func(yield func(policyvars.Edit) bool) {
 		for range 120_000 {
-			yield(config.PolicyEdit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})
+			yield(policyvars.Edit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})
 		}
 	}
-	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
+	in := policyvars.Input{Plan: policyvars.Plan{Edits: &policyvars.Edits{All: edits}}}
 	if diags := loaded(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
 		t.Errorf("%+v", diags)
 	}

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
 	"ballast/planner/internal/topology"
@@ -42,7 +44,7 @@ func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 
 // ScopeOf returns the scope that Make uses: o.Scope, with the addresses that o.Targets
 // match. It also returns an error for each target that matches nothing.
-func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []config.Diagnostic) {
+func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []diag.Diagnostic) {
 	if len(o.Targets) == 0 {
 		return o.Scope, nil
 	}
@@ -57,7 +59,7 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []co
 		}
 		before := len(addresses)
 		for address := range declared {
-			if config.MatchesAny(globs, string(address)) {
+			if wildcard.MatchAny(globs, string(address)) {
 				addresses = append(addresses, address)
 			}
 		}
@@ -72,9 +74,9 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []co
 
 // DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
 // d is nil if it could not be read.
-func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []config.Diagnostic) []config.Diagnostic {
+func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic) []diag.Diagnostic {
 	affected := affectedBy(d, scope)
-	return slices.DeleteFunc(slices.Clone(diags), func(diag config.Diagnostic) bool {
+	return slices.DeleteFunc(slices.Clone(diags), func(diag diag.Diagnostic) bool {
 		return diag.Address != "" && !affected.Has(plans.Address(diag.Address))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -115,7 +116,7 @@ func TestADiagnosticHasTheAddressOfItsBlock(t *testing.T) {
 	d.Brokers = []config.Broker{{ID: 1, Dead: true, Weight: 1}}
 	var addresses []string
 	for _, d := range planOf(d, cluster(3, 0)).Diagnostics {
-		if d.Severity == config.SeverityError {
+		if d.Severity == diag.SeverityError {
 			addresses = append(addresses, d.Address)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/state"
 )
@@ -38,7 +39,7 @@ func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	d := drawDesired(t, s)
 	p := planOf(d, s)
 	for _, problem := range p.Diagnostics {
-		if problem.Severity == config.SeverityError && problem.Topic != "" {
+		if problem.Severity == diag.SeverityError && problem.Topic != "" {
 			d.Broken = append(d.Broken, problem.Topic)
 		}
 	}

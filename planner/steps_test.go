@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -155,7 +156,7 @@ func TestWithoutRoomOnDiskThePlanIsErroredAndSaysHowMuchIsMissing(t *testing.T) 
 	s.Brokers[1].LogDirs = []state.LogDir{{Path: "/d", Total: state.KnownSize(1000), Usable: state.KnownSize(110)}}
 	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
 	d := diagnostic(t, p, "disk_full")
-	if d.Severity != config.SeverityError || !p.Errored {
+	if d.Severity != diag.SeverityError || !p.Errored {
 		t.Errorf("%+v", d)
 	}
 	if riskCodes(change(t, p, "t")) != "disk_headroom" {

@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/planner/internal/model"
 	"ballast/planner/placement"
 	"ballast/plans"
@@ -81,7 +81,7 @@ func basis(c *model.Cluster, topics []*model.Topic) plans.Bound {
 		ignored := t.IgnoredKeys()
 		overrides := t.Live.Overrides()
 		for key := range overrides {
-			if config.IsForeignKey(key, ignored) && t.Change.Changed(key) == nil {
+			if topicconfig.IsForeignKey(key, ignored) && t.Change.Changed(key) == nil {
 				delete(overrides, key)
 			}
 		}

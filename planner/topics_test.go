@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -25,7 +26,7 @@ func TestDeletionStopsAtItsGate(t *testing.T) {
 		t.Errorf("%+v %+v", p.Summary, p.Steps)
 	}
 	for code, topic := range map[string]string{"absent_topic_too_large": "large", "absent_topic_remote": "remote", "absent_topic_size_unknown": "unknown"} {
-		if got := diagnostic(t, p, code); got.Topic != topic || got.Line != 3 || got.Severity != config.SeverityError {
+		if got := diagnostic(t, p, code); got.Topic != topic || got.Line != 3 || got.Severity != diag.SeverityError {
 			t.Errorf("%+v", got)
 		}
 		unchanged(t, p, topic)
@@ -36,7 +37,7 @@ func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 	d := desired(want("alpha", 1, 2), want("beta", 1, 9))
 	s := cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2)), topic("theirs", on(3)))
 	o := planner.Options{Targets: []string{"topic.al*"},
-		ConfigDiagnostics: []config.Diagnostic{{Severity: config.SeverityError, Code: "x", Topic: "beta", Address: "topic.beta"}}}
+		ConfigDiagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Code: "x", Topic: "beta", Address: "topic.beta"}}}
 	p := planner.Make(d, s, o)
 	noErrors(t, p)
 	diagnostic(t, p, "partial_plan")
@@ -46,7 +47,7 @@ func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 		t.Errorf("%+v %v", p.Summary, p.Targets)
 	}
 	p = planner.Make(d, s, planner.Options{Targets: []string{"topic.nothing"}})
-	if d := diagnostic(t, p, "target_unknown"); d.Severity != config.SeverityError {
+	if d := diagnostic(t, p, "target_unknown"); d.Severity != diag.SeverityError {
 		t.Errorf("%+v", d)
 	}
 }
@@ -234,9 +235,9 @@ func TestNamesThatWouldMoveReplicasAreRefusedAtTheirLine(t *testing.T) {
 		bind(d, &d.Topics[0])
 		bind(d, &d.Topics[1])
 		p := planOf(d, s)
-		var said []config.Diagnostic
+		var said []diag.Diagnostic
 		for _, x := range p.Diagnostics {
-			if x.Severity == config.SeverityError {
+			if x.Severity == diag.SeverityError {
 				said = append(said, x)
 			}
 		}
@@ -357,7 +358,7 @@ func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 	d.Brokers = []config.Broker{{ID: 3, Drain: true, Weight: 1}}
 	p := planOf(d, s)
 	unchanged(t, p, "hidden")
-	if e := diagnostic(t, p, "drain_hidden"); e.Severity != config.SeverityError || !strings.Contains(e.Detail, "replicas of hidden") {
+	if e := diagnostic(t, p, "drain_hidden"); e.Severity != diag.SeverityError || !strings.Contains(e.Detail, "replicas of hidden") {
 		t.Errorf("%+v", e)
 	}
 	errors := 0

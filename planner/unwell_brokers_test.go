@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -124,7 +125,7 @@ func overtaxes(s *state.Snapshot, topic string, a plans.Assignment) string {
 	return ""
 }
 
-func mentions(t *testing.T, d config.Diagnostic, parts ...string) {
+func mentions(t *testing.T, d diag.Diagnostic, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(d.Summary+"\n"+d.Detail, part) {

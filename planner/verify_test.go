@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
 	"ballast/plans"
@@ -15,7 +16,7 @@ import (
 
 // verified makes the steps of a plan that lowers one topic, grows another and deletes a
 // third, lets tamper change them, and returns what verify finds.
-func verified(tamper func(steps []plans.Step, lowered *model.Topic) []plans.Step) []config.Diagnostic {
+func verified(tamper func(steps []plans.Step, lowered *model.Topic) []plans.Step) []diag.Diagnostic {
 	s := &state.Snapshot{ClusterID: "lab"}
 	for id := range 4 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: id < 3})
@@ -109,7 +110,7 @@ func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := verified(tamper)
-			if len(found) == 0 || found[0].Code != "internal_proof" || found[0].Severity != config.SeverityError {
+			if len(found) == 0 || found[0].Code != "internal_proof" || found[0].Severity != diag.SeverityError {
 				t.Errorf("it passes: %+v", found)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -100,9 +101,9 @@ type Assignment struct {
 
 // Risk is something that a reviewer should know about a change.
 type Risk struct {
-	Code     string          `json:"code"`
-	Severity config.Severity `json:"severity"`
-	Message  string          `json:"message"`
+	Code     string        `json:"code"`
+	Severity diag.Severity `json:"severity"`
+	Message  string        `json:"message"`
 }
 
 // Changed returns the change of a config by name, or nil.

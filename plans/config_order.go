@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/state"
 )
 
@@ -21,7 +21,7 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		afterMoves := false
 		switch {
 		case c.Name == state.MinISRConfig:
-			afterMoves = config.IntValue(after) >= config.IntValue(before)
+			afterMoves = topicconfig.IntValue(after) >= topicconfig.IntValue(before)
 		case state.IsRetentionKey(c.Name):
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 )
 
@@ -59,7 +59,7 @@ func (c *ConfigChange) Words() string {
 // Values returns the values before and after the change. If the cluster does
 // not show one, it is Kafka's default: good enough for a warning, but never for consent.
 func (c *ConfigChange) Values() (before, after string) {
-	info, _ := config.KnownKey(c.Name)
+	info, _ := topicconfig.KnownKey(c.Name)
 	before = info.Default
 	after = info.Default
 	if c.Before != nil {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/state"
 )
 
@@ -62,7 +62,7 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 func (c *ConfigChange) isAppliedTo(topic *state.Topic) bool {
 	live := topic.Config[c.Name]
 	if override := c.Step().After; override != nil {
-		return live.Source == state.SourceTopic && config.SameValue(c.Name, live.Value, *override)
+		return live.Source == state.SourceTopic && topicconfig.SameValue(c.Name, live.Value, *override)
 	}
 	return topic.Config != nil && live.Source != state.SourceTopic
 }

@@ -3,7 +3,8 @@ package plans
 import (
 	"fmt"
 
-	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -29,7 +30,7 @@ func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
 		return nil
 	}
 	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
-		minISR = min(minISR, config.IntValue(*k.After)) // a lower value is set before the moves
+		minISR = min(minISR, topicconfig.IntValue(*k.After)) // a lower value is set before the moves
 	}
 	hold := MinISRHold{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {
@@ -56,7 +57,7 @@ func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
 func (h MinISRHold) Risk() Risk {
 	risk := Risk{
 		Code:     "min_isr_held",
-		Severity: config.SeverityWarning,
+		Severity: diag.SeverityWarning,
 		Message: fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies. "+
 			"Otherwise Kafka would refuse writes with acks=all until they end.", h.Value, h.Before),
 	}

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -18,36 +19,36 @@ const (
 // Plan is the plan document: what `-out` and `-json` write, and the only thing
 // that views and apply read.
 type Plan struct {
-	Format      string              `json:"format"`  // "ballast-plan"
-	Version     int                 `json:"version"` // 1
-	Revision    int                 `json:"revision"`
-	Tool        string              `json:"tool"`   // "ballast 0.1.0"
-	Digest      string              `json:"digest"` // see Digest
-	Errored     bool                `json:"errored"`
-	Cluster     Cluster             `json:"cluster"`
-	Config      ConfigRef           `json:"config"`
-	Summary     Summary             `json:"summary"`
-	Optimality  Optimality          `json:"optimality"`
-	Balance     *Balance            `json:"balance,omitempty"` // nil without a balance block in scope
-	Changes     []Change            `json:"changes"`
-	Access      []AccessChange      `json:"access,omitempty"`
-	MinISRHolds []MinISRHold        `json:"min_isr_holds,omitempty"`
-	LogDirMoves []LogDirMove        `json:"log_dir_moves,omitempty"` // by broker and partition
-	InFlight    []InFlight          `json:"in_flight"`
-	Brokers     []Broker            `json:"brokers"`
-	Takeover    *Takeover           `json:"takeover,omitempty"` // nil if fewer than two brokers are alive
-	WhatIf      []state.BrokerID    `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
-	Targets     []string            `json:"targets,omitempty"`  // as given with -target
-	Scope       Scope               `json:"scope,omitzero"`
-	Outside     Outside             `json:"outside_scope,omitzero"`
-	Review      *Review             `json:"review,omitempty"` // nil without -base
-	Steps       []Step              `json:"steps"`
-	Estimate    Estimate            `json:"estimate"`
-	Apply       config.Apply        `json:"apply"`
-	Journal     config.Journal      `json:"journal"`
-	Diagnostics []config.Diagnostic `json:"diagnostics"`
-	Bound       Bound               `json:"bound"`    // what the plan read, for staleness
-	Checksum    string              `json:"checksum"` // over the whole document, see codec.go
+	Format      string            `json:"format"`  // "ballast-plan"
+	Version     int               `json:"version"` // 1
+	Revision    int               `json:"revision"`
+	Tool        string            `json:"tool"`   // "ballast 0.1.0"
+	Digest      string            `json:"digest"` // see Digest
+	Errored     bool              `json:"errored"`
+	Cluster     Cluster           `json:"cluster"`
+	Config      ConfigRef         `json:"config"`
+	Summary     Summary           `json:"summary"`
+	Optimality  Optimality        `json:"optimality"`
+	Balance     *Balance          `json:"balance,omitempty"` // nil without a balance block in scope
+	Changes     []Change          `json:"changes"`
+	Access      []AccessChange    `json:"access,omitempty"`
+	MinISRHolds []MinISRHold      `json:"min_isr_holds,omitempty"`
+	LogDirMoves []LogDirMove      `json:"log_dir_moves,omitempty"` // by broker and partition
+	InFlight    []InFlight        `json:"in_flight"`
+	Brokers     []Broker          `json:"brokers"`
+	Takeover    *Takeover         `json:"takeover,omitempty"` // nil if fewer than two brokers are alive
+	WhatIf      []state.BrokerID  `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
+	Targets     []string          `json:"targets,omitempty"`  // as given with -target
+	Scope       Scope             `json:"scope,omitzero"`
+	Outside     Outside           `json:"outside_scope,omitzero"`
+	Review      *Review           `json:"review,omitempty"` // nil without -base
+	Steps       []Step            `json:"steps"`
+	Estimate    Estimate          `json:"estimate"`
+	Apply       config.Apply      `json:"apply"`
+	Journal     config.Journal    `json:"journal"`
+	Diagnostics []diag.Diagnostic `json:"diagnostics"`
+	Bound       Bound             `json:"bound"`    // what the plan read, for staleness
+	Checksum    string            `json:"checksum"` // over the whole document, see codec.go
 }
 
 // Cluster is the cluster that the plan was made from.

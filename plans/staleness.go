@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -99,7 +99,7 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	live := t.Overrides()
 	managed := maps.Clone(live)
 	maps.DeleteFunc(managed, func(key, _ string) bool {
-		return c.Action != Update || config.IsForeignKey(key, s.plan.Bound.Ignored[c.Topic])
+		return c.Action != Update || topicconfig.IsForeignKey(key, s.plan.Bound.Ignored[c.Topic])
 	})
 	for _, key := range keysOf(before, after, managed) {
 		switch {
@@ -128,7 +128,7 @@ func overridesAfter(before map[string]string, changes []ConfigChange) map[string
 func haveSameOverride(a, b map[string]string, key string) bool {
 	valueA, inA := a[key]
 	valueB, inB := b[key]
-	return inA == inB && config.SameValue(key, valueA, valueB)
+	return inA == inB && topicconfig.SameValue(key, valueA, valueB)
 }
 
 func describeOverride(overrides map[string]string, key string) string {

@@ -9,6 +9,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -30,7 +31,7 @@ type Report struct {
 
 	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
 
-	Findings []config.Diagnostic `json:"findings"` // see package findings
+	Findings []diag.Diagnostic `json:"findings"` // see package findings
 
 	Offline         []state.TopicPartition `json:"offline"` // without a leader
 	UnderMinISR     []state.TopicPartition `json:"under_min_isr"`

@@ -11,7 +11,7 @@ import (
 	"ballast/apply/settings"
 	"ballast/apply/step"
 	"ballast/apply/temporary"
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
@@ -84,7 +84,7 @@ func sameValue(key string, a, b *string) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return config.SameValue(key, *a, *b)
+	return topicconfig.SameValue(key, *a, *b)
 }
 
 func configsUnknown(topic string) step.Finding {
@@ -137,11 +137,11 @@ func (k *SetConfig) Gate(t *step.Task) *event.Hold {
 // minISRAfter returns min.insync.replicas after a change, or 0 if that is unknown.
 func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	if change.After != nil {
-		return config.IntValue(*change.After)
+		return topicconfig.IntValue(*change.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
 	if planned := k.job.Changes[topic].Changed(change.Name).After; inherited == 0 && planned != nil {
-		return config.IntValue(*planned) // without the right to read broker configs, other topics show it
+		return topicconfig.IntValue(*planned) // without the right to read broker configs, other topics show it
 	}
 	return inherited
 }

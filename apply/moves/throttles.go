@@ -13,6 +13,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -44,7 +45,7 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 	earlier := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
 		if value := record.Latest(); value != nil && key.Type == state.BrokerResource && !job.ThrottleGiven {
-			earlier[key] = int64(config.IntValue(*value))
+			earlier[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
 	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())

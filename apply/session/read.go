@@ -16,7 +16,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/temporary"
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/state"
 )
@@ -96,7 +96,7 @@ type Reading struct {
 }
 
 // Number returns the effective value as a whole number, or 0 if it is unknown.
-func (r Reading) Number() int { return config.IntValue(r.Effective.Value) }
+func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }
 
 // add adds the answer of a broker.
 func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
@@ -110,7 +110,7 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 		r.Observed = seen
 	case !r.Known, r.Deleted != deleted, !state.SameOverride(r.Own, seen.Own):
 		r.Observed = temporary.Observed{}
-	case config.IntValue(seen.Effective.Value) > r.Number():
+	case topicconfig.IntValue(seen.Effective.Value) > r.Number():
 		r.Effective = seen.Effective // brokers can have different defaults; the strictest min ISR counts
 	}
 	r.Brokers = append(r.Brokers, from)

@@ -18,7 +18,7 @@ import (
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/apply/temporary"
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -324,7 +324,7 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 		v.giveUp("somebody has changed %s during the copies", d.key)
 		return false
 	}
-	v.blocker = s.health.MinISRHoldGate(d.key.Of, d.shown.Number(), config.IntValue(v.Value))
+	v.blocker = s.health.MinISRHoldGate(d.key.Of, d.shown.Number(), topicconfig.IntValue(v.Value))
 	if v.blocker != nil {
 		return false
 	}
@@ -388,7 +388,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	var highest int64
 	for key, v := range s.inUse {
 		if key.Type == state.BrokerResource {
-			highest = max(highest, int64(config.IntValue(v.Value)))
+			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
 		}
 	}
 	// Brokers confirm in different rounds, so each message names its own.

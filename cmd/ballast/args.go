@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/failure"
-	"ballast/config"
+	"ballast/config/habits"
 )
 
 // reorderArgs puts a command line into the order that the cli library needs: the
@@ -149,13 +149,13 @@ func unknownCommand(c *cli.Context) error {
 		names = append(names, command.Name)
 	}
 	name := c.Args().First()
-	hint := hintOr(config.HabitCommand, name, failure.DidYouMean("`ballast %s`", name, names))
+	hint := hintOr(habits.Command, name, failure.DidYouMean("`ballast %s`", name, names))
 	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hint)
 }
 
 // hintOr returns the hint for a word from another tool, with a space after it, or else a guess.
-func hintOr(kind config.HabitKind, word, guess string) string {
-	if hint := config.Hint(kind, word); hint != "" {
+func hintOr(kind habits.Kind, word, guess string) string {
+	if hint := habits.Hint(kind, word); hint != "" {
 		return hint + " "
 	}
 	return guess
@@ -202,7 +202,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 // unknownFlag reports a flag that a command does not have, or that stands before the command.
 func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	if !inCommand {
-		hint := hintOr(config.HabitFlag, name, "")
+		hint := hintOr(habits.Flag, name, "")
 		return fail("Flag -"+name+" comes before the command",
 			"%sFlags follow the command: ballast COMMAND [flags] [DIR]. `ballast help` lists the commands.", hint)
 	}
@@ -210,7 +210,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	for _, f := range command.Flags {
 		names = append(names, f.Names()[0])
 	}
-	hint := hintOr(config.HabitFlag, name, failure.DidYouMean("-%s", name, names))
+	hint := hintOr(habits.Flag, name, failure.DidYouMean("-%s", name, names))
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
 		"%s`ballast help %s` lists its flags.", hint, command.Name)
 }

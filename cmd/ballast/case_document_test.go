@@ -3,7 +3,7 @@ package main
 import (
 	"slices"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -12,7 +12,7 @@ func (j *caseRun) checkDocument() {
 	if j.plan.Errored != (j.exit == exitError) {
 		j.Errorf("errored is %v and the exit status %d", j.plan.Errored, j.exit)
 	}
-	if config.HasErrors(j.plan.Diagnostics) != j.plan.Errored {
+	if diag.HasErrors(j.plan.Diagnostics) != j.plan.Errored {
 		j.Error("errored does not agree with the diagnostics")
 	}
 	if j.exit != exitError && (j.exit == exitChanges) != (len(j.plan.Changes) > 0) {

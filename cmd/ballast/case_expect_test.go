@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -50,22 +50,22 @@ func (j *caseRun) checkExpected() {
 func (j *caseRun) checkDiagnostics() {
 	for _, want := range []struct {
 		list     []wantedDiagnostic
-		severity config.Severity
-	}{{j.want.Errors, config.SeverityError}, {j.want.Warnings, config.SeverityWarning}, {j.want.Diagnostics, ""}} {
+		severity diag.Severity
+	}{{j.want.Errors, diag.SeverityError}, {j.want.Warnings, diag.SeverityWarning}, {j.want.Diagnostics, ""}} {
 		for _, w := range want.list {
-			if !slices.ContainsFunc(j.plan.Diagnostics, func(d config.Diagnostic) bool {
+			if !slices.ContainsFunc(j.plan.Diagnostics, func(d diag.Diagnostic) bool {
 				return (want.severity == "" || d.Severity == want.severity) && w.matches(d)
 			}) {
 				j.Errorf("no %s like %+v in %+v", want.severity, w, j.plan.Diagnostics)
 			}
 		}
 	}
-	if j.want.NoErrors && config.HasErrors(j.plan.Diagnostics) {
+	if j.want.NoErrors && diag.HasErrors(j.plan.Diagnostics) {
 		j.Errorf("unexpected errors in %+v", j.plan.Diagnostics)
 	}
 }
 
-func (w wantedDiagnostic) matches(d config.Diagnostic) bool {
+func (w wantedDiagnostic) matches(d diag.Diagnostic) bool {
 	text := strings.Join([]string{d.Code, d.Summary, d.Detail, d.Topic, d.File}, " ")
 	return (w.Code == "" || w.Code == d.Code) && (w.Line == 0 || w.Line == d.Line) &&
 		mentions(text, w.Topic) && mentions(text, w.File) && w.mentioned(text)

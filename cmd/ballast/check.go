@@ -11,7 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
+	"ballast/internal/phrase"
 )
 
 func checkCommand() *cli.Command {
@@ -108,7 +108,7 @@ func checkLive(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Repo
 			return r, failure.WithSource(ws.Loaded, err)
 		}
 		if !passed && obstacle != announced {
-			fmt.Fprintf(c.App.ErrWriter, "Waiting: %s\n", config.Safe(obstacle))
+			fmt.Fprintf(c.App.ErrWriter, "Waiting: %s\n", phrase.Safe(obstacle))
 			announced = obstacle
 		}
 		passedBefore = passed

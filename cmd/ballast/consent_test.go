@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -84,7 +84,7 @@ func TestALivePlanShowsWhatTheBrokersPolicyRefuses(t *testing.T) {
 
 func TestTheSandboxAcceptsEveryKeyOfItsSnapshot(t *testing.T) {
 	s := sandbox.Empty(2, 1)
-	s.TopicConfigKeys = append(config.KnownKeys(), "message.format.version")
+	s.TopicConfigKeys = append(topicconfig.KnownKeys(), "message.format.version")
 	l := newConsentLab(t, s)
 	l.run(exitDone, `topic "t" { config = { "message.format.version" = "2.8" } }`, "apply", "-auto-approve", l.dir)
 }

@@ -12,8 +12,8 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -70,7 +70,7 @@ func chooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 	for _, glob := range globs {
 		found := false
 		for _, name := range names {
-			if config.MatchGlob(glob, name) {
+			if wildcard.Match(glob, name) {
 				found = true
 				chosen[name] = true
 			}
@@ -117,7 +117,7 @@ func describeElections(snap *state.Snapshot, chosen map[string]bool) (electable,
 			if !stable || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {
 				continue
 			}
-			name := fmt.Sprintf("  %s-%d: ", config.Safe(t.Name), p.ID)
+			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
 			preferred := p.Replicas[0]
 			switch b := snap.Broker(preferred); {
 			case b == nil || !b.Alive:

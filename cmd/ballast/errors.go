@@ -8,6 +8,8 @@ import (
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
 )
 
 // Exit codes, which scripts depend on.
@@ -47,6 +49,6 @@ func printError(app *cli.App, err error) int {
 	d.Summary = completeCommands(app, d.Summary)
 	d.Detail = completeCommands(app, d.Detail)
 	// Lines are not wrapped: they can have commands to copy.
-	loaded.Print(app.ErrWriter, []config.Diagnostic{d}, config.PrintOptions{Color: usesColor(app.ErrWriter)})
+	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
 }

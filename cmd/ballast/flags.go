@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/failure"
-	"ballast/config"
+	"ballast/config/units"
 )
 
 // envVarsOf returns the environment variable of a flag: BALLAST_ and its name.
@@ -65,7 +65,7 @@ func timeLimitFlag(name, usage string) cli.Flag {
 type duration time.Duration
 
 func (d *duration) Set(text string) error {
-	parsed, err := config.ParseDuration(text)
+	parsed, err := units.ParseDuration(text)
 	*d = duration(parsed)
 	return err
 }

@@ -11,7 +11,9 @@ import (
 
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/phrase"
 )
 
 func fmtCommand() *cli.Command {
@@ -41,7 +43,7 @@ func runFmt(c *cli.Context) error {
 		dir = filepath.Dir(dir)
 	}
 	for _, file := range names {
-		if err := config.CheckFile(dir, file); err != nil {
+		if err := hclfile.CheckFile(dir, file); err != nil {
 			return fail("Cannot read "+strconv.Quote(file), "%v.", err)
 		}
 	}
@@ -65,9 +67,9 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	if err != nil {
 		return false, fail("Cannot read "+strconv.Quote(file), "%v", err)
 	}
-	after, diags := config.Format(file, before)
-	if config.HasErrors(diags) {
-		return false, config.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticOptions(c))
+	after, diags := hclfile.Format(file, before)
+	if diag.HasErrors(diags) {
+		return false, hclfile.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticOptions(c))
 	}
 	if bytes.Equal(before, after) {
 		return true, nil
@@ -75,7 +77,7 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	if c.Bool("diff") {
 		err = render.UnifiedDiff(c.App.Writer, file, string(before), string(after), textOptions(c))
 	} else {
-		_, err = fmt.Fprintln(c.App.Writer, config.Safe(file))
+		_, err = fmt.Fprintln(c.App.Writer, phrase.Safe(file))
 	}
 	if err != nil || c.Bool("check") {
 		return false, err

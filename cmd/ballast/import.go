@@ -12,6 +12,7 @@ import (
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/importer"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -117,7 +118,7 @@ func updateBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o im
 		edited[f.Name] = f.Text
 	}
 	after := loaded.With(edited)
-	if config.HasErrors(after.Diagnostics) {
+	if diag.HasErrors(after.Diagnostics) {
 		after.Print(c.App.ErrWriter, after.Diagnostics, diagnosticOptions(c))
 		return fail("The live values contradict other settings",
 			"No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
@@ -127,7 +128,7 @@ func updateBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o im
 		if err := files.Rewrite(file, f.Text); err != nil {
 			return err
 		}
-		fmt.Fprintln(c.App.Writer, config.Safe(file))
+		fmt.Fprintln(c.App.Writer, phrase.Safe(file))
 	}
 	left := importer.Update(after, snap, o).Warnings // with the lines of the new texts
 	after.Print(c.App.ErrWriter, left, diagnosticOptions(c))
@@ -152,7 +153,7 @@ func skipInvalidNames(c *cli.Context, snap *state.Snapshot) {
 	snap.Topics = slices.DeleteFunc(snap.Topics, func(t state.Topic) bool {
 		err := config.CheckTopicName(t.Name)
 		if err != nil {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: skipped topic %s: %s\n", strconv.Quote(t.Name), config.Safe(err.Error()))
+			fmt.Fprintf(c.App.ErrWriter, "Warning: skipped topic %s: %s\n", strconv.Quote(t.Name), phrase.Safe(err.Error()))
 		}
 		return err != nil
 	})
@@ -182,6 +183,6 @@ func writeImported(c *cli.Context, dir string, f importer.File) error {
 	if err := files.Create(path, f.Text); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(c.App.Writer, config.Safe(path))
+	_, err := fmt.Fprintln(c.App.Writer, phrase.Safe(path))
 	return err
 }

@@ -13,10 +13,10 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status merge merge/git",
-	"cmd/ballast/internal":        "cmd/ballast/internal config findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
-	"config":                      "state",
-	"config/importer":             "config state",
+	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer config/hclfile config/habits plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status merge merge/git",
+	"cmd/ballast/internal":        "cmd/ballast/internal config config/hclfile findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
+	"config":                      "config/hclfile config/internal config/internal/budget config/habits config/policyvars state",
+	"config/importer":             "config config/hclfile state",
 	"planner":                     "planner/internal planner/internal/replay planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/logdirs planner/placement config state",
 	"findings":                    "plans config state",
 	"plans":                       "planner/schedule config state",
@@ -37,10 +37,11 @@ var layers = map[string]string{
 	"apply/step":                  "apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/session":               "apply/delay apply/event apply/journal apply/temporary config plans state",
 	"apply/event":                 "apply/throttle plans state",
+	"internal/wildcard":           "",
 	"internal/lists":              "",
 	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"merge":                       "apply/journal config plans state",
-	"merge/git":                   "merge config",
+	"merge/git":                   "merge config config/hclfile",
 	"apply/journal":               "apply/temporary apply/throttle plans state",
 	"apply/throttle":              "apply/delay apply/temporary planner/schedule state",
 	"apply/delay":                 "state",
@@ -57,8 +58,19 @@ var layers = map[string]string{
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
 
+	// The parts of config do not import it.
+	"config/hclfile":         "config/internal config/internal/budget",
+	"config/internal":        "config/internal config/internal/budget state",
+	"config/internal/budget": "",
+	"config/habits":          "",
+	"config/policyvars":      "",
+	"config/topicconfig":     "state",
+	"config/specialtopics":   "",
+	"config/units":           "",
+	"config/diag":            "",
+
 	// The stages of the planner share the packages that follow them here, and do not import each other.
-	"planner/internal":          "planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/placement planner/schedule config state",
+	"planner/internal":          "planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/placement planner/schedule config config/policyvars state",
 	"planner/internal/replay":   "planner/internal/model planner/internal/topology plans state",
 	"planner/internal/space":    "planner/internal/model planner/internal/topology planner/placement planner/schedule state",
 	"planner/internal/model":    "planner/internal/topology planner/internal/report plans planner/placement config state",
@@ -70,13 +82,16 @@ var layers = map[string]string{
 	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/credentials",
 }
 
-// libraries lists packages and modules that only a few packages may import. The
-// planner gets the time and all other input as arguments.
+// everywhere lists the packages that all others may import.
+const everywhere = "internal/phrase internal/lists internal/wildcard config/diag config/units config/topicconfig config/specialtopics"
+
+// libraries lists packages and modules that only a few packages may import. A name that
+// ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.
 var libraries = map[string]string{
 	"github.com/segmentio/kafka-go": "state/kafka",
 	"github.com/twmb/franz-go":      "state/kafka state/sandbox state/clustertest/realkafka internal/checker",
-	"github.com/hashicorp/hcl/v2":   "config config/importer",
-	"github.com/zclconf/go-cty":     "config config/importer",
+	"github.com/hashicorp/hcl/v2":   "config config/",
+	"github.com/zclconf/go-cty":     "config config/",
 	"github.com/urfave/cli/v2":      "cmd/ballast",
 	"flag":                          "cmd/ballast",
 }
@@ -95,14 +110,17 @@ func TestImports(t *testing.T) {
 			t.Errorf("package %s is missing in layers", from)
 		}
 		for _, imported := range fields[1:] {
-			if strings.HasPrefix(imported, "ballast/") && !slices.Contains(strings.Fields(allowed+" internal/phrase internal/lists"), layer(imported)) {
+			if strings.HasPrefix(imported, "ballast/") && !slices.Contains(strings.Fields(allowed+" "+everywhere), layer(imported)) {
 				t.Errorf("%s imports %s", from, imported)
 			}
 			if imported == "github.com/twmb/franz-go/pkg/kerr" {
 				continue // only the names of Kafka's errors
 			}
 			for library, users := range libraries {
-				if (imported == library || strings.HasPrefix(imported, library+"/")) && !slices.Contains(strings.Fields(users), from) {
+				isUser := func(user string) bool {
+					return user == from || (strings.HasSuffix(user, "/") && strings.HasPrefix(from, user))
+				}
+				if (imported == library || strings.HasPrefix(imported, library+"/")) && !slices.ContainsFunc(strings.Fields(users), isUser) {
 					t.Errorf("%s imports %s", from, imported)
 				}
 			}

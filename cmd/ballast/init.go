@@ -9,6 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/connect"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/internal/phrase"
 )
 
 func initCommand() *cli.Command {
@@ -38,7 +39,7 @@ func runInit(c *cli.Context) error {
 	if err := files.Create(file, config.Starter(block)); err != nil {
 		return err
 	}
-	fmt.Fprintln(c.App.Writer, config.Safe(file))
+	fmt.Fprintln(c.App.Writer, phrase.Safe(file))
 	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", ws.Suggest("plan"))
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/wait"
 	"ballast/planner"
 	"ballast/state"
@@ -125,7 +127,7 @@ func changeRandomly(random *rand.Rand, before map[string]string) (after map[stri
 	for _, i := range random.Perm(len(state.TopicConfigs)) {
 		k := state.TopicConfigs[i]
 		chosen := state.IsRetentionKey(k.Name) || random.IntN(4) == 0
-		if !chosen || len(changes) == n || config.IsThrottleKey(k.Name) || k.Name == state.MinISRConfig {
+		if !chosen || len(changes) == n || topicconfig.IsThrottleKey(k.Name) || k.Name == state.MinISRConfig {
 			continue
 		}
 		change := state.ConfigChange{Name: k.Name}
@@ -159,7 +161,7 @@ func valuesToTry(k state.TopicConfig) []string {
 // refusalOffline returns why a review refuses a topic's overrides, or "".
 func refusalOffline(snap *state.Snapshot, topic state.NewTopic) string {
 	for key, value := range topic.Config {
-		if err := config.CheckValue(key, value); err != nil {
+		if err := topicconfig.CheckValue(key, value); err != nil {
 			return key + ": " + err.Error()
 		}
 	}
@@ -168,7 +170,7 @@ func refusalOffline(snap *state.Snapshot, topic state.NewTopic) string {
 		Topics: []config.Topic{{Name: topic.Name, Partitions: 1, ReplicationFactor: 1, Config: topic.Config}},
 	}
 	for _, diagnostic := range planner.Make(d, snap, planner.Options{}).Diagnostics {
-		if diagnostic.Severity == config.SeverityError {
+		if diagnostic.Severity == diag.SeverityError {
 			return diagnostic.Summary
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 )
@@ -111,13 +112,13 @@ func printDiagnostics(c *cli.Context, m *flow.Planning) {
 
 // printErrors prints the plan's errors on standard error.
 func printErrors(c *cli.Context, m *flow.Planning) {
-	isWarning := func(d config.Diagnostic) bool { return d.Severity != config.SeverityError }
+	isWarning := func(d diag.Diagnostic) bool { return d.Severity != diag.SeverityError }
 	printWithSource(c, m.Loaded, slices.DeleteFunc(slices.Clone(m.Plan.Diagnostics), isWarning))
 }
 
 // printWithSource prints diagnostics with their source lines. Without -full, it prints equal
 // diagnostics of several topics once.
-func printWithSource(c *cli.Context, loaded *config.Loaded, diags []config.Diagnostic) {
+func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnostic) {
 	if !c.Bool("full") {
 		diags = render.MergeSimilar(diags)
 	}

@@ -10,6 +10,7 @@ import (
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/reassignment"
 	"ballast/config"
+	"ballast/config/hclfile"
 )
 
 func reassignmentCommand() *cli.Command {
@@ -71,7 +72,7 @@ func printPins(c *cli.Context, file string) error {
 	if err := d.Pins(&b); err != nil {
 		return err
 	}
-	out, _ := config.Format("pins.hcl", b.Bytes())
+	out, _ := hclfile.Format("pins.hcl", b.Bytes())
 	_, err = c.App.Writer.Write(out)
 	return err
 }

@@ -12,7 +12,7 @@ import (
 
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
-	"ballast/config"
+	"ballast/config/units"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -44,7 +44,7 @@ func sandboxCommand() *cli.Command {
 func linkFlag() cli.Flag {
 	const usage = "give each embedded broker a network link of `RATE`, such as 125MB/s (default: 10 Gbit/s, or more if needed)"
 	return withCheck(stringFlag("link", usage), func(text string) error {
-		rate, err := config.ParseRate(text)
+		rate, err := units.ParseRate(text)
 		if err == nil && rate == 0 {
 			return errors.New(`nothing passes such a link; use a rate such as "125MB/s"`)
 		}
@@ -54,7 +54,7 @@ func linkFlag() cli.Flag {
 
 // linkOf returns the bytes per second of -link, or 0 if it is not set.
 func linkOf(c *cli.Context) int64 {
-	rate, _ := config.ParseRate(c.String("link")) // the flag has checked it
+	rate, _ := units.ParseRate(c.String("link")) // the flag has checked it
 	return rate
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/config/hclfile"
+	"ballast/config/units"
 	"ballast/planner"
 	"ballast/planner/sizing"
 	"ballast/state"
@@ -117,7 +119,7 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 
 func rateFlag(name, usage, value string) cli.Flag {
 	return withCheck(withDefault(value, stringFlag(name, usage)), func(text string) error {
-		n, err := config.ParseRate(text)
+		n, err := units.ParseRate(text)
 		if err == nil && n < 1 {
 			err = errors.New("use a rate above 0, such as 50MB/s")
 		}
@@ -127,7 +129,7 @@ func rateFlag(name, usage, value string) cli.Flag {
 
 // rateOf returns the rate of a flag in bytes per second, or 0 if it is not set.
 func rateOf(c *cli.Context, flag string) int64 {
-	n, _ := config.ParseRate(c.String(flag)) // rateFlag has checked it
+	n, _ := units.ParseRate(c.String(flag)) // rateFlag has checked it
 	return n
 }
 
@@ -180,6 +182,6 @@ func topicBlock(r *sizing.Report, c *cli.Context) string {
 	}
 	const layout = "topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = %d\n%s}\n"
 	minISR := max(1, r.RF-1)
-	text, _ := config.Format("size.hcl", fmt.Appendf(nil, layout, r.Topic, r.Partitions, r.RF, minISR, retention))
+	text, _ := hclfile.Format("size.hcl", fmt.Appendf(nil, layout, r.Topic, r.Partitions, r.RF, minISR, retention))
 	return string(text)
 }

@@ -9,7 +9,6 @@ import (
 
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -44,10 +43,10 @@ func runSnapshot(c *cli.Context) error {
 		return err
 	}
 	for _, u := range snap.Unread {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read %s: %s\n", render.Unread(u), config.Safe(u.Reason))
+		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read %s: %s\n", render.Unread(u), phrase.Safe(u.Reason))
 	}
 	if why := snap.Access.Unreadable; why != "" {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", config.Safe(why))
+		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", phrase.Safe(why))
 	}
 	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
 		return state.Encode(render.Visible(w), snap)

@@ -10,7 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/status"
 )
 
@@ -106,7 +106,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 		case c.Err() != nil:
 			return nil
 		case err != nil:
-			fmt.Fprintf(c.App.ErrWriter, "Cannot read the cluster: %s\n", config.Safe(err.Error()))
+			fmt.Fprintf(c.App.ErrWriter, "Cannot read the cluster: %s\n", phrase.Safe(err.Error()))
 		default:
 			if clearsScreen {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")

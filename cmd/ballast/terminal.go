@@ -12,7 +12,8 @@ import (
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
+	"ballast/config/hclfile"
+	"ballast/internal/phrase"
 )
 
 // fileOf returns the file behind a stream, or nil.
@@ -61,9 +62,9 @@ func streamOptions(c *cli.Context, stream io.Writer) render.Options {
 }
 
 // diagnosticOptions returns the options for diagnostics on standard error.
-func diagnosticOptions(c *cli.Context) config.PrintOptions {
+func diagnosticOptions(c *cli.Context) hclfile.PrintOptions {
 	o := streamOptions(c, c.App.ErrWriter)
-	return config.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, render.DefaultWidth)}
+	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, render.DefaultWidth)}
 }
 
 // eventOptions returns the options for a run's events on standard error.
@@ -95,7 +96,7 @@ func ask(c *cli.Context, question string) (bool, error) {
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
 			"To go ahead without asking, add %s.", instead)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%s\n  Enter \"yes\" to continue: ", config.Safe(question))
+	fmt.Fprintf(c.App.ErrWriter, "%s\n  Enter \"yes\" to continue: ", phrase.Safe(question))
 	defer fmt.Fprintln(c.App.ErrWriter)
 	answered := make(chan bool, 1)
 	go func() {

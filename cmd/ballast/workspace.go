@@ -15,6 +15,8 @@ import (
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -87,16 +89,16 @@ type view struct{ c *cli.Context }
 
 func (v view) Notice(text string) { fmt.Fprintln(v.c.App.ErrWriter, text) }
 
-func (v view) Diagnostics(loaded *config.Loaded, diags []config.Diagnostic) {
+func (v view) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
 	loaded.Print(v.c.App.ErrWriter, diags, diagnosticOptions(v.c))
 }
 
-func (v view) PolicyFailures(loaded *config.Loaded, diags []config.Diagnostic) {
+func (v view) PolicyFailures(loaded *config.Loaded, diags []diag.Diagnostic) {
 	v.Diagnostics(loaded, render.MergeSimilar(diags))
 }
 
 func (v view) Resuming(p *plans.Plan) {
-	v.Notice(fmt.Sprintf("Resuming plan %s from %s: %s", p.Digest, config.Safe(p.Cluster.TakenAt), render.Changes(p)))
+	v.Notice(fmt.Sprintf("Resuming plan %s from %s: %s", p.Digest, phrase.Safe(p.Cluster.TakenAt), render.Changes(p)))
 }
 
 func (v view) Wait(ctx context.Context, why string, length time.Duration) error {

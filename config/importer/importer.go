@@ -12,6 +12,9 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/specialtopics"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -31,19 +34,19 @@ type Options struct {
 // selects reports whether the options ask for a topic.
 func (o *Options) selects(topic string) bool {
 	ofTeam := o.Team == nil || o.Team.OwnsTopic(topic)
-	return ofTeam && (o.Topics == nil || config.MatchesAny(o.Topics, topic))
+	return ofTeam && (o.Topics == nil || wildcard.MatchAny(o.Topics, topic))
 }
 
 // Result is what an import writes, and what it leaves to a person.
 type Result struct {
 	Files      []File // sorted by name; none if there is nothing to write
 	Principals int    // blocks that were written or updated
-	Warnings   []config.Diagnostic
+	Warnings   []diag.Diagnostic
 }
 
 func (r *Result) warn(at config.Source, summary, detail string) {
-	r.Warnings = append(r.Warnings, config.Diagnostic{
-		Severity: config.SeverityWarning,
+	r.Warnings = append(r.Warnings, diag.Diagnostic{
+		Severity: diag.SeverityWarning,
 		Summary:  summary,
 		Detail:   detail,
 		File:     at.File,
@@ -104,8 +107,8 @@ func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics [
 	others := append(mirroredTopics(s), config.DefaultJournalTopic)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		_, glob := config.SpecialTopicOf(t.Name)
-		if i := slices.IndexFunc(others, func(g string) bool { return config.MatchGlob(g, t.Name) }); i >= 0 {
+		_, glob := specialtopics.Of(t.Name)
+		if i := slices.IndexFunc(others, func(g string) bool { return wildcard.Match(g, t.Name) }); i >= 0 {
 			glob = others[i]
 		}
 		switch {

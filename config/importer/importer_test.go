@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -192,14 +194,14 @@ func difference(d *config.Topic, live *state.Topic, racks racks) string {
 		return "placement"
 	}
 	for key, value := range d.Config {
-		if v := live.Config[key]; v.Source != state.SourceTopic || !config.SameValue(key, v.Value, value) {
+		if v := live.Config[key]; v.Source != state.SourceTopic || !topicconfig.SameValue(key, v.Value, value) {
 			return "config " + key
 		}
 	}
 	for key, v := range live.Config {
 		_, declared := d.Config[key]
-		ignored := slices.ContainsFunc(d.IgnoreConfig, func(g string) bool { return config.MatchGlob(g, key) })
-		if v.Source == state.SourceTopic && !declared && !ignored && !config.IsThrottleKey(key) && !config.IsVendorKey(key) {
+		ignored := slices.ContainsFunc(d.IgnoreConfig, func(g string) bool { return wildcard.Match(g, key) })
+		if v.Source == state.SourceTopic && !declared && !ignored && !topicconfig.IsThrottleKey(key) && !topicconfig.IsVendorKey(key) {
 			return "override " + key
 		}
 	}
@@ -282,7 +284,7 @@ func removeConflicts(overrides map[string]string) {
 // TestImportChangesNothing: whatever a cluster looks like, what is generated
 // leaves each topic as it is.
 func TestImportChangesNothing(t *testing.T) {
-	keys := append(config.KnownKeys(), "vendor.key", "vendor.other")
+	keys := append(topicconfig.KnownKeys(), "vendor.key", "vendor.other")
 	values := []string{"", "-1", "0", "1", "2", "3", "14", "1048576", "007", "1.50", "0.5", "true", "TRUE", "compact", "delete,compact", "zstd", "${x} %{y} \"\n\u202e", "9223372036854775807"}
 	rapid.Check(t, func(t *rapid.T) {
 		s := cluster()

@@ -10,7 +10,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -60,12 +62,12 @@ func (t *topic) readConfig(overrides map[string]string, replicas int) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(overrides)) {
 		switch value := overrides[key]; {
-		case config.IsForeignKey(key, nil):
-		case !config.IsClean(key, value):
-			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.", key, config.KafkaVersion)
+		case topicconfig.IsForeignKey(key, nil):
+		case !topicconfig.IsClean(key, value):
+			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.", key, topicconfig.KafkaVersion)
 			t.ignored = append(t.ignored, key)
-		case key == state.MinISRConfig && config.IntValue(value) > replicas:
-			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.", config.IntValue(value))
+		case key == state.MinISRConfig && topicconfig.IntValue(value) > replicas:
+			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.", topicconfig.IntValue(value))
 			t.ignored = append(t.ignored, key)
 		default:
 			t.config[key] = value
@@ -131,7 +133,7 @@ func (t *topic) attributes(d *config.Desired) map[string]cty.Value {
 	// Undo every default first. The live values then replace these nulls.
 	for _, path := range slices.AppendSeq(slices.Clone(ambiguous), maps.Keys(defaults.Lines)) {
 		key, isConfig := strings.CutPrefix(path, "config.")
-		if !isConfig || !config.MatchesAny(t.ignored, key) {
+		if !isConfig || !wildcard.MatchAny(t.ignored, key) {
 			values[path] = null
 		}
 	}

@@ -10,7 +10,11 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -76,15 +80,15 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 		declared, isDeclared := want.Config[key]
 		value, isSet := live.config[key]
 		switch {
-		case config.MatchesAny(live.ignored, key) || config.IsVendorKey(key):
-		case !isDeclared && config.MatchesAny(want.IgnoreConfig, key):
+		case wildcard.MatchAny(live.ignored, key) || topicconfig.IsVendorKey(key):
+		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key):
 		case !isSet:
 			add("config."+key, null)
-		case !isDeclared || !config.SameValue(key, declared, value):
+		case !isDeclared || !topicconfig.SameValue(key, declared, value):
 			add("config."+key, literal(key, value))
 		}
 	}
-	if slices.ContainsFunc(live.ignored, func(key string) bool { return !config.MatchesAny(want.IgnoreConfig, key) }) {
+	if slices.ContainsFunc(live.ignored, func(key string) bool { return !wildcard.MatchAny(want.IgnoreConfig, key) }) {
 		r.warn(want.Source, "Cannot update all configs of "+subject,
 			"These are unreadable, unknown or invalid: "+strings.Join(live.ignored, ", ")+". To keep them, add them to ignore_config.")
 	}
@@ -112,8 +116,8 @@ func (r *Result) updateFile(name, text string, byBlock map[config.Source][]edit)
 	if copied == 0 {
 		return
 	}
-	var diags []config.Diagnostic
-	if file.Text, diags = config.Format(name, []byte(updated.String()+text[copied:])); len(diags) > 0 {
+	var diags []diag.Diagnostic
+	if file.Text, diags = hclfile.Format(name, []byte(updated.String()+text[copied:])); len(diags) > 0 {
 		r.warn(config.Source{File: name}, "Cannot update a file", "Its comments and line breaks are too unusual. Edit it by hand.")
 		return
 	}

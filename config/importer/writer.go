@@ -14,6 +14,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
+	"ballast/config/hclfile"
+	"ballast/config/topicconfig"
 	"ballast/state"
 )
 
@@ -40,7 +42,7 @@ func (w *writer) block(file, name string, labels []string, comments ...string) *
 func (w *writer) formattedFiles() []File {
 	var out []File
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		text, _ := config.Format(name, w.files[name].Bytes())
+		text, _ := hclfile.Format(name, w.files[name].Bytes())
 		out = append(out, File{Name: name, Text: text, Topics: w.topics[name]})
 	}
 	return out
@@ -94,7 +96,7 @@ func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
 // literal returns the value of a config as a person would write it: with a unit,
 // or without quotes, if that means the same.
 func literal(key, value string) cty.Value {
-	info, _ := config.KnownKey(key)
+	info, _ := topicconfig.KnownKey(key)
 	n, err := strconv.ParseInt(value, 10, 64)
 	isInteger := err == nil && (info.Type == state.TypeInt || info.Type == state.TypeLong)
 	switch {

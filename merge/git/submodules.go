@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/hclfile"
 )
 
 // Submodules returns the submodules among the folders of a directory's teams, for config.Options.
@@ -16,13 +16,13 @@ import (
 // it returns all empty folders.
 func Submodules(ctx context.Context, dir string) []string {
 	root, below := findRoot(dir)
-	if _, err := os.Stat(filepath.Join(dir, config.TeamsFolder)); err != nil || root == "" {
+	if _, err := os.Stat(filepath.Join(dir, hclfile.TeamsFolder)); err != nil || root == "" {
 		return nil
 	}
 	c := &Checkout{Dir: below, root: root}
-	entries, err := c.entries(ctx, "ls-files", "--stage", "-z", "--", path.Join(below, config.TeamsFolder))
+	entries, err := c.entries(ctx, "ls-files", "--stage", "-z", "--", path.Join(below, hclfile.TeamsFolder))
 	if err != nil {
-		return emptyFolders(os.DirFS(dir), path.Clean(config.TeamsFolder))
+		return emptyFolders(os.DirFS(dir), path.Clean(hclfile.TeamsFolder))
 	}
 	return c.submodulesIn(entries)
 }

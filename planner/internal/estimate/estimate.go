@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -129,7 +130,7 @@ func (m *move) existingThrottle(b *topology.Broker, rateKey, listKey string) int
 	if !slices.Contains(throttled, "*") && !slices.Contains(throttled, replica) {
 		return 0
 	}
-	return int64(config.IntValue(rate))
+	return int64(topicconfig.IntValue(rate))
 }
 
 // AddTransfers adds to the broker table the bytes that each broker sends and receives, and its peak load.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -122,7 +123,7 @@ func CheckDisks(c *model.Cluster, topics []*model.Topic, table []plans.Broker, s
 	for _, t := range topics {
 		for _, id := range receivers(t.Assignments()) {
 			if message, isLow := lowSpace[id]; isLow {
-				risk := plans.Risk{Code: "disk_headroom", Severity: config.SeverityWarning, Message: message}
+				risk := plans.Risk{Code: "disk_headroom", Severity: diag.SeverityWarning, Message: message}
 				t.Change.Risks = append(t.Change.Risks, risk)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -36,7 +36,7 @@ func (r ConfigResolver) Value(configs map[string]state.ConfigValue, key string) 
 func (r ConfigResolver) ValueOrDefault(configs map[string]state.ConfigValue, key string) string {
 	v, known := r.Value(configs, key)
 	if !known && configs != nil {
-		info, _ := config.KnownKey(key)
+		info, _ := topicconfig.KnownKey(key)
 		return info.Default
 	}
 	return v
@@ -44,7 +44,7 @@ func (r ConfigResolver) ValueOrDefault(configs map[string]state.ConfigValue, key
 
 // MinISR returns min.insync.replicas, or 0 if the configs are unreadable.
 func (r ConfigResolver) MinISR(configs map[string]state.ConfigValue) int {
-	return config.IntValue(r.ValueOrDefault(configs, state.MinISRConfig))
+	return topicconfig.IntValue(r.ValueOrDefault(configs, state.MinISRConfig))
 }
 
 // DeclaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
@@ -68,7 +68,7 @@ func (r ConfigResolver) Changes(t *Topic) []plans.ConfigChange {
 		} else if t.Live == nil {
 			now, known = r.Inheritance.Inherited(key)
 		}
-		same := known && config.SameValue(key, now.Value, value)
+		same := known && topicconfig.SameValue(key, now.Value, value)
 		set.Pins = same && now.Source != state.SourceTopic
 		if !same || set.Pins {
 			out = append(out, set)
@@ -76,7 +76,7 @@ func (r ConfigResolver) Changes(t *Topic) []plans.ConfigChange {
 	}
 	for key, now := range live {
 		_, isDeclared := t.Want.Config[key]
-		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic || config.IsForeignKey(key, t.IgnoredKeys()) {
+		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic || topicconfig.IsForeignKey(key, t.IgnoredKeys()) {
 			continue
 		}
 		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}

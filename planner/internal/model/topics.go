@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/specialtopics"
+	"ballast/internal/wildcard"
 	"ballast/planner/internal/report"
 	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
@@ -25,8 +28,8 @@ type Topic struct {
 	Keys       *topicKeys          // nil if the scope has its whole declaration
 
 	// Set by validate. Later stages can add errors.
-	Errors     []config.Diagnostic // the plan does not change a topic with errors
-	AwaitsRack bool                // its rules name a rack that may be down, so its replicas stay
+	Errors     []diag.Diagnostic // the plan does not change a topic with errors
+	AwaitsRack bool              // its rules name a rack that may be down, so its replicas stay
 
 	// Set by place.
 	topicPlacement
@@ -86,7 +89,7 @@ func (t *Topic) Assignments() []plans.Assignment {
 
 // Reject reports an error of a topic, which the plan then does not change.
 func (t *Topic) Reject(code string, at config.Source, summary, detail string) {
-	t.Errors = append(t.Errors, report.Diagnostic(config.SeverityError, code, t.Name, at, summary, detail))
+	t.Errors = append(t.Errors, report.Diagnostic(diag.SeverityError, code, t.Name, at, summary, detail))
 }
 
 // Source returns the line that declares an attribute, or for "" the first line of the block.
@@ -142,7 +145,7 @@ func (t *Topic) assignRole(d *config.Desired) {
 		t.Role = RoleJournal
 	case t.Role == RoleUnmanaged && d.IsOfBrokenTeam(t.Name):
 		t.Role = RoleBroken
-	case t.Role == RoleUnmanaged && !config.MatchesAny(d.Unmanaged.Exclude, t.Name):
+	case t.Role == RoleUnmanaged && !wildcard.MatchAny(d.Unmanaged.Exclude, t.Name):
 		t.useUndeclaredRules(d)
 	}
 	if (t.Role == RoleUnmanaged || t.Role == RoleJournal) && t.onDeadBroker(d) {
@@ -258,7 +261,7 @@ func (t *Topic) IgnoredKeys() []string {
 	switch {
 	case t.Want == nil:
 		return nil
-	case config.IsKafkasOwn(t.Name):
+	case specialtopics.IsKafkasOwn(t.Name):
 		return []string{"*"}
 	}
 	return t.Want.IgnoreConfig

@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/policyvars"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -32,22 +35,22 @@ func Check(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.
 }
 
 // Evaluate returns the diagnostics of all policies for a plan and some of its topics.
-func Evaluate(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.Snapshot) (out []config.Diagnostic) {
+func Evaluate(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.Snapshot) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
 	for i := range c.Config.Policies {
 		if policy := &c.Config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
-			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)
+			out = append(out, policy.Evaluate(policyvars.Input{Plan: totals})...)
 		}
 	}
 	for _, t := range topics {
-		var input *config.PolicyInput // costly, so it is built only if a policy applies
+		var input *policyvars.Input // costly, so it is built only if a policy applies
 		for i := range c.Config.Policies {
 			policy := &c.Config.Policies[i]
 			if policy.OfPlan || !policy.Applies(t.Name) {
 				continue
 			}
 			if input == nil {
-				input = &config.PolicyInput{Topic: policyTopic(c, t, after.Topic(t.Name)), Change: policyChange(t), Plan: totals}
+				input = &policyvars.Input{Topic: policyTopic(c, t, after.Topic(t.Name)), Change: policyChange(t), Plan: totals}
 			}
 			failures := policy.Evaluate(*input)
 			if len(failures) > 0 && !p.Scope.Has(plans.TopicAddress(t.Name)) && alreadyFails(c, t, policy) {
@@ -76,8 +79,8 @@ func appliesToPlan(policy *config.Policy, topics []*model.Topic, p *plans.Plan) 
 }
 
 // policyPlan returns the variable plan of policies.
-func policyPlan(p *plans.Plan) config.PolicyPlan {
-	return config.PolicyPlan{
+func policyPlan(p *plans.Plan) policyvars.Plan {
+	return policyvars.Plan{
 		BytesToCopy:     p.Summary.BytesToCopy + p.LogDirBytes(),
 		Seconds:         p.Estimate.Seconds,
 		TopicsCreate:    p.Summary.TopicsCreate,
@@ -91,9 +94,9 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 		ACLsRevoked:     p.Summary.ACLsRevoked,
 		CordonsChanged:  p.Summary.CordonsChanged,
 		LogDirMoves:     p.Summary.LogDirMoves,
-		Edits: &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
+		Edits: &policyvars.Edits{All: func(yield func(policyvars.Edit) bool) {
 			for e := range p.Edits() {
-				if !yield(config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {
+				if !yield(policyvars.Edit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {
 					return
 				}
 			}
@@ -105,15 +108,15 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 func alreadyFails(c *model.Cluster, t *model.Topic, policy *config.Policy) bool {
 	unchanged := *t
 	unchanged.Change = nil
-	return len(policy.Evaluate(config.PolicyInput{Topic: policyTopic(c, t, t.Live), Change: policyChange(&unchanged)})) > 0
+	return len(policy.Evaluate(policyvars.Input{Topic: policyTopic(c, t, t.Live), Change: policyChange(&unchanged)})) > 0
 }
 
 // policyTopic returns the variable topic of policies: the topic after the plan, or before its deletion.
-func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) config.PolicyTopic {
+func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) policyvars.Topic {
 	if after == nil {
 		after = model.OrEmpty(t.Live)
 	}
-	out := config.PolicyTopic{
+	out := policyvars.Topic{
 		Name:              t.Name,
 		Team:              c.Config.TeamOf(t.Name),
 		Partitions:        len(after.Partitions),
@@ -132,18 +135,18 @@ func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) config.Po
 	for key, v := range after.Config {
 		out.Config[key] = v.Value
 	}
-	for _, key := range config.KnownKeys() {
+	for _, key := range topicconfig.KnownKeys() {
 		if v, ok := c.Configs.Value(after.Config, key); ok {
 			out.Config[key] = v
 		}
 	}
-	out.MinInsyncReplicas = config.IntValue(out.Config[state.MinISRConfig])
+	out.MinInsyncReplicas = topicconfig.IntValue(out.Config[state.MinISRConfig])
 	return out
 }
 
 // policyChange returns the variable change of policies.
-func policyChange(t *model.Topic) config.PolicyChange {
-	out := config.PolicyChange{Action: "none", ConfigBefore: map[string]string{}}
+func policyChange(t *model.Topic) policyvars.Change {
+	out := policyvars.Change{Action: "none", ConfigBefore: map[string]string{}}
 	if t.Live != nil {
 		out.PartitionsBefore = len(t.Live.Partitions)
 		out.ReplicationFactorBefore = model.UsualFactor(t.Live)

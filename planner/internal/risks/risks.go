@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/plans"
@@ -35,7 +35,7 @@ type addRisk func(code, format string, args ...any)
 func Of(c *model.Cluster, t *model.Topic) (out []plans.Risk) {
 	for _, rule := range rules {
 		rule(c, t, func(code, format string, args ...any) {
-			out = append(out, plans.Risk{Code: code, Severity: config.SeverityWarning, Message: fmt.Sprintf(format, args...)})
+			out = append(out, plans.Risk{Code: code, Severity: diag.SeverityWarning, Message: fmt.Sprintf(format, args...)})
 		})
 	}
 	return out

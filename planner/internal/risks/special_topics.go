@@ -3,14 +3,14 @@ package risks
 import (
 	"strings"
 
-	"ballast/config"
+	"ballast/config/specialtopics"
 	"ballast/planner/internal/model"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // harmToOwner says what a change breaks for the owner of a special topic, in sentences.
-func harmToOwner(c *model.Cluster, t *model.Topic, kind *config.SpecialTopic) (harm []string) {
+func harmToOwner(c *model.Cluster, t *model.Topic, kind *specialtopics.Kind) (harm []string) {
 	change := t.Change
 	if change.Action == plans.Delete {
 		return []string{kind.LostRecords}
@@ -33,7 +33,7 @@ func harmToOwner(c *model.Cluster, t *model.Topic, kind *config.SpecialTopic) (h
 
 // riskSpecialTopic warns of what a change breaks for the owner of a special topic.
 func riskSpecialTopic(c *model.Cluster, t *model.Topic, add addRisk) {
-	kind, _ := config.SpecialTopicOf(t.Name)
+	kind, _ := specialtopics.Of(t.Name)
 	if kind == nil || kind.LostRecords == "" {
 		return
 	}

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/specialtopics"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
 	"ballast/plans"
@@ -27,7 +29,7 @@ func checkConfigKeys(c *model.Cluster, t *model.Topic, r *report.Report) {
 		at := t.Source("config." + key)
 		summary := fmt.Sprintf("Unknown config %q of topic %q", key, t.Name)
 		advice := "Remove the line."
-		if meant := config.SuggestKey(key); slices.Contains(complete, meant) {
+		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
 			advice = fmt.Sprintf("Did you mean %q?", meant)
 		}
 		if complete != nil {
@@ -43,12 +45,12 @@ func checkConfigKeys(c *model.Cluster, t *model.Topic, r *report.Report) {
 // seemsToLack reports whether a config of some releases of Kafka is probably missing in
 // this cluster. Package config has warned of the keys that no release has.
 func seemsToLack(c *model.Cluster, key string) bool {
-	if _, current := config.KnownKey(key); current {
+	if _, current := topicconfig.KnownKey(key); current {
 		shown := c.ShownKeys()
 		return shown != nil && !slices.Contains(shown, key)
 	}
 	_, inherited := c.Configs.Inheritance.Inherited(key)
-	return config.IsRemovedKey(key) && !inherited
+	return topicconfig.IsRemovedKey(key) && !inherited
 }
 
 // checkConfigConflicts reports changes after which a topic's configs do not fit together.
@@ -76,7 +78,7 @@ func checkConfigConflicts(c *model.Cluster, t *model.Topic) {
 func checkRefusal(t *model.Topic, reason string) {
 	if reason != "" {
 		t.Reject("refused_by_kafka", t.Source(""), fmt.Sprintf("Kafka would refuse the change of topic %q", t.Name),
-			"The brokers answered a trial with "+config.Safe(reason)+"\nChange the topic's block accordingly.")
+			"The brokers answered a trial with "+phrase.Safe(reason)+"\nChange the topic's block accordingly.")
 	}
 }
 
@@ -102,10 +104,10 @@ func checkCollisions(c *model.Cluster, topics []*model.Topic) {
 
 // checkKafkasOwn refuses to create, delete or grow a topic of the brokers, or to end its compaction.
 func checkKafkasOwn(t *model.Topic) {
-	if !config.IsKafkasOwn(t.Name) {
+	if !specialtopics.IsKafkasOwn(t.Name) {
 		return
 	}
-	kind, _ := config.SpecialTopicOf(t.Name)
+	kind, _ := specialtopics.Of(t.Name)
 	refuse := func(attribute, what, detail string) {
 		t.Reject("internal_topic", t.Source(attribute), fmt.Sprintf("Topic %q belongs to Kafka and %s", t.Name, what), detail)
 	}

@@ -104,7 +104,7 @@ func listRacks(topo *topology.Topology, given string) string {
 		return "No broker has a rack."
 	}
 	out := "The cluster's racks are " + phrase.List("%q", racks) + "."
-	if near := config.Nearest(given, racks); near != "" {
+	if near := phrase.Nearest(given, racks); near != "" {
 		out += fmt.Sprintf(" Did you mean %q?", near)
 	}
 	return out

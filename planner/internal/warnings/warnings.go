@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/specialtopics"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -149,7 +151,7 @@ func warnExistingThrottles(c *model.Cluster, _ []*model.Topic, p *plans.Plan, r 
 	var found []string
 	addRate := func(b *topology.Broker, key string) {
 		if rate := b.Config[key].Value; rate != "" {
-			found = append(found, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(config.IntValue(rate))), b.ID, key))
+			found = append(found, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(topicconfig.IntValue(rate))), b.ID, key))
 		}
 	}
 	for i, row := range p.Brokers {
@@ -177,7 +179,7 @@ func warnSinglePartition(_ *model.Cluster, topics []*model.Topic, _ *plans.Plan,
 		if t.Change == nil || t.Change.Partitions == nil || t.Change.Partitions.After <= 1 {
 			continue
 		}
-		if kind, _ := config.SpecialTopicOf(t.Name); kind != nil && kind.SinglePartition {
+		if kind, _ := specialtopics.Of(t.Name); kind != nil && kind.SinglePartition {
 			r.Warn("single_partition", t.Name, t.Source("partitions"),
 				fmt.Sprintf("Topic %q needs exactly one partition if it belongs to %s", t.Name, kind.Owner),
 				"Declare partitions = 1 in its block.")

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -54,7 +55,7 @@ func Make(r Request) *Document {
 		RF:          r.Topic.ReplicationFactor,
 		Allocator:   r.Allocator,
 		Rows:        []Row{},
-		Diagnostics: []config.Diagnostic{},
+		Diagnostics: []diag.Diagnostic{},
 	}
 	var existing replicas
 	if live := r.live(); live != nil {
@@ -116,7 +117,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	d.Brokers = brokers(r, planner.Eligible(&desired, r.Snapshot, &t))
 	p := planner.Make(&desired, r.Snapshot, planner.Options{Tool: r.Tool})
 	for _, diagnostic := range p.Diagnostics {
-		if diagnostic.Severity == config.SeverityError {
+		if diagnostic.Severity == diag.SeverityError {
 			d.Diagnostics = append(d.Diagnostics, diagnostic)
 		}
 	}
@@ -125,8 +126,8 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	}
 	change := slices.IndexFunc(p.Changes, func(c plans.Change) bool { return c.Topic == t.Name })
 	if change < 0 {
-		d.Diagnostics = append(d.Diagnostics, config.Diagnostic{
-			Severity: config.SeverityError,
+		d.Diagnostics = append(d.Diagnostics, diag.Diagnostic{
+			Severity: diag.SeverityError,
 			Code:     "not_planned",
 			Topic:    t.Name,
 			Summary:  fmt.Sprintf("ballast does not place topic %q", t.Name),

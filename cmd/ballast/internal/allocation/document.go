@@ -1,7 +1,7 @@
 package allocation
 
 import (
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -47,7 +47,7 @@ type Document struct {
 	Draws   *Draws   `json:"draws,omitempty"`
 	Notes   []string `json:"notes"`
 	// Diagnostics are the errors for which ballast places nothing.
-	Diagnostics []config.Diagnostic `json:"diagnostics"`
+	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 }
 
 // Row is one partition that is placed, the preferred leader first.

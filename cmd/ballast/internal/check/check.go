@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -54,7 +55,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 
 // otherFindings returns the findings that are not about brokers that are down or the health of
 // partitions. A check judges those more strictly, since it also knows which brokers do not answer.
-func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []config.Diagnostic) {
+func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
 		if f.Code != findings.BrokerDown && f.Kind != findings.Outage && f.Kind != findings.Degraded {
 			warnings = append(warnings, f.Warning())

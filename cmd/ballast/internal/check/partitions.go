@@ -5,7 +5,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/config"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -97,7 +97,7 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 
 	// Only the stop itself can be accepted, not a failure of another replica on top of it.
 	cannotSurvive := len(others) < needed && len(inSyncAfter) == len(others)
-	isAccepted := config.MatchesAny(c.accept, t.Name)
+	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	switch {
 	case cannotSurvive && isAccepted:
 		return Accepted

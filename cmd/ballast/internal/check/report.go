@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -30,9 +30,9 @@ type Report struct {
 	Reasons   []Finding        `json:"reasons"`  // why the check fails
 	Warnings  []Finding        `json:"warnings"` // these do not fail it
 	// Findings are those of package findings that the reasons do not cover. They do not fail it.
-	Findings []config.Diagnostic `json:"findings,omitempty"`
-	Leaders  []LeaderChange      `json:"leaders"`           // of the brokers that would lead more partitions
-	Busiest  *state.Peak         `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
+	Findings []diag.Diagnostic `json:"findings,omitempty"`
+	Leaders  []LeaderChange    `json:"leaders"`           // of the brokers that would lead more partitions
+	Busiest  *state.Peak       `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
 }
 
 // Finding is one result of a check.

@@ -11,6 +11,7 @@ import (
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state/kafka"
 )
 
@@ -41,7 +42,7 @@ func connectError(ctx context.Context, f Flags, d *config.Desired, bootstrap []s
 		return failure.At(d.Cluster.Source, "cluster_id_mismatch", "This is another cluster",
 			"The configuration is for cluster %s, but the brokers at %s belong to cluster %s. "+
 				"Nothing was written. Check the addresses, the cluster_id, and with -sandbox the snapshot.",
-			strconv.Quote(other.Want), config.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
+			strconv.Quote(other.Want), phrase.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
 	case errors.As(err, &unreachable) && unreachable.Denied:
 		return failure.New("The cluster rejected the credentials", "%v", err)
 	case unreachable != nil && cmp.Or(f.CommandConfig, d.Cluster.PropertiesFile) != "":

@@ -12,6 +12,7 @@ import (
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/internal/phrase"
 	"ballast/state/kafka"
 	"ballast/state/kafka/credentials"
 )
@@ -119,7 +120,7 @@ func securityOptions(f Flags, block config.Cluster) (o kafka.Options, err error)
 		}
 	}
 	if err != nil {
-		return o, failure.At(at, "connection_file", "Cannot use the settings of the connection", "%s.", config.Safe(err.Error()))
+		return o, failure.At(at, "connection_file", "Cannot use the settings of the connection", "%s.", phrase.Safe(err.Error()))
 	}
 	return o, nil
 }

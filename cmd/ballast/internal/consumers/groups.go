@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/cmd/ballast/internal/failure"
-	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -65,12 +65,12 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 	}
 	var out []state.GroupListing
 	for _, l := range listed {
-		if config.MatchesAny(globs, l.Name) {
+		if wildcard.MatchAny(globs, l.Name) {
 			out = append(out, l)
 		}
 	}
 	for _, glob := range globs {
-		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return config.MatchGlob(glob, l.Name) }); {
+		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }); {
 		case found:
 		case strings.ContainsAny(glob, "*?"):
 			return nil, failure.New("No consumer group matches "+strconv.Quote(glob),

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -86,7 +87,7 @@ func TestTemporaryDifferencesAreNotDrift(t *testing.T) {
 }
 
 func TestReportWithoutSnapshotHasTheErrors(t *testing.T) {
-	p := &plans.Plan{Errored: true, Diagnostics: []config.Diagnostic{{Severity: config.SeverityWarning, Code: "w"}, {Severity: config.SeverityError, Code: "e"}}}
+	p := &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: "w"}, {Severity: diag.SeverityError, Code: "e"}}}
 	r := Make("ballast test", p, nil, &config.Desired{})
 	if !r.Errored || r.Brokers == nil || len(r.Diagnostics) != 1 || r.Diagnostics[0].Code != "e" {
 		t.Errorf("%+v", r)

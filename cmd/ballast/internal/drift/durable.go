@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -14,7 +14,7 @@ import (
 // of brokers are not listed by topic.
 func removedBy(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
-	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d config.Diagnostic) bool { return d.Code == "acls_unknown" })
+	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "acls_unknown" })
 	var moves topicMoves
 	for e := range p.Edits() {
 		if e.Change != moves.change {

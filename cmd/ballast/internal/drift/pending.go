@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 )
 
@@ -35,7 +35,7 @@ func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
 		isOpen[causeKey(key.Address, key.Field)] = true
 	}
 	// An error that keeps a topic from being created or deleted is the reason of its key, and hides nothing.
-	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d config.Diagnostic) bool {
+	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d diag.Diagnostic) bool {
 		return isOpen[plans.TopicKey(d.Topic, plans.FieldExists, "")]
 	})
 	r.Errored = len(r.Diagnostics) > 0

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/plans"
 	"ballast/state"
@@ -30,8 +31,8 @@ type Report struct {
 	Pending     []Pending             `json:"pending,omitempty"`              // merged changes that are not applied yet
 	Brokers     []Broker              `json:"brokers"`
 	Failover    *state.Failover       `json:"failover,omitempty"`    // nil if traffic is unknown
-	Diagnostics []config.Diagnostic   `json:"diagnostics,omitempty"` // the errors
-	Warnings    []config.Diagnostic   `json:"warnings,omitempty"`    // findings and policies; they are not drift
+	Diagnostics []diag.Diagnostic     `json:"diagnostics,omitempty"` // the errors
+	Warnings    []diag.Diagnostic     `json:"warnings,omitempty"`    // findings and policies; they are not drift
 
 	withLogDirs []state.Broker // those with several log dirs or a failed one, for metrics
 }
@@ -126,11 +127,11 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 
 // addDiagnostics adds the errors of a plan, and its warnings about declarations. A warning that
 // hides differences is an error.
-func (r *Report) addDiagnostics(list []config.Diagnostic) {
+func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	for _, d := range list {
 		switch {
-		case d.Severity == config.SeverityError || d.Code == "acls_unknown" || d.Code == "config_unreadable":
-			d.Severity = config.SeverityError
+		case d.Severity == diag.SeverityError || d.Code == "acls_unknown" || d.Code == "config_unreadable":
+			d.Severity = diag.SeverityError
 			r.Diagnostics = append(r.Diagnostics, d)
 			r.Errored = true
 		case d.Code == "policy" || d.Code == "consent_unused":

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"ballast/config"
+	"ballast/internal/wildcard"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -24,7 +25,7 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 	globs, _ := d.ExpandTargets(targets) // the plan has the error
-	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || config.MatchesAny(globs, string(a)) }
+	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
 	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
 	for i := range s.Topics {
 		t := &s.Topics[i]

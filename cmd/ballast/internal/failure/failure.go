@@ -10,11 +10,13 @@ import (
 	"unicode"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 )
 
 // Error is a failure of a command.
 type Error struct {
-	config.Diagnostic
+	diag.Diagnostic
 	Loaded *config.Loaded // has the source line of the place; can be nil
 }
 
@@ -33,8 +35,8 @@ func Interrupted() error { return New("Interrupted", "Nothing was written.") }
 
 // At returns a failure with a code for documents, and a place.
 func At(at config.Source, code, summary, detail string, args ...any) error {
-	return &Error{Diagnostic: config.Diagnostic{
-		Severity: config.SeverityError,
+	return &Error{Diagnostic: diag.Diagnostic{
+		Severity: diag.SeverityError,
 		Code:     code,
 		Summary:  summary,
 		Detail:   fmt.Sprintf(detail, args...),
@@ -61,7 +63,7 @@ func WithCode(code string, err error) error {
 }
 
 // Diagnostic returns an error as a diagnostic. The code is for errors without one.
-func Diagnostic(err error, code string) config.Diagnostic {
+func Diagnostic(err error, code string) diag.Diagnostic {
 	var f *Error
 	if errors.As(err, &f) {
 		d := f.Diagnostic
@@ -71,12 +73,12 @@ func Diagnostic(err error, code string) config.Diagnostic {
 	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
 	letters := []rune(summary)
 	letters[0] = unicode.ToUpper(letters[0])
-	return config.Diagnostic{Severity: config.SeverityError, Code: code, Summary: string(letters), Detail: strings.Trim(detail, "\n")}
+	return diag.Diagnostic{Severity: diag.SeverityError, Code: code, Summary: string(letters), Detail: strings.Trim(detail, "\n")}
 }
 
 // DidYouMean suggests the name that is most like the given one, if there is any.
 func DidYouMean(format, given string, names []string) string {
-	nearest := config.Nearest(given, names)
+	nearest := phrase.Nearest(given, names)
 	if nearest == "" {
 		return ""
 	}

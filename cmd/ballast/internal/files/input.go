@@ -9,7 +9,8 @@ import (
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/shell"
-	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -29,7 +30,7 @@ func ReadPlan(file string) (*plans.Plan, error) {
 }
 
 // ReadSnapshot reads a snapshot document and returns it with warnings.
-func ReadSnapshot(file string) (*state.Snapshot, []config.Diagnostic, error) {
+func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
 	f, err := Open(file, "a snapshot", "ballast snapshot -out "+shell.Word(file))
 	if err != nil {
 		return nil, nil, err
@@ -39,10 +40,10 @@ func ReadSnapshot(file string) (*state.Snapshot, []config.Diagnostic, error) {
 	if err != nil {
 		return nil, nil, failure.New("Cannot use the snapshot", "%v", err)
 	}
-	var diags []config.Diagnostic
+	var diags []diag.Diagnostic
 	for _, w := range warnings {
-		diags = append(diags, config.Diagnostic{
-			Severity: config.SeverityWarning,
+		diags = append(diags, diag.Diagnostic{
+			Severity: diag.SeverityWarning,
 			Code:     "snapshot_field",
 			Summary:  "The snapshot has missing or unknown fields",
 			Detail:   w,
@@ -80,7 +81,7 @@ func Configuration(target string) ([]string, error) {
 	if err != nil || len(names) == 0 {
 		return nil, failure.New("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")
 	}
-	names = append(names, config.TeamFiles(target)...)
+	names = append(names, hclfile.TeamFiles(target)...)
 	for i, name := range names {
 		names[i] = filepath.Join(target, name)
 	}

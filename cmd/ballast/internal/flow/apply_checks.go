@@ -7,6 +7,8 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -39,7 +41,7 @@ func (r *Apply) CheckPlan() error {
 	if want := r.Request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return failure.New("This is not the expected plan",
 			"Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s",
-			p.Digest, config.Safe(want), r.Suggest("plan", targetFlags(p.Targets)...))
+			p.Digest, phrase.Safe(want), r.Suggest("plan", targetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
 }
@@ -59,7 +61,7 @@ func (r *Apply) checkCauses() error {
 		causes = append(causes, e.Causes...)
 	}
 	diags := planner.DiagnosticsIn(plans.Only(causes...), r.Loaded.Desired, r.Loaded.Diagnostics)
-	if !config.HasErrors(diags) {
+	if !diag.HasErrors(diags) {
 		return nil
 	}
 	r.View.Diagnostics(r.Loaded, diags)
@@ -98,7 +100,7 @@ func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 	}
 	diags := planner.Judge(r.Loaded.Desired, r.Plan, snap)
 	r.View.PolicyFailures(r.Loaded, diags)
-	if config.HasErrors(diags) {
+	if diag.HasErrors(diags) {
 		return failure.New("This plan fails policies and cannot be applied",
 			"Nothing was written. Correct the configuration and plan again: %s", r.PlanAgain("FILE"))
 	}

@@ -10,6 +10,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -75,7 +76,7 @@ func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
 		if t == nil {
 			return state.ConfigValue{}, false
 		}
-		if value, isSet := t.Config[state.MinISRConfig]; isSet || config.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+		if value, isSet := t.Config[state.MinISRConfig]; isSet || topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
 			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
 		}
 		if inheritance == nil {

@@ -9,6 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/merge/git"
 	"ballast/planner"
 	"ballast/plans"
@@ -21,7 +22,7 @@ func (ws *Workspace) Load() {
 		o.Blocks = append([]string{"broker", "builtin_policies"}, o.Blocks...)
 	}
 	ws.Loaded = load(ws.Options.Dir, o)
-	if o.Blocks != nil && config.HasErrors(ws.Loaded.Diagnostics) {
+	if o.Blocks != nil && diag.HasErrors(ws.Loaded.Diagnostics) {
 		ws.Loaded = load(ws.Options.Dir, ws.Options.Config)
 	}
 }
@@ -60,7 +61,7 @@ func (ws *Workspace) LoadValid() error {
 func (ws *Workspace) checkLoaded(scope plans.Scope) error {
 	diags := planner.DiagnosticsIn(scope, ws.Loaded.Desired, ws.Loaded.Diagnostics)
 	ws.View.Diagnostics(ws.Loaded, diags)
-	if ws.Loaded.Desired == nil || config.HasErrors(diags) {
+	if ws.Loaded.Desired == nil || diag.HasErrors(diags) {
 		return failure.ErrShown
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/merge"
 	"ballast/merge/git"
@@ -79,7 +80,7 @@ func (m *Merge) refuse(ctx context.Context, err error) {
 		m.Loaded = NoConfiguration()
 	}
 	m.Snapshot = nil
-	m.Plan = planner.Errored(planner.Options{Tool: m.Options.Tool}, []config.Diagnostic{failure.Diagnostic(err, "git")})
+	m.Plan = planner.Errored(planner.Options{Tool: m.Options.Tool}, []diag.Diagnostic{failure.Diagnostic(err, "git")})
 }
 
 // readCursor takes the lock, finds the commit to compare with, and notes what to read of the cluster.
@@ -111,7 +112,7 @@ func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (err err
 	} else if err != nil {
 		return err
 	}
-	m.ReadACLs = len(base.Principals) > 0 || len(m.cursor.Open) > 0 || config.HasErrors(m.Loaded.Diagnostics)
+	m.ReadACLs = len(base.Principals) > 0 || len(m.cursor.Open) > 0 || diag.HasErrors(m.Loaded.Diagnostics)
 	m.Planner.Scope = balanceScope(base, m.Loaded.Desired, m.cursor.Open)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -36,7 +37,7 @@ type Planning struct {
 // savedSnapshot is the result of reading the file of -snapshot.
 type savedSnapshot struct {
 	snapshot *state.Snapshot
-	warnings []config.Diagnostic
+	warnings []diag.Diagnostic
 	err      error
 }
 
@@ -80,7 +81,7 @@ func (m *Planning) Observe(ctx context.Context) bool {
 	}
 	snap, err := m.read(ctx)
 	if err != nil {
-		m.Plan = planner.Errored(m.Planner, []config.Diagnostic{failure.Diagnostic(err, "cluster_unreadable")})
+		m.Plan = planner.Errored(m.Planner, []diag.Diagnostic{failure.Diagnostic(err, "cluster_unreadable")})
 		return false
 	}
 	m.Snapshot = snap
@@ -152,8 +153,8 @@ func (m *Planning) readLive(ctx context.Context, t *TrafficMeter) (_ *state.Snap
 	m.addGroups(ctx, snap)
 	memory, err := m.ReadJournal(ctx)
 	if err != nil {
-		m.Planner.ConfigDiagnostics = append(m.Planner.ConfigDiagnostics, config.Diagnostic{
-			Severity: config.SeverityWarning,
+		m.Planner.ConfigDiagnostics = append(m.Planner.ConfigDiagnostics, diag.Diagnostic{
+			Severity: diag.SeverityWarning,
 			Code:     "journal_unreadable",
 			Summary:  "Cannot read the journal",
 			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),

@@ -10,6 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/merge"
 	"ballast/planner"
 	"ballast/plans"
@@ -30,7 +31,7 @@ func (m *Planning) Review(ctx context.Context, baseDir string) {
 		return
 	}
 	if errs := merge.SharedErrors(base); len(errs) > 0 {
-		m.Plan = planner.Errored(planner.Options{Tool: m.Options.Tool}, []config.Diagnostic{unreadableBase(errs[0])})
+		m.Plan = planner.Errored(planner.Options{Tool: m.Options.Tool}, []diag.Diagnostic{unreadableBase(errs[0])})
 		return
 	}
 	m.Planner.ConfigDiagnostics = slices.DeleteFunc(m.Planner.ConfigDiagnostics, merge.IsIsolated)
@@ -53,9 +54,9 @@ func collectLessOften() {
 	}
 }
 
-func unreadableBase(first config.Diagnostic) config.Diagnostic {
-	return config.Diagnostic{
-		Severity: config.SeverityError,
+func unreadableBase(first diag.Diagnostic) diag.Diagnostic {
+	return diag.Diagnostic{
+		Severity: diag.SeverityError,
 		Code:     "base_unreadable",
 		Summary:  "Cannot read the base, so it is unknown what the merge would change",
 		Detail: fmt.Sprintf("Its first error is: %s (%s:%d).\nUse -base with the last commit that has no such error.",

@@ -10,7 +10,8 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
-	"ballast/config"
+	"ballast/config/units"
+	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/kafka"
 )
@@ -43,7 +44,7 @@ func (ws *Workspace) TrafficMeter() (*TrafficMeter, error) {
 		return t, nil
 	}
 	invalid := "Invalid -traffic " + strconv.Quote(text)
-	window, err := config.ParseDuration(text)
+	window, err := units.ParseDuration(text)
 	if err == nil && window < minTrafficWindow {
 		return nil, failure.New(invalid, "Use at least %s. For rates within 10%%, use 30s or more.", minTrafficWindow)
 	}
@@ -141,7 +142,7 @@ func ReadWithOffsets(ctx context.Context, client *kafka.Client) (snap *state.Sna
 
 func (t *TrafficMeter) warnOfUnknownOffsets(unknown []string) {
 	for _, reason := range unknown {
-		t.view.Notice("Warning: some traffic cannot be measured. " + config.Safe(reason))
+		t.view.Notice("Warning: some traffic cannot be measured. " + phrase.Safe(reason))
 	}
 }
 

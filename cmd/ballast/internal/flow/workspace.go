@@ -11,6 +11,8 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -46,9 +48,9 @@ type View interface {
 	// Notice shows a warning or a remark.
 	Notice(text string)
 	// Diagnostics shows errors and warnings with their source lines.
-	Diagnostics(loaded *config.Loaded, diags []config.Diagnostic)
+	Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
 	// PolicyFailures is Diagnostics for a list in which many topics can have the same entry.
-	PolicyFailures(loaded *config.Loaded, diags []config.Diagnostic)
+	PolicyFailures(loaded *config.Loaded, diags []diag.Diagnostic)
 	// Resuming shows the plan that a run continues.
 	Resuming(p *plans.Plan)
 	// Wait waits, and says why. It returns the error of ctx if that ends first.
@@ -149,7 +151,7 @@ func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error)
 	}
 	memory, err := ws.ReadJournal(ctx)
 	if err != nil {
-		ws.View.Notice("Warning: cannot read the journal: " + config.Safe(err.Error()) +
+		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")
 	}
 	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil

@@ -9,6 +9,7 @@ import (
 
 	"ballast/config"
 	"ballast/findings"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -112,7 +113,7 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 }
 
 func (o Options) selects(d *config.Desired, t *state.Topic) bool {
-	return (len(o.Globs) == 0 || config.MatchesAny(o.Globs, t.Name)) &&
+	return (len(o.Globs) == 0 || wildcard.MatchAny(o.Globs, t.Name)) &&
 		(o.Team == "" || d.TeamOf(t.Name) == o.Team) &&
 		(len(o.Brokers) == 0 || slices.ContainsFunc(o.Brokers, t.HasReplicasOn))
 }

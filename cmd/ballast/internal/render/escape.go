@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"ballast/config"
+	"ballast/internal/phrase"
 )
 
 // raw is text that is already escaped, by paint, code or oneLine, or that needs no escaping.
@@ -33,7 +33,7 @@ func formatEscaped(escape func(string) string, layout string, args []any) string
 }
 
 // oneLine is Safe for text on a single line: a line feed becomes \n.
-func oneLine(text string) string { return strings.ReplaceAll(config.Safe(text), "\n", `\n`) }
+func oneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
 
 // quoteIfNeeded quotes a name only if it could be misread without quotes.
 func quoteIfNeeded(name string) string {

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 )
 
 func TestOnlyEqualLossesAreFolded(t *testing.T) {
 	p := &plans.Plan{}
 	for i, days := range []int{360, 360, 360, 2} {
-		risk := plans.Risk{Code: "retention_lowered", Severity: config.SeverityWarning, Message: fmt.Sprintf("Deletes records older than %d days.", days)}
+		risk := plans.Risk{Code: "retention_lowered", Severity: diag.SeverityWarning, Message: fmt.Sprintf("Deletes records older than %d days.", days)}
 		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprint(i), Action: plans.Update, Risks: []plans.Risk{risk}})
 	}
 	if got := notices(p); len(got) != 2 || !strings.Contains(got[1].Summary, "2 days") {
@@ -26,7 +26,7 @@ func TestACommentFitsWhateverAValueHolds(t *testing.T) {
 		value := strings.Repeat(piece, 40_000)
 		p := &plans.Plan{Cluster: plans.Cluster{Name: value}}
 		p.Changes = []plans.Change{{Topic: "t", Action: plans.Update, Config: []plans.ConfigChange{{Name: "x", After: &value}}}}
-		p.Diagnostics = []config.Diagnostic{{Severity: config.SeverityError, Summary: "Policy", Detail: value}}
+		p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Policy", Detail: value}}
 		var b strings.Builder
 		if err := Markdown(&b, p, time.Time{}); err != nil || b.Len() > MarkdownLimit {
 			t.Errorf("%q: %d bytes, %v", piece, b.Len(), err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 )
 
@@ -70,14 +70,14 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	p := grown(3000)
 	long := strings.Repeat("<\u202e|", 30_000)
 	for i := range 3000 {
-		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete, Risks: []plans.Risk{{Code: "topic_deleted", Severity: config.SeverityWarning, Message: "Deletes all records (0 B)."}}})
+		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete, Risks: []plans.Risk{{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records (0 B)."}}})
 		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))
 	}
 	for i := range 40 {
-		p.Diagnostics = append(p.Diagnostics, config.Diagnostic{Severity: config.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
+		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
 	}
-	p.Diagnostics = append(p.Diagnostics, config.Diagnostic{Severity: config.SeverityError, Code: "bad", Summary: "This is wrong"})
-	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update, Risks: []plans.Risk{{Code: "unclean_leader_election", Severity: config.SeverityWarning, Message: "Records can be lost."}}})
+	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Code: "bad", Summary: "This is wrong"})
+	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update, Risks: []plans.Risk{{Code: "unclean_leader_election", Severity: diag.SeverityWarning, Message: "Records can be lost."}}})
 	got := comment(t, p)
 	if len(got) > MarkdownLimit {
 		t.Errorf("%d characters", len(got))

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 )
 
@@ -28,8 +28,8 @@ func isLossCode(code string) bool { return slices.Contains(lossCodes, code) }
 
 // allNotices returns what to read before a plan is applied, the most severe first:
 // errors, what deletes data, risks of single topics, other warnings.
-func allNotices(p *plans.Plan) []config.Diagnostic {
-	var out []config.Diagnostic
+func allNotices(p *plans.Plan) []diag.Diagnostic {
+	var out []diag.Diagnostic
 	diagnosed := map[[2]string]bool{} // a finding about a topic is also a risk of its change
 	for _, d := range p.Diagnostics {
 		diagnosed[[2]string{d.Topic, d.Code}] = true
@@ -46,17 +46,17 @@ func allNotices(p *plans.Plan) []config.Diagnostic {
 		}
 	}
 	out = append(out, p.Diagnostics...)
-	out = slices.DeleteFunc(out, func(d config.Diagnostic) bool { return d.Code == "few_replicas" && lowered[d.Topic] })
-	slices.SortStableFunc(out, func(a, b config.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
+	out = slices.DeleteFunc(out, func(d diag.Diagnostic) bool { return d.Code == "few_replicas" && lowered[d.Topic] })
+	slices.SortStableFunc(out, func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
 	return out
 }
 
 // notices is allNotices with the notices that differ only in their topic merged.
-func notices(p *plans.Plan) []config.Diagnostic { return MergeSimilar(allNotices(p)) }
+func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-func riskNotice(c plans.Change, r plans.Risk) config.Diagnostic {
+func riskNotice(c plans.Change, r plans.Risk) diag.Diagnostic {
 	first, rest, _ := strings.Cut(r.Message, ". ")
-	d := config.Diagnostic{
+	d := diag.Diagnostic{
 		Severity: r.Severity,
 		Code:     r.Code,
 		Topic:    c.Topic,
@@ -72,7 +72,7 @@ func riskNotice(c plans.Change, r plans.Risk) config.Diagnostic {
 
 // noticeRank orders notices. Warnings about remapped keys come last, since there can be
 // thousands of them.
-func noticeRank(d config.Diagnostic) int {
+func noticeRank(d diag.Diagnostic) int {
 	if d.Code == "keys_remapped" {
 		return 3
 	}
@@ -80,9 +80,9 @@ func noticeRank(d config.Diagnostic) int {
 }
 
 // tone returns how severe a notice is. The result is also its CSS class.
-func tone(d config.Diagnostic) string {
+func tone(d diag.Diagnostic) string {
 	switch {
-	case d.Severity == config.SeverityError:
+	case d.Severity == diag.SeverityError:
 		return "error"
 	case isLossCode(d.Code):
 		return "loss"
@@ -91,7 +91,7 @@ func tone(d config.Diagnostic) string {
 }
 
 // noticeWord begins a notice in every view.
-func noticeWord(d config.Diagnostic) string {
+func noticeWord(d diag.Diagnostic) string {
 	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[tone(d)]
 }
 
@@ -102,7 +102,7 @@ var digits = regexp.MustCompile(`[0-9]+`)
 
 // MergeSimilar merges diagnostics that say the same about several topics. The first
 // stays and names the other topics.
-func MergeSimilar(all []config.Diagnostic) (out []config.Diagnostic) {
+func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 	for _, same := range groupBy(all, mergeKey) {
 		first := same[0].Topic
 		var others []string
@@ -130,7 +130,7 @@ func MergeSimilar(all []config.Diagnostic) (out []config.Diagnostic) {
 
 // mergeKey is equal for diagnostics that differ only in their topic and in numbers. For a
 // loss the numbers must be equal, too: they say how much is deleted.
-func mergeKey(d config.Diagnostic) string {
+func mergeKey(d diag.Diagnostic) string {
 	if d.Topic == "" {
 		return d.Summary + d.Detail
 	}
@@ -138,21 +138,21 @@ func mergeKey(d config.Diagnostic) string {
 		return d.Code + strings.Replace(d.Summary, strconv.Quote(d.Topic), "", 1) + d.Detail
 	}
 	message := d.Summary
-	if d.Severity == config.SeverityError {
+	if d.Severity == diag.SeverityError {
 		message += d.Detail // has what to do
 	}
 	return string(d.Severity) + d.Code + digits.ReplaceAllString(strings.ReplaceAll(message, d.Topic, ""), "")
 }
 
 // otherTopicNames names the other topics of a notice. Those that lose data are never left out.
-func otherTopicNames(d config.Diagnostic, topics []string) string {
+func otherTopicNames(d diag.Diagnostic, topics []string) string {
 	return Options{Full: tone(d) == "loss"}.list(collapseSequences(topics))
 }
 
 // notice writes an error or a warning with its place and what to do.
-func (t *text) notice(d config.Diagnostic) {
+func (t *text) notice(d diag.Diagnostic) {
 	colour := yellow
-	if d.Severity == config.SeverityError {
+	if d.Severity == diag.SeverityError {
 		colour = red
 	}
 	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
@@ -172,7 +172,7 @@ func sourceSuffix(file string, line int) string {
 
 // briefNotices writes a line for each warning, or for several that are alike. Reports that are read
 // every day use it: they have the advice only with Full.
-func (t *text) briefNotices(list []config.Diagnostic) {
+func (t *text) briefNotices(list []diag.Diagnostic) {
 	if t.Full {
 		for _, d := range list {
 			t.notice(d)

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/status"
@@ -44,7 +44,7 @@ type page struct {
 	Tiles    []fact // at the top
 	Facts    []fact // at the end
 	Footer   string
-	Notices  []config.Diagnostic
+	Notices  []diag.Diagnostic
 	Access   table // changed ACLs
 	Brokers  table // without rows, the page has no picture
 	Tables   []titledTable

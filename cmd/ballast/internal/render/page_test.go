@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/status"
@@ -172,7 +172,7 @@ func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 // The picture of a live cluster includes the result of its moves.
 func TestStatusShowsWhereMovesLead(t *testing.T) {
 	size, done := int64(100), int64(40)
-	down := []config.Diagnostic{{Severity: config.SeverityError, Summary: "Broker 2 is down"}}
+	down := []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Broker 2 is down"}}
 	d := &status.Report{ClusterID: "c", Findings: down, Brokers: []status.Broker{
 		{ID: 1, Alive: true, Replicas: 1, Bytes: &size}, {ID: 2, Replicas: 1}, {ID: 3, Alive: true, Replicas: 1, Bytes: &done},
 	}, Moves: []status.Move{{TopicPartition: state.TopicPartition{Topic: "t"}, Target: []state.BrokerID{1, 3}, Adding: []state.BrokerID{3}, Removing: []state.BrokerID{2}, Ours: true,

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 )
 
@@ -92,7 +92,7 @@ func (b *markdown) review(p *plans.Plan) {
 	b.reviewedKeys(p)
 }
 
-func (b *markdown) notices(list []config.Diagnostic) {
+func (b *markdown) notices(list []diag.Diagnostic) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
 			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")

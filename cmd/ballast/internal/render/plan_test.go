@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -25,7 +26,7 @@ func draw(t *testing.T, p *plans.Plan, o Options) string {
 // sample returns a plan with one of everything.
 func sample() *plans.Plan {
 	warning := func(code, message string) []plans.Risk {
-		return []plans.Risk{{Code: code, Severity: config.SeverityWarning, Message: message}}
+		return []plans.Risk{{Code: code, Severity: diag.SeverityWarning, Message: message}}
 	}
 	return &plans.Plan{
 		Cluster:    plans.Cluster{ID: "abc", Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
@@ -70,8 +71,8 @@ func sample() *plans.Plan {
 		},
 		Estimate: plans.Estimate{Bytes: 12e8, Seconds: 24, BottleneckBroker: ptr(state.BrokerID(5))},
 		Apply:    config.Apply{Throttle: config.Throttle{BytesPerSecond: 50e6}},
-		Diagnostics: []config.Diagnostic{
-			{Severity: config.SeverityWarning, Code: "x", Summary: "Broker 4 is dead", Detail: "Its replicas stay where they are.", File: "cluster.hcl", Line: 7},
+		Diagnostics: []diag.Diagnostic{
+			{Severity: diag.SeverityWarning, Code: "x", Summary: "Broker 4 is dead", Detail: "Its replicas stay where they are.", File: "cluster.hcl", Line: 7},
 		},
 	}
 }
@@ -168,7 +169,7 @@ func attacked() *plans.Plan {
 	for i := range p.Brokers {
 		p.Brokers[i].Rack = hostile
 	}
-	p.Diagnostics[0] = config.Diagnostic{Severity: config.SeverityWarning, Code: hostile, Summary: hostile, Detail: hostile, Topic: hostile, File: hostile}
+	p.Diagnostics[0] = diag.Diagnostic{Severity: diag.SeverityWarning, Code: hostile, Summary: hostile, Detail: hostile, Topic: hostile, File: hostile}
 	return p
 }
 
@@ -189,7 +190,7 @@ func grown(n int) *plans.Plan {
 	p := &plans.Plan{}
 	for i := range n {
 		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12},
-			Risks: []plans.Risk{{Code: "keys_remapped", Severity: config.SeverityWarning, Message: fmt.Sprintf("Keys of topic-%04d move.", i)}}}
+			Risks: []plans.Risk{{Code: "keys_remapped", Severity: diag.SeverityWarning, Message: fmt.Sprintf("Keys of topic-%04d move.", i)}}}
 		for id := range int32(40) {
 			c.Assignments = append(c.Assignments, plans.Assignment{Partition: 8 + id, After: []state.BrokerID{1, 2, 3}})
 		}
@@ -200,7 +201,7 @@ func grown(n int) *plans.Plan {
 
 func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	p := grown(1500)
-	p.Changes[700].Risks[0].Severity = config.SeverityError
+	p.Changes[700].Risks[0].Severity = diag.SeverityError
 	p.Changes[900] = plans.Change{Topic: "topic-0900", Action: plans.Delete}
 	got := strings.Join(strings.Fields(draw(t, p, Options{})), " ")
 	for _, want := range []string{
@@ -231,12 +232,12 @@ func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 
 // Diagnostics that say the same of several topics are one. Others are not.
 func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
-	var all []config.Diagnostic
+	var all []diag.Diagnostic
 	for i := range 14 {
 		name := fmt.Sprintf("t%02d", i)
-		all = append(all, config.Diagnostic{Severity: config.SeverityError, Code: "racks", Topic: name, Summary: name + " needs 3 racks", Detail: "Add racks."})
+		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: name, Summary: name + " needs 3 racks", Detail: "Add racks."})
 	}
-	all = append(all, config.Diagnostic{Severity: config.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
+	all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
 	got := MergeSimilar(all)
 	if len(got) != 2 || got[0].Detail != "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)" || all[0].Detail != "Add racks." {
 		t.Errorf("got %v", got)

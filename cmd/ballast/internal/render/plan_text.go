@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -73,7 +73,7 @@ func (t *text) planNotices(p *plans.Plan) {
 		list = MergeSimilar(list)
 	}
 	for _, d := range list {
-		printedByCaller := t.ErrorsElsewhere && d.Severity == config.SeverityError
+		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
 		if !isLossCode(d.Code) && !printedByCaller {
 			t.notice(d)
 		}

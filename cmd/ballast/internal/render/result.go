@@ -10,7 +10,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/apply"
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -258,7 +257,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o Options)
 			code(p.Digest), escapeMarkdown(p.Cluster.Name), escapeMarkdown(p.Cluster.ID), escapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
-		result.WriteString(config.Safe(o.complete(failed.Error())) + "\n\n")
+		result.WriteString(phrase.Safe(o.complete(failed.Error())) + "\n\n")
 	}
 	if failed == nil || r.Exit != apply.ExitRefused {
 		if err := Result(&result, r, Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -43,7 +43,7 @@ func Status(w io.Writer, d *status.Report, o Options) error {
 }
 
 // statusNotices returns what an operator should know first.
-func statusNotices(d *status.Report, o Options) []config.Diagnostic {
+func statusNotices(d *status.Report, o Options) []diag.Diagnostic {
 	var down []state.BrokerID
 	for _, b := range d.Brokers {
 		if !b.Alive {
@@ -58,21 +58,21 @@ func statusNotices(d *status.Report, o Options) []config.Diagnostic {
 	)
 }
 
-func newNotice(severity config.Severity, summary string, detail ...string) config.Diagnostic {
-	return config.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
+func newNotice(severity diag.Severity, summary string, detail ...string) diag.Diagnostic {
+	return diag.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
 }
 
 // backlogNotices returns a warning for the copies that fall behind.
-func backlogNotices(p *status.Progress, o Options) []config.Diagnostic {
+func backlogNotices(p *status.Progress, o Options) []diag.Diagnostic {
 	if p == nil || p.Pace == nil || len(p.Pace.Behind) == 0 {
 		return nil
 	}
 	summary := phrase.Count(len(p.Pace.Behind), "move") + " not catching up with the leader"
-	return []config.Diagnostic{newNotice(config.SeverityWarning, summary, o.list(partitionNames(p.Pace.Behind)))}
+	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.list(partitionNames(p.Pace.Behind)))}
 }
 
 // findingNotices returns the findings. With Full, those about health name all their partitions.
-func findingNotices(d *status.Report, o Options) []config.Diagnostic {
+func findingNotices(d *status.Report, o Options) []diag.Diagnostic {
 	if !o.Full {
 		return MergeSimilar(d.Findings)
 	}
@@ -93,9 +93,9 @@ func findingNotices(d *status.Report, o Options) []config.Diagnostic {
 }
 
 // journalNotices warns of what an apply has left unfinished.
-func journalNotices(d *status.Report, o Options) (out []config.Diagnostic) {
+func journalNotices(d *status.Report, o Options) (out []diag.Diagnostic) {
 	warn := func(summary string, detail ...string) {
-		out = append(out, newNotice(config.SeverityWarning, summary, detail...))
+		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
 	holderIsUnknown := slices.ContainsFunc(d.Unread, func(u status.Unread) bool { return u.What == status.UnreadLock })
 	if holderIsUnknown {
@@ -116,14 +116,14 @@ func journalNotices(d *status.Report, o Options) (out []config.Diagnostic) {
 
 // unreadNotices returns one warning for all that could not be read for the same reason. It
 // leaves out brokers that are down.
-func unreadNotices(all []status.Unread, down []state.BrokerID, o Options) (out []config.Diagnostic) {
+func unreadNotices(all []status.Unread, down []state.BrokerID, o Options) (out []diag.Diagnostic) {
 	unexpected := slices.DeleteFunc(slices.Clone(all), func(u status.Unread) bool {
 		id, err := strconv.Atoi(u.Name)
 		return err == nil && slices.Contains(down, state.BrokerID(id))
 	})
 	for _, same := range groupBy(unexpected, func(u status.Unread) string { return u.What + u.Reason }) {
 		parts := phrase.Fold(same, o.shownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
-		out = append(out, config.Diagnostic{Severity: config.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
+		out = append(out, diag.Diagnostic{Severity: diag.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
 	return out
 }

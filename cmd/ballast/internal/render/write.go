@@ -9,7 +9,6 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/mitchellh/go-wordwrap"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 )
 
@@ -124,7 +123,7 @@ func (t *text) paragraph(s style, message string) { t.painted(s, "", "", message
 // painted writes a wrapped message in a colour. Its first line begins with first, and the
 // others with next.
 func (t *text) painted(s style, first raw, next, message string) {
-	for _, line := range wrap(config.Safe(message), t.width()-max(width(string(first)), len(next))) {
+	for _, line := range wrap(phrase.Safe(message), t.width()-max(width(string(first)), len(next))) {
 		t.verbatim("%s%s", first, t.paint(s, line))
 		first = raw(next)
 	}

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"ballast/config"
+	"ballast/internal/phrase"
 )
 
 // simpleWord matches words that a shell does not change.
@@ -16,7 +16,7 @@ func Word(text string) string {
 	if simpleWord.MatchString(text) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(config.Safe(text), "'", `'\''`) + "'"
+	return "'" + strings.ReplaceAll(phrase.Safe(text), "'", `'\''`) + "'"
 }
 
 // Line quotes words and joins them.

@@ -1,0 +1,90 @@
+package hclfile
+
+import (
+	"bytes"
+	"fmt"
+	"sort"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"ballast/config/diag"
+	"ballast/config/internal/schema"
+	"ballast/internal/phrase"
+)
+
+// File is a file of the configuration, or one with variables.
+type File struct {
+	Name  string
+	Src   []byte
+	lines []int           // the byte offset of each line
+	Body  *hclsyntax.Body // nil if there are syntax errors
+	Diags []diag.Diagnostic
+}
+
+// Parse parses a text.
+func Parse(name string, src []byte) *File {
+	f := &File{Name: name, Src: src, lines: []int{0}}
+	for i, c := range src {
+		if c == '\n' {
+			f.lines = append(f.lines, i+1)
+		}
+	}
+	if d := CheckLimits(name, src); d != nil {
+		f.Diags = []diag.Diagnostic{*d}
+		return f
+	}
+	parsed, diags := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
+	f.Diags = diag.FromHCL(diags, "syntax_error")
+	if !diags.HasErrors() {
+		f.Body = parsed.Body.(*hclsyntax.Body)
+	}
+	for i, d := range f.Diags {
+		if !f.isPrintable(d.Line) {
+			f.Diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. "+
+				"The line is not shown because it can contain a secret.", d.At.Start.Column)
+		}
+	}
+	return f
+}
+
+// Start returns the range for a diagnostic about a whole file.
+func Start(name string) hcl.Range {
+	return hcl.Range{Filename: name, Start: hcl.InitialPos, End: hcl.InitialPos}
+}
+
+// line returns a line of the source without its end.
+func (f *File) line(number int) []byte {
+	end := len(f.Src)
+	if number < len(f.lines) {
+		end = f.lines[number]
+	}
+	return bytes.TrimRight(f.Src[f.lines[number-1]:end], "\r\n")
+}
+
+// blockAt returns the top-level block around a line, or nil.
+func (f *File) blockAt(line int) *hclsyntax.Block {
+	blocks := f.Body.Blocks
+	i := sort.Search(len(blocks), func(i int) bool { return blocks[i].TypeRange.Start.Line > line }) - 1
+	if i < 0 || line > blocks[i].CloseBraceRange.End.Line {
+		return nil
+	}
+	return blocks[i]
+}
+
+// context names the block around a line, for instance `, in topic "orders"`.
+func (f *File) context(line int) string {
+	if f == nil || f.Body == nil {
+		return ""
+	}
+	b := f.blockAt(line)
+	if b == nil || schema.ByPath[b.Type] == nil {
+		return ""
+	}
+	words := []string{", in", b.Type}
+	for _, label := range b.Labels {
+		words = append(words, phrase.QuoteShort(label, 60))
+	}
+	return phrase.Safe(strings.Join(words, " "))
+}

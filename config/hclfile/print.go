@@ -1,0 +1,152 @@
+package hclfile
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/mattn/go-runewidth"
+	"github.com/mitchellh/go-wordwrap"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+)
+
+// PrintOptions say how diagnostics are printed.
+type PrintOptions struct {
+	Color bool
+	Width int // columns; 0: lines are not wrapped
+}
+
+// Print writes diagnostics with the lines of some files, which it finds by Diagnostic.File.
+func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o PrintOptions) error {
+	out := bufio.NewWriter(w)
+	for _, d := range diags {
+		printDiagnostic(out, d, files[d.File], o)
+	}
+	return out.Flush()
+}
+
+// PrintDiagnostics writes the diagnostics that Format returned for a text.
+func PrintDiagnostics(w io.Writer, diags []diag.Diagnostic, name string, src []byte, o PrintOptions) error {
+	return Print(w, diags, map[string]*File{name: Parse(name, src)}, o)
+}
+
+// printDiagnostic writes one diagnostic. hcl has a writer, too, but it scans
+// the whole file each time and marks nothing without colour.
+func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
+	printHeadline(out, d, o)
+	switch {
+	case d.File != "" && d.Line > 0:
+		context := f.context(d.Line)
+		if d.Topic != "" && !strings.Contains(context, phrase.QuoteShort(d.Topic, 60)) { // for_each, or a setting of defaults
+			context += ", for topic " + phrase.QuoteShort(d.Topic, 60)
+		}
+		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.Safe(d.File), d.Line, context)
+		if f.isPrintable(d.Line) {
+			fmt.Fprintln(out, ":")
+			printSource(out, d, f, o)
+		} else {
+			fmt.Fprintln(out)
+		}
+	case d.File != "":
+		fmt.Fprintf(out, "\n  on %s\n", phrase.Safe(d.File))
+	case d.Topic != "":
+		fmt.Fprintf(out, "\n  topic %s\n", phrase.Quote(d.Topic))
+	}
+	if d.Detail != "" {
+		fmt.Fprintf(out, "\n%s\n", indent(phrase.Safe(d.Detail), o.Width))
+	}
+	fmt.Fprintln(out)
+}
+
+// The escape sequences of terminals.
+const (
+	ansiRed       = "\x1b[31m"
+	ansiYellow    = "\x1b[33m"
+	ansiBold      = "\x1b[1m"
+	ansiUnderline = "\x1b[4m"
+	ansiReset     = "\x1b[0m"
+)
+
+// styled returns a text in a style, if colours are on.
+func (o PrintOptions) styled(style, text string) string {
+	if !o.Color {
+		return text
+	}
+	return style + text + ansiReset
+}
+
+func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
+	severity := o.styled(ansiRed, "Error:")
+	if d.Severity == diag.SeverityWarning {
+		severity = o.styled(ansiYellow, "Warning:")
+	}
+	fmt.Fprintln(out, severity, o.styled(ansiBold, phrase.Safe(d.Summary)))
+}
+
+// printSource writes a line of the source with its marked part, and the values
+// of the variables in it.
+func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
+	text := f.line(d.Line)
+	from := 0
+	to := 0
+	hasMark := d.At.End.Byte > 0
+	if hasMark {
+		start := f.lines[d.Line-1]
+		from = min(max(d.At.Start.Byte-start, 0), len(text))
+		to = min(max(d.At.End.Byte-start, 0), len(text))
+	}
+	show := func(part []byte) string { return phrase.Safe(strings.ReplaceAll(string(part), "\t", "  ")) }
+	before := show(text[:from])
+	marked := show(text[from:to])
+	after := show(text[to:])
+	columns := o.Width - len("  12345: ")
+	if o.Width == 0 || columns < 20 {
+		columns = 200
+	}
+	if width := runewidth.StringWidth(before); width > columns/2 {
+		before = runewidth.TruncateLeft(before, width-columns/2, "…")
+	}
+	marked = runewidth.Truncate(marked, columns-runewidth.StringWidth(before), "…")
+	after = runewidth.Truncate(after, max(0, columns-runewidth.StringWidth(before+marked)), "…")
+	fmt.Fprintf(out, "  %5d: %s%s%s\n", d.Line, before, o.styled(ansiUnderline, marked), after)
+	if hasMark && !o.Color {
+		padding := strings.Repeat(" ", runewidth.StringWidth(before))
+		carets := strings.Repeat("^", max(1, runewidth.StringWidth(marked)))
+		fmt.Fprintf(out, "         %s%s\n", padding, carets)
+	}
+	printValues(out, d, f)
+}
+
+// printValues writes the values of the variables in a failed expression: one
+// block can stand for many topics.
+func printValues(out io.Writer, d diag.Diagnostic, f *File) {
+	if d.Expression == nil {
+		return
+	}
+	written := map[string]bool{}
+	for _, t := range d.Expression.Variables() {
+		v, diags := t.TraverseAbs(d.Ctx)
+		isAll := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local") // one of them can be a password
+		if diags.HasErrors() || !v.IsWhollyKnown() || isAll {
+			continue
+		}
+		value := strings.Join(strings.Fields(string(hclwrite.TokensForValue(v).Bytes())), " ")
+		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.Src), runewidth.Truncate(value, 60, "…"))
+		if !written[line] {
+			fmt.Fprintf(out, "         %s\n", phrase.Safe(line))
+		}
+		written[line] = true
+	}
+}
+
+// indent wraps a text and puts two spaces before each line.
+func indent(text string, width int) string {
+	if width > 20 {
+		text = wordwrap.WrapString(text, uint(width-2))
+	}
+	return "  " + strings.ReplaceAll(text, "\n", "\n  ")
+}

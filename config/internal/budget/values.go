@@ -1,0 +1,101 @@
+package budget
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/zclconf/go-cty/cty"
+)
+
+// valueSize adds up the cost of a value.
+type valueSize struct {
+	slack      int // see budget
+	cost       int
+	conversion int // cty sorts a set to read it, and compares all pairs of a tuple to make a list
+}
+
+// add adds a value. It stops at a limit: parts can be shared, so a value can be far
+// larger than the memory that it takes.
+func (s *valueSize) add(v cty.Value, depth int) error {
+	s.cost += 1 + len(TextOf(v))/BytesPerUnit
+	switch {
+	case s.cost > maxValueCost+s.slack:
+		return errors.New("a value is too large")
+	case depth > MaxValueDepth:
+		return fmt.Errorf("a value is nested more than %d levels deep", MaxValueDepth)
+	case v.IsNull() || !v.IsKnown():
+		return nil
+	case v.Type() == cty.Number:
+		s.conversion += numberCost
+		if n := v.AsBigFloat(); !n.IsInt() || n.MantExp(nil) > 64 {
+			s.conversion += fractionCost + 2*max(n.MantExp(nil), -n.MantExp(nil))
+		}
+		return checkMagnitude(v)
+	case !v.CanIterateElements():
+		return nil
+	case v.Type().IsSetType():
+		s.conversion += v.LengthInt() * SetElementCost
+	case v.Type().IsTupleType():
+		const comparisonsPerUnit = 400 // many, since not every tuple is converted
+		s.conversion += v.LengthInt() * v.LengthInt() / comparisonsPerUnit
+	}
+	for it := v.ElementIterator(); it.Next(); {
+		key, element := it.Element()
+		s.cost += len(TextOf(key)) / BytesPerUnit
+		if err := s.add(element, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CostOf returns the cost of a value that has passed the limits.
+func CostOf(v cty.Value) int {
+	var size valueSize
+	_ = size.add(v, 0) // the argument has passed the limits
+	return size.cost
+}
+
+// checkMagnitude refuses a number that takes long to write as digits.
+func checkMagnitude(number cty.Value) error {
+	const maxBits = 4 * MaxDigits
+	n := number.AsBigFloat()
+	if exponent := n.MantExp(nil); n.IsInf() || exponent > maxBits || exponent < -maxBits {
+		return errors.New("a number is too large or too small")
+	}
+	return nil
+}
+
+// UnificationCost is what elements of different types add to finding one type for all.
+func UnificationCost(v cty.Value) int {
+	var types []cty.Type
+	if t := v.Type(); t.IsTupleType() {
+		types = t.TupleElementTypes()
+	}
+	const comparisonsPerUnit = 4
+	return len(types) * max(0, len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))-1) / comparisonsPerUnit
+}
+
+// MaxDigits limits the digits of a number, and its exponent.
+const MaxDigits = 400
+
+var numberPattern = regexp.MustCompile(`^\s*[+-]?[0-9.]+([eEpP][+-]?0*([0-9]+))?\s*$`)
+
+// CheckText returns an error if a string is not UTF-8, or could be converted to a huge number.
+func CheckText(s string) error {
+	if !utf8.ValidString(s) {
+		return errors.New("it is not UTF-8 text")
+	}
+	m := numberPattern.FindStringSubmatch(s)
+	if m == nil {
+		return nil
+	}
+	if exponent, err := strconv.Atoi("0" + m[2]); err != nil || exponent > MaxDigits || len(s) > MaxDigits+10 {
+		return errors.New("the number is too large")
+	}
+	return nil
+}

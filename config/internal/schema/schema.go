@@ -1,0 +1,144 @@
+package schema
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+)
+
+// BlockSchema has the names that a kind of block can contain. Any other name is an error.
+type BlockSchema struct {
+	Name     string
+	Labels   []string
+	Required []string // attributes
+	Optional []string // attributes
+	Blocks   []BlockSchema
+}
+
+// Language declares the language. Tests check that the code reads each attribute, and that
+// docs/language.md describes it. A locals block can have any attribute.
+var Language = []BlockSchema{
+	{
+		Name:     "variable",
+		Labels:   []string{"name"},
+		Optional: []string{"description", "sensitive", "default", "type"},
+		Blocks: []BlockSchema{
+			{Name: "validation", Required: []string{"condition", "error_message"}},
+		},
+	},
+	{Name: "locals"},
+	{
+		Name:     "cluster",
+		Labels:   []string{"name"},
+		Optional: []string{"bootstrap", "cluster_id", "properties_file"},
+		Blocks: []BlockSchema{
+			{
+				Name:     "sasl",
+				Required: []string{"mechanism"},
+				Optional: []string{"username", "password", "token", "token_file", "region"},
+			},
+			{
+				Name:     "tls",
+				Optional: []string{"ca_file", "cert_file", "key_file", "ca_pem", "cert_pem", "key_pem", "key_password", "server_name"},
+			},
+		},
+	},
+	{
+		Name:     "broker",
+		Labels:   []string{"id"},
+		Optional: []string{"drain", "leaders", "dead", "rack", "weight", "disk"},
+		Blocks: []BlockSchema{
+			{Name: "log_dir", Labels: []string{"path"}, Optional: []string{"drain", "dead"}},
+		},
+	},
+	{Name: "broker_class", Labels: []string{"name"}, Optional: []string{"brokers", "racks"}},
+	{Name: "team", Labels: []string{"name"}, Optional: []string{"topics"}},
+	{Name: "defaults", Optional: append([]string{"topics", "undeclared"}, sharedAttributes...), Blocks: sharedBlocks},
+	{
+		Name:     "topic",
+		Labels:   []string{"name"},
+		Optional: append([]string{"for_each", "name", "allow_data_loss"}, sharedAttributes...),
+		Blocks:   sharedBlocks,
+	},
+	{Name: "absent_topic", Labels: []string{"name"}, Optional: []string{"max_bytes", "allow_remote"}},
+	{
+		Name:     "principal",
+		Labels:   []string{"name"},
+		Optional: []string{"writes", "reads", "groups", "transactional_ids", "owns"},
+		Blocks: []BlockSchema{
+			{Name: "allow", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
+			{Name: "deny", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
+		},
+	},
+	{Name: "unmanaged", Optional: []string{"replicas", "exclude", "expected"}},
+	{Name: "balance", Optional: []string{"by", "tolerance", "max_copy"}},
+	{
+		Name:     "policy",
+		Labels:   []string{"name"},
+		Required: []string{"condition", "error_message"},
+		Optional: []string{"topics", "severity"},
+	},
+	{
+		Name:     "builtin_policies",
+		Optional: []string{"few_replicas", "no_spare_replica", "broker_load", "unclean_election"},
+	},
+	{
+		Name: "apply",
+		Optional: []string{
+			"throttle", "throttle_side", "max_write_delay", "max_moves_per_broker", "max_batch_partitions", "max_batch_bytes",
+			"disk_headroom", "gate_timeout", "gate_settle", "stall_timeout", "elections", "reclaim_first",
+			"on_failed_gate",
+		},
+	},
+	{Name: "journal", Optional: []string{"backend", "topic"}},
+}
+
+// The attributes and blocks that topic and defaults share.
+var (
+	sharedAttributes = []string{"partitions", "replication_factor", "keyed", "ignore_config", "config", "min_insync_replicas"}
+	sharedBlocks     = []BlockSchema{
+		{Name: "replicas", Optional: []string{"racks", "brokers", "class", "rack_spread", "per_rack", "pin", "balance"}},
+		{Name: "leaders", Optional: []string{"racks", "brokers", "required", "balance"}},
+	}
+)
+
+// TopLevel is the schema of a file, for hcl.
+var TopLevel = BlockSchema{Blocks: Language}.forHCL()
+
+// ByPath has the schema of each block, for hcl, by paths such as "topic.replicas".
+var ByPath = schemasByPath("", Language)
+
+func schemasByPath(prefix string, blocks []BlockSchema) map[string]*hcl.BodySchema {
+	byPath := map[string]*hcl.BodySchema{}
+	for _, b := range blocks {
+		byPath[prefix+b.Name] = b.forHCL()
+		maps.Copy(byPath, schemasByPath(prefix+b.Name+".", b.Blocks))
+	}
+	return byPath
+}
+
+func (b BlockSchema) forHCL() *hcl.BodySchema {
+	body := &hcl.BodySchema{}
+	for _, name := range b.Required {
+		body.Attributes = append(body.Attributes, hcl.AttributeSchema{Name: name, Required: true})
+	}
+	for _, name := range b.Optional {
+		body.Attributes = append(body.Attributes, hcl.AttributeSchema{Name: name})
+	}
+	for _, inner := range b.Blocks {
+		body.Blocks = append(body.Blocks, hcl.BlockHeaderSchema{Type: inner.Name, LabelNames: inner.Labels})
+	}
+	return body
+}
+
+// HasName reports whether the block at a path can contain an attribute or a block.
+func HasName(path, name string) bool {
+	body := ByPath[path]
+	if body == nil {
+		return false
+	}
+	isAttribute := slices.ContainsFunc(body.Attributes, func(a hcl.AttributeSchema) bool { return a.Name == name })
+	isBlock := slices.ContainsFunc(body.Blocks, func(b hcl.BlockHeaderSchema) bool { return b.Type == name })
+	return isAttribute || isBlock
+}

@@ -1,0 +1,103 @@
+package specialtopics
+
+import "ballast/internal/wildcard"
+
+// Kind is a kind of topic in which Kafka, or a tool around it, keeps its own state.
+type Kind struct {
+	Owner string   // such as "Kafka Connect"
+	Globs []string // of the usual names
+
+	// What breaks, as a sentence; "" if nothing does.
+	MorePartitions string // if it gets more partitions
+	LostRecords    string // if it is deleted, or loses records
+
+	SinglePartition bool // it must have exactly one partition
+	Compacted       bool // its cleanup.policy must be "compact" alone
+}
+
+// ownerKafka is the Owner of Kafka's internal topics.
+const ownerKafka = "Kafka"
+
+// specialTopics are known by name. Kafka's own names are fixed, so harm to these topics is
+// an error. The others are only conventions, so harm to them is a warning.
+var specialTopics = []Kind{
+	{
+		Owner: ownerKafka, Globs: []string{"__consumer_offsets"}, Compacted: true,
+		MorePartitions: "The number of partitions maps each consumer group to its coordinator and its offsets.",
+		LostRecords:    "Consumer groups lose their committed offsets, and then skip or repeat records.",
+	}, {
+		Owner: ownerKafka, Globs: []string{"__transaction_state"}, Compacted: true,
+		MorePartitions: "The number of partitions maps each transactional producer to its coordinator and its state.",
+		LostRecords:    "Open transactions never end, which blocks consumers with isolation.level=read_committed.",
+	}, {
+		Owner: ownerKafka, Globs: []string{"__share_group_state"},
+		MorePartitions: "The number of partitions maps each share group to its state.",
+		LostRecords:    "Share groups forget which records they have acknowledged.",
+	}, {
+		Owner: ownerKafka, Globs: []string{"__remote_log_metadata"},
+		MorePartitions: "Brokers use the number of partitions to find the list of each partition's segments in tiered storage.",
+		LostRecords:    "Brokers no longer find the records in tiered storage.",
+	}, {
+		Owner: "Kafka Connect", Globs: connectGlobs("configs", "config"), Compacted: true, SinglePartition: true,
+		MorePartitions: "Kafka Connect does not start if its config topic has more than one partition.",
+		LostRecords:    "Kafka Connect loses its connectors.",
+	}, {
+		Owner: "Kafka Connect", Globs: connectGlobs("offsets", "offset"), Compacted: true,
+		MorePartitions: "Kafka Connect can read an old offset after a newer one, so source connectors repeat records.",
+		LostRecords:    "The source connectors of Kafka Connect lose their positions, and then skip or repeat records.",
+	}, {
+		Owner: "Kafka Connect", Globs: connectGlobs("status", "statuses"), Compacted: true,
+		MorePartitions: "Kafka Connect can report an old status of connectors and tasks.",
+		LostRecords:    "Kafka Connect loses the status of connectors and tasks.",
+	}, {
+		Owner: "Schema Registry", Globs: []string{"_schemas", "_schemas-*"}, Compacted: true, SinglePartition: true,
+		MorePartitions: "Schema Registry does not start if its topic has more than one partition.",
+		LostRecords:    "Schema Registry loses schemas, so consumers cannot decode the records that use them.",
+	}, {
+		Owner: "Kafka Streams", Globs: []string{"*-changelog"},
+		MorePartitions: streamsPartitions,
+		LostRecords:    "The Kafka Streams application cannot restore its state store completely.",
+	}, {
+		Owner: "Kafka Streams", Globs: []string{"*-repartition", "*-subscription-registration-topic", "*-subscription-response-topic"},
+		MorePartitions: streamsPartitions,
+		LostRecords:    "The Kafka Streams application loses records that it has not processed yet.",
+	},
+
+	// These are only known so that import leaves them to their owners.
+	{Owner: "MirrorMaker", Globs: []string{"heartbeats", "*.checkpoints.internal", "mm2-offset-syncs.*.internal"}},
+	{Owner: "Cruise Control", Globs: []string{"__CruiseControlMetrics", "__KafkaCruiseControl*", "strimzi.cruisecontrol.*"}},
+	{Owner: "Debezium", Globs: []string{"__debezium-heartbeat.*"}},
+	{Owner: "Confluent Platform", Globs: []string{"_confluent*", "__confluent*", "*ksql_processing_log"}},
+	{Owner: "Amazon MSK", Globs: []string{"__amazon_msk_*"}},
+	{Owner: "Strimzi", Globs: []string{"__strimzi*"}},
+}
+
+const streamsPartitions = "A Kafka Streams application stops if an internal topic has a different number of partitions than it expects."
+
+// connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2.
+func connectGlobs(suffix, variant string) []string {
+	globs := []string{"mm2-" + suffix + ".*.internal"}
+	for _, prefix := range []string{"*connect-*", "*connect_*", "*connect.*"} {
+		globs = append(globs, prefix+suffix, prefix+variant)
+	}
+	return globs
+}
+
+// Of returns the kind of a topic and the glob that its name matches, or nil
+// for an ordinary topic.
+func Of(name string) (kind *Kind, glob string) {
+	for i := range specialTopics {
+		for _, glob := range specialTopics[i].Globs {
+			if wildcard.Match(glob, name) {
+				return &specialTopics[i], glob
+			}
+		}
+	}
+	return nil, ""
+}
+
+// IsKafkasOwn reports whether a topic is one that the brokers create and depend on.
+func IsKafkasOwn(name string) bool {
+	kind, _ := Of(name)
+	return kind != nil && kind.Owner == ownerKafka
+}

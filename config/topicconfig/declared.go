@@ -1,0 +1,125 @@
+package topicconfig
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/hcl/v2"
+
+	"ballast/config/diag"
+	"ballast/config/units"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Check returns the problem of a declared config, or the zero Diagnostic. An unknown key
+// is only a warning, because brokers can be newer or come from a vendor.
+func Check(key, value string, at hcl.Range) diag.Diagnostic {
+	name := "config " + phrase.Quote(key)
+	_, known := kafkaKeys[key]
+	err := CheckValue(key, value)
+	switch {
+	case !LegalName.MatchString(key):
+		return diag.ErrorAt("invalid_config_key", "Invalid config key "+phrase.Quote(key), "Use letters, digits, '.', '_' and '-'.", at)
+	case IsThrottleKey(key):
+		return diag.ErrorAt("reserved_config", "Reserved "+name, "Tools that move replicas set and remove it. Remove the line.", at)
+	case value == "":
+		return diag.ErrorAt("empty_config", "Empty value for "+name, "Remove the line, or set null to undo a default.", at)
+	case err != nil:
+		return diag.ErrorAt("invalid_config_value", "Invalid value for "+name, phrase.Sentence(err), at)
+	case IsVendorKey(key):
+		return diag.WarningAt("vendor_config_key", "Vendor "+name,
+			"Apache Kafka does not have it, so only the vendor's brokers can check it.", at)
+	case !known && !IsRemovedKey(key):
+		detail := fmt.Sprintf("Kafka %s does not have it.%s", KafkaVersion, phrase.Suggestion(SuggestKey(key)))
+		return diag.WarningAt("unknown_config_key", "Unknown "+name, detail, at)
+	}
+	return diag.Diagnostic{}
+}
+
+// CheckBareNumber warns if a value without a unit was probably meant in another unit. Otherwise
+// it returns the zero Diagnostic.
+func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
+	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
+	if err == nil && n > 0 && n < smallValues[key].usual {
+		return diag.WarningAt("suspicious_unit", "Very small value for config "+phrase.Quote(key), fmt.Sprintf(smallValues[key].hint, n), at)
+	}
+	return diag.Diagnostic{}
+}
+
+// IsClean reports whether a configuration can declare a config with a unit, without
+// an error or a warning.
+func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
+
+// smallValues has, by config, the lowest value that is usual. Below it, the value was probably
+// meant in another unit.
+var smallValues = map[string]struct {
+	usual int64
+	hint  string
+}{
+	"retention.ms":          {10_000, millisecondsHint},
+	"segment.ms":            {10_000, millisecondsHint},
+	"local.retention.ms":    {10_000, millisecondsHint},
+	"retention.bytes":       {1 << 20, bytesHint},
+	"local.retention.bytes": {1 << 20, bytesHint},
+	"max.message.bytes":     {1024, "Most batches of records have more than %d bytes. A megabyte is \"1MB\"."},
+}
+
+const (
+	millisecondsHint = "%d milliseconds are less than 10 seconds. A day is \"1d\"."
+	bytesHint        = "%d bytes per partition are less than 1 MB. A gigabyte is \"1GB\"."
+)
+
+// unitSuffixes maps the endings that people expect of config keys to those that Kafka uses.
+var unitSuffixes = map[string]string{
+	"hours": "ms", "hour": "ms", "minutes": "ms", "seconds": "ms", "secs": "ms", "days": "ms", "millis": "ms", "milliseconds": "ms",
+	"kb": "bytes", "mb": "bytes", "gb": "bytes", "size": "bytes",
+}
+
+// SuggestKey returns the topic config that was probably meant by an unknown key,
+// or "". It knows the names of broker configs and common units.
+func SuggestKey(key string) string {
+	if _, known := kafkaKeys[key]; known {
+		return ""
+	}
+	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))
+	inUnits := key
+	if i := strings.LastIndexByte(key, '.'); i > 0 && unitSuffixes[key[i+1:]] != "" {
+		inUnits = key[:i+1] + unitSuffixes[key[i+1:]]
+	}
+	for _, k := range []string{key, inUnits, strings.TrimPrefix(key, "log."), strings.TrimPrefix(inUnits, "log.")} {
+		for _, known := range state.TopicConfigs {
+			if known.Name == k || known.Broker == k {
+				return known.Name
+			}
+		}
+	}
+	return phrase.Nearest(key, KnownKeys())
+}
+
+var quantityPattern = regexp.MustCompile(`^[0-9].*[A-Za-z]$`)
+
+// InKafkaUnits replaces a size or duration by the number that Kafka takes, if
+// the config counts bytes or milliseconds.
+func InKafkaUnits(key, value string) (string, error) {
+	t := kafkaKeys[key].Type
+	isWholeNumber := t == state.TypeInt || t == state.TypeLong
+	if !isWholeNumber || !quantityPattern.MatchString(value) {
+		return value, nil
+	}
+	switch {
+	case strings.HasSuffix(key, ".bytes"):
+		n, err := units.ParseBytes(value)
+		return strconv.FormatInt(n, 10), err
+	case strings.HasSuffix(key, ".ms"):
+		d, err := units.ParseDuration(value)
+		if err == nil && d%time.Millisecond != 0 {
+			err = fmt.Errorf("%s is not a whole number of milliseconds", phrase.Quote(value))
+		}
+		return strconv.FormatInt(d.Milliseconds(), 10), err
+	}
+	return value, nil
+}

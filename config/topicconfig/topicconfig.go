@@ -1,0 +1,189 @@
+package topicconfig
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// KafkaVersion is the release whose topic configs this build knows.
+const KafkaVersion = "4.3.0"
+
+// kafkaKeys are Kafka's topic configs by name.
+var kafkaKeys = byName(state.TopicConfigs)
+
+func byName(list []state.TopicConfig) map[string]state.TopicConfig {
+	out := map[string]state.TopicConfig{}
+	for _, k := range list {
+		out[k.Name] = k
+	}
+	return out
+}
+
+// KnownKey returns the definition of a topic config, or false if Kafka does not have it.
+func KnownKey(key string) (state.TopicConfig, bool) {
+	info, ok := kafkaKeys[key]
+	return info, ok
+}
+
+// KnownKeys returns the names of Kafka's topic configs, sorted.
+func KnownKeys() []string { return slices.Sorted(maps.Keys(kafkaKeys)) }
+
+// checkValid returns an error if a value of the right type is outside of the config's range or
+// choices.
+func checkValid(key state.TopicConfig, value string) error {
+	valid := key.Valid
+	number := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+	if valid.Words != nil {
+		items := []string{value}
+		if key.Type == state.TypeList {
+			items = listItems(value)
+		}
+		for i, item := range items {
+			isRepeated := slices.Contains(items[:i], item)
+			if !slices.Contains(valid.Words, item) || isRepeated {
+				return fmt.Errorf("use %s", english.WordSeries(valid.Words, "or"))
+			}
+		}
+	}
+	n, err := strconv.ParseFloat(value, 64)
+	hasRange := valid.Min != valid.Max
+	outOfRange := err != nil || n < valid.Min || n > valid.Max
+	if !hasRange || !outOfRange || value == valid.Also {
+		return nil
+	}
+	if math.IsInf(valid.Max, 1) {
+		return fmt.Errorf("use %s or more", number(valid.Min))
+	}
+	return fmt.Errorf("use a number from %s to %s", number(valid.Min), number(valid.Max))
+}
+
+// SameValue reports whether two values of a topic config mean the same to
+// Kafka: numbers by value, booleans in any case, lists in any order.
+func SameValue(key, a, b string) bool {
+	info, ok := kafkaKeys[key]
+	if a == b || !ok {
+		return a == b
+	}
+	canonicalA, errA := Canonical(info.Type, a)
+	canonicalB, errB := Canonical(info.Type, b)
+	return errA == nil && errB == nil && canonicalA == canonicalB
+}
+
+// CheckValue returns an error if Kafka would refuse the value of a topic config.
+// All values of an unknown key pass.
+func CheckValue(key, value string) error {
+	info, ok := kafkaKeys[key]
+	if len(value) > state.MaxConfigBytes {
+		return fmt.Errorf("it has %d bytes; Kafka's limit is %d", len(value), state.MaxConfigBytes)
+	}
+	if !ok {
+		return nil
+	}
+	text, err := Canonical(info.Type, value)
+	if err != nil {
+		return err
+	}
+	if info.Type == state.TypeList {
+		text = value // as written, since checkValid splits it
+	}
+	return checkValid(info, text)
+}
+
+// Canonical parses a value as Kafka's ConfigDef.parseType does, and writes equal
+// values in the same way.
+func Canonical(t state.ConfigType, value string) (string, error) {
+	text := javaTrim(value)
+	switch t {
+	case state.TypeInt, state.TypeLong:
+		bits := 64
+		if t == state.TypeInt {
+			bits = 32
+		}
+		n, err := strconv.ParseInt(text, 10, bits)
+		if err != nil {
+			return "", fmt.Errorf("use a whole number of %d bits", bits)
+		}
+		return strconv.FormatInt(n, 10), nil
+	case state.TypeDouble:
+		f, err := strconv.ParseFloat(strings.TrimRight(text, "fFdD"), 64)
+		parsed := err == nil || math.IsInf(f, 0) // Java rounds a huge number to infinity
+		if !parsed || !javaDouble.MatchString(text) {
+			return "", errors.New("use a number")
+		}
+		return strconv.FormatFloat(f, 'g', -1, 64), nil
+	case state.TypeBoolean:
+		if text = strings.ToLower(text); text != "true" && text != "false" {
+			return "", errors.New("use true or false")
+		}
+		return text, nil
+	case state.TypeString:
+		return text, nil
+	case state.TypeList:
+		items := listItems(value)
+		slices.Sort(items)
+		return strings.Join(items, ","), nil
+	}
+	return value, nil
+}
+
+// javaTrim removes spaces and control characters from both ends, as Java's String.trim does.
+func javaTrim(s string) string { return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' }) }
+
+var javaDouble = regexp.MustCompile(`^[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[fFdD]?)$`)
+
+// listItems splits a list as Kafka does: at commas with the space around them.
+func listItems(value string) []string {
+	value = javaTrim(value)
+	if value == "" {
+		return nil
+	}
+	items := strings.Split(value, ",")
+	for i := range items {
+		items[i] = strings.Trim(items[i], " \t\n\v\f\r")
+	}
+	return items
+}
+
+// LegalName matches config keys and topic names.
+var LegalName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+// removedKeys were topic configs until Kafka 4.0.
+var removedKeys = []string{"message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"}
+
+// IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
+func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
+
+// IsVendorKey reports whether only a vendor's brokers have a config key.
+func IsVendorKey(key string) bool {
+	vendor, _, _ := strings.Cut(key, ".")
+	return slices.Contains([]string{"confluent", "redpanda", "aws", "aiven", "warpstream"}, vendor)
+}
+
+// IsThrottleKey reports whether a config key lists throttled replicas. These
+// keys exist only while replicas move.
+func IsThrottleKey(key string) bool {
+	return strings.HasSuffix(key, ".replication.throttled.replicas")
+}
+
+// IntValue returns a config value as a whole number, or 0 if it is not one.
+func IntValue(s string) int {
+	n, _ := strconv.Atoi(strings.TrimSpace(s))
+	return n
+}
+
+// IsForeignKey reports whether an undeclared override stays: throttles of moves, vendors'
+// configs, and those in ignore_config.
+func IsForeignKey(key string, ignored []string) bool {
+	return IsThrottleKey(key) || IsVendorKey(key) || wildcard.MatchAny(ignored, key)
+}

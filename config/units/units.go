@@ -1,0 +1,57 @@
+package units
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"ballast/internal/phrase"
+)
+
+// sizePattern is stricter than humanize, which reads the megabits of "50Mb" as megabytes.
+var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?B|B)?\s*$`)
+
+// ParseBytes reads a size in bytes: "500GB" is decimal, "500GiB" binary, a bare
+// number is bytes.
+func ParseBytes(s string) (int64, error) {
+	if sizePattern.MatchString(s) {
+		// humanize.ParseBytes would round through a float64.
+		if n, err := humanize.ParseBigBytes(s); err == nil && n.IsInt64() {
+			return n.Int64(), nil
+		}
+	}
+	return 0, fmt.Errorf(`invalid size %s; use one such as "500GB" or "64MiB"`, phrase.Quote(s))
+}
+
+// ParseRate reads a rate in bytes per second: a size followed by "/s".
+func ParseRate(s string) (int64, error) {
+	size, ok := strings.CutSuffix(strings.TrimSpace(s), "/s")
+	n, err := ParseBytes(size)
+	if !ok || err != nil {
+		return 0, fmt.Errorf(`invalid rate %s; use one such as "50MB/s"`, phrase.Quote(s))
+	}
+	return n, nil
+}
+
+var daysPattern = regexp.MustCompile(`^([0-9]{1,5})d(.*)$`)
+
+// ParseDuration reads a duration such as "30m", "1h30m" or "2d".
+func ParseDuration(s string) (time.Duration, error) {
+	rest := s
+	days := time.Duration(0)
+	if m := daysPattern.FindStringSubmatch(s); m != nil {
+		n, _ := strconv.Atoi(m[1])
+		days = time.Duration(n) * 24 * time.Hour
+		rest = cmp.Or(m[2], "0")
+	}
+	d, err := time.ParseDuration(rest)
+	if err != nil || d < 0 || days+d < 0 {
+		return 0, fmt.Errorf(`invalid duration %s; use one such as "30m", "1h30m" or "2d"`, phrase.Quote(s))
+	}
+	return days + d, nil
+}

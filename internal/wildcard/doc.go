@@ -1,0 +1,2 @@
+// Package wildcard matches names against globs, in which * stands for any text and ? for one character.
+package wildcard

@@ -1,0 +1,61 @@
+package wildcard
+
+import (
+	"slices"
+	"strings"
+)
+
+// MatchAny reports whether one of the globs matches.
+func MatchAny(globs []string, s string) bool {
+	return slices.ContainsFunc(globs, func(g string) bool { return Match(g, s) })
+}
+
+// Match reports whether a pattern matches the whole text. A * matches any number of
+// characters, and a ? matches one.
+func Match(pattern, s string) bool { return match(pattern, s, literalText) }
+
+// The ways in which match reads its text.
+const (
+	literalText  = false
+	wildcardText = true
+)
+
+// match is MatchGlob. If the text has wildcards, ? stands for any character there, too.
+func match(pattern, text string, textHasWildcards bool) bool {
+	var p, i int
+	star := -1   // the last * so far
+	starEnd := 0 // the end of the text that it matches
+	for i < len(text) {
+		isWildcard := textHasWildcards && text[i] == '?'
+		switch {
+		case p < len(pattern) && pattern[p] == '*':
+			star = p
+			starEnd = i
+			p++
+		case p < len(pattern) && (pattern[p] == '?' || pattern[p] == text[i] || isWildcard):
+			p++
+			i++
+		case star >= 0:
+			starEnd++
+			p = star + 1
+			i = starEnd
+		default:
+			return false
+		}
+	}
+	return strings.Trim(pattern[p:], "*") == ""
+}
+
+// Overlap reports whether some text matches both globs.
+func Overlap(a, b string) bool {
+	if !strings.Contains(a, "*") {
+		return match(b, a, wildcardText)
+	}
+	if !strings.Contains(b, "*") {
+		return match(a, b, wildcardText)
+	}
+	// The stars of each can stand for the middle of the other, so only the ends count.
+	head := min(strings.Index(a, "*"), strings.Index(b, "*"))
+	tail := min(len(a)-strings.LastIndex(a, "*"), len(b)-strings.LastIndex(b, "*")) - 1
+	return match(a[:head], b[:head], wildcardText) && match(a[len(a)-tail:], b[len(b)-tail:], wildcardText)
+}
