@@ -69,7 +69,14 @@ func (r *real) all(errs []error, err error) {
 // topic creates a topic until the test's end and fills every partition.
 func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
 	r.Helper()
-	r.all(r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: name, Assignments: lists}}))
+	wait.Until(r, "the controller knows that the last test has removed its cordon", func() bool {
+		errs, err := r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: name, Assignments: lists}})
+		if err == nil && state.IsCordonRefusal(errs[0]) {
+			return false
+		}
+		r.all(errs, err)
+		return true
+	})
 	r.Cleanup(func() { r.client.DeleteTopics(context.Background(), []string{name}) })
 	r.must(r.cluster.AwaitTopics(r.Context(), name))
 	for p := range lists {

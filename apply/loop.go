@@ -331,7 +331,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case t.Accepted:
 		case outcome == session.Unanswered:
 			transient = err
-		case outcome == session.Retriable, errors.Is(err, info.RetryErr):
+		case outcome == session.Retriable, errors.Is(err, info.RetryErr), l.cordonMayBeGone(t, err):
 			transient = err
 			l.retry(t, err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -345,6 +345,13 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	}
 	reportSent(l.session, info, tasks, transient)
 	return nil
+}
+
+// cordonMayBeGone reports whether a task was refused for a cordon that may just have been removed.
+// The controller learns of that only from the broker's next heartbeat.
+func (l *loop) cordonMayBeGone(t *step.Task, err error) bool {
+	isEarly := t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < session.MetadataGracePeriod
+	return isEarly && state.IsCordonRefusal(err)
 }
 
 // downBrokers returns the brokers in a task's new list that are down. Before Kafka 4.0, only a

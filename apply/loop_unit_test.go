@@ -15,6 +15,7 @@ import (
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/plans"
+	"ballast/state"
 )
 
 func runOf(f *Fixture) run {
@@ -66,6 +67,19 @@ func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 		Expect(t, name+", resumed as ours", resumed.Ours, c.resumed == step.Submitted)
 		Expect(t, name+", resumed as accepted", resumed.Accepted, c.answer == nil)
 	}
+}
+
+func TestARefusalForACordonIsRetriedOnlyBriefly(t *testing.T) {
+	f := NewFixture(t, "1,2 isr=2,1")
+	f.Stub.Answer = &state.Error{Code: kerr.InvalidReplicaAssignment.Code, Message: "all its log directories are cordoned."}
+	l := loopOf(f, StepOf(plans.ElectLeaders))
+	for _, want := range []step.Status{step.Pending, step.Pending, step.Failed} {
+		f.Advance(session.MetadataGracePeriod / 2)
+		f.Must(l.finish())
+		f.Must(l.start())
+		Expect(t, "status", l.tasks[0].Status, want)
+	}
+	ExpectText(t, "failure", l.tasks[0].Failure, "cordoned")
 }
 
 func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {

@@ -222,6 +222,21 @@ func TestInterruptedAndCancelled(t *testing.T) {
 	l.mustApply(d)
 }
 
+// The replicas are back, but Kafka 4.4 refuses to put them in order.
+func TestADrainIsCancelled(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
+	l.interrupted(l.plan(draining(limited(5*mb), 1)))
+	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
+		t.Fatalf("%+v\n%s", res, l.story())
+	}
+	l.expectMessage("The preferred leader of orders-0 can differ")
+	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[3 1]" || l.throttles() != "" {
+		t.Errorf("%+v, throttles %s", q, l.throttles())
+	}
+	l.refused(nil, "nothing_to_resume")
+}
+
 // Of others' moves the order before is put back if the journal's plan knew it, and
 // said to be unknown if not. What would lose a partition is refused.
 func TestACancelOfMovesOfOthers(t *testing.T) {

@@ -111,10 +111,10 @@ func brokerRetention(s *state.Snapshot, byBroker ...int) *state.Snapshot {
 
 func TestEveryTopicConfigIsClassified(t *testing.T) {
 	harmless := map[string][]string{
-		"affects only how new records are accepted or written":   {"compression.*", "flush.*", "max.message.bytes", "message.timestamp.*", "min.insync.replicas"},
+		"affects only how new records are accepted or written":   {"compression.*", "flush.*", "max.*message.bytes", "message.timestamp.*", "min.insync.replicas", "errors.*"},
 		"affects only files and replication":                     {"index.interval.bytes", "preallocate", "*.throttled.replicas"},
 		"decides only how soon records go that can go already":   {"file.delete.delay.ms", "segment.*", "max.compaction.lag.ms", "min.cleanable.dirty.ratio"},
-		"deletes only local copies of what is in tiered storage": {"local.retention.*", "remote.log.copy.disable"},
+		"deletes only local copies of what is in tiered storage": {"local.retention.*", "remote.log.copy.disable", "remote.copy.lag.*"},
 		"acts only when remote.storage.enable is switched off":   {"remote.log.delete.on.disable"},
 	}
 	for _, k := range state.TopicConfigs {

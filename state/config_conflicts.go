@@ -19,6 +19,8 @@ const (
 	TombstoneRetention  = "delete.retention.ms"
 	RemoteStorage       = "remote.storage.enable"
 	RemoteCopyDisable   = "remote.log.copy.disable"
+	RemoteCopyLagMs     = "remote.copy.lag.ms"
+	RemoteCopyLagBytes  = "remote.copy.lag.bytes"
 	RemoteDelete        = "remote.log.delete.on.disable"
 	UncleanElection     = "unclean.leader.election.enable"
 )
@@ -31,7 +33,8 @@ const TieredStorageConfig = "remote.log.storage.system.enable"
 func IsRetentionKey(key string) bool {
 	switch key {
 	case CleanupPolicy, RetentionMs, RetentionBytes, LocalRetentionMs, LocalRetentionBytes,
-		MinCompactionLag, MaxCompactionLag, TombstoneRetention, RemoteStorage, RemoteCopyDisable, RemoteDelete:
+		MinCompactionLag, MaxCompactionLag, TombstoneRetention,
+		RemoteStorage, RemoteCopyDisable, RemoteCopyLagMs, RemoteCopyLagBytes, RemoteDelete:
 		return true
 	}
 	return false
@@ -104,16 +107,40 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 			Advice:  "Kafka refuses that. Set " + CleanupPolicy + ` to "delete", or leave ` + RemoteStorage + " off.",
 		})
 	}
-	out = append(out, localRetentionConflicts(configs, LocalRetentionMs, RetentionMs)...)
-	return append(out, localRetentionConflicts(configs, LocalRetentionBytes, RetentionBytes)...)
+	return slices.Concat(out,
+		localRetentionConflicts(configs, LocalRetentionMs, RetentionMs),
+		localRetentionConflicts(configs, LocalRetentionBytes, RetentionBytes),
+		copyLagConflicts(configs, RemoteCopyLagMs, LocalRetentionMs, RetentionMs),
+		copyLagConflicts(configs, RemoteCopyLagBytes, LocalRetentionBytes, RetentionBytes))
+}
+
+// The special values of a retention.
+const (
+	unlimited   = -1
+	sameAsTotal = -2 // of a local one
+)
+
+// copyLagConflicts compares how late a segment is copied to tiered storage with how long brokers
+// keep it (since Kafka 4.4).
+func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) []ConfigConflict {
+	limitKey := localKey
+	if local, known := configs.Number(localKey); known && local == sameAsTotal {
+		limitKey = totalKey
+	}
+	lag, lagKnown := configs.Number(lagKey)
+	limit, limitKnown := configs.Number(limitKey)
+	if !lagKnown || !limitKnown || limit <= unlimited || lag <= limit {
+		return nil
+	}
+	return []ConfigConflict{{
+		Key:     lagKey,
+		Problem: lagKey + " is above " + limitKey,
+		Advice:  fmt.Sprintf("Kafka refuses that with tiered storage: %d is above %d. Lower the first or raise the second.", lag, limit),
+	}}
 }
 
 // localRetentionConflicts compares what a tiered topic keeps on brokers with what it keeps in all.
 func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []ConfigConflict {
-	const (
-		unlimited   = -1
-		sameAsTotal = -2
-	)
 	local, localKnown := configs.Number(localKey)
 	total, totalKnown := configs.Number(totalKey)
 	if !localKnown || !totalKnown || local == sameAsTotal || local == total {

@@ -112,7 +112,6 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 	for _, other := range retentionUnits {
 		v := b.Config[other.key]
 		if n, err := strconv.ParseInt(v.Value, 10, 32); err == nil {
-			const unlimited = -1
 			v.Value = strconv.FormatInt(max(unlimited, n*other.unit.Milliseconds()), 10)
 			return v
 		}

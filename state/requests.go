@@ -3,8 +3,10 @@ package state
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -134,6 +136,13 @@ func (e *Error) Error() string {
 func (e *Error) Is(target error) bool {
 	known, ok := target.(*kerr.Error)
 	return ok && known.Code == e.Code
+}
+
+// IsCordonRefusal reports whether Kafka refused a replica list because it names a cordoned broker.
+// Kafka 4.4 does so even if that broker has the replica already. The code alone does not tell
+// this from other invalid lists (ReplicationControlManager.validateManualPartitionAssignment).
+func IsCordonRefusal(err error) bool {
+	return errors.Is(err, kerr.InvalidReplicaAssignment) && strings.Contains(err.Error(), "are cordoned")
 }
 
 // API is a request of Kafka's protocol that some clusters do not have.

@@ -39,7 +39,7 @@ func words(valid ...string) ValidValues     { return ValidValues{Words: valid} }
 func between(low, high float64) ValidValues { return ValidValues{Min: low, Max: high} }
 func atLeast(low float64) ValidValues       { return between(low, math.Inf(1)) }
 
-// TopicConfigs are the public topic configs of Kafka 4.3.0, by name.
+// TopicConfigs are the public topic configs of Kafka 4.4.0, by name.
 var TopicConfigs = []TopicConfig{
 	{"cleanup.policy", TypeList, "delete", "log.cleanup.policy", words("compact", "delete")},
 	{"compression.gzip.level", TypeInt, "-1", "compression.gzip.level", ValidValues{Min: 1, Max: 9, Also: "-1"}},
@@ -47,6 +47,7 @@ var TopicConfigs = []TopicConfig{
 	{"compression.type", TypeString, "producer", "compression.type", words("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")},
 	{"compression.zstd.level", TypeInt, "3", "compression.zstd.level", between(-131072, 22)},
 	{"delete.retention.ms", TypeLong, "86400000", "log.cleaner.delete.retention.ms", atLeast(0)},
+	{"errors.deadletterqueue.group.enable", TypeBoolean, "false", "", ValidValues{}},
 	{"file.delete.delay.ms", TypeLong, "60000", "log.segment.delete.delay.ms", atLeast(0)},
 	{"flush.messages", TypeLong, "9223372036854775807", "log.flush.interval.messages", atLeast(1)},
 	{"flush.ms", TypeLong, "9223372036854775807", "log.flush.interval.ms", atLeast(0)},
@@ -56,6 +57,7 @@ var TopicConfigs = []TopicConfig{
 	{"local.retention.bytes", TypeLong, "-2", "log.local.retention.bytes", atLeast(-2)},
 	{"local.retention.ms", TypeLong, "-2", "log.local.retention.ms", atLeast(-2)},
 	{"max.compaction.lag.ms", TypeLong, "9223372036854775807", "log.cleaner.max.compaction.lag.ms", atLeast(1)},
+	{"max.decompressed.message.bytes", TypeInt, "2147483639", "max.decompressed.message.bytes", between(1, 2147483639)},
 	{"max.message.bytes", TypeInt, "1048588", "message.max.bytes", atLeast(0)},
 	{"message.timestamp.after.max.ms", TypeLong, "3600000", "log.message.timestamp.after.max.ms", atLeast(0)},
 	{"message.timestamp.before.max.ms", TypeLong, "9223372036854775807", "log.message.timestamp.before.max.ms", atLeast(0)},
@@ -64,6 +66,8 @@ var TopicConfigs = []TopicConfig{
 	{"min.compaction.lag.ms", TypeLong, "0", "log.cleaner.min.compaction.lag.ms", atLeast(0)},
 	{MinISRConfig, TypeInt, "1", MinISRConfig, atLeast(1)},
 	{"preallocate", TypeBoolean, "false", "log.preallocate", ValidValues{}},
+	{"remote.copy.lag.bytes", TypeLong, "-1", "log.remote.copy.lag.bytes", atLeast(-1)},
+	{"remote.copy.lag.ms", TypeLong, "0", "log.remote.copy.lag.ms", atLeast(-1)},
 	{"remote.log.copy.disable", TypeBoolean, "false", "", ValidValues{}},
 	{"remote.log.delete.on.disable", TypeBoolean, "false", "", ValidValues{}},
 	{"remote.storage.enable", TypeBoolean, "false", "", ValidValues{}},

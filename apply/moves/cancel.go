@@ -24,7 +24,8 @@ import (
 const cancelPoll = 200 * time.Millisecond
 
 // Cancel cancels moves in flight with a null list (KIP-455). Once that shows, it restores
-// the old order of the replicas, which Kafka does not.
+// the old order of the replicas, which Kafka does not. Kafka 4.4 refuses that for a partition
+// with a replica on a cordoned broker, which then keeps the order that the cancel left.
 func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
 	c := cancellation{
 		session: s,
@@ -40,6 +41,10 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 	err = s.RecordMoves(journal.KindLost, c.cancelled)
 	message := fmt.Sprintf("Cancelled %s: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
+	if len(c.unordered) > 0 {
+		s.Warn("The preferred leader of %s can differ from before, because Kafka does not reorder replicas on a cordoned broker",
+			phrase.List("%s", c.unordered))
+	}
 	return c.cancelled, c.refused, err
 }
 
@@ -50,6 +55,7 @@ type cancellation struct {
 	pending   []plans.Move
 	cancelled []plans.Move
 	refused   []step.Left
+	unordered []state.TopicPartition // cancelled, but not in their old order
 
 	sentAt  map[cancelRequest]time.Time
 	showsBy map[state.TopicPartition]time.Time // for requests that Kafka may have carried out
@@ -144,12 +150,20 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
 			// The move is over. The next round shows how it ended.
+		case stage == sendReorder && state.IsCordonRefusal(answer):
+			c.cancelled = append(c.cancelled, m)
+			c.unordered = append(c.unordered, m.Key())
+			c.forget(m)
 		default:
 			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
-			c.pending = slices.DeleteFunc(c.pending, func(other plans.Move) bool { return other.Key() == m.Key() })
+			c.forget(m)
 		}
 	}
 	return nil
+}
+
+func (c *cancellation) forget(m plans.Move) {
+	c.pending = slices.DeleteFunc(c.pending, func(other plans.Move) bool { return other.Key() == m.Key() })
 }
 
 func refusedCancel(m plans.Move, why string) step.Left {

@@ -49,6 +49,7 @@ var startingConfigs = []map[string]string{
 	{state.RemoteStorage: "true", state.RetentionMs: "-1", state.LocalRetentionMs: "999999999"},
 	{state.RemoteStorage: "true", state.RetentionBytes: "7200000", state.LocalRetentionBytes: "1"},
 	{state.RemoteStorage: "true", state.RemoteCopyDisable: "true", state.LocalRetentionMs: "-2"},
+	{state.RemoteStorage: "true", state.RemoteCopyLagMs: "3600000", state.RemoteCopyLagBytes: "7200000"},
 	{state.RemoteStorage: "true", state.RemoteDelete: "true"},
 }
 

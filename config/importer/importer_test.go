@@ -103,7 +103,7 @@ topic "b" {
 }
 
 # ballast does not manage min.insync.replicas: it is 5, above the replication factor.
-# ballast does not manage segment.bytes: Kafka 4.3.0 does not have it, or not with this value.
+# ballast does not manage segment.bytes: Kafka 4.4.0 does not have it, or not with this value.
 topic "c" {
   partitions = 1
   config = {
@@ -113,7 +113,7 @@ topic "c" {
 }
 
 # Its partitions have 2 to 3 replicas. Set replication_factor to change that.
-# ballast does not manage vendor.note: Kafka 4.3.0 does not have it, or not with this value.
+# ballast does not manage vendor.note: Kafka 4.4.0 does not have it, or not with this value.
 topic "d" {
   partitions         = 2
   replication_factor = null

@@ -17,7 +17,7 @@ import (
 )
 
 // KafkaVersion is the release whose topic configs this build knows.
-const KafkaVersion = "4.3.0"
+const KafkaVersion = "4.4.0"
 
 // kafkaKeys are Kafka's topic configs by name.
 var kafkaKeys = byName(state.TopicConfigs)

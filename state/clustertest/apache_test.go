@@ -37,27 +37,6 @@ func TestKafkasToolsSeeWhatBallastCreates(t *testing.T) {
 	}
 }
 
-func TestACordonedBrokerIsShown(t *testing.T) {
-	c := realkafka.Shared(t)
-	if c.Options.Version != realkafka.DefaultVersion {
-		t.Skip("only new versions have cordoned.log.dirs")
-	}
-	k := dial(t, c.Bootstrap())
-	set := func(value *string) {
-		errs, err := k.AlterConfigs(context.Background(), []state.AlterConfigs{{Resource: state.ConfigResource{Type: state.BrokerResource, Name: "5"}, Changes: []state.ConfigChange{{Name: "cordoned.log.dirs", Value: value}}}})
-		if err != nil || errs[0] != nil {
-			t.Fatal(errs, err)
-		}
-	}
-	all := "*"
-	set(&all)
-	t.Cleanup(func() { set(nil) })
-	wait.Until(t, "only broker 5 is cordoned", func() bool {
-		s, _ := snapshot(t, k)
-		return s.Broker(5).Cordoned && !s.Broker(4).Cordoned
-	})
-}
-
 func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
 	c := realkafka.Shared(t)
 	k, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 5 * time.Second})

@@ -1,5 +1,11 @@
 package clustertest_test
 
+import (
+	"fmt"
+
+	"ballast/state"
+)
+
 // brokers: the six brokers are alive, with their racks, their log dirs and the
 // cluster's id, whatever is asked for.
 func brokers(s *suite) {
@@ -36,5 +42,34 @@ func brokers(s *suite) {
 	s.must(err)
 	if len(none.Brokers) != len(racks) || len(none.Topics) != 0 {
 		s.Errorf("asked for no topic, the metadata has %d brokers and %d topics", len(none.Brokers), len(none.Topics))
+	}
+}
+
+// cordon: no list can name a cordoned broker, not even to keep its replica. The controller learns
+// of a cordon, and of its end, later than the broker.
+func cordon(s *suite) {
+	if s.Before44 {
+		s.Skip("only Kafka 4.4 refuses cordoned brokers")
+	}
+	name := s.create(ids(5, 1))
+	asItIs := []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: name}, Replicas: ids(5, 1)}}
+	awaitCordon := func(want bool) {
+		s.await(fmt.Sprintf("the controller refuses broker 5: %t", want), func() error {
+			errs, err := s.Cluster.Reassign(s.ctx, asItIs)
+			if err != nil || state.IsCordonRefusal(errs[0]) != want {
+				return fmt.Errorf("it answers %v, %v", errs, err)
+			}
+			return nil
+		})
+	}
+	s.set(brokerRes(5), state.CordonConfig, "*")
+	defer awaitCordon(false)
+	defer s.set(brokerRes(5), state.CordonConfig, "")
+	awaitCordon(true)
+
+	snap, err := s.Cluster.Snapshot(s.ctx)
+	s.must(err)
+	if !snap.Broker(5).Cordoned || snap.Broker(4).Cordoned {
+		s.Errorf("cordoned: broker 4 %t, broker 5 %t", snap.Broker(4).Cordoned, snap.Broker(5).Cordoned)
 	}
 }

@@ -33,6 +33,7 @@ func TestApacheKafkaBehavesAsKafkaDoes(t *testing.T) {
 		ZooKeeper: c.Options.ZooKeeper(),
 		Before4:   c.Options.Major() < 4,
 		Before37:  c.Options.Version < "3.7",
+		Before44:  c.Options.Version < "4.4",
 	})
 }
 

@@ -32,6 +32,9 @@ type harness struct {
 	// Before37 says that its Kafka does not cap min.insync.replicas.
 	Before37 bool
 
+	// Before44 says that its Kafka accepts replicas on cordoned brokers, or has no cordons.
+	Before44 bool
+
 	// Speed is how many times as fast as real time the cluster's clock runs; 0 is 1.
 	Speed float64
 }
@@ -54,6 +57,7 @@ var subjects = []struct {
 	{"a throttle bounds the rate of a move", throttledRate},
 	{"acks=all needs enough replicas in sync", minISR},
 	{"a refused move says why", moveErrors},
+	{"a cordoned broker is shown, and refused in replica lists", cordon},
 	{"the preferred leader is elected", elections},
 	{"a leader is elected during a move", electionInFlight},
 	{"the voters of the metadata quorum are listed", quorum},

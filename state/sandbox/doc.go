@@ -2,7 +2,7 @@
 // rehearsals. Each broker listens on its own port and speaks the Kafka protocol, so real
 // clients and Kafka's tools can connect.
 //
-// It stores little data but behaves like Apache Kafka 4.3: moves take time and obey throttles,
+// It stores little data but behaves like Apache Kafka 4.4: moves take time and obey throttles,
 // full links delay writes, replicas fall out of sync and catch up, brokers die, disks fill and fail,
 // and requests are refused with Kafka's codes and texts.
 //

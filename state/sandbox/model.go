@@ -154,7 +154,7 @@ type cluster struct {
 	brokers     []*broker // by id
 	byID        map[int32]*broker
 	topics      map[string]*topic
-	otherKeys   map[string]string // topic configs of the snapshot that Kafka 4.3 does not have, with their defaults
+	otherKeys   map[string]string // topic configs of the snapshot that Kafka 4.4 does not have, with their defaults
 	topicIDs    map[[16]byte]*topic
 	names       []string          // sorted
 	defaults    map[string]string // DYNAMIC_DEFAULT_BROKER_CONFIG

@@ -54,7 +54,7 @@ func (c *call) checkReassignment(name string, entry kmsg.AlterPartitionAssignmen
 		_, _, err := c.reverted(p)
 		return p, err
 	}
-	return p, c.checkAssignment(entry.Replicas, anyRF)
+	return p, c.checkTarget(entry.Replicas, anyRF)
 }
 
 func listReassignments(c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) {
@@ -181,6 +181,21 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 
 // anyRF lets checkAssignment accept any replication factor.
 const anyRF = -1
+
+// checkTarget is checkAssignment for a list that a client asks for. It must not name a cordoned
+// broker, not even one that has the replica already.
+func (c *cluster) checkTarget(list []int32, rf int) error {
+	if err := c.checkAssignment(list, rf); err != nil {
+		return err
+	}
+	for _, id := range list {
+		if !slices.ContainsFunc(c.byID[id].dirs, func(d *logDir) bool { return !d.cordoned() }) {
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
+		}
+	}
+	return nil
+}
 
 // checkAssignment follows Kafka's validateManualPartitionAssignment.
 func (c *cluster) checkAssignment(list []int32, rf int) error {

@@ -47,7 +47,7 @@ func TestATopicIsSpreadOverRacks(t *testing.T) {
 	x := kmsg.NewCreateTopicsRequestTopic()
 	x.Topic, x.NumPartitions, x.ReplicationFactor = "t", 6, 3
 	req.Topics = append(req.Topics, x)
-	if out := ask[*kmsg.CreateTopicsResponse](l, 1, req).Topics[0]; out.ErrorCode != 0 || len(out.Configs) != 33 || out.NumPartitions != 6 || out.ReplicationFactor != 3 {
+	if out := ask[*kmsg.CreateTopicsResponse](l, 1, req).Topics[0]; out.ErrorCode != 0 || len(out.Configs) != len(state.TopicConfigs) || out.NumPartitions != 6 || out.ReplicationFactor != 3 {
 		t.Fatalf("%+v", out)
 	}
 	leaders := map[int32]int{}
@@ -349,7 +349,7 @@ func TestARequestThatOnlyValidatesChangesNothing(t *testing.T) {
 	x.Topic, x.NumPartitions, x.ReplicationFactor = "n", 2, 2
 	create.Topics = append(create.Topics, x)
 	made := ask[*kmsg.CreateTopicsResponse](l, 1, create).Topics[0]
-	same(t, "what would be made", []any{made.ErrorCode, made.NumPartitions, made.ReplicationFactor, len(made.Configs)}, []any{int16(0), int32(2), int16(2), 33})
+	same(t, "what would be made", []any{made.ErrorCode, made.NumPartitions, made.ReplicationFactor, len(made.Configs)}, []any{int16(0), int32(2), int16(2), len(state.TopicConfigs)})
 
 	grow := kmsg.NewPtrCreatePartitionsRequest()
 	grow.ValidateOnly = true

@@ -24,7 +24,7 @@ func newTools(t *testing.T) *tools {
 		t.Skip("NOT TESTED WITH KAFKA'S TOOLS: -short")
 	}
 	realkafka.Require(t)
-	jars, err := realkafka.Jars(t.Context(), "4.3.0")
+	jars, err := realkafka.Jars(t.Context(), realkafka.DefaultVersion)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -111,7 +111,7 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 
 // checkNewPartition checks the replicas of a new partition: one of them must be alive.
 func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
-	if err := c.checkAssignment(list, rf); err != nil {
+	if err := c.checkTarget(list, rf); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(list, c.alive) {
