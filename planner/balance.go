@@ -84,6 +84,9 @@ func balanceGoal(c *model.Cluster, r *report.Report) *placement.Balance {
 		if usable {
 			goal.Measures = append(goal.Measures, m.Measure)
 		}
+		if m.Measure == placement.NetworkOut {
+			goal.LacksTraffic = !usable
+		}
 		if len(unmeasured) > 0 && !warned[m.declared] {
 			warned[m.declared] = true
 			warnUnmeasured(block, m, unmeasured, usable, r)

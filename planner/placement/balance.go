@@ -1,8 +1,6 @@
 package placement
 
-import (
-	"slices"
-)
+import "slices"
 
 // maxPasses bounds how often balance plans again on its own result.
 const maxPasses = 5
@@ -101,7 +99,7 @@ func (p *partition) afterPlan() Partition {
 	if p.keepsList() {
 		return out
 	}
-	out.Replicas = p.orderedReplicas()
+	out.Replicas = p.appendOrdered(make([]int16, 0, len(p.brokers)))
 	out.Leader = p.leader
 	if p.isNew() {
 		out.Size = 0

@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/planner/placement/internal/waterfill"
 )
 
 const measureCount = 5
@@ -171,4 +173,91 @@ func (b *balancer) totalLoad() (total loads) {
 		}
 	}
 	return total
+}
+
+// pool is the load of all partitions with the same rules.
+type pool struct {
+	sample *partition // any of them
+	load   loads      // of one replica of each
+}
+
+// setReachableShares sets the immovable and the reachable load of each gauge. Rules can forbid
+// equal shares: a small rack carries more per broker, a broker class has its own topics, and undeclared
+// topics do not move. The search must not chase what it cannot reach.
+func (b *balancer) setReachableShares() {
+	immovable := make([]loads, len(b.Brokers))
+	for i := range b.partitions {
+		if p := &b.partitions[i]; !p.canBalance() {
+			p.addLoad(immovable, b.cappedLoad(p), p.brokers, p.leader)
+		}
+	}
+	pools := b.pools()
+	for _, m := range b.Balance.Measures {
+		vessels := make([]waterfill.Vessel, len(b.Brokers))
+		for broker := range vessels {
+			vessels[broker] = waterfill.Vessel{Share: b.gauges[broker][m].share, Load: immovable[broker][m]}
+		}
+		var basins []waterfill.Basin
+		for _, p := range pools {
+			basins = append(basins, b.newBasin(p, m, vessels))
+		}
+		waterfill.Fill(basins)
+		for broker, v := range vessels {
+			g := &b.gauges[broker][m]
+			g.immovable, g.reachable = immovable[broker][m], v.Load
+		}
+	}
+}
+
+// pools groups the items by their rules.
+func (b *balancer) pools() []pool {
+	type rules struct {
+		brokers    *brokerSet
+		bounds     *Bound // see internBounds
+		replicas   int
+		leaderRank int16
+	}
+	var pools []pool
+	index := map[rules]int{}
+	for i := range b.items {
+		it := &b.items[i]
+		key := rules{
+			brokers:    it.topic.brokerSet,
+			bounds:     &it.bounds[0],
+			replicas:   len(it.brokers),
+			leaderRank: b.leaderRank(it.topic, it.leader),
+		}
+		at, ok := index[key]
+		if !ok {
+			at = len(pools)
+			index[key] = at
+			pools = append(pools, pool{sample: it.partition})
+		}
+		for m := range it.load {
+			pools[at].load[m] += it.load[m]
+		}
+	}
+	return pools
+}
+
+// newBasin returns one measure of a pool, with the brokers that can carry it.
+func (b *balancer) newBasin(p pool, m Measure, vessels []waterfill.Vessel) waterfill.Basin {
+	t := p.sample.topic
+	load := p.load[m]
+	out := waterfill.Basin{Total: load * float64(len(p.sample.brokers))}
+	for _, bound := range p.sample.bounds {
+		if m.isOfLeader() {
+			out.Total = load
+			bound.Lo = 0
+		}
+		out.Racks = append(out.Racks, waterfill.Rack{Least: load * float64(bound.Lo), Most: load * float64(bound.Hi), PerBroker: load})
+	}
+	for _, broker := range t.Eligible {
+		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, p.sample.leader)
+		if vessels[broker].Share > 0 && !ranksWorse {
+			out.Racks[b.rackOf[broker]].Add(&vessels[broker])
+		}
+	}
+	out.Racks = slices.DeleteFunc(out.Racks, waterfill.Rack.Empty)
+	return out
 }

@@ -1,16 +1,17 @@
 package placement
 
 import (
-	"cmp"
 	"math"
 	"slices"
+
+	"ballast/planner/placement/internal/arbitrary"
 )
 
 // balancer searches for a placement in which every gauge is within its band.
 type balancer struct {
 	*model
 	gauges           []gauges           // by broker
-	items            []item             // see sortItems
+	items            []item             // during a search, the heaviest first
 	maxLoad          loads              // of one partition, see capHeavyPartitions
 	triggered        [measureCount]bool // some broker was beyond the tolerance at the start
 	spreads          []*topicSpread     // by topic; nil until it is needed
@@ -98,16 +99,6 @@ func (b *balancer) collectItems() {
 	}
 }
 
-// sortItems puts the heaviest items first, and equal ones in an arbitrary order.
-func (b *balancer) sortItems() {
-	slices.SortFunc(b.items, func(x, y item) int {
-		if x.heaviness != y.heaviness {
-			return cmp.Compare(y.heaviness, x.heaviness)
-		}
-		return cmp.Compare(hash(uint64(x.firstSlot)), hash(uint64(y.firstSlot)))
-	})
-}
-
 // canBalance reports whether the second stage can change a partition. If it is not Movable,
 // the search can still choose where the copies go that its rules need. A partition with a
 // replica out of sync is left alone: apply would wait for it.
@@ -127,7 +118,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered && !b.changesAnyList() {
 		return false
 	}
-	b.sortItems()
+	arbitrary.SortHeaviestFirst(b.items, func(it *item) (float64, int32) { return it.heaviness, it.firstSlot })
 	byRules := b.save()
 	defer b.markBalanced(byRules)
 	b.setBands(narrowAim)

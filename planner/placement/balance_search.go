@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/planner/placement/internal/arbitrary"
 )
 
 // The search is a penalty method. A gauge outside of its band pays a penalty: about the square of
@@ -87,14 +89,14 @@ func (b *balancer) stepAll() {
 	b.findUnderloaded()
 	var order []int
 	if b.shuffled {
-		order = arbitraryOrder(len(b.items), b.round)
+		order = arbitrary.Order(len(b.items), b.round)
 	}
 	for i := range b.items {
 		if order != nil {
 			i = order[i]
 		}
 		it := &b.items[i]
-		if (b.onlyFree && !it.changed) || !b.hasTurn(i) {
+		if !b.hasTurn(i) || (!it.changed && (b.onlyFree || !b.canGain(it))) {
 			continue
 		}
 		if s, ok := b.bestStep(it); ok {

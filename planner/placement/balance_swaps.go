@@ -3,6 +3,8 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"ballast/planner/placement/internal/arbitrary"
 )
 
 // If no single step helps, two brokers can still swap: each gives the other a replica, a
@@ -64,7 +66,7 @@ func (b *balancer) swappableItems() [][]*item {
 		if b.onlyFree && !it.changed {
 			continue
 		}
-		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
+		draw := uint32(arbitrary.Hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
 			others := uint32(max(1, b.replicas[broker]-heavyOffers))
 			if len(out[broker]) < heavyOffers || draw%others < sampledOffers {
@@ -78,7 +80,7 @@ func (b *balancer) swappableItems() [][]*item {
 // bestSwap returns the swap of a broker that gains most. Its partner is none if none gains.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, price: -roundingError}
-	pieces := rotated(b.usable, b.round<<16+int32(broker))
+	pieces := arbitrary.Rotated(b.usable, b.round<<16+int32(broker))
 	partners := 0
 	for _, partner := range slices.Concat(pieces[:]...) {
 		if partner == broker || partners == maxPartners {

@@ -1,12 +1,12 @@
 package placement
 
-import "math/bits"
+import (
+	"math/bits"
 
-// cost is what a change costs in the first stage. Costs compare lexicographically: a later
-// part only breaks ties. A gain is negative.
-type cost [5]int64
+	"ballast/planner/placement/internal/mincost"
+)
 
-// The parts of a cost, the most important first.
+// The parts of a mincost.Cost in the first stage, the most important first.
 const (
 	topicSkew   = iota // how unevenly the topic is spread
 	changes            // replicas to copy, or leaders to change
@@ -14,40 +14,6 @@ const (
 	disruption         // of removing replicas that are in sync, or leaders
 	clusterSkew        // how unevenly all topics together are spread
 )
-
-func (a *cost) less(b *cost) bool {
-	for i := range a {
-		if a[i] != b[i] {
-			return a[i] < b[i]
-		}
-	}
-	return false
-}
-
-// plusLess reports whether a + b is less than c. The first parts usually settle that, so it
-// is faster than adding up all of them.
-func (a *cost) plusLess(b, c *cost) bool {
-	for i := range a {
-		if sum := a[i] + b[i]; sum != c[i] {
-			return sum < c[i]
-		}
-	}
-	return false
-}
-
-func (a *cost) plus(b *cost) (sum cost) {
-	for i := range a {
-		sum[i] = a[i] + b[i]
-	}
-	return sum
-}
-
-func (a *cost) minus(b *cost) (difference cost) {
-	for i := range a {
-		difference[i] = a[i] - b[i]
-	}
-	return difference
-}
 
 // marginalSkew returns how much one more replica or leader adds to the skew, on a broker that
 // has count of them. The skew is the sum of count² / weight over all brokers, in fixed point.
@@ -69,17 +35,17 @@ func (m *model) skewChange(counts []int32, from, to int16) int64 {
 
 // marginalCost returns the cost of one more replica or leader on a broker that has so many of
 // the topic, and so many in total.
-func (m *model) marginalCost(b int16, ofTopic, total int32) cost {
-	return cost{topicSkew: m.marginalSkew(b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
+func (m *model) marginalCost(b int16, ofTopic, total int32) mincost.Cost {
+	return mincost.Cost{topicSkew: m.marginalSkew(b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
 }
 
 // moveCost returns the cost of moving a partition's replica away from b. That is free if the
 // replica is copied or new anyway.
-func (p *partition) moveCost(b int16) cost {
+func (p *partition) moveCost(b int16) mincost.Cost {
 	if !p.wasOn(b) {
-		return cost{}
+		return mincost.Cost{}
 	}
-	return cost{changes: 1, copiedBytes: floorPowerOfTwo(p.Size), disruption: p.disruption(b)}
+	return mincost.Cost{changes: 1, copiedBytes: floorPowerOfTwo(p.Size), disruption: p.disruption(b)}
 }
 
 // disruption rates the removal of the present replica on b. One in sync counts more than one

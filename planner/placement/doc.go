@@ -7,8 +7,10 @@
 // both use the same tests of what is legal:
 //
 //	model.go  the problem in flat arrays, with the placement so far
-//	rules.go  where the rules allow a replica (feasibility.go: whether they can be met at all)
+//	rules.go  where the rules allow a replica, and whether they can be met at all
 //	space.go  where the disks have room for it
+//
+// The packages in internal are algorithms that know nothing of topics or rules.
 //
 // # First stage: rules
 //
@@ -18,7 +20,7 @@
 //  1. keep.go keeps as many replicas as the rules allow: those on 2 and 3.
 //  2. fill.go gives the missing replica to a legal broker with room and with the fewest replicas
 //     of the topic, say 4. That is greedy: it can take the only good place of a later partition.
-//  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
+//  3. spread.go corrects that with a min-cost flow (internal/mincost, cost.go). It sends copies elsewhere
 //     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
 //     could stay, the smallest first.
 //  4. level.go chooses among equally good receivers, by their bytes and traffic.
@@ -33,18 +35,16 @@
 // Partitions differ in size and traffic, so they are not the equal units that a flow needs.
 // This stage is a local search with growing penalties, and does not prove its result.
 //
-//	balance.go              plans again until nothing changes
-//	balance_run.go          one run: whether to search, and which result to keep
-//	balance_loads.go        the load and the share of each broker
-//	balance_shares.go       the most even load that the rules allow
-//	balance_bands.go        the range of load that is good enough for each broker
-//	balance_search.go       the rounds of the search, and their penalties
-//	balance_steps.go        the best step for one partition (balance_swaps.go: for two)
-//	balance_constraints.go  which steps are allowed
-//	balance_report.go       what remains uneven, and why
+//	balance.go         plans again until nothing changes
+//	balance_run.go     one run: whether to search, and which result to keep
+//	balance_loads.go   the load and the share of each broker, and what the rules allow (internal/waterfill)
+//	balance_bands.go   the range of load that is good enough for each broker
+//	balance_search.go  the rounds of the search, and their penalties
+//	balance_steps.go   the best allowed step for one partition (balance_swaps.go: for two)
+//	balance_report.go  what remains uneven, and why
 //
 // # Last: the order of followers
 //
 // failover.go orders the followers of each list that changes, so that the load stays even if a
-// broker or a rack fails. With a Balance, it also reorders other lists.
+// broker or a rack fails. With a Balance, it also reorders other lists. internal/failover has the search.
 package placement

@@ -3,18 +3,16 @@ package placement
 import (
 	"cmp"
 	"slices"
-)
 
-// If a leader fails, Kafka elects the first replica of the list that is alive and in sync. So the
-// order of followers decides who carries the load after a failure, and changing it costs neither
-// a copy nor an election. failover_loads.go has the load of each broker after each failure.
+	"ballast/planner/placement/internal/failover"
+)
 
 // orderFollowers returns the replica list of each partition, by slot. Lists that change anyway
 // get the order that is best after a failure. Other lists are reordered only for a Balance.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
 	if measure, ok := m.failoverMeasure(); ok && len(m.awaitedBrokers()) == 0 {
-		newFailover(m, measure, lists).reorder()
+		m.reorder(measure, lists)
 	}
 	return lists
 }
@@ -26,8 +24,7 @@ func (m *model) orderChangedLists() []int16 {
 	var changed, busy []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.in(lists)
-		copy(list, p.orderedReplicas())
+		list := p.appendOrdered(p.in(lists)[:0])
 		if p.pinned || p.keepsList() || p.leader == none {
 			continue
 		}
@@ -41,14 +38,61 @@ func (m *model) orderChangedLists() []int16 {
 		}
 	}
 	if len(changed) > 0 {
-		byCount := newFailover(m, LeaderCount, lists)
-		byCount.search(changed, 0)
-		byCount.searchTies(changed)
+		m.orderByCounts(changed, lists)
 	}
 	if len(busy) > 0 {
-		newFailover(m, NetworkOut, lists).search(busy, reorderFee)
+		m.failoverLoads(NetworkOut, lists).Search(failoverChoices(busy, NetworkOut, lists), reorderFee, roundsFor(len(busy), maxRounds))
 	}
 	return lists
+}
+
+// orderByCounts orders some lists for an even number of leaders. It keeps orders that are just as
+// good only if they lead to a gain.
+func (m *model) orderByCounts(partitions []*partition, lists []int16) {
+	const effort = 20_000 // visits of a partition for ties
+	loads, choices := m.failoverLoads(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)
+	loads.Search(choices, 0, roundsFor(len(choices), maxRounds))
+	best := slices.Clone(lists)
+	for round := range min(maxRounds, effort/len(choices)) {
+		if loads.SearchTies(choices, round) {
+			copy(best, lists)
+		}
+	}
+	copy(lists, best)
+}
+
+// failoverLoads returns the loads after each failure, for NetworkOut or LeaderCount.
+func (m *model) failoverLoads(measure Measure, lists []int16) *failover.Loads {
+	brokers := make([]failover.Broker, len(m.Brokers))
+	for i, b := range m.Brokers {
+		brokers[i] = failover.Broker{Weight: m.weight(int16(i)), Rack: b.Rack, Alive: b.Alive, Usable: b.Alive && !b.Drains, Leads: !b.NoLeaders}
+	}
+	all := func(yield func(failover.Partition) bool) {
+		for i := range m.partitions {
+			if !yield(m.partitions[i].forFailover(measure, lists)) {
+				return
+			}
+		}
+	}
+	return failover.New(brokers, m.Racks, all, func(slot int32, b int16) int32 { return m.heirRank(m.partitionAt(slot), b) })
+}
+
+func (p *partition) forFailover(measure Measure, lists []int16) failover.Partition {
+	out := failover.Partition{ID: p.firstSlot, List: p.in(lists), Offline: p.Offline, Read: 1}
+	if measure == NetworkOut {
+		out.Read, out.Write = float64(p.ReadRate), float64(p.WriteRate)
+	}
+	return out
+}
+
+// failoverChoices returns partitions as a search needs them.
+func failoverChoices(partitions []*partition, measure Measure, lists []int16) []failover.Partition {
+	choices := make([]failover.Partition, len(partitions))
+	for i, p := range partitions {
+		choices[i] = p.forFailover(measure, lists)
+	}
+	failover.Sort(choices)
+	return choices
 }
 
 // failoverMeasure returns the measure that the Balance evens out after a failure, if any.
@@ -92,31 +136,51 @@ func (m *model) putSuitableFirst(p *partition, list []int16) {
 const reorderFee = 2.5
 
 // reorder changes the order of lists that could stay, if that relieves the busiest broker after a
-// failure. A plan that does nothing else needs a larger gain, so that noise starts none.
-//
-// It searches again from its result, as the user's next plan would, until that gains too little.
-func (f *failover) reorder() {
-	const toStart, toContinue = 0.4, 0.1 // of the tolerance
+// failure. It searches again from its result, as the user's next plan would, until that gains too little.
+func (m *model) reorder(measure Measure, lists []int16) {
 	var movable []*partition
-	leastGain := toStart * f.Balance.Tolerance
-	for i := range f.partitions {
-		p := &f.partitions[i]
-		if p.balanced || p.copies() > 0 {
-			leastGain = toContinue * f.Balance.Tolerance
-		}
-		if p.Movable && p.canBalance() && !p.reorderingElects() && f.hasFailoverChoice(p) && f.loadOf(p, len(p.brokers)) > 0 {
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		if p.Movable && p.canBalance() && !p.reorderingElects() && m.hasFailoverChoice(p) && p.loadWith(len(p.brokers))[measure] > 0 {
 			movable = append(movable, p)
 		}
 	}
+	loads, choices := m.failoverLoads(measure, lists), failoverChoices(movable, measure, lists)
+	leastGain := m.gainToReorder()
 	for range maxPasses {
-		before, peaks := slices.Clone(f.lists), f.peaks()
-		f.search(movable, reorderFee)
-		if !f.relieves(peaks, leastGain) {
-			copy(f.lists, before)
+		before, peaks := slices.Clone(lists), loads.Peaks()
+		loads.Search(choices, reorderFee, roundsFor(len(choices), maxRounds))
+		if !relieves(measure, peaks, loads.Peaks(), leastGain) {
+			copy(lists, before)
 			return
 		}
-		leastGain = toContinue * f.Balance.Tolerance
+		leastGain = gainToContinue * m.Balance.Tolerance
 	}
+}
+
+// The gains that reordering needs, as parts of the tolerance.
+const gainToStart, gainToContinue = 0.4, 0.1
+
+// gainToReorder returns by which fraction a peak must sink. A plan that does nothing else needs a
+// larger gain, so that noise starts none.
+func (m *model) gainToReorder() float64 {
+	// An order that is best by traffic is up to 12 % worse by counts, and must outlast a plan without
+	// rates. Once balance has to move something, that order is out of date anyway.
+	const toOverruleTraffic = 0.15
+	switch tolerance := m.Balance.Tolerance; {
+	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
+		return gainToContinue * tolerance
+	case m.Balance.LacksTraffic:
+		return max(toOverruleTraffic, gainToStart*tolerance)
+	case !m.copiesAnything():
+		return gainToStart * tolerance
+	default:
+		return gainToContinue * tolerance
+	}
+}
+
+func (m *model) copiesAnything() bool {
+	return slices.ContainsFunc(m.partitions, func(p partition) bool { return p.copies() > 0 })
 }
 
 // reorderingElects reports whether a new order alone would move a partition's leader. A changed list
@@ -128,118 +192,19 @@ func (p *partition) reorderingElects() bool {
 
 // relieves reports whether the peak after one kind of failure has sunk by a fraction, and by
 // more than the other one has risen.
-func (f *failover) relieves(before [2]peak, fraction float64) bool {
+func relieves(measure Measure, before, after [2]failover.Peak, fraction float64) bool {
 	negligible := 0.5 // leaders
-	if f.measure == NetworkOut {
+	if measure == NetworkOut {
 		negligible = negligibleRate
 	}
 	var gainsEnough bool
 	var total float64
-	for kind, after := range f.peaks() {
-		gain := before[kind].level - after.level
+	for kind := range after {
+		gain := before[kind].Level - after[kind].Level
 		total += gain
-		gainsEnough = gainsEnough || (gain > fraction*before[kind].level && gain*before[kind].even >= negligible)
+		gainsEnough = gainsEnough || (gain > fraction*before[kind].Level && gain*before[kind].Even >= negligible)
 	}
 	return gainsEnough && total > 0
-}
-
-// search gives each partition its best order, the heaviest first, until none gains more than the
-// fee. A return to the first order refunds the fee.
-func (f *failover) search(partitions []*partition, fee float64) {
-	slices.SortFunc(partitions, func(a, b *partition) int {
-		heavier := cmp.Compare(f.loadOf(b, len(b.brokers)), f.loadOf(a, len(a.brokers)))
-		return cmp.Or(heavier, cmp.Compare(hash(uint64(a.firstSlot)), hash(uint64(b.firstSlot))))
-	})
-	first := make([]heirs, len(partitions))
-	for i, p := range partitions {
-		first[i] = f.heirsOf(p, p.in(f.lists))
-	}
-	for range roundsFor(len(partitions), maxRounds) {
-		gains := 0
-		for i, p := range partitions {
-			if f.takeBestOrder(p, first[i], fee*f.meanPartition, false) {
-				gains++
-			}
-		}
-		if gains <= len(partitions)/100 {
-			return
-		}
-	}
-}
-
-// searchTies also takes orders that are just as good, and keeps them if that leads to a gain. With
-// equal loads, one partition must often make way for another. Only lists are valid afterwards.
-func (f *failover) searchTies(partitions []*partition) {
-	const effort = 20_000 // visits of a partition
-	best := slices.Clone(f.lists)
-	for round := range uint64(min(maxRounds, effort/len(partitions))) {
-		gained := false
-		for i, p := range partitions {
-			takesTies := hash(round<<32+uint64(i))%2 == 0
-			gained = f.takeBestOrder(p, heirs{}, 0, takesTies) || gained
-		}
-		if gained {
-			copy(best, f.lists)
-		}
-	}
-	copy(f.lists, best)
-}
-
-// takeBestOrder gives a partition the order with the lowest price, and reports whether that gains.
-// Only the second place matters, and if that is in the leader's rack, the third.
-func (f *failover) takeBestOrder(p *partition, first heirs, fee float64, takesTies bool) bool {
-	list := p.in(f.lists)
-	present := f.heirsOf(p, list)
-	feeFor := func(h heirs) float64 {
-		if h.brokers == first.brokers {
-			return 0
-		}
-		return fee
-	}
-	lowest := -roundingError
-	if takesTies {
-		lowest = roundingError
-	}
-	f.best = f.best[:0]
-	for second := 1; second < len(list); second++ {
-		for third := 2; third == 2 || (third < len(list) && f.inOneRack(list[0], list[second])); third++ {
-			if second == 1 && third == 2 {
-				continue
-			}
-			f.tried = append(f.tried[:0], list...)
-			moveForward(f.tried, second, 1)
-			moveForward(f.tried, third, 2)
-			tried := f.heirsOf(p, f.tried)
-			price := f.price(list[0], present, tried) + feeFor(tried) - feeFor(present)
-			if price < lowest && tried.brokers != present.brokers && f.suitAsWell(p, tried, present) {
-				lowest = price
-				f.best = append(f.best[:0], f.tried...)
-			}
-		}
-	}
-	if len(f.best) == 0 {
-		return false
-	}
-	f.handOver(list[0], present, f.heirsOf(p, f.best))
-	copy(list, f.best)
-	return lowest < -roundingError
-}
-
-// suitAsWell reports whether no new heir has a worse heirRank than the one that it replaces.
-func (f *failover) suitAsWell(p *partition, next, present heirs) bool {
-	for kind, b := range next.brokers {
-		if b != none && f.heirRank(p, b) > f.heirRank(p, present.brokers[kind]) {
-			return false
-		}
-	}
-	return true
-}
-
-// moveForward moves an element of a list to an earlier place. The others keep their order.
-func moveForward(list []int16, from, to int) {
-	moved := list[from]
-	copy(list[to+1:from+1], list[to:from])
-	list[to] = moved
 }
 
 // redirectForFailures sends a copy to another broker of the same rack if its receiver would have too
@@ -249,42 +214,33 @@ func (b *balancer) redirectForFailures() {
 	if !ok || b.copiesAtMost(0) {
 		return
 	}
-	f := newFailover(b.model, measure, b.orderChangedLists())
+	lists := b.orderChangedLists()
+	loads := b.failoverLoads(measure, lists)
+	var candidates []int16
 	for i := range b.items {
 		it := &b.items[i]
-		list := it.in(f.lists)
-		if len(list) < 2 || it.wasOn(list[1]) || !it.changed {
+		if !it.changed {
 			continue
 		}
-		if s, ok := b.bestRedirection(f, it, list); ok {
-			f.add(it.partition, list, loses)
-			list[1] = s.to
-			f.add(it.partition, list, gets)
+		p := it.forFailover(measure, lists)
+		if len(p.List) < 2 || it.wasOn(p.List[1]) || !loads.Overloads(&p, 1+b.Balance.Tolerance) {
+			continue
+		}
+		s := step{item: it, from: p.List[1], newLeader: it.leader}
+		candidates = candidates[:0]
+		for _, to := range it.topic.Eligible {
+			if b.rackOf[to] == b.rackOf[s.from] && !has(p.List, to) && !it.wasOn(to) {
+				candidates = append(candidates, to)
+			}
+		}
+		s.to = loads.Redirect(&p, candidates, reorderFee, func(to int16) bool {
+			s.to = to
+			return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
+		})
+		if s.to != none {
 			b.take(s)
 		}
 	}
-}
-
-// bestRedirection returns the step that finds a better broker for the second replica of a list.
-func (b *balancer) bestRedirection(f *failover, it *item, list []int16) (best step, ok bool) {
-	from := list[1]
-	present := f.heirsOf(it.partition, list)
-	if !f.overloads(list[0], present, 1+b.Balance.Tolerance) {
-		return best, false
-	}
-	lowest := -reorderFee * f.meanPartition
-	for _, to := range it.topic.Eligible {
-		if b.rackOf[to] != b.rackOf[from] || has(list, to) || it.wasOn(to) {
-			continue
-		}
-		s := step{item: it, from: from, to: to, newLeader: it.leader}
-		tried := present.replace(from, to)
-		price := f.price(list[0], present, tried)
-		if price < lowest && b.staysInBands(s) && f.suitAsWell(it.partition, tried, present) && b.keepsReplicasSpread(s) && b.isAllowed(s) {
-			best, lowest, ok = s, price, true
-		}
-	}
-	return best, ok
 }
 
 // staysInBands reports whether the move of a follower takes no gauge further out of its band.

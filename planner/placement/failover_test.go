@@ -130,6 +130,27 @@ func TestBalanceEvensOutTheTrafficAfterARackFails(t *testing.T) {
 	}
 }
 
+func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
+	p := loaded(expansion)
+	p = after(p, Solve(p))
+	p.Balance.Measures = []Measure{DiskUse, ReplicaCount, LeaderCount}
+	changes := func() bool {
+		return slices.ContainsFunc(Solve(p).Topics, func(s TopicSolution) bool { return len(s.Balanced) > 0 })
+	}
+	if !changes() {
+		t.Error("a balance of counts alone finds nothing to reorder")
+	}
+	p.Balance.LacksTraffic = true
+	if changes() {
+		t.Error("it reorders followers")
+	}
+	circle := inCircle(3)
+	circle.Balance = p.Balance
+	if most := mostLeaders(circle, Solve(circle)); most != 6 {
+		t.Errorf("a bad order stays: a broker leads %d after a failure", most)
+	}
+}
+
 // inCircle returns a balanced cluster in which the next broker takes over all partitions of a broker.
 func inCircle(brokers int) *Problem {
 	p := created(brokers, 0, 1, 4*brokers)

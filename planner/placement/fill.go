@@ -3,6 +3,8 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"ballast/planner/placement/internal/arbitrary"
 )
 
 // fill gives every missing replica a broker, topic by topic. Among the brokers with room, it
@@ -87,7 +89,7 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 		if g.rank > worstRank || !p.fitsInRack(f.inRack, g.rack) {
 			continue
 		}
-		for _, brokers := range rotated(g.brokers, p.firstSlot) {
+		for _, brokers := range arbitrary.Rotated(g.brokers, p.firstSlot) {
 			for _, b := range brokers {
 				score := f.score(p, b)
 				order := slices.Compare(score[:], bestScore[:])

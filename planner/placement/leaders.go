@@ -1,6 +1,10 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+
+	"ballast/planner/placement/internal/mincost"
+)
 
 // chooseLeaders chooses each partition's preferred leader among its replicas. That copies nothing.
 //
@@ -10,7 +14,7 @@ import "slices"
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:     m,
-		flow:      newFlow(len(m.Brokers)),
+		flow:      mincost.NewFlow(len(m.Brokers)),
 		leadCost:  make([]int8, len(m.brokerOf)),
 		total:     make([]int32, len(m.Brokers)),
 		ofTopic:   make([]int32, len(m.Brokers)),
@@ -32,11 +36,11 @@ func (m *model) chooseLeaders() {
 	l.levelLeaders()
 }
 
-// leaderChooser moves leadership between the replicas of each partition. It is a network whose
+// leaderChooser moves leadership between the replicas of each partition. It is a mincost.Network whose
 // units are indexes of open.
 type leaderChooser struct {
 	*model
-	flow      *flow
+	flow      *mincost.Flow
 	leadCost  []int8      // by slot: the cost of making it the leader, or cannotLead
 	total     []int32     // by broker: leaders of all topics
 	followers *pairCounts // by leader and follower: their partitions
@@ -166,21 +170,21 @@ func (l *leaderChooser) setLeader(p *partition, b int16) {
 // spread evens out the leaders of a topic by changing those of the open partitions.
 func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.open = open
-	l.flow.nodes = t.Eligible
+	l.flow.Nodes = t.Eligible
 	t.countLeaders(l.ofTopic)
 	clear(l.inRack)
 	for b, n := range l.ofTopic {
 		l.inRack[l.rackOf[b]] += n
 	}
-	for _, b := range l.flow.nodes {
+	for _, b := range l.flow.Nodes {
 		l.updateCosts(b)
 	}
 	for unit, p := range open {
 		if p.leader == none {
-			l.move(int32(unit), l.leastBusyReplica(int32(unit)))
+			l.Move(int32(unit), l.leastBusyReplica(int32(unit)))
 		}
 	}
-	l.flow.optimize(l)
+	l.flow.Optimize(l)
 }
 
 // leastBusyReplica returns the broker that can lead a partition and leads the fewest.
@@ -192,9 +196,9 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 			continue
 		}
 		switch {
-		case best == none || l.flow.nextUnit[b].less(&l.flow.nextUnit[best]):
+		case best == none || l.flow.NextUnit[b].Less(&l.flow.NextUnit[best]):
 			best = b
-		case l.flow.nextUnit[b] == l.flow.nextUnit[best] && l.prefers(unit, b, best):
+		case l.flow.NextUnit[b] == l.flow.NextUnit[best] && l.Prefers(unit, b, best):
 			best = b
 		}
 	}
@@ -203,16 +207,16 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 
 // updateCosts sets what a broker's last leader and one more cost.
 func (l *leaderChooser) updateCosts(b int16) {
-	l.flow.nextUnit[b] = l.marginalCost(b, l.ofTopic[b], l.total[b])
-	l.flow.lastUnit[b] = l.marginalCost(b, l.ofTopic[b]-1, l.total[b]-1)
+	l.flow.NextUnit[b] = l.marginalCost(b, l.ofTopic[b], l.total[b])
+	l.flow.LastUnit[b] = l.marginalCost(b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
 // maxExactLeaders is the largest topic for which the number of leader changes is minimal. For
 // larger ones, undoing a change earns nothing: that is much faster, for a few more changes.
 const maxExactLeaders = 20_000
 
-// relaxArcs offers the leadership of each open partition to its other replicas.
-func (l *leaderChooser) relaxArcs() {
+// RelaxArcs offers the leadership of each open partition to its other replicas.
+func (l *leaderChooser) RelaxArcs() {
 	for unit, p := range l.open {
 		costs := l.leadCost[p.firstSlot:]
 		var present int8
@@ -225,17 +229,17 @@ func (l *leaderChooser) relaxArcs() {
 			if costs[i] == cannotLead || b == p.leader {
 				continue
 			}
-			arcCost := cost{changes: int64(costs[i] - present)}
+			arcCost := mincost.Cost{changes: int64(costs[i] - present)}
 			if len(l.open) > maxExactLeaders {
 				arcCost[changes] = 1
 			}
-			l.flow.relax(p.leader, b, int32(unit), &arcCost)
+			l.flow.Relax(p.leader, b, int32(unit), &arcCost)
 		}
 	}
 }
 
-// move makes another replica the preferred leader.
-func (l *leaderChooser) move(unit int32, to int16) {
+// Move makes another replica the preferred leader.
+func (l *leaderChooser) Move(unit int32, to int16) {
 	p := l.open[unit]
 	from := p.leader
 	l.setLeader(p, to)
@@ -252,12 +256,12 @@ func (l *leaderChooser) count(b int16, n int32) {
 	l.updateCosts(b)
 }
 
-// legal is always true: any replica with the best rank can lead.
-func (l *leaderChooser) legal(int32) bool { return true }
+// Legal is always true: any replica with the best rank can lead.
+func (l *leaderChooser) Legal(int32) bool { return true }
 
-// prefers favours racks that lead less of the topic per broker, then brokers that lead few
+// Prefers favours racks that lead less of the topic per broker, then brokers that lead few
 // partitions with the same followers: one of these takes over if the leader fails.
-func (l *leaderChooser) prefers(unit int32, a, b int16) bool {
+func (l *leaderChooser) Prefers(unit int32, a, b int16) bool {
 	p := l.open[unit]
 	perBroker := func(rack int16) float64 { return float64(l.inRack[rack]) / float64(p.topic.eligibleIn[rack]) }
 	if difference := perBroker(l.rackOf[a]) - perBroker(l.rackOf[b]); difference != 0 {

@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/planner/placement/internal/arbitrary"
 )
 
 // The flows of the first stage count replicas and leaders, and leave many choices open: a topic
@@ -11,7 +13,11 @@ import (
 
 // levelReceivers sends copies and new replicas to the brokers with the least load.
 func (m *model) levelReceivers() {
-	var transfers []transfer
+	arrivals := 0
+	for i := range m.partitions {
+		arrivals += m.partitions[i].arrivals()
+	}
+	transfers := make([]transfer, 0, arrivals)
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		for j, b := range p.brokers {
@@ -137,7 +143,39 @@ func newLeveler(m *model, kind transferKind, transfers []transfer) *leveler {
 	for _, measure := range kind.measures {
 		l.setShares(measure)
 	}
+	if m.Balance == nil && slices.Contains(kind.measures, DiskUse) {
+		l.ignoreSmallDifferences(transfers)
+	}
 	return l
+}
+
+// ignoreSmallDifferences lets brokers that hold about their share of bytes count as if they held
+// exactly that. They then receive equal bytes, and a drain does not wait for the one that was a little
+// emptier. New partitions take no time, so nothing is ignored if no byte is copied.
+func (l *leveler) ignoreSmallDifferences(transfers []transfer) {
+	const small = 0.1 // of a share, like the default tolerance of balance
+	held := make([]float64, len(l.Brokers))
+	var total, copied float64
+	for _, b := range l.usable {
+		held[b] = l.load[b][DiskUse]
+	}
+	for i := range transfers {
+		u := &transfers[i]
+		held[*u.broker] -= u.load[DiskUse]
+		copied += float64(u.bytes())
+	}
+	if copied == 0 {
+		return
+	}
+	var shares float64
+	for _, b := range l.usable {
+		total += held[b]
+		shares += 1 / l.perShare[b][DiskUse]
+	}
+	for _, b := range l.usable {
+		share := total / l.perShare[b][DiskUse] / shares
+		l.load[b][DiskUse] -= min(max(held[b]-share, -small*share), small*share)
+	}
 }
 
 // assumedLoad returns the load with which a new partition counts: a quarter of the mean. With
@@ -196,7 +234,7 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 // moveToBest moves a transfer to the broker on which it gains most, and reports whether there is one.
 func (l *leveler) moveToBest(u *transfer, tries int, round int32) bool {
 	targets := l.targets(*u)
-	start := int(hash(uint64(u.firstSlot)) % uint64(len(targets)))
+	start := int(arbitrary.Hash(uint64(u.firstSlot)) % uint64(len(targets)))
 	best, most := int16(none), 0.0
 	for i := range min(tries, len(targets)) {
 		to := targets[(start+int(round)*tries+i)%len(targets)]

@@ -1,6 +1,9 @@
 package placement
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // draining returns a cluster whose broker 0 drains, with one topic for each partition.
 func draining(brokers int, partitions ...Partition) *Problem {
@@ -47,5 +50,25 @@ func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
 	p.Topics = append(p.Topics, Topic{Eligible: []int16{1, 2}, Partitions: []Partition{{RF: 1, Leader: none, Size: -1}}})
 	if list := Solve(p).Topics[4].Replicas[0]; list[0] != 1 {
 		t.Errorf("it is on %v", list)
+	}
+}
+
+// In the first case, the brokers differ by as much as is drained. Idle partitions make counts unimportant.
+func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
+	drained := Partition{Replicas: []int16{0}, Size: 25e9}
+	for _, c := range []struct {
+		held [2]int64
+		want int
+	}{{[2]int64{1050e9, 950e9}, 2}, {[2]int64{1300e9, 700e9}, 4}} {
+		p := draining(3, drained, drained, drained, drained,
+			Partition{Replicas: []int16{1}, Size: c.held[0]}, Partition{Replicas: []int16{2}, Size: c.held[1]})
+		p.Topics = append(p.Topics, draining(3, slices.Repeat([]Partition{{Replicas: []int16{1}}, {Replicas: []int16{2}}}, 50)...).Topics...)
+		onEmptier := 0
+		for _, topic := range Solve(p).Topics[:4] {
+			onEmptier += int(topic.Replicas[0][0]) - 1
+		}
+		if onEmptier != c.want {
+			t.Errorf("of brokers that hold %v, the emptier gets %d of 4", c.held, onEmptier)
+		}
 	}
 }

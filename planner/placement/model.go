@@ -287,7 +287,11 @@ func (p *partition) copies() int {
 	if p.isNew() {
 		return 0
 	}
-	n := 0
+	return p.arrivals()
+}
+
+// arrivals counts the replicas that are copied or new.
+func (p *partition) arrivals() (n int) {
 	for _, b := range p.brokers {
 		if !p.wasOn(b) {
 			n++

@@ -93,6 +93,8 @@ type Balance struct {
 	Measures  []Measure
 	Tolerance float64 // how far a broker can be from its share, as a fraction of it
 	MaxCopy   int64   // bytes to copy beyond what the rules need; 0: only leaders change; math.MaxInt64: no limit
+	// LacksTraffic means that NetworkOut is wanted, but unknown. An earlier plan may have known it.
+	LacksTraffic bool
 }
 
 // Measure is a kind of load on a broker.

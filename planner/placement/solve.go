@@ -48,16 +48,15 @@ func (m *model) followRules() {
 	}
 }
 
-// orderedReplicas returns the replica list of a partition: the preferred leader, replicas that
-// stay in their old order, then new ones.
-func (p *partition) orderedReplicas() []int16 {
+// appendOrdered appends the replica list of a partition to an empty slice: the preferred leader,
+// replicas that stay in their old order, then new ones.
+func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.pinned {
-		return slices.Clone(p.Pin)
+		return append(out, p.Pin...)
 	}
 	if p.keepsList() {
-		return slices.Clone(p.Replicas)
+		return append(out, p.Replicas...)
 	}
-	out := make([]int16, 0, len(p.brokers))
 	for _, list := range [][]int16{{p.leader}, p.Replicas, p.brokers} {
 		for _, b := range list {
 			if has(p.brokers, b) && !has(out, b) {

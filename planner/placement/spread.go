@@ -1,13 +1,17 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+
+	"ballast/planner/placement/internal/mincost"
+)
 
 // spreader spreads the replicas of one topic after the other evenly over their brokers. It is a
-// network whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
+// mincost.Network whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
 // new anyway.
 type spreader struct {
 	*model
-	flow        *flow
+	flow        *mincost.Flow
 	topic       *topic
 	ofTopic     []int32 // by broker: replicas of the topic
 	inRack      []int16 // by rack: replicas of one partition
@@ -20,7 +24,7 @@ type spreader struct {
 }
 
 func newSpreader(m *model) *spreader {
-	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
+	return &spreader{model: m, flow: mincost.NewFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
 }
 
 // maxReturnTests bounds the search for replicas that can return, per topic. It is enough for
@@ -37,9 +41,9 @@ func (s *spreader) spread(t *topic) bool {
 	s.prepare(t)
 	byMoves := s.moveGreedily()
 	s.returnBudget = 0
-	byPaths := s.flow.optimize(s)
+	byPaths := s.flow.Optimize(s)
 	s.returnBudget = maxReturnTests
-	byReturns := s.flow.optimize(s)
+	byReturns := s.flow.Optimize(s)
 	return byMoves || byPaths || byReturns
 }
 
@@ -75,13 +79,13 @@ func (t *topic) hasReplicasToSpread() bool {
 // prepare sets up the costs and the queues for a topic.
 func (s *spreader) prepare(t *topic) {
 	s.topic = t
-	s.flow.nodes = t.Eligible
-	s.flow.blocked = nil
+	s.flow.Nodes = t.Eligible
+	s.flow.Blocked = nil
 	s.displaced = s.displaced[:0]
 	s.isDisplaced = make([]bool, len(t.partitions))
 	s.resetQueues()
 	t.countReplicas(s.ofTopic)
-	for _, b := range s.flow.nodes {
+	for _, b := range s.flow.Nodes {
 		s.updateCosts(b)
 	}
 	for i := range t.partitions {
@@ -123,8 +127,8 @@ func (s *spreader) markDisplaced(p *partition) {
 
 // updateCosts sets what a broker's last replica and one more cost.
 func (s *spreader) updateCosts(b int16) {
-	s.flow.nextUnit[b] = s.marginalCost(b, s.ofTopic[b], s.replicas[b])
-	s.flow.lastUnit[b] = s.marginalCost(b, s.ofTopic[b]-1, s.replicas[b]-1)
+	s.flow.NextUnit[b] = s.marginalCost(b, s.ofTopic[b], s.replicas[b])
+	s.flow.LastUnit[b] = s.marginalCost(b, s.ofTopic[b]-1, s.replicas[b]-1)
 	s.invalidateHeads(b)
 }
 
@@ -146,8 +150,8 @@ func (s *spreader) accepts(p *partition, from, to int16) bool {
 	return true
 }
 
-// move puts a replica on another broker.
-func (s *spreader) move(slot int32, to int16) {
+// Move puts a replica on another broker.
+func (s *spreader) Move(slot int32, to int16) {
 	p := s.partitionAt(slot)
 	from := s.brokerOf[slot]
 	s.assign(p, int(slot-p.firstSlot), to)
@@ -165,8 +169,8 @@ func (s *spreader) move(slot int32, to int16) {
 	}
 }
 
-// legal reports whether the replica's partition still meets its placement rules.
-func (s *spreader) legal(slot int32) bool {
+// Legal reports whether the replica's partition still meets its placement rules.
+func (s *spreader) Legal(slot int32) bool {
 	p := s.partitionAt(slot)
 	for i, b := range p.brokers {
 		if has(p.brokers[:i], b) {
@@ -182,7 +186,95 @@ func (s *spreader) legal(slot int32) bool {
 	return p.bestRank(none) <= p.neededRank
 }
 
-// prefers favours brokers that share few partitions with the partition's other brokers.
-func (s *spreader) prefers(slot int32, a, b int16) bool {
+// Prefers favours brokers that share few partitions with the partition's other brokers.
+func (s *spreader) Prefers(slot int32, a, b int16) bool {
 	return s.shared.sharesFewer(a, b, s.partitionAt(slot).brokers)
+}
+
+// RelaxArcs offers each broker the cheapest replica that it can take. Most brokers of a group
+// can take the same one, so that is found once per group.
+func (s *spreader) RelaxArcs() {
+	if len(s.flow.Blocked) != s.blockedSeen {
+		s.blockedSeen = len(s.flow.Blocked)
+		for _, b := range s.flow.Nodes {
+			s.invalidateHeads(b)
+		}
+	}
+	for g := range s.topic.groups {
+		from := s.cheapestSource(g)
+		if from == none {
+			continue
+		}
+		c := s.head(g, from)
+		p := s.partitionAt(c.slot)
+		for _, to := range s.topic.groups[g].brokers {
+			switch {
+			case !s.flow.PathCost(from).PlusLess(&c.cost, s.flow.PathCost(to)): // no arc is cheap enough
+			case s.accepts(p, from, to):
+				s.flow.Relax(from, to, c.slot, &c.cost)
+			default:
+				s.relaxArcsTo(g, to)
+			}
+		}
+	}
+	if s.returnBudget > 0 {
+		s.returnBudget -= len(s.displaced)
+		for _, p := range s.displaced {
+			s.relaxReturnArcs(p)
+		}
+	}
+}
+
+// cheapestSource returns the broker through which a path reaches a group at the lowest cost,
+// or none.
+func (s *spreader) cheapestSource(g int) int16 {
+	best := int16(none)
+	var least mincost.Cost
+	for _, from := range s.flow.Nodes {
+		c := s.head(g, from)
+		pathCost := s.flow.PathCost(from)
+		if c.slot != none && (best == none || pathCost.PlusLess(&c.cost, &least)) {
+			best = from
+			least = pathCost.Plus(&c.cost)
+		}
+	}
+	return best
+}
+
+// relaxArcsTo offers a broker the cheapest replica of each other broker that it can take.
+func (s *spreader) relaxArcsTo(g int, to int16) {
+	for _, from := range s.flow.Nodes {
+		slot := s.head(g, from).slot
+		if slot == none || from == to {
+			continue
+		}
+		if !s.accepts(s.partitionAt(slot), from, to) {
+			slot = s.scanQueue(g, from, to)
+		}
+		if slot != none {
+			arcCost := s.partitionAt(slot).moveCost(from)
+			s.flow.Relax(from, to, slot, &arcCost)
+		}
+	}
+}
+
+// relaxReturnArcs offers the replicas of a partition to the brokers that it has left. A return
+// saves a copy. The bytes that it saves do not count, or large clusters would take long.
+func (s *spreader) relaxReturnArcs(p *partition) {
+	for _, to := range p.Replicas {
+		if !p.canAdd(to) {
+			continue
+		}
+		for i, from := range p.brokers {
+			slot := p.firstSlot + int32(i)
+			if !p.allows(from) || s.flow.Blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
+				continue
+			}
+			arcCost := mincost.Cost{changes: -1}
+			if p.wasOn(from) {
+				arcCost = mincost.Cost{disruption: p.disruption(from) - p.disruption(to)}
+			}
+			s.flow.Relax(from, to, slot, &arcCost)
+		}
+	}
 }
