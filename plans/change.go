@@ -130,7 +130,7 @@ func (a *Assignment) Copies() int {
 	if len(a.Before) == 0 {
 		return 0
 	}
-	return len(state.Without(a.After, a.Before))
+	return state.CountWithout(a.After, a.Before)
 }
 
 // CopySize returns the size of one of the copies. It is unknown if there are none.
@@ -144,9 +144,11 @@ func (a *Assignment) CopySize() state.Size {
 // ChargedTo returns one address for each copy of an assignment of a topic. Without copies,
 // it returns the one address that causes the change.
 func (a *Assignment) ChargedTo(topic string) []Address {
-	causes := append([]Address(nil), a.Causes...)
-	for len(causes) < max(1, a.Copies()) {
-		causes = append(causes, TopicAddress(topic))
-	}
+	return a.chargedTo(TopicAddress(topic))
+}
+
+func (a *Assignment) chargedTo(topic Address) []Address {
+	causes := slices.Repeat([]Address{topic}, max(1, a.Copies(), len(a.Causes)))
+	copy(causes, a.Causes)
 	return causes
 }

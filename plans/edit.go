@@ -219,7 +219,7 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
 	if len(a.Causes) > 0 || a.Copies() > 1 {
-		e.Causes = a.ChargedTo(e.Change.Topic)
+		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
 		e.Causes = append(e.Causes, e.Address) // only the topic's own declaration takes replicas away

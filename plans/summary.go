@@ -51,7 +51,7 @@ func (s *Summary) count(e *Edit) {
 	case FieldReplicas:
 		s.PartitionsAdded += oneIf(e.Before == Absent)
 		s.ReplicasAdded += e.Copies
-		s.ReplicasRemoved += len(state.Without(e.Assignment.Before, e.Assignment.After))
+		s.ReplicasRemoved += state.CountWithout(e.Assignment.Before, e.Assignment.After)
 		s.BytesToCopy += e.Bytes()
 	case FieldLeaders:
 		s.LeadersMoved += oneIf(e.Before != e.After)

@@ -48,7 +48,7 @@ type topicDocument struct {
 	Name       string                 `json:"name"`
 	ID         string                 `json:"id,omitempty"`
 	Internal   bool                   `json:"internal"`
-	Partitions []partitionDocument    `json:"partitions"`
+	Partitions []*partitionDocument   `json:"partitions"` // pointers, so that growing the list copies little
 	Config     map[string]ConfigValue `json:"config,omitzero"`
 }
 
@@ -116,8 +116,8 @@ func (t *Topic) document() topicDocument {
 	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
 }
 
-func (p *Partition) document() partitionDocument {
-	return partitionDocument{
+func (p *Partition) document() *partitionDocument {
+	return &partitionDocument{
 		ID:          &p.ID,
 		Replicas:    p.Replicas,
 		ISR:         NotNil(p.ISR),
@@ -156,7 +156,7 @@ func (doc *snapshotDocument) checkRequiredFields() error {
 	}
 	for _, t := range doc.Topics {
 		for i, p := range t.Partitions {
-			if p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
+			if p == nil || p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
 				return fmt.Errorf(`topic %q, partitions[%d]: "id", "replicas", "isr" or "leader" is missing`, t.Name, i)
 			}
 		}
@@ -200,7 +200,7 @@ func (d *logDirDocument) logDir() LogDir {
 }
 
 func (t *topicDocument) topic() Topic {
-	partitions := convertAll(t.Partitions, (*partitionDocument).partition)
+	partitions := convertAll(t.Partitions, func(p **partitionDocument) Partition { return (*p).partition() })
 	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
 }
 

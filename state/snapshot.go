@@ -280,6 +280,16 @@ func Without(list, other []BrokerID) []BrokerID {
 	return left
 }
 
+// CountWithout returns the length of what [Without] returns.
+func CountWithout(list, other []BrokerID) (n int) {
+	for _, b := range list {
+		if !slices.Contains(other, b) {
+			n++
+		}
+	}
+	return n
+}
+
 // Union appends the brokers that a list does not have yet.
 func Union(list []BrokerID, more ...BrokerID) []BrokerID {
 	return append(list, Without(more, list)...)

@@ -95,7 +95,7 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	n := len(brokers)
 	s := &simulator{
 		Simulation:    Simulation{Peak: make([]int64, n), Copies: make([]int, n), Tight: make([]bool, n)},
-		moves:         moves,
+		moves:         make([]*Move, len(moves)),
 		queues:        make([][]int, n+1),
 		started:       make([]bool, len(moves)),
 		lookahead:     len(moves),
@@ -118,6 +118,9 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		}
 		s.queues[queue] = append(s.queues[queue], i)
 	}
+	for _, queue := range s.queues {
+		s.copyTogether(moves, queue)
+	}
 	if len(moves) > maxExactMoves {
 		s.minStep = trafficOf(moves, n).minSeconds(l.Rate) / 100
 		s.lookahead = l.PerBroker
@@ -128,6 +131,19 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	}
 	s.window = NewWindow(l, s.Free)
 	return s
+}
+
+// copyTogether copies the moves of a queue to one place in memory. Each round reads the front of
+// all queues, and would otherwise spend most of its time on cache misses.
+func (s *simulator) copyTogether(moves []*Move, queue []int) {
+	copies := make([]Move, len(queue))
+	receivers := make([]int32, 0, 2*len(queue))
+	for at, i := range queue {
+		copies[at] = *moves[i]
+		receivers = append(receivers, moves[i].To...)
+		copies[at].To = receivers[len(receivers)-len(moves[i].To):]
+		s.moves[i] = &copies[at]
+	}
 }
 
 // startMoves starts the moves that fit now, and returns their number.
