@@ -35,7 +35,7 @@ func allNotices(p *plans.Plan) []diag.Diagnostic {
 		diagnosed[[2]string{d.Topic, d.Code}] = true
 	}
 	lowered := map[string]bool{} // these topics need no second warning about their few replicas
-	for _, c := range sortedChanges(p) {
+	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		for _, r := range c.Risks {
 			if r.Code == "redundancy_lowered" {
 				lowered[c.Topic] = true

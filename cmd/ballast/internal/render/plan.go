@@ -17,8 +17,7 @@ func deletesData(c plans.Change) bool { return c.Action == plans.Delete || c.Los
 
 // sortedChanges returns the changes in the order in which a reviewer needs them: those that
 // delete data, then those that copy most, and then new settings, new topics, and the rest.
-func sortedChanges(p *plans.Plan) []plans.Change {
-	changes := withoutReorderings(p.Changes)
+func sortedChanges(changes []plans.Change) []plans.Change {
 	type ranked struct {
 		index, rank int
 		bytes       int64
@@ -67,7 +66,7 @@ func groupChanges(sorted []plans.Change) [][]plans.Change {
 }
 
 // withoutReorderings returns the changes without the partitions whose followers are only reordered.
-// One line below the plan counts these.
+// One line below the plan counts these, and -full lists them.
 func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	for _, c := range changes {
 		if slices.ContainsFunc(c.Assignments, isReordering) {
@@ -126,11 +125,11 @@ var symbols = map[plans.Action]struct {
 // kindOf is equal for changes that are shown as one, such as topics that get the same
 // configs.
 func kindOf(c plans.Change) string {
-	var n plans.Summary
-	n.Add(c.Edits())
-	if n.ReplicasAdded > 0 {
+	if slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 }) {
 		return fmt.Sprint(c.Action, valueWords(c), "copies")
 	}
+	var n plans.Summary
+	n.Add(c.Edits())
 	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasRemoved > 0, n.LeadersMoved > 0)
 }
 

@@ -65,7 +65,7 @@ func planData(p *plans.Plan) *pageData {
 		}
 	}
 	d := newPageData("before", "after", list)
-	for _, c := range sortedChanges(p) {
+	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		t := pageTopic{Name: oneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
 		for _, r := range c.Risks {
 			t.Notices = append(t.Notices, topicNotice{Loss: isLossCode(r.Code), Text: r.Message})

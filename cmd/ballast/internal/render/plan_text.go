@@ -29,7 +29,11 @@ const (
 func Text(w io.Writer, p *plans.Plan, o Options) error {
 	return write(w, o, func(t *text) {
 		t.review(p)
-		list := sortedChanges(p)
+		list := p.Changes
+		if !o.Full {
+			list = withoutReorderings(list)
+		}
+		list = sortedChanges(list)
 		destructive := 0 // these come first
 		for destructive < len(list) && deletesData(list[destructive]) {
 			destructive++
