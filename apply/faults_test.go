@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -61,6 +62,17 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Before Kafka 4.0, a plan cannot see that a broker which is down was also unregistered.
+func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, stored("orders", mb, list(1, 2)))
+	l.must(l.KillBroker(2))
+	p := l.plan(limited(5*mb, pinned("orders", list(1, 2, 3))))
+	l.Order(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
+	l.apply(p)
+	l.expectMessage("Broker 2 is down. If it was unregistered, declare dead = true for it")
 }
 
 func TestTheSourcesLeaderDies(t *testing.T) {
