@@ -14,15 +14,16 @@ const (
 	ReassignCommand = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
 	LogDirsCommand  = "org.apache.kafka.tools.LogDirsCommand"
 	ElectionCommand = "org.apache.kafka.tools.LeaderElectionCommand"
-	ConfigCommand   = "kafka.admin.ConfigCommand"
+	ConfigCommand   = "org.apache.kafka.tools.ConfigCommand"
 )
 
-// oldTools are the names of the same tools in Kafka 2.
-var oldTools = map[string]string{
-	TopicCommand:    "kafka.admin.TopicCommand",
-	ReassignCommand: "kafka.admin.ReassignPartitionsCommand",
-	LogDirsCommand:  "kafka.admin.LogDirsCommand",
-	ElectionCommand: "kafka.admin.LeaderElectionCommand",
+// oldTools are the names of the same tools before a version.
+var oldTools = map[string]struct{ before, class string }{
+	TopicCommand:    {"3", "kafka.admin.TopicCommand"},
+	ReassignCommand: {"3", "kafka.admin.ReassignPartitionsCommand"},
+	LogDirsCommand:  {"3", "kafka.admin.LogDirsCommand"},
+	ElectionCommand: {"3", "kafka.admin.LeaderElectionCommand"},
+	ConfigCommand:   {"4.4", "kafka.admin.ConfigCommand"},
 }
 
 // toolFlags keep a tool's JVM small and its log off the output.
@@ -41,8 +42,8 @@ var toolFlags = []string{
 // and returns what it prints, with its errors. On a busy machine the tools give up
 // before the brokers answer, so it runs them up to three times.
 func (c *Cluster) Tool(class string, args ...string) (string, error) {
-	if old := oldTools[class]; old != "" && c.Options.Major() < 3 {
-		class = old
+	if old := oldTools[class]; c.Options.Version < old.before {
+		class = old.class
 	}
 	for try := 1; ; try++ {
 		out, err := c.network[ControllerID].runTool(c.jars, class, args...)
