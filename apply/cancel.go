@@ -175,5 +175,5 @@ func endCancel(s *session.Session, temp *settings.Settings, allCancelled bool) e
 	if !allCancelled || len(s.Recorded.Moves) > 0 || s.Recorded.Complete() {
 		return nil
 	}
-	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Note: journal.NoteCancelled})
+	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})
 }

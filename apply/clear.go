@@ -51,7 +51,7 @@ func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bo
 	}
 	removed, err := removeThrottles(s, newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
 	if err == nil && !s.Recorded.Unfinished() {
-		err = s.Record(journal.Record{Kind: journal.KindEnd, Note: "throttles cleared"})
+		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
 	return lists.Filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
 }

@@ -2,7 +2,6 @@ package findings
 
 import (
 	"math"
-	"strings"
 
 	"ballast/plans"
 	"ballast/state"
@@ -33,7 +32,7 @@ func (c *cluster) retentionOf(t *state.Topic) (retention, bool) {
 		seconds: limit(state.RetentionMs, state.LocalRetentionMs) / 1000,
 		bytes:   limit(state.RetentionBytes, state.LocalRetentionBytes),
 	}
-	return r, t.Config != nil && !strings.Contains(c.value(t, state.CleanupPolicy), "compact")
+	return r, t.Config != nil && !state.Compacts(c.value(t, state.CleanupPolicy))
 }
 
 // growth is how each replica of a partition changes in size within the horizon.

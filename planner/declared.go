@@ -9,6 +9,7 @@ import (
 	"ballast/config/topicconfig"
 	"ballast/planner/internal/access"
 	"ballast/planner/internal/model"
+	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -130,28 +131,27 @@ func undeclaredMove(c *model.Cluster, t *model.Topic, action plans.Action, a *pl
 	}
 	inRackBefore := c.CountRacks(c.Indexes(a.Before))
 	inRackAfter := c.CountRacks(c.Indexes(a.After))
+	bounds := declaredRackBounds(c, t.Want)
 	for _, id := range added {
-		b := c.Broker(id)
+		rack := c.Broker(id).RackIndex
 		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
-		rackLimit := max(mostInRack(t.Want, b.Rack), int(inRackBefore[b.RackIndex]))
-		if int(inRackAfter[b.RackIndex]) > rackLimit {
+		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Hi {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
 	return ""
 }
 
-// mostInRack returns how many replicas of a partition a rack can have by the declaration
-// alone. An even spread also depends on the cluster.
-func mostInRack(want *config.Topic, rack string) int {
-	switch {
-	case want == nil:
-	case want.Replicas.PerRack != nil:
-		return want.Replicas.PerRack[rack]
-	case want.Replicas.RackSpread == config.SpreadDistinct:
-		return 1
+// declaredRackBounds returns how many replicas of a partition each rack can have by the declaration
+// alone. An even spread has no bounds here, because it also depends on the cluster.
+func declaredRackBounds(c *model.Cluster, want *config.Topic) []placement.Bound {
+	var rules placement.Topic
+	if want != nil {
+		rules.Spread, _ = model.RackRule(c, want)
+		rules.PerRack = model.PerRack(c.Topology, want)
 	}
-	return maxBrokers
+	racks := len(c.Racks) + 1 // brokers without a rack count as one more
+	return rules.RackBounds(maxBrokers, make([]int16, racks+1))
 }
 
 // asksFor reports whether the topic's declaration leads to a change of an override.

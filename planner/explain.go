@@ -243,8 +243,8 @@ func ruleAgainst(c *model.Cluster, t *model.Topic, e *Explanation, b state.Broke
 	if p.Frozen && !p.Movable {
 		return "the partition does not move"
 	}
-	if why := c.Unusable(t.Want, other); why != "" {
-		return "is " + why
+	if why := c.Obstacle(t.Want, other); why != model.Usable {
+		return "is " + string(why)
 	}
 	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)
 	if t.Rules.LeaderRequired && !model.HasPreferredPlace(c.Topology, t.Rules, c.Alive(list)) {

@@ -128,14 +128,14 @@ func rejectInfeasible(c *model.Cluster, t *model.Topic, in *placement.Infeasible
 	}
 	eligible := c.Eligible(t.Want)
 	unusable := ""
-	for _, why := range []string{"down", "dead", "draining", "cordoned"} {
-		if n := len(c.Where(func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Unusable(t.Want, b) == why })); n > 0 {
+	for _, why := range []model.Obstacle{model.Down, model.Dead, model.Draining, model.Cordoned} {
+		if n := len(c.Where(func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Obstacle(t.Want, b) == why })); n > 0 {
 			unusable += fmt.Sprintf(", %d %s", n, why)
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
 	if len(awaited) > 0 {
-		rule.problem = phrase.NounAndList("broker", "%d", awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
+		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = report.WaitAdvice(awaited)
 	}
 	t.Reject("infeasible_"+string(in.Rule), source,

@@ -6,6 +6,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/diskspace"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -81,7 +82,7 @@ func (l *layout) failUnplaced(r *report.Report) {
 		fmt.Sprintf("Broker %d has too little disk space for this plan", l.owner.ID),
 		fmt.Sprintf("A replica must fit into one log dir, and none has %s left (disk_headroom = %g). Blocked: %s. "+
 			"Free some space, or allow other brokers.",
-			phrase.Bytes(int64(float64(smallest)*l.Headroom)), l.Headroom, phrase.List("%s", l.unplaced)))
+			phrase.Bytes(diskspace.Needed(smallest, l.Headroom)), l.Headroom, phrase.List("%s", l.unplaced)))
 }
 
 func (l *layout) warnNotEmptied(c *model.Cluster, r *report.Report) {

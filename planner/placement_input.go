@@ -87,10 +87,7 @@ func newTopicInput(c *model.Cluster, t *model.Topic, balance *placement.Balance)
 		}
 	}
 	if in.rules.Spread == placement.SpreadPerRack {
-		in.rules.PerRack = make([]int16, len(c.Racks))
-		for i, rack := range c.Racks {
-			in.rules.PerRack[i] = int16(in.want.Replicas.PerRack[rack])
-		}
+		in.rules.PerRack = model.PerRack(c.Topology, in.want)
 	}
 	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {
 		in.rules.LeaderRank = leaderRanks(c.Brokers, leaders)
@@ -235,8 +232,7 @@ func (in *topicInput) relaxedRackBounds(p *placement.Partition) []placement.Boun
 	bounds := in.rules.RackBounds(p.RF, in.eligibleIn) // the last is for brokers without a rack
 	present := in.cluster.CountRacks(p.Replicas)
 	for rack := range bounds {
-		bounds[rack].Lo = min(bounds[rack].Lo, present[rack])
-		bounds[rack].Hi = max(bounds[rack].Hi, present[rack])
+		bounds[rack] = bounds[rack].Including(present[rack])
 	}
 	return bounds
 }

@@ -34,12 +34,10 @@ func keptRackBounds(topo *topology.Topology, p *placement.Partition, eligible []
 		inAbsentRack := func(b *topology.Broker) bool { return (b.IsDown() || b.Closed) && eligibleIn[b.RackIndex] == 0 }
 		mostRacks += int16(len(topo.Where(inAbsentRack)))
 	}
+	even := placement.Bound{Lo: placement.EvenBound(p.RF, racks).Lo, Hi: placement.EvenBound(p.RF, mostRacks).Hi}
 	var bounds []placement.Bound
 	for _, replicas := range evenestSpread(topo, p, eligible) {
-		bounds = append(bounds, placement.Bound{
-			Lo: min(replicas, p.RF/racks),
-			Hi: max(replicas, (p.RF+mostRacks-1)/mostRacks), // rounded up
-		})
+		bounds = append(bounds, even.Including(replicas))
 	}
 	return bounds
 }

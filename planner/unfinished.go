@@ -33,7 +33,7 @@ func unfinishedKeys(c *model.Cluster, topics []*model.Topic, p *plans.Plan) (unf
 		}
 	}
 	if c.Scope.ByKeys && p.Balance != nil && len(p.Balance.PausedFor) > 0 {
-		add(plans.BalanceKey, phrase.NounAndList("broker", "%d", p.Balance.PausedFor)+" must be back first")
+		add(plans.BalanceKey, phrase.Brokers(p.Balance.PausedFor)+" must be back first")
 	}
 	return unfinished
 }

@@ -54,7 +54,7 @@ func (constraint rackConstraint) bounds(topo *topology.Topology, replicas []int1
 		if len(constraint) > 0 {
 			wanted = constraint[topo.Racks[rack]]
 		}
-		bounds = append(bounds, placement.Bound{Lo: min(now, wanted), Hi: max(now, wanted)})
+		bounds = append(bounds, placement.Bound{Lo: wanted, Hi: wanted}.Including(now))
 		total.Lo += bounds[rack].Lo
 		total.Hi += bounds[rack].Hi
 	}
@@ -71,7 +71,6 @@ func checkVendorConstraint(topo *topology.Topology, t *model.Topic) bool {
 	if constraint == nil {
 		return true
 	}
-	withinBound := func(b placement.Bound, n int16) bool { return b.Lo <= n && n <= b.Hi }
 	for i, after := range t.After {
 		var before []state.BrokerID
 		if i < len(t.LivePartitions()) {
@@ -79,7 +78,7 @@ func checkVendorConstraint(topo *topology.Topology, t *model.Topic) bool {
 		}
 		bounds := constraint.bounds(topo, topo.Indexes(before), int16(len(after)))
 		inRacks := topo.CountRacks(topo.Indexes(after))[:len(topo.Racks)]
-		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, withinBound) {
+		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, placement.Bound.Allows) {
 			t.Reject("placement_constraint", t.Source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.Name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+

@@ -194,7 +194,7 @@ func worsePlacement(topo *topology.Topology, t *model.Topic, p *placement.Partit
 	inRackBefore := topo.CountRacks(p.Replicas)
 	inRackAfter := topo.CountRacks(topo.Indexes(list))
 	for rack, bound := range model.RackBounds(topo, t, p, len(list)) {
-		if inRackAfter[rack] > max(bound.Hi, inRackBefore[rack]) || inRackAfter[rack] < min(bound.Lo, inRackBefore[rack]) {
+		if !bound.Including(inRackBefore[rack]).Allows(inRackAfter[rack]) {
 			return "breaks the rack rule"
 		}
 	}

@@ -33,6 +33,6 @@ func checkWhatIf(assumed []state.BrokerID, r *report.Report) {
 			`Declare each broker that you plan to add, for instance: broker "13" { rack = "r1" }`)
 		return
 	}
-	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.NounAndList("broker", "%d", assumed)),
+	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)),
 		"It cannot be saved or applied. Plan again without -what-if once the brokers run.")
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 	"unique"
+
+	"ballast/internal/diskspace"
 )
 
 // LogDirRate is the broker config that limits all moves between its log dirs together, in
@@ -133,9 +135,9 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	}
 }
 
-// NearlyFull reports whether less than a tenth of the volume is known to be free.
+// NearlyFull reports whether the volume is known to have less free space than its diskspace.Reserve.
 func (d LogDir) NearlyFull() bool {
-	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < d.Total.Bytes/10
+	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < diskspace.Reserve(d.Total.Bytes)
 }
 
 // LogDirOf returns the path of the broker's replica of a partition, or "" if it is unknown.

@@ -34,3 +34,9 @@ func (s ReplicaState) CanLead() bool { return s == InSync || s == Arriving }
 
 // Online reports whether the replica is in sync, or can catch up.
 func (s ReplicaState) Online() bool { return s.CanLead() || s == Lagging }
+
+// Successor returns the broker that can lead a partition from the start of its move to a list:
+// the first of the list, if it is alive and already in sync.
+func (p *Partition) Successor(list []BrokerID, isAlive func(BrokerID) bool) (next BrokerID, exists bool) {
+	return list[0], isAlive(list[0]) && slices.Contains(p.ISR, list[0])
+}

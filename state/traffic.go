@@ -59,9 +59,10 @@ func (t *Topic) Tiered() bool {
 }
 
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.
-func (t *Topic) Compacted() bool {
-	return strings.Contains(t.Config[CleanupPolicy].Value, "compact")
-}
+func (t *Topic) Compacted() bool { return Compacts(t.Config[CleanupPolicy].Value) }
+
+// Compacts reports whether a value of cleanup.policy includes compaction.
+func Compacts(policy string) bool { return strings.Contains(policy, "compact") }
 
 // LogReading is the leader's log of a partition at one moment.
 type LogReading struct {

@@ -13,6 +13,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/session"
 	"ballast/apply/step"
+	"ballast/internal/diskspace"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -193,7 +194,7 @@ func (d *Disks) minFreeBytes(c *Claim) int64 {
 }
 
 func (d *Disks) withHeadroom(bytes int64) int64 {
-	return int64(float64(bytes) * max(1, d.job.Limits.DiskHeadroom))
+	return diskspace.Needed(bytes, d.job.Limits.DiskHeadroom)
 }
 
 // Unclaimed returns the free space of a log dir that no copy in flight and no replica out of sync needs.

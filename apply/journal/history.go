@@ -70,9 +70,6 @@ func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	}
 }
 
-// NoteCancelled is the note of the end record that cancel writes.
-const NoteCancelled = "canceled"
-
 // history adds records up to runs. Elections are not listed: one rolling restart would
 // otherwise push all applies out.
 type history struct {
@@ -129,7 +126,7 @@ func (h *history) end(r Record) {
 		return
 	}
 	switch {
-	case r.Note == NoteCancelled:
+	case r.Cancelled:
 		run.Result = Cancelled
 	case len(run.Plan.LeftOut) > 0:
 		run.Result = Incomplete

@@ -50,7 +50,8 @@ type Record struct {
 	Released    []temporary.Key           `json:"released,omitempty"`
 	Cursors     map[string]Cursor         `json:"cursors,omitempty"` // see State.Cursors
 	Pace        *throttle.Pace            `json:"pace,omitempty"`
-	Note        string                    `json:"note,omitempty"` // of stop: why
+	Note        string                    `json:"note,omitempty"`      // of stop: why
+	Cancelled   bool                      `json:"cancelled,omitempty"` // of end: cancel has ended the plan
 	Holder      *Holder                   `json:"holder,omitempty"`
 }
 

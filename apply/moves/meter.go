@@ -246,7 +246,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		// for all partitions at once. Only a copy spreads that out.
 		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
 		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
-		if next := mv.Move.After[0]; slices.Contains(p.ISR, next) && m.session.View.Alive[next] {
+		if next, exists := p.Successor(mv.Move.After, func(id state.BrokerID) bool { return m.session.View.Alive[id] }); exists {
 			c.Successor = m.indexOf[next]
 		}
 	}

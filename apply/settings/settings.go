@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
@@ -398,7 +397,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	}
 	where := "for " + phrase.List("%s", names[state.TopicResource])
 	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
-		where = "on " + english.PluralWord(len(brokers), "broker", "") + " " + phrase.List("%s", brokers)
+		where = "on " + phrase.Brokers(brokers)
 	}
 	s.session.Emit(event.Event{
 		Kind:      event.ThrottleSet,

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -44,7 +42,7 @@ func (p Pace) String() string {
 	case BySlowStart:
 		s += ", speeding up"
 	case ByProducers:
-		s += ", slowed for the producers of " + brokerWords(p.Slowed)
+		s += ", slowed for the producers of " + phrase.Brokers(p.Slowed)
 	case ByGate:
 		s += ", other moves wait for the gate " + p.Gate
 	}
@@ -93,13 +91,9 @@ func (r *Report) String() string {
 		milliseconds(r.Before), milliseconds(r.Mean), milliseconds(r.Highest))
 	if len(r.Slowed) > 0 {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",
-			brokerWords(r.Slowed), 100*r.SlowedSeconds/max(r.Seconds, 1))
+			phrase.Brokers(r.Slowed), 100*r.SlowedSeconds/max(r.Seconds, 1))
 	}
 	return s
 }
 
 func milliseconds(seconds float64) string { return fmt.Sprintf("%.0f ms", 1000*seconds) }
-
-func brokerWords(ids []state.BrokerID) string {
-	return english.PluralWord(len(ids), "broker", "") + " " + phrase.List("%d", ids)
-}

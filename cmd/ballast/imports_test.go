@@ -27,7 +27,7 @@ var layers = map[string]string{
 	"planner/schedule":            "",
 	"planner/kafkaplacer":         "state",
 	"planner/consumer":            "state",
-	"planner/sizing":              "state",
+	"planner/sizing":              "state planner/placement",
 	"apply":                       "apply/kinds apply/moves apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary apply/throttle config plans state status",
 	"apply/kinds":                 "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/moves":                 "apply/delay apply/throttle apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans planner/schedule state",
@@ -39,6 +39,7 @@ var layers = map[string]string{
 	"apply/session":               "apply/delay apply/event apply/journal apply/temporary config plans state",
 	"apply/event":                 "apply/throttle plans state",
 	"internal/wildcard":           "",
+	"internal/diskspace":          "",
 	"internal/lists":              "",
 	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"merge":                       "apply/journal config plans state",
@@ -84,7 +85,7 @@ var layers = map[string]string{
 }
 
 // everywhere lists the packages that all others may import.
-const everywhere = "internal/phrase internal/lists internal/wildcard config/diag config/units config/topicconfig config/specialtopics"
+const everywhere = "internal/phrase internal/lists internal/wildcard internal/diskspace config/diag config/units config/topicconfig config/specialtopics"
 
 // libraries lists packages and modules that only a few packages may import. A name that
 // ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.

@@ -48,3 +48,6 @@ func Bytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
 func NounAndList[T any](noun, verb string, items []T) string {
 	return english.PluralWord(len(items), noun, "") + " " + List(verb, items)
 }
+
+// Brokers returns "broker 1" or "brokers 1, 2".
+func Brokers[ID ~int32 | ~string](ids []ID) string { return NounAndList("broker", "%v", ids) }

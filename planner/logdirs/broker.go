@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/internal/diskspace"
 	"ballast/state"
 )
 
@@ -61,7 +62,7 @@ func (r *Replica) put(d *Dir) {
 // room returns the size of the largest copy that fits into a log dir once the replicas that
 // go to other brokers have left. Moves between log dirs never wait for one another's space.
 func (b *Broker) room(d *Dir) int64 {
-	return int64(float64(d.Total-d.Used-d.vacated) / b.Headroom)
+	return diskspace.LargestCopy(d.Total-d.Used-d.vacated, b.Headroom)
 }
 
 // choose returns the best log dir for a copy, or nil if it fits into none. One that has room

@@ -102,6 +102,19 @@ func (m *model) hasOwnRules(p *Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(b int16) bool { return m.isExempt(p, b) })
 }
 
+// EvenBound returns how many of rf replicas each of some racks holds in an even spread.
+func EvenBound(rf, racks int16) Bound {
+	return Bound{Lo: rf / racks, Hi: rf/racks + min(rf%racks, 1)}
+}
+
+// Allows reports whether a rack can hold a number of replicas.
+func (b Bound) Allows(replicas int16) bool { return b.Lo <= replicas && replicas <= b.Hi }
+
+// Including widens a bound so that it allows a number of replicas.
+func (b Bound) Including(replicas int16) Bound {
+	return Bound{Lo: min(b.Lo, replicas), Hi: max(b.Hi, replicas)}
+}
+
 // RackBounds returns how many replicas of a partition with that replication factor
 // each rack may hold, by rack. One more entry at the end is for brokers without a
 // rack. brokersIn counts the brokers that the partition can be on in the same way.
@@ -119,7 +132,7 @@ func (t *Topic) RackBounds(rf int16, brokersIn []int16) []Bound {
 		}
 		for r := range racks {
 			if brokersIn[r] > 0 {
-				racks[r] = Bound{Lo: rf / inUse, Hi: (rf + inUse - 1) / inUse}
+				racks[r] = EvenBound(rf, inUse)
 			}
 		}
 	case SpreadDistinct:

@@ -1,6 +1,10 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+
+	"ballast/internal/diskspace"
+)
 
 // disk is the space on a broker under the placement so far, in bytes.
 type disk struct {
@@ -104,7 +108,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
-	needed := int64(float64(p.bytes()) * max(1, m.Headroom))
+	needed := diskspace.Needed(p.bytes(), m.Headroom)
 	inOneDirectory := max(d.Free, d.freeAtEnd) - d.Scattered
 	switch {
 	case needed > min(d.freeAtEnd, inOneDirectory):

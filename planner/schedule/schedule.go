@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"ballast/internal/diskspace"
 )
 
 // None is the source of a move without a live leader.
@@ -125,7 +127,7 @@ func (w *Window) Add(m *Move) {
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
-	reserved := int64(float64(m.remaining()) * max(w.Headroom, 1))
+	reserved := diskspace.Needed(m.remaining(), w.Headroom)
 	isSmall := w.isSmall(m)
 	for _, b := range m.To {
 		w.in[b].add(m.Source, m, isSmall)
@@ -215,7 +217,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 // brokerWithoutSpace returns the first receiver that lacks the disk space for a move, or None.
 func (w *Window) brokerWithoutSpace(m *Move) int32 {
 	for _, b := range m.To {
-		if w.free[b] >= 0 && float64(w.free[b]) < float64(m.size())*w.Headroom {
+		if w.free[b] >= 0 && w.free[b] < diskspace.Needed(m.size(), w.Headroom) {
 			return b
 		}
 	}

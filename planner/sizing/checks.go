@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"ballast/internal/diskspace"
 	"ballast/state"
 )
 
@@ -75,7 +76,7 @@ func (w workload) disk(b *Broker, s share) *Measure {
 	}
 	// Kafka deletes whole segments, so up to one more than the retention stays.
 	replicaSize := w.rate*float64(w.Retention) + min(segmentBytes, w.rate*segmentSeconds)
-	needed := replicaSize * float64(ceilDiv(s.replicas, dirs)) * w.DiskHeadroom
+	needed := diskspace.Needed(replicaSize*float64(ceilDiv(s.replicas, dirs)), w.DiskHeadroom)
 	return &Measure{Value: roundUp(needed), Limit: free + b.Held/dirs}
 }
 

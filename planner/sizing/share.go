@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"sort"
+
+	"ballast/planner/placement"
 )
 
 // share is what a broker gets of the topic, at most.
@@ -46,8 +48,9 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 		return nil, false
 	}
 	p := int64(partitions)
-	minPerRack := int64(rf/len(racks)) * p
-	maxPerRack := ceilDiv(int64(rf), int64(len(racks))) * p
+	perRack := placement.EvenBound(int16(rf), int16(len(racks)))
+	minPerRack := int64(perRack.Lo) * p
+	maxPerRack := int64(perRack.Hi) * p
 	fits := func(level int64) bool {
 		sum := int64(0)
 		for _, rack := range racks {

@@ -92,7 +92,7 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move
 	}
 	if topo.Broker(p.Leader).Alive {
 		m.Source = int32(topo.IndexOf[p.Leader])
-		if next := a.After[0]; slices.Contains(p.ISR, next) && topo.Broker(next).Alive {
+		if next, exists := p.Successor(a.After, func(id state.BrokerID) bool { return topo.Broker(id).Alive }); exists {
 			m.Successor = int32(topo.IndexOf[next])
 		}
 	}

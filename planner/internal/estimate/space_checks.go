@@ -6,6 +6,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/diskspace"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -47,7 +48,7 @@ func firstFullBroker(sim *Simulation, headroom float64) int32 {
 	for _, i := range sim.Blocked {
 		m := sim.moves[i]
 		for _, to := range m.To {
-			if free := sim.Free[to]; free >= 0 && free < int64(float64(m.Bytes)*headroom) {
+			if free := sim.Free[to]; free >= 0 && free < diskspace.Needed(m.Bytes, headroom) {
 				return to
 			}
 		}
@@ -98,9 +99,6 @@ func fewerRacksAdvice(full *topology.Broker, topics []*model.Topic) string {
 	return advice
 }
 
-// lowSpacePercent is the share of a broker's capacity below which its free space is a risk.
-const lowSpacePercent = 10
-
 // CheckDisks adds a risk to each topic that copies to a broker with little disk space at its peak,
 // and warns of brokers whose disk space is unknown.
 func CheckDisks(c *model.Cluster, topics []*model.Topic, table []plans.Broker, sim *Simulation, r *report.Report) {
@@ -110,7 +108,7 @@ func CheckDisks(c *model.Cluster, topics []*model.Topic, table []plans.Broker, s
 		b := &table[i]
 		free := sim.brokers[i].Free
 		growth := b.Peak.Bytes - b.Before.Bytes
-		reserve := space.Of(c, &c.Brokers[i]).Capacity / 100 * lowSpacePercent
+		reserve := diskspace.Reserve(space.Of(c, &c.Brokers[i]).Capacity)
 		switch {
 		case b.BytesIn == 0:
 		case free < 0:
@@ -129,7 +127,7 @@ func CheckDisks(c *model.Cluster, topics []*model.Topic, table []plans.Broker, s
 		}
 	}
 	if len(unknown) > 0 {
-		r.Warn("disk_unchecked", "", config.Source{}, "Unknown free disk space on "+phrase.NounAndList("broker", "%d", unknown),
+		r.Warn("disk_unchecked", "", config.Source{}, "Unknown free disk space on "+phrase.Brokers(unknown),
 			"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")
 	}
 }

@@ -55,31 +55,45 @@ func (c *Cluster) Allows(want *config.Topic, b *topology.Broker) bool {
 	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
 }
 
-// Unusable says why a topic cannot have new replicas on a broker: it is "dead", for
-// instance. "" means that it can.
-func (c *Cluster) Unusable(want *config.Topic, b *topology.Broker) string {
+// Obstacle is why a topic cannot have new replicas on a broker. It fits after "the broker is".
+type Obstacle string
+
+// The obstacles.
+const (
+	Usable         Obstacle = ""
+	NotRegistered  Obstacle = "not registered"
+	Dead           Obstacle = "dead"
+	Down           Obstacle = "down"
+	ClosedByLogDir Obstacle = "closed by a log_dir block"
+	Draining       Obstacle = "draining"
+	Cordoned       Obstacle = "cordoned"
+	NotAllowed     Obstacle = "outside of the topic's racks, brokers or class"
+)
+
+// Obstacle returns why a topic cannot have new replicas on a broker, or Usable.
+func (c *Cluster) Obstacle(want *config.Topic, b *topology.Broker) Obstacle {
 	switch {
 	case b.Unregistered:
-		return "not registered"
+		return NotRegistered
 	case b.Dead:
-		return "dead"
+		return Dead
 	case !b.Alive:
-		return "down"
+		return Down
 	case b.Closed && len(b.EmptiedDirs) > 0:
-		return "closed by a log_dir block"
+		return ClosedByLogDir
 	case b.Drains || b.Closed:
-		return "draining"
+		return Draining
 	case b.Cordoned:
-		return "cordoned"
+		return Cordoned
 	case !c.Allows(want, b):
-		return "outside of the topic's racks, brokers or class"
+		return NotAllowed
 	}
-	return ""
+	return Usable
 }
 
 // Eligible returns the indexes of the brokers that a topic can have new replicas on.
 func (c *Cluster) Eligible(want *config.Topic) []int16 {
-	return c.Where(func(b *topology.Broker) bool { return c.Unusable(want, b) == "" })
+	return c.Where(func(b *topology.Broker) bool { return c.Obstacle(want, b) == Usable })
 }
 
 // ClassOf returns the broker class that a topic names, or nil.

@@ -15,7 +15,7 @@ import (
 func PreferredPlaces(l *config.Leaders) string {
 	var places []string
 	if len(l.Brokers) > 0 {
-		places = append(places, "on "+phrase.NounAndList("broker", "%d", l.Brokers))
+		places = append(places, "on "+phrase.Brokers(l.Brokers))
 	}
 	if len(l.Racks) > 0 {
 		places = append(places, "in "+phrase.NounAndList("rack", "%q", l.Racks))

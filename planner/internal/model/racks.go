@@ -2,6 +2,7 @@ package model
 
 import (
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/state"
@@ -27,6 +28,11 @@ func RackRule(c *Cluster, want *config.Topic) (rule placement.Spread, rackless [
 		return placement.SpreadNone, nil
 	}
 	return placement.SpreadEven, rackless
+}
+
+// PerRack returns the replicas that a topic's per_rack asks for, by the index of the rack.
+func PerRack(topo *topology.Topology, want *config.Topic) []int16 {
+	return lists.Map(topo.Racks, func(rack string) int16 { return int16(want.Replicas.PerRack[rack]) })
 }
 
 // RackBounds returns how many replicas of a partition each rack can hold, by rack; nil if

@@ -56,5 +56,5 @@ func (r *Report) Supersedes(warning *diag.Diagnostic) bool {
 
 // WaitAdvice says what to do about brokers that are restarting.
 func WaitAdvice(ids []state.BrokerID) string {
-	return "Wait for " + phrase.NounAndList("broker", "%d", ids) + " to come back, and plan again."
+	return "Wait for " + phrase.Brokers(ids) + " to come back, and plan again."
 }

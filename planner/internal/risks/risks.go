@@ -3,7 +3,6 @@ package risks
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
@@ -51,7 +50,7 @@ func riskNewPartitions(c *model.Cluster, t *model.Topic, add addRisk) {
 	}
 	const latest = "Consumers with auto.offset.reset=latest skip records that are written before they see the new partitions, " +
 		"which takes up to 5 minutes (metadata.max.age.ms)."
-	compacted := strings.Contains(c.Configs.ValueOrDefault(t.Configs, state.CleanupPolicy), "compact")
+	compacted := state.Compacts(c.Configs.ValueOrDefault(t.Configs, state.CleanupPolicy))
 	if !t.Want.Keyed && !compacted {
 		add("new_partitions", "New partitions can lose their first records for some consumers. %s", latest)
 		return
@@ -229,7 +228,7 @@ func lossCode(c *plans.ConfigChange) string {
 		return "unclean_election_of_offline"
 	case c.Name != state.CleanupPolicy:
 		return "retention_lowered"
-	case strings.Contains(after, "compact") && !strings.Contains(before, "compact"):
+	case state.Compacts(after) && !state.Compacts(before):
 		return "cleanup_policy_compact"
 	}
 	return "cleanup_policy_delete"

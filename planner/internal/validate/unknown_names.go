@@ -131,7 +131,7 @@ func warnFutureBrokers(c *model.Cluster, r *report.Report) {
 	}
 	if len(ids) > 0 {
 		r.Warn("broker_not_registered", "", at,
-			fmt.Sprintf("The cluster does not have %s, so this plan places nothing there", phrase.NounAndList("broker", "%d", ids)),
+			fmt.Sprintf("The cluster does not have %s, so this plan places nothing there", phrase.Brokers(ids)),
 			"The cluster has "+phrase.Count(len(c.Snapshot.Brokers), "broker")+". To see a plan with the declared ones, "+
 				"run `ballast plan -what-if`. If a broker is gone for good, remove its block.")
 	}

@@ -221,7 +221,7 @@ func checkPins(c *model.Cluster, t *model.Topic) {
 			continue
 		}
 		for _, b := range t.Want.Replicas.Pin[p] {
-			if c.Unusable(t.Want, c.Broker(b)) != "" {
+			if c.Obstacle(t.Want, c.Broker(b)) != model.Usable {
 				unusable[b] = append(unusable[b], model.PartitionName(t.Name, p))
 			}
 		}
@@ -232,7 +232,7 @@ func checkPins(c *model.Cluster, t *model.Topic) {
 			advice = report.WaitAdvice([]state.BrokerID{b})
 		}
 		t.Reject("pin_not_eligible", at,
-			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.Unusable(t.Want, c.Broker(b))),
+			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.Obstacle(t.Want, c.Broker(b))),
 			advice)
 	}
 }

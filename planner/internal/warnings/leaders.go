@@ -58,7 +58,7 @@ func warnLaggingLeaders(c *model.Cluster, topics []*model.Topic, _ *plans.Plan, 
 			r.Warn("leader_lags", t.Name, t.Source(""),
 				fmt.Sprintf("Topic %q: the declared leader of %s is out of sync", t.Name, phrase.Count(len(names), "partition")),
 				fmt.Sprintf("Replicas in sync lead them for now: %s. Wait for %s to catch up, and plan again.",
-					phrase.List("%s", names), phrase.NounAndList("broker", "%d", lagging)))
+					phrase.List("%s", names), phrase.Brokers(lagging)))
 		}
 	}
 }

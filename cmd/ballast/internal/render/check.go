@@ -28,11 +28,11 @@ func Check(w io.Writer, r *check.Report, o Options) error {
 				t.wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
 				t.blank()
 			}
-			t.paragraph(green, "Safe to stop "+brokerNames(r.Without)+".")
+			t.paragraph(green, "Safe to stop "+phrase.Brokers(r.Without)+".")
 		case r.OK:
 			t.paragraph(green, "Healthy: every partition has a leader and takes acks=all writes.")
 		case stops:
-			t.paragraph(boldRed, "Not safe to stop "+brokerNames(r.Without)+": "+reasons+".")
+			t.paragraph(boldRed, "Not safe to stop "+phrase.Brokers(r.Without)+": "+reasons+".")
 		default:
 			t.paragraph(boldRed, "Not healthy: "+reasons+".")
 		}

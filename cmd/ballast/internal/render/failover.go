@@ -43,7 +43,7 @@ func failoverTable(f *state.Failover) []titledTable {
 		return nil
 	}
 	rows := newTable(left("fails"), right("busiest broker"), right("sends"))
-	rows.add(brokerNames(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
+	rows.add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
 	if p := f.Rack; p != nil {
 		rows.add("rack "+quoteIfNeeded(p.FailedRack), int32(p.Broker), perSecond(p.NetworkOut))
 	}

@@ -73,7 +73,7 @@ func (t *text) needs(r *sizing.Report) {
 	rows := newTable(left("partitions needed for"), right("at least"))
 	for _, n := range r.Needs {
 		words := needWords[n.Code]
-		if strings.Contains(words, "%s") {
+		if n.Rate > 0 {
 			words = fmt.Sprintf(words, phrase.Bytes(n.Rate))
 		}
 		rows.add(words, strconv.Itoa(n.Partitions))

@@ -284,7 +284,7 @@ func Unread(u state.Unread) string {
 	switch {
 	case u.Name == "":
 		return words
-	case strings.HasSuffix(words, "topic"):
+	case u.What == "topic", u.What == "topic_config":
 		return words + " " + strconv.Quote(u.Name)
 	}
 	return words + " " + quoteIfNeeded(u.Name)

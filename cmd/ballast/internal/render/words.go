@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -150,17 +148,12 @@ func MoveWords(m state.OngoingReassignment) string {
 func moveChange(adding, removing []state.BrokerID) string {
 	var parts []string
 	if len(adding) > 0 {
-		parts = append(parts, "adds "+brokerNames(adding))
+		parts = append(parts, "adds "+phrase.Brokers(adding))
 	}
 	if len(removing) > 0 {
-		parts = append(parts, "removes "+brokerNames(removing))
+		parts = append(parts, "removes "+phrase.Brokers(removing))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
-}
-
-// brokerNames returns "broker 1" or "brokers 1, 2".
-func brokerNames(ids []state.BrokerID) string {
-	return english.PluralWord(len(ids), "broker", "") + " " + phrase.List("%d", ids)
 }
 
 // Initiator names who started a move or set a throttle.
