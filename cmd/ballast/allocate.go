@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -118,7 +116,7 @@ func optionalInt(c *cli.Context, name string) *int {
 
 // allocatedTopic returns the topic to place, with its declared rules.
 func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (config.Topic, error) {
-	t, err := requestedTopic(c, d, snap)
+	t, err := allocation.Topic(d, snap, c.String("topic"), c.Int("replication-factor"))
 	if err != nil {
 		return t, err
 	}
@@ -145,31 +143,5 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 	case added < 1, added > maxRequested:
 		return t, fail(fmt.Sprintf("Cannot place %d partitions", added), "Kafka accepts 1 to %d in one request.", maxRequested)
 	}
-	return t, nil
-}
-
-// requestedTopic returns the declaration of -topic, or a new topic with the defaults. Its
-// replication factor is that of the flag, the declared one, the present one, or 3.
-func requestedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (config.Topic, error) {
-	name := c.String("topic")
-	if name == "" {
-		name = "new-topic"
-		for snap.Topic(name) != nil || d.Topic(name) != nil {
-			name += "-1"
-		}
-	}
-	if err := config.CheckTopicName(name); err != nil {
-		return config.Topic{}, fail("Invalid -topic "+strconv.Quote(name), "%v.", err)
-	}
-	t := d.Defaults
-	if declared := d.Topic(name); declared != nil {
-		t = *declared
-	}
-	present := 0
-	if live := snap.Topic(name); live != nil && len(live.Partitions) > 0 {
-		present = len(live.Partitions[0].Target())
-	}
-	t.Name = name
-	t.ReplicationFactor = cmp.Or(c.Int("replication-factor"), t.ReplicationFactor, present, 3)
 	return t, nil
 }

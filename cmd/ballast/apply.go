@@ -14,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/shell"
+	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config"
 	"ballast/state/sandbox"
 )
@@ -154,7 +155,9 @@ func (r *applyRun) showNewPlan(makePlan func(context.Context)) error {
 
 // applyPlan applies the plan, or the journal's.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
-	env.Holder.Commit = r.commit()
+	if env.Holder.Commit = r.c.String("commit"); env.Holder.Commit == "" {
+		env.Holder.Commit = r.Commit(r.c.Context)
+	}
 	return r.Run(ctx, r.options(ctx, env))
 }
 
@@ -192,7 +195,7 @@ func throttleOf(c *cli.Context) *config.Throttle {
 // continue it, if it runs without a terminal and no journal is declared.
 func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
 	declared := r.Loaded.Desired.Journal.Source != (config.Source{})
-	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
+	interactive := terminal.Is(r.c.App.Reader) || terminal.Is(r.c.App.ErrWriter)
 	if interactive || declared || r.IsRehearsal() {
 		return next
 	}

@@ -44,7 +44,7 @@ func (r *applyRun) applyChanged() error {
 
 // lock takes the journal's lock, and returns what earlier runs have left.
 func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
-	holder := lockHolder(r.c)
+	holder := flow.Holder(r.c.Command.Name)
 	holder.Commit = commit
 	memory, err := apply.Lock(ctx, apply.Env{
 		Journal:     r.Journal,

@@ -42,7 +42,7 @@ func (r *applyRun) printResult(result apply.Result) error {
 		return err
 	}
 	if r.IsRehearsal() {
-		fmt.Fprintln(c.App.Writer, rehearsalSummary(result))
+		fmt.Fprintln(c.App.Writer, render.RehearsalSummary(result))
 	}
 	return nil
 }
@@ -52,17 +52,4 @@ func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
 		return render.Report(w, r.Plan, result, failed, textOptions(r.c))
 	})
-}
-
-// rehearsalSummary says what a rehearsal means for the real cluster.
-func rehearsalSummary(result apply.Result) string {
-	what := "take"
-	length := "less than a second"
-	if result.Exit != apply.ExitDone {
-		what = "stop like this after"
-	}
-	if n := int64(result.Elapsed + 0.5); n > 0 {
-		length = "about " + render.Seconds(n)
-	}
-	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
 }

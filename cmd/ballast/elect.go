@@ -9,11 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/elections"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -43,7 +42,7 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return flow.ReadError(c.Context, err)
 	}
-	chosen, err := chooseTopics(snap, c.StringSlice("topic"))
+	chosen, err := elections.ChooseTopics(snap, c.StringSlice("topic"))
 	if err != nil {
 		return err
 	}
@@ -59,34 +58,10 @@ func runElect(c *cli.Context) error {
 	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
-// chooseTopics returns the topics that match globs, or all without globs.
-func chooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error) {
-	chosen := map[string]bool{}
-	names := make([]string, len(snap.Topics))
-	for i, t := range snap.Topics {
-		names[i] = t.Name
-		chosen[t.Name] = len(globs) == 0
-	}
-	for _, glob := range globs {
-		found := false
-		for _, name := range names {
-			if wildcard.Match(glob, name) {
-				found = true
-				chosen[name] = true
-			}
-		}
-		if !found {
-			return nil, fail("No topic matches "+strconv.Quote(glob),
-				"%sCheck the name, or leave out -topic for all topics.", failure.DidYouMean("%q", glob, names))
-		}
-	}
-	return chosen, nil
-}
-
 // confirmElections shows the partitions that other replicas lead and asks for
 // confirmation. It returns how many preferred leaders can be elected.
 func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bool) (int, error) {
-	electable, blocked := describeElections(snap, chosen)
+	electable, blocked := elections.Describe(snap, chosen)
 	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
 	}
@@ -103,32 +78,4 @@ func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bo
 	fmt.Fprintln(c.App.ErrWriter)
 	return len(electable), confirm(c, fmt.Sprintf("Elect %s on cluster %s?",
 		phrase.Count(len(electable), "preferred leader"), strconv.Quote(snap.ClusterID)))
-}
-
-// describeElections describes the partitions that are not led by their preferred leader:
-// those whose preferred leader can be elected, and the others with the reason.
-func describeElections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
-	for _, t := range snap.Topics {
-		if !chosen[t.Name] {
-			continue
-		}
-		for _, p := range t.Partitions {
-			stable := p.Leader != state.NoLeader && !p.InFlight()
-			if !stable || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {
-				continue
-			}
-			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
-			preferred := p.Replicas[0]
-			switch b := snap.Broker(preferred); {
-			case b == nil || !b.Alive:
-				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because broker %d is down", p.Leader, preferred))
-			case !slices.Contains(p.ISR, preferred):
-				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because the replica on broker %d is out of sync",
-					p.Leader, preferred))
-			default:
-				electable = append(electable, name+fmt.Sprintf("leader %d -> %d", p.Leader, preferred))
-			}
-		}
-	}
-	return electable, blocked
 }

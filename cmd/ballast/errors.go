@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
@@ -49,6 +50,6 @@ func printError(app *cli.App, err error) int {
 	d.Summary = completeCommands(app, d.Summary)
 	d.Detail = completeCommands(app, d.Detail)
 	// Lines are not wrapped: they can have commands to copy.
-	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
+	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: terminal.UsesColor(app.ErrWriter)})
 	return exitError
 }

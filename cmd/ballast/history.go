@@ -1,16 +1,10 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"os"
-	"time"
-
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/merge/git"
 	"ballast/state"
 )
 
@@ -59,28 +53,4 @@ func runHistory(c *cli.Context) error {
 		})
 	}
 	return render.History(c.App.Writer, ws.Journal.Name(), runs, textOptions(c))
-}
-
-// commit returns the commit that the apply runs from, or "". It asks -commit, then Git, then
-// the variables of GitHub Actions and GitLab CI: a job can check out a later commit than its own.
-func (r *applyRun) commit() string {
-	if commit := r.c.String("commit"); commit != "" {
-		return commit
-	}
-	return cmp.Or(gitCommit(r.c.Context, r.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
-}
-
-// gitCommit returns the commit that is checked out in dir, or "". It ends in "-dirty" if
-// files in dir are not committed.
-func gitCommit(ctx context.Context, dir string) string {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	checkout, err := git.Open(ctx, dir)
-	if err != nil {
-		return ""
-	}
-	if changed, _, err := checkout.Uncommitted(ctx); err != nil || len(changed) > 0 {
-		return checkout.Head + "-dirty"
-	}
-	return checkout.Head
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -91,7 +90,11 @@ func addBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o impor
 			"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")
 	}
 	for _, f := range result.Files {
-		if err := writeImported(c, dir, f); err != nil {
+		path := files.UnusedName(dir, f.Name)
+		if err := files.Create(path, f.Text); err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintln(c.App.Writer, phrase.Safe(path)); err != nil {
 			return err
 		}
 	}
@@ -168,21 +171,4 @@ func importDir(c *cli.Context) (string, error) {
 		return "", fail("-out-dir and DIR cannot be used together", "Leave out one of them.")
 	}
 	return c.String("out-dir"), nil
-}
-
-// writeImported writes a new file and prints its name, which gets a number if there
-// already is such a file.
-func writeImported(c *cli.Context, dir string, f importer.File) error {
-	path := filepath.Join(dir, f.Name)
-	for n := 1; ; n++ {
-		if _, err := os.Lstat(path); err != nil {
-			break // it does not exist, or writing says what is wrong
-		}
-		path = filepath.Join(dir, filepath.Dir(f.Name), fmt.Sprintf("imported-%d-%s", n, filepath.Base(f.Name)))
-	}
-	if err := files.Create(path, f.Text); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintln(c.App.Writer, phrase.Safe(path))
-	return err
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 
+	"ballast/cmd/ballast/internal/terminal"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -74,7 +76,7 @@ func newApp() *cli.App {
 // run runs the command line and returns the exit code. The first signal ends the
 // context of the command, a second one ends the program.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
-	out, errOut = &commandFilter{stream: out}, &commandFilter{stream: errOut}
+	out, errOut = terminal.WithoutCICommands(out), terminal.WithoutCICommands(errOut)
 	app := newApp()
 	app.Reader = in
 	app.Writer = out

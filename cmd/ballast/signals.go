@@ -28,7 +28,7 @@ func runInterruptibly[T any](
 		Journal:     ws.Journal,
 		Stop:        c.Done(),
 		Events:      events.Event,
-		Holder:      lockHolder(c),
+		Holder:      flow.Holder(c.Command.Name),
 		LockTimeout: c.Duration("lock-timeout"),
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))

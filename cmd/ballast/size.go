@@ -9,13 +9,11 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/allocation"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config"
-	"ballast/config/hclfile"
+	"ballast/cmd/ballast/internal/topicsize"
 	"ballast/config/units"
-	"ballast/planner"
 	"ballast/planner/sizing"
-	"ballast/state"
 )
 
 func sizeCommand() *cli.Command {
@@ -61,16 +59,14 @@ func runSize(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	t, err := requestedTopic(c, loaded.Desired, snap)
+	t, err := allocation.Topic(loaded.Desired, snap, c.String("topic"), c.Int("replication-factor"))
 	if err != nil {
 		return err
 	}
-	addEligibleBrokers(&in, loaded.Desired, snap, &t)
-	r, err := sizing.Make(in)
+	r, err := topicsize.Make(in, loaded.Desired, snap, &t, c.Duration("retention"))
 	if err != nil {
-		return fail("Cannot size the topic", "%v.", err)
+		return err
 	}
-	r.HCL = topicBlock(r, c)
 	if err := printDocument(c, r, render.Size); err != nil {
 		return err
 	}
@@ -131,57 +127,4 @@ func rateFlag(name, usage, value string) cli.Flag {
 func rateOf(c *cli.Context, flag string) int64 {
 	n, _ := units.ParseRate(c.String(flag)) // rateFlag has checked it
 	return n
-}
-
-// addEligibleBrokers adds the brokers that can hold the topic, with their load.
-func addEligibleBrokers(in *sizing.Input, d *config.Desired, snap *state.Snapshot, t *config.Topic) {
-	in.Topic = t.Name
-	in.RF = t.ReplicationFactor
-	in.DiskHeadroom = d.Apply.DiskHeadroom
-	byID := map[state.BrokerID]*sizing.Broker{}
-	eligible := planner.Eligible(d, snap, t)
-	in.Brokers = make([]sizing.Broker, len(eligible))
-	in.Spread = t.Replicas.RackSpread != config.SpreadNone
-	for i, e := range eligible {
-		in.Brokers[i] = sizing.Broker{ID: e.ID, Rack: e.Rack, Weight: e.Weight}
-		if b := snap.Broker(e.ID); b != nil {
-			in.Brokers[i].LogDirs = b.LogDirs
-		}
-		byID[e.ID] = &in.Brokers[i]
-		in.Spread = in.Spread && e.Rack != ""
-	}
-	for i := range snap.Topics {
-		other := &snap.Topics[i]
-		if other.Name == t.Name {
-			in.Existing = len(other.Partitions)
-		}
-		for j := range other.Partitions {
-			tallyReplicas(byID, &other.Partitions[j], other.Name == t.Name)
-		}
-	}
-}
-
-// tallyReplicas adds a partition's replicas to what brokers hold, of this topic or of others.
-func tallyReplicas(byID map[state.BrokerID]*sizing.Broker, p *state.Partition, own bool) {
-	for _, id := range p.Target() {
-		switch b := byID[id]; {
-		case b == nil:
-		case own:
-			b.Held += p.Size.Bytes
-		default:
-			b.Replicas++
-		}
-	}
-}
-
-// topicBlock returns the topic in HCL.
-func topicBlock(r *sizing.Report, c *cli.Context) string {
-	retention := ""
-	if c.IsSet("retention") {
-		retention = fmt.Sprintf("config = { \"retention.ms\" = %d }\n", c.Duration("retention").Milliseconds())
-	}
-	const layout = "topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = %d\n%s}\n"
-	minISR := max(1, r.RF-1)
-	text, _ := hclfile.Format("size.hcl", fmt.Appendf(nil, layout, r.Topic, r.Partitions, r.RF, minISR, retention))
-	return string(text)
 }

@@ -10,6 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/terminal"
 	"ballast/internal/phrase"
 	"ballast/status"
 )
@@ -98,7 +99,7 @@ func savedStatus(c *cli.Context, ws *flow.Workspace) error {
 // cannot be read for a while.
 func watchStatus(c *cli.Context, from status.Source) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
-	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
+	clearsScreen := terminal.Is(c.App.Writer) && formatOf(c) == formatText
 	var previous *status.Report
 	for c.Err() == nil {
 		r, err := status.Read(c.Context, from, previous)

@@ -5,56 +5,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config/hclfile"
 	"ballast/internal/phrase"
 )
-
-// fileOf returns the file behind a stream, or nil.
-func fileOf(stream any) *os.File {
-	if filter, ok := stream.(*commandFilter); ok {
-		stream = filter.stream
-	}
-	f, _ := stream.(*os.File)
-	return f
-}
-
-func isTerminal(stream any) bool {
-	f := fileOf(stream)
-	return f != nil && term.IsTerminal(int(f.Fd()))
-}
-
-// terminalWidth returns the columns of a terminal, or 0 for another kind of stream.
-func terminalWidth(stream any) int {
-	if !isTerminal(stream) {
-		return 0
-	}
-	width, _, err := term.GetSize(int(fileOf(stream).Fd()))
-	if err != nil || width <= 0 {
-		return render.DefaultWidth
-	}
-	return width
-}
-
-// usesColor reports whether to colour a stream: a terminal that is not dumb, unless
-// NO_COLOR is set (no-color.org).
-func usesColor(stream any) bool {
-	return isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
-}
 
 // textOptions returns the options for documents on standard output.
 func textOptions(c *cli.Context) render.Options { return streamOptions(c, c.App.Writer) }
 
 func streamOptions(c *cli.Context, stream io.Writer) render.Options {
 	return render.Options{
-		Width:            terminalWidth(stream),
-		Color:            usesColor(stream),
+		Width:            terminal.Width(stream),
+		Color:            terminal.UsesColor(stream),
 		Full:             c.Bool("full"),
 		Quiet:            c.Bool("quiet"),
 		CompleteCommands: func(advice string) string { return completeCommands(c.App, advice) },
@@ -72,7 +39,7 @@ func eventOptions(c *cli.Context) render.EventOptions {
 	isJSON := c.String("log-format") == formatJSON
 	return render.EventOptions{
 		Options: streamOptions(c, c.App.ErrWriter),
-		Bar:     isTerminal(c.App.ErrWriter) && !isJSON,
+		Bar:     terminal.Is(c.App.ErrWriter) && !isJSON,
 		JSON:    isJSON,
 	}
 }
@@ -88,7 +55,7 @@ func confirm(c *cli.Context, question string) error {
 
 // ask asks a question on the terminal and reports whether the answer is "yes".
 func ask(c *cli.Context, question string) (bool, error) {
-	if !isTerminal(c.App.Reader) {
+	if !terminal.Is(c.App.Reader) {
 		instead := "-auto-approve"
 		if findFlag(c.Command, "changed") != nil {
 			instead += ", or -changed to apply what was merged"

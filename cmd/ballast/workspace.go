@@ -1,16 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"os/user"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/connect"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
@@ -69,19 +66,6 @@ func completeCommands(app *cli.App, advice string) string {
 		return ws.CompleteCommands(advice)
 	}
 	return advice
-}
-
-// lockHolder describes this process to others that wait for the lock, and to the history.
-func lockHolder(c *cli.Context) journal.Holder {
-	h := journal.Holder{PID: os.Getpid(), Command: c.Command.Name, Since: time.Now().UTC().Truncate(time.Second)}
-	if u, err := user.Current(); err == nil {
-		h.User = u.Username
-	}
-	h.User = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.User) // all jobs run as one user
-	if host, err := os.Hostname(); err == nil {
-		h.Host = host
-	}
-	return h
 }
 
 // view is the flow.View on standard error.

@@ -42,7 +42,6 @@ const (
 
 // Limits for free space, in percent of the capacity.
 const (
-	lowPercent         = 10
 	criticalPercent    = 3
 	peakReservePercent = 5 // left to producers during the run, but at most half of the free space
 )
@@ -84,7 +83,7 @@ func (m *model) occupy(p *partition, b int16, bytes int64) {
 // pressureAtEnd grades a disk after the plan, if it gets so many more bytes.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
-	case d.Disk == nil || free >= d.Capacity/100*lowPercent:
+	case d.Disk == nil || free >= diskspace.Reserve(d.Capacity):
 		return plentyFree
 	case free >= d.Capacity/100*criticalPercent:
 		return low

@@ -3,6 +3,7 @@ package files
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -171,4 +172,16 @@ func Create(file string, text []byte) error {
 		return failure.New("Cannot write the configuration", "%v", err)
 	}
 	return nil
+}
+
+// UnusedName returns the path for an imported file in a directory. Its name gets a number if
+// there already is such a file.
+func UnusedName(dir, name string) string {
+	path := filepath.Join(dir, name)
+	for n := 1; ; n++ {
+		if _, err := os.Lstat(path); err != nil {
+			return path // it does not exist, or writing says what is wrong
+		}
+		path = filepath.Join(dir, filepath.Dir(name), fmt.Sprintf("imported-%d-%s", n, filepath.Base(name)))
+	}
 }

@@ -268,3 +268,16 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o Options)
 	_, err := b.WriteTo(w)
 	return err
 }
+
+// RehearsalSummary says what a rehearsal means for the real cluster.
+func RehearsalSummary(result apply.Result) string {
+	what := "take"
+	length := "less than a second"
+	if result.Exit != apply.ExitDone {
+		what = "stop like this after"
+	}
+	if n := int64(result.Elapsed + 0.5); n > 0 {
+		length = "about " + Seconds(n)
+	}
+	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
+}

@@ -1,4 +1,4 @@
-package main
+package terminal
 
 import (
 	"fmt"
@@ -10,6 +10,9 @@ import (
 // CI systems run commands that they find in a job's log: GitHub Actions a line that begins with ::,
 // and it, Azure Pipelines and TeamCity a text such as ##[ or ##vso[ anywhere. Messages quote what
 // teams write, so all output passes through a writer that escapes these.
+
+// WithoutCICommands returns a writer that escapes such commands.
+func WithoutCICommands(stream io.Writer) io.Writer { return &commandFilter{stream: stream} }
 
 // commandFilter replaces the last character of such a marker by \uXXXX, which keeps JSON as it is.
 type commandFilter struct {
