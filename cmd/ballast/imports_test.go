@@ -156,7 +156,7 @@ func TestArchitectureIsTrue(t *testing.T) {
 			t.Errorf("%s is not in %s", m[1], m[2])
 		}
 	}
-	path := regexp.MustCompile("`((?:apply|cmd|config|docs|merge|planner|plans|state|status)/[a-z_/.]+)`")
+	path := regexp.MustCompile("`((?:apply|cmd|config|docs|internal|merge|planner|plans|state|status)/[a-z_/.]+)`")
 	for _, m := range path.FindAllStringSubmatch(string(doc), -1) {
 		if _, err := os.Stat(filepath.Join("../..", m[1])); err != nil {
 			t.Error(err)

@@ -16,6 +16,7 @@ import (
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/state/sandbox"
 )
 
 // kindCase is the smallest change that needs a kind of step: testdata/kinds/KIND.hcl on the
@@ -24,19 +25,64 @@ type kindCase struct {
 	key     plans.Key // of one of its edits
 	shown   string    // in the plan, in every format
 	request kmsg.Key  // that carries it out
+	base    string    // the configuration before the change, which matches the cluster
+	// byHand gives the key a value that is neither the old nor the new one. It is nil if there
+	// is no third value, because the edit is between plans.Absent and plans.Present.
+	byHand func(s *state.Snapshot)
+	// isRule is set if no block declares the value itself. A merge then has nothing to conflict with.
+	isRule bool
 }
 
 var kindCases = map[plans.Kind]kindCase{
-	plans.Cordon:        {plans.Key{Address: "broker.4", Field: plans.FieldCordon}, "cordon", kmsg.IncrementalAlterConfigs},
-	plans.CreateTopic:   {plans.TopicKey("audit", plans.FieldExists, ""), "audit", kmsg.CreateTopics},
-	plans.SetConfig:     {plans.TopicKey("orders", plans.FieldConfig, "retention.ms"), "retention.ms", kmsg.IncrementalAlterConfigs},
-	plans.AddPartitions: {plans.TopicKey("orders", plans.FieldPartitions, ""), "adds 1 partition", kmsg.CreatePartitions},
-	plans.Reassign:      {plans.TopicKey("orders", plans.FieldReplicas, "0"), "copies 1 replica", kmsg.AlterPartitionAssignments},
-	plans.MoveLogDir:    {plans.Key{Address: "broker.1", Field: plans.FieldLogDir, Item: "orders-0"}, "/data/b", kmsg.AlterReplicaLogDirs},
-	plans.ElectLeaders:  {plans.TopicKey("orders", plans.FieldLeaders, "0"), "moves 1 leader", kmsg.ElectLeaders},
-	plans.DeleteTopic:   {plans.TopicKey("orders", plans.FieldExists, ""), "1 to delete", kmsg.DeleteTopics},
-	plans.Grant:         {plans.Key{Address: "principal.User:new", Field: plans.FieldACL, Item: `Read on topic "orders"`}, "User:new", kmsg.CreateACLs},
-	plans.Revoke:        {plans.Key{Address: "principal.User:old", Field: plans.FieldACL, Item: `Read on topic "orders"`}, "User:old", kmsg.DeleteACLs},
+	plans.Cordon: {
+		key: plans.BrokerKey(4, plans.FieldCordon, ""), shown: "cordon", request: kmsg.IncrementalAlterConfigs,
+	},
+	plans.CreateTopic: {
+		key: plans.TopicKey("audit", plans.FieldExists, ""), shown: "audit", request: kmsg.CreateTopics,
+	},
+	plans.SetConfig: {
+		key: plans.TopicKey("orders", plans.FieldConfig, "retention.ms"), shown: "retention.ms", request: kmsg.IncrementalAlterConfigs,
+		base: `topic "orders" {}`,
+		byHand: func(s *state.Snapshot) {
+			s.Topic("orders").Config["retention.ms"] = state.ConfigValue{Value: "999999999", Source: state.SourceTopic}
+		},
+	},
+	plans.AddPartitions: {
+		key: plans.TopicKey("orders", plans.FieldPartitions, ""), shown: "adds 1 partition", request: kmsg.CreatePartitions,
+		base: `topic "orders" { partitions = 1 }`,
+		byHand: func(s *state.Snapshot) {
+			orders := s.Topic("orders")
+			orders.Partitions = slices.Repeat(orders.Partitions, 3)
+			orders.Partitions[1].ID, orders.Partitions[2].ID = 1, 2
+		},
+	},
+	plans.Reassign: {
+		key: plans.TopicKey("orders", plans.FieldReplicas, "0"), shown: "copies 1 replica", request: kmsg.AlterPartitionAssignments,
+		base: `topic "orders" { replication_factor = 2 }`, byHand: keepOnlyTheLeader,
+	},
+	plans.MoveLogDir: {
+		key: plans.BrokerKey(1, plans.FieldLogDir, "orders-0"), shown: "/data/b", request: kmsg.AlterReplicaLogDirs,
+		byHand: func(s *state.Snapshot) { s.Topic("orders").Partitions[0].LogDirs[0].Path = "/data/c" }, isRule: true,
+	},
+	plans.ElectLeaders: {
+		key: plans.TopicKey("orders", plans.FieldLeaders, "0"), shown: "moves 1 leader", request: kmsg.ElectLeaders,
+		byHand: keepOnlyTheLeader, isRule: true,
+	},
+	plans.DeleteTopic: {
+		key: plans.TopicKey("orders", plans.FieldExists, ""), shown: "1 to delete", request: kmsg.DeleteTopics,
+	},
+	plans.Grant: {
+		key: plans.ACLKey(readACL("User:new", "orders")), shown: "User:new", request: kmsg.CreateACLs,
+	},
+	plans.Revoke: {
+		key: plans.ACLKey(readACL("User:old", "orders")), shown: "User:old", request: kmsg.DeleteACLs,
+		base: `principal "User:old" { reads = ["orders"] }`, // a merge revokes only what was declared
+	},
+}
+
+func keepOnlyTheLeader(s *state.Snapshot) {
+	p := &s.Topic("orders").Partitions[0]
+	p.Replicas, p.ISR = p.Replicas[:1], p.ISR[:1]
 }
 
 const kindsDir = "testdata/kinds/"
@@ -113,18 +159,22 @@ func (k *kindTest) expect(holds bool, problem string) {
 
 // A new kind of step fails here until every reader of plans knows it.
 func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
+	planSchema, driftSchema := schemaOf(t, "plan"), schemaOf(t, "drift")
 	forEachKind(t, func(k *kindTest) {
 		p := k.plan()
 		if !k.hasStep(p) {
 			k.Fatalf("the plan has the steps %+v", p.Steps)
 		}
+		checkSchema(k.T, planSchema, "docs/plan.schema.json", k.offline(exitDone, "plan", "-json"))
 		k.checkDocument(p)
+		k.checkStale(p)
 		k.checkScope()
 		for _, format := range []string{formatText, formatMarkdown, formatHTML} {
 			k.expect(strings.Contains(k.offline(exitChanges, "plan", "-detailed-exitcode", "-full", "-format", format), k.shown), format+" does not show it")
 		}
-		k.offline(exitChanges, "drift")
-		k.checkMerge()
+		checkSchema(k.T, driftSchema, "docs/drift.schema.json", k.offline(exitChanges, "drift", "-json"))
+		k.checkMerge(p)
+		k.checkConflict()
 		report := k.run(exitDone, "apply", "-sandbox", kindsDir+"cluster.json", k.dir)
 		k.expect(strings.Contains(report, "\nDone in "), "the result of apply does not count it:\n"+report)
 
@@ -147,20 +197,61 @@ func (k *kindTest) checkDocument(p *plans.Plan) {
 
 	declared := config.Load(k.dir, config.Options{}).Desired
 	k.expect(planner.Undeclared(declared, p) == "", "-resume refuses it")
-	other := *declared
-	other.Topics, other.Absent, other.Brokers, other.Principals = nil, nil, nil, nil
 	copiesNothing := k.kind == plans.ElectLeaders // any replica can lead
-	k.expect(planner.Undeclared(&other, p) != "" || copiesNothing, "-resume accepts it without its declaration")
+	k.expect(planner.Undeclared(&config.Desired{}, p) != "" || copiesNothing, "-resume accepts it without its declaration")
 }
 
-// checkMerge checks that the merge of the change carries it out.
-func (k *kindTest) checkMerge() {
-	b := startBranch(k.T, k.snapshot("cluster.json"))
-	before := map[plans.Kind]string{plans.Revoke: `principal "User:old" { reads = ["orders"] }`}
-	b.commit(before[k.kind])
+// checkStale checks that a saved plan is refused once somebody else has changed its value.
+func (k *kindTest) checkStale(p *plans.Plan) {
+	live := k.snapshot("cluster.json")
+	k.expect(plans.Stale(p, live) == nil, "Stale refuses it on the cluster that it was planned for")
+	if k.byHand != nil {
+		k.byHand(live)
+		k.expect(plans.Stale(p, live) != nil, "Stale accepts it after a change by hand")
+		return
+	}
+	for e := range p.Edits() {
+		isSwitch := slices.Equal(slices.Sorted(slices.Values([]string{e.Before, e.After})), []string{plans.Absent, plans.Present})
+		k.expect(e.Key != k.key || isSwitch, "its kindCase needs byHand")
+	}
+}
+
+// branchAtBase returns a branch whose cursor is at the configuration before the change.
+func (k *kindTest) branchAtBase(snap *state.Snapshot) *branch {
+	b := startBranch(k.T, snap)
+	b.commit(k.base)
 	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
+// checkMerge checks that the merge of the change carries it out, and that snapshots show the result.
+func (k *kindTest) checkMerge(p *plans.Plan) {
+	b := k.branchAtBase(k.snapshot("cluster.json"))
 	b.merge(exitDone, "Done in ", read(filepath.Join(k.dir, "main.hcl")))
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+	closesWithThePlan := k.key.Address.IsBroker()
+	k.expect(closesWithThePlan || strings.Contains(read(filepath.Join(b.dir, kindsJournal)), `"awaits":`),
+		"addStep in merge/work.go does not say which request closes its key")
+
+	file := filepath.Join(k.TempDir(), "after.json")
+	b.ballast(exitDone, "", "snapshot", "-out", file)
+	k.run(exitDone, "plan", "-detailed-exitcode", "-snapshot", file, k.dir)
+	after, _, err := state.ReadFile(file)
+	if err != nil {
+		k.Fatal(err)
+	}
+	k.expect(plans.Stale(p, after) == nil, "Stale refuses it once it is applied, so -resume would fail")
+	k.run(exitDone, "plan", "-detailed-exitcode", "-bootstrap", startChecked(k, sandbox.Options{Snapshot: after}).Bootstrap()[0], k.dir)
+}
+
+// checkConflict checks that a merge does not overwrite a change by hand.
+func (k *kindTest) checkConflict() {
+	if k.byHand == nil || k.isRule {
+		return
+	}
+	changed := k.snapshot("cluster.json")
+	k.byHand(changed)
+	k.branchAtBase(changed).merge(exitPartWay, "as expected", read(filepath.Join(k.dir, "main.hcl")))
 }
 
 func (k *kindTest) snapshot(name string) *state.Snapshot {
@@ -172,13 +263,17 @@ func (k *kindTest) snapshot(name string) *state.Snapshot {
 	return snap
 }
 
-// checkScope checks that a plan has the step only if its address is in the scope.
+// checkScope checks that a plan has the step only if its key is in the scope.
 func (k *kindTest) checkScope() {
 	k.expect(k.hasStep(k.plan("-target", string(k.key.Address))), "-target does not select it")
 	base := &kindTest{T: k.T, dir: k.TempDir()}
-	base.put("main.hcl", `principal "User:old" { reads = ["orders"] }`) // a merge revokes only what was declared
+	base.put("main.hcl", k.base)
 	k.expect(k.hasStep(k.plan("-base", base.dir)), "a review does not have it")
 	k.expect(k.plan("-base", k.dir).Empty(), "a review of no change has it")
+
+	otherKey := plans.OnlyKeys([]plans.Key{{Address: k.key.Address, Field: "other"}})
+	p := planner.Make(config.Load(k.dir, config.Options{}).Desired, k.snapshot("cluster.json"), planner.Options{Scope: otherKey})
+	k.expect(!k.hasStep(p) || k.key.Field == plans.FieldExists, "the merge of another key at its address has it")
 }
 
 func TestTheExpectedDigestCoversTheSettingsOfApply(t *testing.T) {
