@@ -30,7 +30,7 @@ func Lock(ctx context.Context, e Env) (*journal.State, error) {
 }
 
 // LockTimeoutWithin returns how long a run with a maximum duration can wait for the lock. A
-// maximum of 0 is no limit.
+// maximum of 0 means no limit.
 func LockTimeoutWithin(timeout, maxDuration time.Duration) time.Duration {
 	return min(timeout, cmp.Or(maxDuration, timeout))
 }

@@ -229,7 +229,7 @@ func (p preflight) authorized() error {
 }
 
 // warnOfFullDisks names the brokers that cannot hold what the remaining moves leave on them.
-// That is no reason to refuse the rest of the plan: the disk gate holds back those moves.
+// The rest of the plan can still run: the disk gate holds back those moves.
 func (p preflight) warnOfFullDisks() {
 	growth := map[state.BrokerID]int64{}
 	for _, c := range p.job.Plan.Changes {

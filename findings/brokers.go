@@ -97,7 +97,7 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 
 // lostPartitions names the partitions whose data was only on brokers or disks that are dead for good.
 func lostPartitions(c *cluster) (found []Finding) {
-	const keepTheRest = "To give up only these partitions, start a broker with the same id and an empty disk, and remove dead = true. " +
+	const keepTheRest = "To lose only these partitions, start a broker with the same id and an empty disk, and remove dead = true. " +
 		"If a partition has a live replica out of sync, first keep its records with kafka-leader-election --election-type unclean."
 	advice := map[string]string{"": keepTheRest}
 	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others

@@ -27,7 +27,7 @@ const (
 	KindWrite    Kind = "write"    // a write to the cluster is about to be sent
 	KindAnswer   Kind = "answer"   // what the cluster answered to it
 	KindEnded    Kind = "ended"    // moves of ours have ended
-	KindLost     Kind = "lost"     // moves of ours are over, but not as this plan wants them
+	KindLost     Kind = "lost"     // moves of ours are over, but not as planned
 	KindReleased Kind = "released" // temporary settings are restored, or no longer ours
 	KindCordons  Kind = "cordons"  // a drain is about to extend somebody else's cordons
 	KindCursor   Kind = "cursor"   // `apply -changed` has moved a cursor, or has changed its open keys

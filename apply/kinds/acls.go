@@ -107,7 +107,7 @@ func (k *ChangeACLs) Check(t *step.Task) step.Finding {
 	return step.NotStarted
 }
 
-// isDone reports whether the sorted ACLs of a broker are as a step wants them.
+// isDone reports whether the sorted ACLs of a broker are as a step requires.
 func (k *ChangeACLs) isDone(s *plans.Step, live []state.ACL) bool {
 	absent := len(state.ACLsWithout(s.ACLs, live))
 	if k.revokes {

@@ -69,7 +69,7 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 			Message: "Copies use the fixed throttle. The write delay cannot be measured: " + err.Error(),
 		})
 	case err != nil:
-		p.session.Warn("Copies use the fixed throttle, even if producers suffer. The write delay cannot be measured: %v", err)
+		p.session.Warn("Copies use the fixed throttle, even if writes slow down. The write delay cannot be measured: %v", err)
 	default:
 		p.monitor = monitor
 		p.measured = p.session.Clock.Now()
@@ -91,7 +91,7 @@ func (p *pacer) steer(rates *throttle.Rates) {
 		p.delay = nil
 		if !p.unmeasured && now.Sub(p.measured) >= unmeasuredAfter && p.session.StopReason() == nil {
 			p.unmeasured = true
-			p.session.Warn("The rates stay as they are while the write delay cannot be measured: %v", err)
+			p.session.Warn("The rates do not change while the write delay cannot be measured: %v", err)
 		}
 		return
 	}

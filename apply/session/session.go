@@ -164,7 +164,7 @@ func (s *Session) TimeLeft() time.Duration {
 	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond)
 }
 
-// LimitTo runs work until a time after the session's start; 0 is no limit. In real time, the
+// LimitTo runs work until a time after the session's start; 0 means no limit. In real time, the
 // limit also ends requests that hang.
 func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	s.MaxDuration = maxDuration

@@ -20,8 +20,8 @@ type Stage int
 const (
 	StageUnknown    Stage = iota // it cannot be read, so the task neither starts nor ends
 	StageNotStarted              // as the plan assumes
-	StageInProgress              // on its way to what the plan wants
-	StageCompleted               // as the plan wants
+	StageInProgress              // on its way to the planned state
+	StageCompleted               // as planned
 	StageConflict                // somebody else has changed it
 )
 

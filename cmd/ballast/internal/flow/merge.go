@@ -108,7 +108,7 @@ func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (err err
 	base, err := m.history.ConfigurationAt(ctx, m.cursor.Commit)
 	if errors.Is(err, merge.ErrUnusableCommit) {
 		return failure.New("Cannot compare with the commit that was applied last",
-			"Nothing was written, because %v. An old job that runs again needs no action.\nAfter a force push, start anew. %s", err, setCursor)
+			"Nothing was written, because %v. An old job that runs again needs no action.\nAfter a force push, start again. %s", err, setCursor)
 	} else if err != nil {
 		return err
 	}
