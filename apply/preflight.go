@@ -87,11 +87,11 @@ func (p preflight) knownKinds() error {
 		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", planAgain)
 }
 
-// CheckPlan returns a *Refusal for a plan that has errors, or that shows a loss of records
-// without consent. It is the part of Run's preflight that needs no cluster. Call it before
+// CheckPlan returns a *Refusal for a plan that has errors outside of the teams that it leaves out,
+// or that shows a loss of records without consent. It is the part of Run's preflight that needs no cluster. Call it before
 // asking anybody to confirm a plan.
 func CheckPlan(p *plans.Plan) error {
-	if p.Errored {
+	if p.Errored && len(p.LeftOut) == 0 {
 		next := "Nothing was written. Correct the errors first."
 		if len(p.Changes) > 0 {
 			next = "Nothing was written. Correct the errors, or select only other topics with -target 'topic.NAME'."

@@ -84,8 +84,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for g, a := range all {
 		top := all[Grantee{Principal: g.Principal}]
-		ofBrokenTeam := slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.Name == g.Team })
-		a.Broken = a.Broken || (top != nil && top.Broken) || ofBrokenTeam
+		a.Broken = a.Broken || (top != nil && top.Broken) || d.IsBrokenTeam(g.Team)
 		a.Declared = state.SortedACLs(a.Declared)
 		a.Live = state.SortedACLs(a.Live)
 	}

@@ -5,9 +5,11 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
 	"ballast/config/internal/budget"
 	"ballast/config/internal/values"
 	"ballast/internal/phrase"
@@ -93,26 +95,52 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 		return nil
 	}
 	r := readRuleAttributes(b)
-	if b.loader.budget.Spend(len(r.resources)*len(r.operations)*len(r.hosts)*budget.ACLCost) != nil {
-		return nil
-	}
 	if isTooLong(principal) || slices.ContainsFunc(r.hosts, isTooLong) ||
 		slices.ContainsFunc(r.resources, func(r state.Resource) bool { return isTooLong(r.Name) }) {
 		b.fail("invalid_value", "A name in this block is too long",
 			fmt.Sprintf("Kafka takes at most %d bytes for a principal, a resource or a host.", math.MaxInt16), b.at)
 		return nil
 	}
+	checkReadable(b, team, principal, r.hosts)
 	for _, resource := range r.resources {
 		if !checkResource(b, team, resource, b.expression("resources").Range()) {
 			return nil
 		}
 		for _, operation := range r.operations {
 			for _, host := range r.hosts {
-				acls = append(acls, state.ACL{Principal: principal, Resource: resource, Operation: operation, Host: host, Deny: denies})
+				acl := state.ACL{Principal: principal, Resource: resource, Operation: operation, Host: host, Deny: denies}
+				if b.loader.budget.Spend(costOf(acl, team)) != nil {
+					return nil
+				}
+				acls = append(acls, acl)
 			}
 		}
 	}
 	return acls
+}
+
+// costOf returns what an ACL takes from the budget of a team, or for nil from that of the top folder.
+func costOf(acl state.ACL, team *Team) int {
+	if team == nil {
+		return budget.ACLCost
+	}
+	return budget.TeamACLCost + len(acl.Principal) + len(acl.Name) + len(acl.Host)
+}
+
+// checkReadable reports an empty host, and control characters in a principal or a host. Kafka takes
+// them, so the top folder can declare such ACLs of a cluster, with a warning.
+func checkReadable(b *block, team *Team, principal string, hosts []string) {
+	isOdd := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
+	const summary = "A name in this block is empty or has control characters"
+	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
+	_, name, _ := strings.Cut(principal, ":")
+	switch {
+	case !isOdd(principal) && name != "" && !slices.ContainsFunc(hosts, isOdd):
+	case team != nil:
+		b.fail("invalid_value", summary, detail, b.at)
+	default:
+		b.loader.add(diag.WarningAt("unusual_name", summary, detail, b.at))
+	}
 }
 
 // isTooLong reports whether a text exceeds a string of Kafka's protocol. A request that has one

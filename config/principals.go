@@ -138,13 +138,10 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 				`Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
 			return nil
 		}
-		if !checkResource(b, team, acl.Resource, at) {
+		if !checkResource(b, team, acl.Resource, at) || b.loader.budget.Spend(costOf(acl, team)) != nil {
 			return nil
 		}
 		acls = append(acls, acl)
-	}
-	if b.loader.budget.Spend(len(acls)*budget.ACLCost) != nil {
-		return nil
 	}
 	return acls
 }

@@ -83,6 +83,8 @@ func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
 		`allow resources = ["a.x"]`:                                      "invalid_value",
 		`allow resources = ["topic:a.*.x"]`:                              "invalid_value",
 		`allow resources = null`:                                         "invalid_value",
+		"allow resources = [\"topic:a.x\"]\nhosts = [\"\"]":              "invalid_value",
+		"allow resources = [\"topic:a.x\"]\nhosts = [\"\\u001b\"]":       "invalid_value",
 		"allow resources = [\"topic:a.x\"]\nhosts = []":                  "invalid_value",
 	} {
 		kind, attributes, _ := strings.Cut(rule, " ")
@@ -90,6 +92,30 @@ func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
 		l := Load(write(t, "main.hcl", `team "a" { topics = ["a.*", "one", "kafka-*", "?"] }`, "teams/a/x.hcl", text), Options{})
 		if got, _, _ := strings.Cut(codesAt(l), " "); got != code || l.Desired.Principals[0].Broken != (code != "") {
 			t.Errorf("%s gives %s", rule, printed(t, l))
+		}
+	}
+}
+
+func TestOnlyTheTopFolderCanDeclareAnUnreadablePrincipal(t *testing.T) {
+	const team, block = `team "a" { topics = ["a*"] }`, "principal \"User:\\n\" {\nallow {\nresources = [\"group:a\"]\noperations = [\"Read\"]\n}\n}"
+	for file, want := range map[string]string{"top.hcl": "unusual_name", "teams/a/x.hcl": "invalid_value"} {
+		if got := codesAt(Load(write(t, "main.hcl", team, file, block), Options{})); got != want+" "+file+":2" {
+			t.Errorf("%s gives %q", file, got)
+		}
+	}
+}
+
+func TestATeamPaysForTheNumberAndTheLengthOfItsACLs(t *testing.T) {
+	const block = "principal \"User:%s\" {\nallow {\nresources = [for i in range(%d) : \"group:a${i}\"]\n" +
+		"hosts = [for i in range(100) : \"h${i}\"]\noperations = [\"Read\"]\n}\n}"
+	for text, isBroken := range map[string]bool{
+		fmt.Sprintf(block, "x", 200):                       false,
+		fmt.Sprintf(block, "x", 400):                       true,
+		fmt.Sprintf(block, strings.Repeat("x", 30_000), 2): true,
+	} {
+		l := Load(write(t, "main.hcl", `team "a" { topics = ["a*"] }`, "teams/a/x.hcl", text), Options{})
+		if l.Desired.IsBrokenTeam("a") != isBroken {
+			t.Errorf("%.200s gives %s", text, codesAt(l))
 		}
 	}
 }

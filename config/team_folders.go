@@ -151,6 +151,28 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	return false
 }
 
+// WithoutTeams returns a copy of the configuration in which some teams are Broken, with all of
+// their topics. It keeps the Digest.
+func (d *Desired) WithoutTeams(names []string) *Desired {
+	out := *d
+	out.Teams, out.Broken = slices.Clone(d.Teams), slices.Clone(d.Broken)
+	for i := range out.Teams {
+		out.Teams[i].Broken = out.Teams[i].Broken || slices.Contains(names, out.Teams[i].Name)
+	}
+	keeps := func(topic string) bool {
+		isLeftOut := slices.Contains(names, d.TeamOf(topic))
+		if isLeftOut {
+			out.Broken = append(out.Broken, topic)
+		}
+		return !isLeftOut
+	}
+	out.Topics = filter(d.Topics, func(t Topic) bool { return keeps(t.Name) })
+	out.Absent = filter(d.Absent, func(t AbsentTopic) bool { return keeps(t.Name) })
+	out.Principals = filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
+	out.sortTopics()
+	return &out
+}
+
 // WithTeamFrom returns a copy of the configuration in which the folder of a Broken team declares
 // what it did in an older one. It leaves out what the team no longer owns, and topics that the
 // top folder now declares.

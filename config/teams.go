@@ -63,6 +63,11 @@ func (d *Desired) IsOfBrokenTeam(topic string) bool {
 	return slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.OwnsTopic(topic) })
 }
 
+// IsBrokenTeam reports whether a team is Broken. It is false for "".
+func (d *Desired) IsBrokenTeam(name string) bool {
+	return slices.ContainsFunc(d.Teams, func(t Team) bool { return t.Broken && t.Name == name })
+}
+
 // Folder returns the team's folder within the configuration, such as "teams/payments/".
 func (t *Team) Folder() string { return hclfile.TeamsFolder + t.Name + "/" }
 

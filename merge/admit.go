@@ -32,8 +32,14 @@ type unit struct {
 // which cannot start use up neither a policy's limit nor maxPlans.
 func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*unit {
 	type group struct {
-		key   plans.Key
-		since string
+		key         plans.Key
+		since, team string
+	}
+	spansTeams := map[plans.Address]bool{} // principals with a change of an ACL that belongs to no team
+	for _, c := range changes {
+		if c.verdict == writes && c.Field == plans.FieldACL && head.GranteeOf(c.acl()).Team == "" {
+			spansTeams[c.Address] = true
+		}
 	}
 	var units []*unit
 	groups := map[group]*unit{}
@@ -48,6 +54,9 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		case c.Field == plans.FieldACL, c.Field == plans.FieldConfig && governsRetention(c.Item):
 			// A revocation must not go without the grant that replaces it.
 			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
+		}
+		if c.Field == plans.FieldACL && !spansTeams[c.Address] {
+			g.team = head.GranteeOf(c.acl()).Team
 		}
 		if groups[g] == nil {
 			groups[g] = &unit{address: c.Address}

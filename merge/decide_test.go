@@ -188,3 +188,20 @@ func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAGrantThatFailsStopsNoOtherTeamOfItsPrincipal(t *testing.T) {
+	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
+	commits := map[string]string{"base": teams, "head": teams + `principal "User:app" { reads = ["one", "two"] }`}
+	grants := load(t, commits["head"]).Principals[0].ACLs
+	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base"}, Live: cluster("")}
+	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		if scope.HasKey(plans.ACLKey(grants[0])) {
+			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
+		}
+		return &plans.Plan{Scope: scope}
+	})
+	if err != nil || !d.Plan.Scope.HasKey(plans.ACLKey(grants[1])) || len(d.Waiting) != 1 {
+		t.Errorf("got %+v, %v", d, err)
+	}
+}

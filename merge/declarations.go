@@ -193,8 +193,3 @@ func topicOf(key plans.Key) string {
 	}
 	return ""
 }
-
-// isUnreadable reports whether the folder of a team cannot be read. It is false for "".
-func isUnreadable(d *config.Desired, team string) bool {
-	return slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == team && t.Broken })
-}

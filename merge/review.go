@@ -3,8 +3,10 @@ package merge
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -32,7 +34,7 @@ func Review(base, head *config.Loaded, live *state.Snapshot, makePlan Planner) *
 	}
 	r.plan = makePlan(desiredFor(changes, after.Desired), scopeOf(unitsOf(changes, after, live)))
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(base, head)}
-	r.plan.Diagnostics = append(NewErrors(base.Diagnostics, head.Diagnostics), r.plan.Diagnostics...)
+	r.plan.Diagnostics = append(errorsToReview(base, head), r.plan.Diagnostics...)
 	r.listKeys(changes)
 	r.warnOfRemovedBlocks(changes)
 	r.warnOfNewConsent()
@@ -40,6 +42,32 @@ func Review(base, head *config.Loaded, live *state.Snapshot, makePlan Planner) *
 	r.checkConsent()
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
+}
+
+// errorsToReview returns the errors that a pull request adds, and all those of the teams whose files
+// it changes. An old error could otherwise hide any change of such a team from its reviewers.
+func errorsToReview(base, head *config.Loaded) []diag.Diagnostic {
+	texts := func(l *config.Loaded, team string) map[string]string {
+		all := map[string]string{}
+		for _, name := range l.Desired.Files {
+			if strings.HasPrefix(name, (&config.Team{Name: team}).Folder()) {
+				all[name] = string(l.Text(name))
+			}
+		}
+		return all
+	}
+	byTeam := map[string][]diag.Diagnostic{}
+	for _, d := range base.Diagnostics {
+		team := plans.Address(d.Address).Team(head.Desired)
+		byTeam[team] = append(byTeam[team], d)
+	}
+	var excused []diag.Diagnostic
+	for team, diags := range byTeam {
+		if maps.Equal(texts(base, team), texts(head, team)) {
+			excused = append(excused, diags...)
+		}
+	}
+	return NewErrors(excused, head.Diagnostics)
 }
 
 // reviewer adds to the plan of a pull request what only the base shows.
@@ -203,7 +231,7 @@ func (r *reviewer) warnOfNewConsent() {
 
 func (r *reviewer) warnOfUnreadableTeams() {
 	for _, team := range r.base.Teams {
-		if team.Broken && !isUnreadable(r.head.Desired, team.Name) {
+		if team.Broken && !r.head.Desired.IsBrokenTeam(team.Name) {
 			r.warn("", "base_unreadable", "The base cannot read the folder of team "+strconv.Quote(team.Name),
 				"So this plan compares all of that team with the snapshot. The merge applies only what has changed since the folder "+
 					"could last be read, and that includes revocations which are not shown here.")

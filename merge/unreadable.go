@@ -92,7 +92,7 @@ func (r *Recall) OtherTeams() []config.Team {
 // From takes what is missing from the next earlier version, as far as that can read it.
 func (r *Recall) From(earlier *config.Desired) {
 	for _, team := range slices.Sorted(maps.Keys(r.teams)) {
-		if isUnreadable(earlier, team) {
+		if earlier.IsBrokenTeam(team) {
 			continue
 		}
 		delete(r.teams, team)
@@ -142,7 +142,7 @@ func (r *Recall) takeTopic(name string, earlier *config.Desired) {
 // takePrincipal copies the blocks that a principal has in one folder, if they can be read.
 func (r *Recall) takePrincipal(block config.Grantee, earlier *config.Desired) {
 	blocks := slices.DeleteFunc(slices.Clone(earlier.Principals), func(p config.Principal) bool { return blockOf(p) != block })
-	if isUnreadable(earlier, block.Team) || slices.ContainsFunc(blocks, func(p config.Principal) bool { return p.Broken }) {
+	if earlier.IsBrokenTeam(block.Team) || slices.ContainsFunc(blocks, func(p config.Principal) bool { return p.Broken }) {
 		return
 	}
 	delete(r.principals, block)

@@ -89,14 +89,10 @@ func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 	}
 	addresses := slices.Clone(scope.Addresses)
 	for _, address := range scope.Addresses {
-		team := config.Team{}
-		if topic, ok := address.Topic(); ok {
-			team.Name = d.TeamOf(topic)
-		} else if g, ok := address.Grantee(); ok {
-			team.Name = g.Team
+		if g, ok := address.Grantee(); ok {
 			addresses = append(addresses, plans.AccessAddress(config.Grantee{Principal: g.Principal}))
 		}
-		addresses = append(addresses, plans.Address(team.Address()))
+		addresses = append(addresses, plans.TeamAddress(address.Team(d)))
 	}
 	return plans.Only(addresses...)
 }

@@ -31,6 +31,9 @@ func (a Address) Grantee() (g config.Grantee, ok bool) {
 	return g, ok
 }
 
+// TeamAddress returns the address of a team as a whole.
+func TeamAddress(name string) Address { return Address((&config.Team{Name: name}).Address()) }
+
 // Team returns the team that owns an address in a configuration, or "".
 func (a Address) Team(d *config.Desired) string {
 	if topic, ok := a.Topic(); ok {

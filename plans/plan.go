@@ -40,6 +40,7 @@ type Plan struct {
 	WhatIf      []state.BrokerID  `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
 	Targets     []string          `json:"targets,omitempty"`  // as given with -target
 	Scope       Scope             `json:"scope,omitzero"`
+	LeftOut     []Address         `json:"left_out,omitempty"` // teams that have all of its errors, and none of its changes
 	Outside     Outside           `json:"outside_scope,omitzero"`
 	Review      *Review           `json:"review,omitempty"` // nil without -base
 	Steps       []Step            `json:"steps"`

@@ -54,13 +54,13 @@ type Outline struct {
 	Summary      plans.Summary   `json:"summary"`
 	Addresses    []plans.Address `json:"addresses"` // the first that it changes, sorted
 	AddressCount int             `json:"address_count"`
-	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first whose keys conflict or stay open, sorted
+	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first with errors, conflicts or open keys, sorted
 }
 
 // OutlineOf returns the outline of a plan, with the addresses that were left out of it.
 func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	all := state.NotNil(slices.Sorted(maps.Keys(p.Work())))
-	leftOut = slices.Sorted(slices.Values(leftOut))
+	leftOut = slices.Sorted(slices.Values(slices.Concat(leftOut, p.LeftOut)))
 	return &Outline{
 		Digest:       p.Digest,
 		Summary:      p.Summary,

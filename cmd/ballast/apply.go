@@ -129,7 +129,7 @@ func (r *applyRun) prepare(file string) error {
 	case file != "":
 		return r.UseSavedPlan(c.Context, file)
 	}
-	if err := r.showNewPlan(r.MakePlan); err != nil || r.Plan.Empty() || r.IsRehearsal() || c.Bool("auto-approve") {
+	if err := r.showNewPlan(r.MakePlanToApply); err != nil || r.Plan.Empty() || r.IsRehearsal() || c.Bool("auto-approve") {
 		return err
 	}
 	return confirm(c, "Apply this plan to cluster "+strconv.Quote(r.Plan.Cluster.ID)+"?")

@@ -19,7 +19,7 @@ func (r *applyRun) end(result apply.Result) error {
 		result.CanResume = false
 		result.CanCancel = false
 	}
-	return afterWrites(r.c, result.Exit, r.writeReport(result, nil), r.printResult(result))
+	return afterWrites(r.c, result.Exit, r.writeReport(result, r.LeftOut()), r.printResult(result), r.LeftOut())
 }
 
 // endRefused reports why nothing was written. Every refusal replaces the file of -report, which

@@ -18,7 +18,7 @@ func driftCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "drift",
 		Usage: "report differences between the cluster and its configuration",
-		Description: "Exits with 0 if the cluster matches, 2 if it differs, and 1 on an error, for use in cron jobs.\n" +
+		Description: "Exits with 0 if the cluster matches, 2 if it differs or a team has errors, and 1 on other errors.\n" +
 			"Temporary differences, such as a broker that is down, and harmless leftovers, such as a rate\n" +
 			"without a move, count only with -include transient. So do merged changes that are still pending.\n\n" +
 			"Examples:\n" +
@@ -47,9 +47,11 @@ func runDrift(c *cli.Context) error {
 	m.ReadACLs = true
 	m.MakePlan(c.Context)
 	if m.Snapshot != nil {
-		if d := drift.Comparable(m.Loaded.Desired, m.Snapshot); d != m.Loaded.Desired {
+		d := drift.Comparable(m.Loaded.Desired, m.Snapshot)
+		if d != m.Loaded.Desired {
 			m.Plan = m.PlanWithin(c.Context, d, plans.Scope{})
 		}
+		m.BlameTeams(c.Context, d)
 	}
 	r := drift.Make(toolName(), m.Plan, m.Snapshot, m.Loaded.Desired)
 	r.ExcusePending(m.PendingKeys(c.Context), time.Now())
@@ -75,9 +77,9 @@ func runDrift(c *cli.Context) error {
 	}
 	othersCount := c.String("include") != "" && len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
 	switch {
-	case r.Errored:
+	case r.Failed():
 		return exit(exitError)
-	case r.Drifted || othersCount:
+	case r.Errored || r.Drifted || othersCount:
 		return exit(exitChanges)
 	}
 	return nil
@@ -88,7 +90,7 @@ func runDrift(c *cli.Context) error {
 func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 	file := c.String("metrics")
 	success := time.Now()
-	if (r.Errored || !printed) && file != "" {
+	if (r.Failed() || !printed) && file != "" {
 		metrics, _ := os.ReadFile(file) // may not exist
 		success = drift.LastSuccess(metrics)
 	}

@@ -28,6 +28,7 @@ type forge struct {
 	home     string // what a runner keeps between jobs
 	source   string // a repository that stands in for ballast's own
 	kafka    string // addresses, which the configuration reads as a secret
+	varFile  string // the input var-file of all jobs
 	server   *httptest.Server
 	mu       sync.Mutex
 	runs     []*pipelineRun

@@ -433,6 +433,28 @@ func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
 }
 
+func TestEveryJobReadsTheVariableFile(t *testing.T) {
+	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
+		t.Run(name, func(t *testing.T) {
+			d, box := startDay(t, r)
+			d.varFile = "vars/prod.hclvars"
+			d.merge(d.propose("Add a variable", map[string]string{
+				d.varFile:          "partitions = 2\n",
+				"prod/counted.hcl": "variable \"partitions\" {}\ntopic \"counted\" { partitions = var.partitions }\n",
+			}))
+			d.must(exitDone, job{name: "apply"})
+			d.must(exitDone, job{name: "drift"})
+			more := d.reviewRequest(exitDone, d.propose("Change it", map[string]string{d.varFile: "partitions = 3\n"}))
+			d.checkContains(d.comment(more), "2 -> 3")
+			d.merge(more)
+			d.must(exitDone, job{name: "apply"})
+			if n := len(box.Snapshot().Topic("counted").Partitions); n != 3 {
+				t.Errorf("the topic has %d partitions", n)
+			}
+		})
+	}
+}
+
 func TestTheExampleRepositoryIsValid(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{"prod", "staging"} {

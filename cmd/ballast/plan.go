@@ -66,6 +66,7 @@ func runPlan(c *cli.Context) error {
 		m.Review(c.Context, base)
 	} else {
 		m.MakePlan(c.Context)
+		m.LeaveOutTeams(c.Context)
 	}
 	if c.String("explain") != "" {
 		return explain(c, m)
@@ -130,7 +131,7 @@ func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnos
 // nextAfterSaving says what to do with a saved plan.
 func nextAfterSaving(m *flow.Planning, file string) string {
 	switch {
-	case m.Plan.Errored:
+	case m.Plan.Errored && len(m.Plan.LeftOut) == 0:
 		return "It has errors and cannot be applied. To see it again: " + shell.Line("ballast", "show", file)
 	case m.Plan.Empty():
 		return "To see it again: " + shell.Line("ballast", "show", file)

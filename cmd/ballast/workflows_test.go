@@ -20,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"ballast/cmd/ballast/internal/flow"
+	"ballast/internal/lists"
 )
 
 // This file runs the jobs of the example repository as GitHub and GitLab would.
@@ -179,7 +180,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			for name, input := range a.Inputs {
 				inner["inputs."+name] = cmp.Or(with[name], input.Default)
 			}
-			inner["inputs.traffic"] = flow.NoTraffic
+			inner["inputs.traffic"], inner["inputs.var-file"] = flow.NoTraffic, g.varFile
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
@@ -293,7 +294,7 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
 	for _, include := range pipeline.Include {
 		if include.Inputs["dir"] == dir {
-			maps.Copy(include.Inputs, map[string]string{"traffic": flow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
+			maps.Copy(include.Inputs, map[string]string{"traffic": flow.NoTraffic, "metrics-dir": inputs["metrics-dir"], "var-file": inputs["var-file"]})
 			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
 		}
 	}
@@ -302,7 +303,7 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home})
+	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "var-file": f.varFile})
 	name := cmp.Or(j.schedule, j.name) + " " + j.dir
 	common, definition := jobs[".ballast "+j.dir], jobs[name]
 	temp := f.TempDir()
@@ -382,6 +383,40 @@ func goCache(t *testing.T) string {
 		t.Skipf("nothing can be built: %v", err)
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// The job has a shallow clone, and cannot write to it.
+func TestTheCronJobWatches(t *testing.T) {
+	b := newBranch(t, topicA)
+	_, manifest, _ := strings.Cut(read("../../docs/ci.md"), "```yaml\n")
+	type container struct{ Command, Args []string }
+	var cron struct {
+		Spec struct {
+			JobTemplate struct {
+				Spec struct {
+					Template struct {
+						Spec struct {
+							InitContainers []container `yaml:"initContainers"`
+							Containers     []container
+						}
+					}
+				}
+			} `yaml:"jobTemplate"`
+		}
+	}
+	b.ok(yaml.Unmarshal([]byte(manifest[:strings.Index(manifest, "```")]), &cron))
+	pod, volume := cron.Spec.JobTemplate.Spec.Template.Spec, t.TempDir()
+	inPod := func(args []string) []string {
+		return lists.Map(args, strings.NewReplacer("REPOSITORY_URL", "file://"+b.root, "/repo", volume).Replace)
+	}
+	b.git(inPod(pod.InitContainers[0].Command)[1:]...)
+	for _, want := range []int{exitDone, exitChanges} {
+		if code, out, errOut := ballast(inPod(pod.Containers[0].Args)...); code != want {
+			t.Fatalf("the job ends with %d, want %d:\n%s%s", code, want, out, errOut)
+		}
+		b.setByHand("a", segment, anHour)
+	}
+	b.checkText(b.git("-C", volume, "status", "--porcelain", "--ignored"), "")
 }
 
 func TestCronWatches(t *testing.T) {

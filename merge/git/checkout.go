@@ -66,30 +66,37 @@ func realPath(name string) (string, error) {
 }
 
 // run runs git, and returns its output. Paths in the arguments are literal unless they say otherwise.
-func (c *Checkout) run(ctx context.Context, input io.Reader, args ...string) ([]byte, error) {
+func (c *Checkout) run(ctx context.Context, args ...string) ([]byte, error) {
+	var out bytes.Buffer
+	err := c.stream(ctx, nil, &out, args...)
+	return out.Bytes(), err
+}
+
+// stream is run for an output that can be large.
+func (c *Checkout) stream(ctx context.Context, input io.Reader, output io.Writer, args ...string) error {
 	options := []string{"-C", c.root, "--no-optional-locks", "--no-replace-objects", "--noglob-pathspecs"}
 	cmd := exec.CommandContext(ctx, "git", append(options, args...)...)
 	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = input, &stderr
-	out, err := cmd.Output()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, &stderr
+	err := cmd.Run()
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, errors.New("the program git is not installed\nInstall it, or use an image that has it")
+		return errors.New("the program git is not installed\nInstall it, or use an image that has it")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("git %s has failed\n%w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
+		return fmt.Errorf("git %s has failed\n%w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
 	}
-	return out, nil
+	return nil
 }
 
 // text is run for an output of one line.
 func (c *Checkout) text(ctx context.Context, args ...string) (string, error) {
-	out, err := c.run(ctx, nil, args...)
+	out, err := c.run(ctx, args...)
 	return strings.TrimSpace(string(out)), err
 }
 
 // entries is run for an output whose entries end in NUL.
 func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error) {
-	out, err := c.run(ctx, nil, args...)
+	out, err := c.run(ctx, args...)
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), err
 }
 
@@ -117,12 +124,15 @@ func (c *Checkout) Tracked(ctx context.Context, file string) string {
 func (c *Checkout) Uncommitted(ctx context.Context, paths ...string) (changed, untracked []string, err error) {
 	status := []string{"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir}
 	entries, err := c.entries(ctx, append(status, paths...)...)
+	const maxCompared = 20 // each takes two processes. If that many differ only through attributes, the rest do, too
+	excused := 0
 	for _, entry := range entries {
 		code, name := entry[:2], entry[len("?? "):]
 		isTracked := code != "??" && code != "!!"
 		switch {
 		case !isTracked && isHidden(strings.TrimPrefix(name, c.Dir+"/")):
-		case code == " M" && c.isAsCheckedOut(ctx, name):
+		case code == " M" && (excused >= maxCompared || c.isAsCheckedOut(ctx, name)):
+			excused++
 			untracked = append(untracked, name)
 		case isTracked, path.Ext(name) == ".hcl", path.Ext(name) == ".hclvars" && code == "??":
 			changed = append(changed, name)
@@ -145,7 +155,7 @@ func (c *Checkout) isAsCheckedOut(ctx context.Context, name string) bool {
 		return false
 	}
 	return slices.ContainsFunc([]string{"blob", "--filters"}, func(form string) bool { // it can be older than its attributes
-		want, err := c.run(ctx, nil, "cat-file", form, c.Head+":"+name)
+		want, err := c.run(ctx, "cat-file", form, c.Head+":"+name)
 		return err == nil && bytes.Equal(content, want)
 	})
 }

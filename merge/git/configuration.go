@@ -78,7 +78,9 @@ func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*
 		return r.Desired, nil
 	}
 	args := append([]string{"rev-list", "--first-parent", commit, "--", h.Dir}, h.varFiles...)
+	var others []string
 	for _, team := range r.OtherTeams() {
+		others = append(others, path.Join(h.Dir, team.Folder())+"/")
 		args = append(args, ":(exclude,literal)"+path.Join(h.Dir, team.Folder()))
 	}
 	out, err := h.text(ctx, args...)
@@ -86,7 +88,7 @@ func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*
 		return nil, err
 	}
 	for earlier := range strings.FieldsSeq(out) {
-		loaded, err := h.Load(ctx, earlier)
+		loaded, err := h.loadWithout(ctx, earlier, others)
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +98,6 @@ func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*
 		if r.Done() {
 			return r.Desired, nil
 		}
-		delete(h.loaded, earlier) // there can be many
 	}
 	if h.isShallow(ctx) {
 		return nil, tooShallow(commit)
@@ -105,20 +106,34 @@ func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*
 }
 
 // Load evaluates the files of a commit, as they are. It reads neither secrets nor the environment.
-func (h *History) Load(ctx context.Context, commit string) (*config.Loaded, error) {
+func (h *History) Load(ctx context.Context, commit string) (_ *config.Loaded, err error) {
+	h.loaded[commit], err = h.loadWithout(ctx, commit, nil)
+	return h.loaded[commit], err
+}
+
+// loadWithout is Load for a caller that does not need some folders, which end in a slash. It keeps nothing.
+func (h *History) loadWithout(ctx context.Context, commit string, folders []string) (*config.Loaded, error) {
 	if h.loaded[commit] != nil {
 		return h.loaded[commit], nil
 	}
+	tree, err := h.entries(ctx, append([]string{"ls-tree", "-r", "-z", commit, "--", h.Dir}, h.varFiles...)...)
+	if err != nil {
+		return nil, err
+	}
+	tree = slices.DeleteFunc(tree, func(entry string) bool {
+		_, name, _ := strings.Cut(entry, "\t")
+		isInside := func(folder string) bool { return strings.HasPrefix(name, folder) }
+		return slices.ContainsFunc(folders, isInside) && !slices.Contains(h.varFiles, name)
+	})
 	root, err := os.MkdirTemp("", "ballast-commit")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(root)
-	submodules, err := h.extract(ctx, commit, append([]string{h.Dir}, h.varFiles...), root)
-	if err != nil {
+	if err := h.extract(ctx, tree, root); err != nil {
 		return nil, err
 	}
-	options := config.Options{Offline: true, Submodules: submodules}
+	options := config.Options{Offline: true, Submodules: h.submodulesIn(tree)}
 	for _, name := range h.varFiles {
 		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() {
 			options.VarFiles = append(options.VarFiles, filepath.Join(root, name))
@@ -126,9 +141,8 @@ func (h *History) Load(ctx context.Context, commit string) (*config.Loaded, erro
 	}
 	dir := filepath.Join(root, h.Dir)
 	entries, _ := os.ReadDir(dir) // it need not exist
-	h.loaded[commit] = &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}
-	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return path.Ext(e.Name()) == ".hcl" }) {
-		h.loaded[commit] = config.Load(dir, options)
+	if !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return path.Ext(e.Name()) == ".hcl" }) {
+		return &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}, nil
 	}
-	return h.loaded[commit], nil
+	return config.Load(dir, options), nil
 }

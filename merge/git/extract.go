@@ -1,9 +1,11 @@
 package git
 
 import (
-	"bytes"
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"strconv"
@@ -16,62 +18,70 @@ const (
 	modeSubmodule = "160000"
 )
 
-// extract writes the files of a commit below some paths to an empty directory. Unlike `git archive`
-// and `git checkout`, it follows no attribute that a pull request could set, and runs no hook.
-// It returns the submodules of teams.
-func (c *Checkout) extract(ctx context.Context, commit string, paths []string, to string) (submodules []string, err error) {
-	entries, err := c.entries(ctx, append([]string{"ls-tree", "-r", "-z", commit, "--"}, paths...)...)
-	if err != nil {
-		return nil, err
-	}
+// extract writes the files of some entries of `git ls-tree` to an empty directory. Unlike `git archive`
+// and `git checkout`, it follows no attribute that a pull request could set, and runs no hook. It
+// keeps no file in memory, since a team can commit any number of large ones.
+func (c *Checkout) extract(ctx context.Context, entries []string, to string) error {
 	type file struct{ mode, name string }
 	var files []file
 	var objects strings.Builder
 	for _, entry := range entries {
 		about, name, _ := strings.Cut(entry, "\t")
-		fields := strings.Fields(about) // mode, type and object
-		if fields[0] != modeSubmodule {
+		if fields := strings.Fields(about); fields[0] != modeSubmodule { // mode, type and object
 			files = append(files, file{mode: fields[0], name: name})
 			objects.WriteString(fields[2] + "\n")
 		}
 	}
-	batch, err := c.run(ctx, strings.NewReader(objects.String()), "cat-file", "--batch")
-	if err != nil {
-		return nil, err
-	}
 	root, err := os.OpenRoot(to)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer root.Close()
+	output, pipe := io.Pipe()
+	defer output.Close() // it ends git after an error
+	go func() {
+		pipe.CloseWithError(c.stream(ctx, strings.NewReader(objects.String()), pipe, "cat-file", "--batch"))
+	}()
+	batch := bufio.NewReader(output)
 	for _, f := range files {
-		var content []byte
-		if content, batch, err = nextObject(batch); err == nil {
-			err = writeFile(root, f.name, content, f.mode == modeLink)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot read %q of commit %.12s\n%w", f.name, commit, err)
+		if err := writeObject(batch, root, f.name, f.mode == modeLink); err != nil {
+			return fmt.Errorf("cannot read %q from git\n%w", f.name, err)
 		}
 	}
-	return c.submodulesIn(entries), nil
+	_, err = io.Copy(io.Discard, batch) // until git has ended
+	return err
 }
 
-// nextObject splits the output of `git cat-file --batch`: "ID TYPE SIZE\nCONTENT\n" for each object.
-func nextObject(batch []byte) (content, rest []byte, err error) {
-	header, rest, _ := bytes.Cut(batch, []byte("\n"))
-	size, err := strconv.Atoi(string(header[bytes.LastIndexByte(header, ' ')+1:]))
-	if err != nil || size < 0 || size >= len(rest) {
-		return nil, nil, fmt.Errorf("git answered %q. Fetch the whole repository", header)
+// writeObject writes the next object of `git cat-file --batch`, which is "ID TYPE SIZE\nCONTENT\n".
+func writeObject(batch *bufio.Reader, root *os.Root, name string, isLink bool) error {
+	header, err := batch.ReadString('\n')
+	if err != nil {
+		return err
 	}
-	return rest[:size], rest[size+1:], nil
+	header = strings.TrimSpace(header)
+	size, err := strconv.ParseInt(header[strings.LastIndexByte(header, ' ')+1:], 10, 64)
+	if err != nil {
+		return fmt.Errorf("git answered %q. Fetch the whole repository", header)
+	}
+	if err := writeFile(root, name, io.LimitReader(batch, size), isLink); err != nil {
+		return err
+	}
+	_, err = batch.Discard(len("\n"))
+	return err
 }
 
-func writeFile(root *os.Root, name string, content []byte, isLink bool) error {
+func writeFile(root *os.Root, name string, content io.Reader, isLink bool) error {
 	if err := root.MkdirAll(path.Dir(name), 0o700); err != nil {
 		return err
 	}
 	if isLink { // package config follows only links that stay inside
-		return root.Symlink(string(content), name)
+		target, err := io.ReadAll(content)
+		return errors.Join(err, root.Symlink(string(target), name))
 	}
-	return root.WriteFile(name, content, 0o600)
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Close())
 }

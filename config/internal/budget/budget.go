@@ -21,6 +21,7 @@ const (
 	SetElementCost  = 60
 	ConfigCost      = 8 // of each config of each topic
 	ACLCost         = 20
+	TeamACLCost     = 100 // beside its bytes: every merge plans and records the ACLs that are still open
 	DiagnosticCost  = 400
 	FileCost        = 1000   // of each call of file, beside its bytes
 	InstanceCost    = 40     // of each element of a for_each

@@ -19,7 +19,7 @@ groups:
           summary: "The configuration of {{ $labels.cluster }} has errors. See the drift job."
 
       - alert: KafkaDriftCheckIsLate
-        expr: time() - ballast_last_success_timestamp_seconds > 3 * 3600 or absent(ballast_drift)
+        expr: time() - ballast_last_success_timestamp_seconds > 3 * 3600 or absent(ballast_last_success_timestamp_seconds)
         for: 15m
         labels:
           severity: warning

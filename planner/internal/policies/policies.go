@@ -177,6 +177,9 @@ func policyChange(t *model.Topic) policyvars.Change {
 
 // warnUnusedPolicies warns of policies that match no topic, perhaps because of a typo.
 func warnUnusedPolicies(d *config.Desired, r *report.Report) {
+	if slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Broken }) {
+		return // its topics are unknown
+	}
 	for i := range d.Policies {
 		p := &d.Policies[i]
 		matchesDeclared := slices.ContainsFunc(d.Topics, func(t config.Topic) bool { return p.Applies(t.Name) })

@@ -18,6 +18,7 @@ import (
 // All reports errors of the configuration that depend on the cluster. The plan
 // does not change a topic with errors.
 func All(c *model.Cluster, topics []*model.Topic, refused map[string]string, r *report.Report) {
+	checkTeamSizes(c, topics)
 	checkPlanSize(topics, r)
 	checkBrokers(c, r)
 	checkCollisions(c, topics)
@@ -114,23 +115,52 @@ const maxNewPartitions = 10_000
 // clusters have in all, and keeps a short configuration from exhausting the memory.
 const maxNewReplicas = 600_000
 
-// checkPlanSize refuses a plan with too many new replicas, and leaves their topics out.
-func checkPlanSize(topics []*model.Topic, r *report.Report) {
-	var growing []*model.Topic
-	replicas := 0
+// maxNewReplicasOfTeam is a team's share of maxNewReplicas. Topics that are merged but cannot be
+// created are placed again by every run, and all other teams wait for that.
+const maxNewReplicasOfTeam = maxNewReplicas / 20
+
+// newReplicas returns the topics that get partitions, and the number of their new replicas.
+func newReplicas(topics []*model.Topic) (growing []*model.Topic, replicas int) {
 	for _, t := range topics {
-		if added := t.PartitionCount() - len(t.LivePartitions()); added > 0 && added <= maxNewPartitions {
+		if added := t.PartitionCount() - len(t.LivePartitions()); added > 0 && added <= maxNewPartitions && len(t.Errors) == 0 {
 			growing = append(growing, t)
 			replicas += added * max(t.NewFactor(), 1)
 		}
 	}
+	return growing, replicas
+}
+
+// checkTeamSizes rejects the growing topics of each team that needs more than its share.
+func checkTeamSizes(c *model.Cluster, topics []*model.Topic) {
+	all, _ := newReplicas(topics)
+	byTeam := map[string][]*model.Topic{}
+	for _, t := range all {
+		team := c.Config.TeamOf(t.Name)
+		byTeam[team] = append(byTeam[team], t)
+	}
+	for team, growing := range byTeam {
+		_, replicas := newReplicas(growing)
+		if team == "" || replicas <= maxNewReplicasOfTeam {
+			continue
+		}
+		for _, t := range growing {
+			t.Reject("plan_too_large", t.Source("partitions"), fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica")),
+				fmt.Sprintf("The limit is %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewer))
+		}
+	}
+}
+
+const createFewer = "Declare fewer partitions, or create the topics in several runs with -target."
+
+// checkPlanSize refuses a plan with too many new replicas, and leaves their topics out.
+func checkPlanSize(topics []*model.Topic, r *report.Report) {
+	growing, replicas := newReplicas(topics)
 	if replicas <= maxNewReplicas {
 		return
 	}
 	r.Fail("plan_too_large", "", growing[0].Source("partitions"),
 		fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
-		fmt.Sprintf("The limit is %s. Declare fewer partitions, or create the topics in several runs with -target.",
-			phrase.Count(maxNewReplicas, "replica")))
+		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewer))
 	for _, t := range growing {
 		t.Role = model.RoleBroken
 	}

@@ -46,7 +46,7 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func
 	acls := map[config.Grantee][]state.ACL{}
 	for _, acl := range live.ACLs {
 		g := d.GranteeOf(acl)
-		if !managed[g] && !slices.Contains(live.Reader, acl.Principal) && isTargeted(plans.AccessAddress(g)) {
+		if !managed[g] && !d.IsBrokenTeam(g.Team) && !slices.Contains(live.Reader, acl.Principal) && isTargeted(plans.AccessAddress(g)) {
 			acls[g] = append(acls[g], acl)
 		}
 	}

@@ -80,6 +80,10 @@ func (m metrics) addDrift(r *Report) {
 		m.gauge("ballast_principals_undeclared", "Principals with ACLs that no block manages.", float64(len(names)))
 	}
 	m.gauge("ballast_drift_errored", "1 if the configuration has errors, so that differences can be missing, else 0.", oneIf(r.Errored))
+	broken := m.vector("ballast_team_errored", "1 for each team with errors.", "team")
+	for _, team := range r.BrokenTeams {
+		broken.WithLabelValues(team).Set(1)
+	}
 	m.gauge("ballast_topics_unmanaged", "Topics that are not declared.", float64(r.Unmanaged))
 
 	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.", "team", "topic", "kind")

@@ -22,6 +22,7 @@ type Report struct {
 	Cluster     plans.Cluster         `json:"cluster"`
 	Drifted     bool                  `json:"drifted"`
 	Errored     bool                  `json:"errored"`                        // the plan has errors, so differences can be missing
+	BrokenTeams []string              `json:"teams_with_errors,omitempty"`    // sorted
 	Durable     []Item                `json:"durable"`                        // lasting differences, which apply removes
 	Transient   []Item                `json:"transient"`                      // temporary differences, such as a dead broker
 	Leftovers   []Item                `json:"leftovers"`                      // settings that maintenance may have left behind; apply keeps them
@@ -34,7 +35,8 @@ type Report struct {
 	Diagnostics []diag.Diagnostic     `json:"diagnostics,omitempty"` // the errors
 	Warnings    []diag.Diagnostic     `json:"warnings,omitempty"`    // findings and policies; they are not drift
 
-	withLogDirs []state.Broker // those with several log dirs or a failed one, for metrics
+	withLogDirs   []state.Broker // those with several log dirs or a failed one, for metrics
+	onlyTeamsFail bool           // all errors belong to teams, and the others are watched
 }
 
 // Item is one difference.

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/wildcard"
 	"ballast/plans"
 	"ballast/state"
@@ -14,8 +15,8 @@ type UndeclaredTopic struct {
 	Team  string `json:"team,omitempty"`
 }
 
-// AddOwners sets the team of each difference of a topic, and lists the undeclared topics and
-// principals. If there are targets, it lists only those that match.
+// AddOwners sets the team of each difference of a topic, finds the teams with errors, and lists the
+// undeclared topics and principals. If there are targets, it lists only those that match.
 func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
 	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
 		for i := range items {
@@ -24,6 +25,15 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			}
 		}
 	}
+	r.onlyTeamsFail = len(targets) == 0
+	for _, failure := range r.Diagnostics {
+		if team := plans.Address(failure.Address).Team(d); team != "" {
+			r.BrokenTeams = append(r.BrokenTeams, team)
+		} else {
+			r.onlyTeamsFail = false
+		}
+	}
+	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
 	globs, _ := d.ExpandTargets(targets) // the plan has the error
 	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
 	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
@@ -34,6 +44,9 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 }
+
+// Failed reports whether the report has errors beyond those of single teams. With targets, any error counts.
+func (r *Report) Failed() bool { return r.Errored && !r.onlyTeamsFail }
 
 // countUndeclared counts the topics without a block, including those that are expected.
 func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {

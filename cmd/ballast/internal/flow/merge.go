@@ -161,14 +161,9 @@ func (m *Merge) decide(ctx context.Context) (err error) {
 // checked adds an error to a plan that apply would refuse, such as for a missing right. The keys
 // that cause it then wait, instead of stopping every later merge.
 func (m *Merge) checked(ctx context.Context, p *plans.Plan) *plans.Plan {
-	if p.Errored || p.Empty() {
-		return p
-	}
-	o := apply.Options{Env: apply.Env{Cluster: m.Client, Journal: m.Journal}, Plan: p, Principal: m.principal(ctx)}
-	if refusal, ok := errors.AsType[*apply.Refusal](apply.CheckCluster(ctx, o, m.Snapshot)); ok {
-		d := failure.Diagnostic(refusal, refusal.Code)
-		d.Detail = strings.Join(strings.Fields(strings.ReplaceAll(d.Detail, "Nothing was written.", "")), " ")
-		p.Diagnostics, p.Errored = append(p.Diagnostics, d), true
+	if !p.Errored {
+		refusal := m.refusalByCluster(ctx, p)
+		p.Diagnostics, p.Errored = append(p.Diagnostics, refusal...), len(refusal) > 0
 	}
 	return p
 }

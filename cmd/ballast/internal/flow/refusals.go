@@ -2,7 +2,12 @@ package flow
 
 import (
 	"context"
+	"errors"
+	"strings"
 
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/failure"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -24,6 +29,27 @@ func (m *Planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]str
 		}
 	}
 	return m.Client.Refusals(ctx, topics, alters)
+}
+
+// refusalByCluster returns the error for which apply would refuse a plan, such as a missing right, or none.
+func (r *Apply) refusalByCluster(ctx context.Context, p *plans.Plan) []diag.Diagnostic {
+	if p.Empty() {
+		return nil
+	}
+	o := apply.Options{Env: apply.Env{Cluster: r.Client, Journal: r.Journal}, Plan: p, Principal: r.principal(ctx)}
+	return asDiagnostics(apply.CheckCluster(ctx, o, r.Snapshot))
+}
+
+// asDiagnostics returns a refusal as an error of a plan whose other parts can be applied. For other
+// errors it returns none.
+func asDiagnostics(err error) []diag.Diagnostic {
+	refusal, ok := errors.AsType[*apply.Refusal](err)
+	if !ok {
+		return nil
+	}
+	d := failure.Diagnostic(refusal, refusal.Code)
+	d.Detail = strings.Join(strings.Fields(strings.ReplaceAll(d.Detail, "Nothing was written.", "")), " ")
+	return []diag.Diagnostic{d}
 }
 
 func creationOf(change *plans.Change) state.NewTopic {

@@ -125,9 +125,12 @@ func (t *text) pending(keys []drift.Pending) {
 }
 
 func driftSummary(r *drift.Report) string {
+	teams := english.PluralWord(len(r.BrokenTeams), "team", "") + " " + phrase.List("%s", r.BrokenTeams)
 	line := "No drift"
-	if r.Errored {
+	if r.Failed() {
 		line = "Drift is unknown"
+	} else if r.Errored {
+		line = "No drift found"
 	}
 	if r.Drifted {
 		line = "Drift: " + phrase.Count(len(r.Durable), "lasting difference")
@@ -146,8 +149,10 @@ func driftSummary(r *drift.Report) string {
 	if len(names) > 0 {
 		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
 	}
-	if r.Errored {
+	if r.Failed() {
 		line += " The errors can hide differences."
+	} else if r.Errored {
+		line += " The errors of " + teams + " can hide differences."
 	}
 	return line
 }

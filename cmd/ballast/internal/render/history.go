@@ -43,7 +43,7 @@ func (t *text) run(r journal.Run) {
 		t.wrapped("  reason:  ", r.Reason)
 	}
 	if len(r.Plan.LeftOut) > 0 {
-		t.wrapped("  without: ", phrase.List("%s", r.Plan.LeftOut)+" (conflicts, or stays open)")
+		t.wrapped("  without: ", phrase.List("%s", r.Plan.LeftOut)+" (has errors, conflicts, or stays open)")
 	}
 	source := "plan " + r.Plan.Digest
 	if r.Commit != "" {

@@ -51,7 +51,9 @@ func Summary(p *plans.Plan) string {
 	if n["Warning"] > 0 && !p.Empty() {
 		line += " Read the " + strings.TrimPrefix(phrase.Count(n["Warning"], "warning"), "1 ") + " first."
 	}
-	if n["Error"] > 0 {
+	if len(p.LeftOut) > 0 {
+		line += " Left out because of errors: " + phrase.List("%s", p.LeftOut) + "."
+	} else if n["Error"] > 0 {
 		line += " " + phrase.Count(n["Error"], "error") + ": this plan cannot be applied."
 	}
 	return line
