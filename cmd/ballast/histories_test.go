@@ -26,7 +26,7 @@ import (
 )
 
 var (
-	historyCount = flag.Int("histories", 0, "how many random histories to play (default: 3 with -short, else 12)")
+	historyCount = flag.Int("histories", 0, "how many random histories to play (default: 5 with -short, else 30)")
 	historySeed  = flag.Uint64("histories.seed", 1, "the seed of the first history")
 )
 
@@ -36,7 +36,7 @@ func TestRandomHistories(t *testing.T) {
 	t.Parallel()
 	count := *historyCount
 	if count == 0 {
-		count = map[bool]int{true: 3, false: 12}[testing.Short()]
+		count = map[bool]int{true: 5, false: 30}[testing.Short()]
 	}
 	for seed := *historySeed; seed < *historySeed+uint64(count); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -112,12 +112,10 @@ func (h *history) play() {
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
 	}
-	for range 20 {
+	for range 4 + h.IntN(17) { // a short history is cheaper, and shows its fault more clearly
 		events[h.IntN(len(events))]()
 	}
-	if !h.box.Snapshot().Broker(3).Alive {
-		h.restartBroker()
-	}
+	h.startBroker()
 	h.consent = true
 	h.push()
 	h.runJob()
@@ -377,6 +375,12 @@ func (h *history) killAndRollBack() {
 	h.rollBackByHand()
 }
 
+func (h *history) startBroker() {
+	if !h.box.Snapshot().Broker(3).Alive {
+		h.restartBroker()
+	}
+}
+
 func (h *history) restartBroker() {
 	wasAlive := h.box.Snapshot().Broker(3).Alive
 	h.Logf("broker 3 is alive: %v", !wasAlive)
@@ -401,7 +405,8 @@ func (h *history) loseJournal() {
 	if h.IntN(2) == 0 {
 		return
 	}
-	h.runJob() // without its journal, nobody restores what a killed job has set
+	h.startBroker() // without its journal, nobody restores a throttle that an earlier job has left
+	h.runJob()
 	h.Log("the journal is lost")
 	h.ok(os.RemoveAll(filepath.Join(h.dir, journal.LocalDir)))
 	h.checkJobChangesNothing(exitError, "-since")
