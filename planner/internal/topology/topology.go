@@ -18,13 +18,23 @@ type Topology struct {
 	Brokers []Broker                 // sorted by id: those in the snapshot, and those that only replica lists name
 	IndexOf map[state.BrokerID]int16 // into brokers
 	Racks   []string                 // sorted
+
+	bySmallID []*Broker // a large plan looks up millions of ids, and a map is too slow for that
 }
+
+// maxSmallID bounds the length of bySmallID.
+const maxSmallID = 1 << 14
 
 // New returns the brokers and racks of a snapshot, with what the configuration declares for them.
 func New(d *config.Desired, s *state.Snapshot) *Topology {
 	t := &Topology{Brokers: knownBrokers(s), IndexOf: map[state.BrokerID]int16{}}
 	for i := range t.Brokers {
-		t.IndexOf[t.Brokers[i].ID] = int16(i)
+		id := t.Brokers[i].ID
+		t.IndexOf[id] = int16(i)
+		if id >= 0 && id <= maxSmallID {
+			t.bySmallID = append(t.bySmallID, make([]*Broker, int(id)-len(t.bySmallID))...)
+			t.bySmallID = append(t.bySmallID, &t.Brokers[i])
+		}
 	}
 	for i := range d.Brokers {
 		if at, known := t.IndexOf[d.Brokers[i].ID]; known {
@@ -72,6 +82,9 @@ func knownRacks(d *config.Desired, brokers []Broker) []string {
 
 // Broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
 func (t *Topology) Broker(id state.BrokerID) *Broker {
+	if id >= 0 && int(id) < len(t.bySmallID) && t.bySmallID[id] != nil {
+		return t.bySmallID[id]
+	}
 	if i, ok := t.IndexOf[id]; ok {
 		return &t.Brokers[i]
 	}
