@@ -42,6 +42,7 @@ func BenchmarkPromised(b *testing.B) {
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(m.Seconds(), "s/plan")
+			b.ReportMetric(m.CPU.Seconds(), "CPU-s/plan")
 			b.ReportMetric(float64(m.MiB), "MiB")
 			if over := m.BrokenPromises(); over != "" {
 				b.Error(over)

@@ -139,6 +139,12 @@ func (m Measured) BrokenPromises() string {
 	if m.Scenario.Balance == "load" && m.Uneven > 10 {
 		over = append(over, fmt.Sprintf("a broker ends %.1f %% from its share, promised are 10", m.Uneven))
 	}
+	if most := 1.15; m.Scenario.Drain > 0 && m.Busiest > most {
+		over = append(over, fmt.Sprintf("a broker receives %.2f times the mean, promised are %g", m.Busiest, most))
+	}
+	if m.Scenario.Balance == "load" && m.CPU.Seconds() > m.Scenario.Seconds {
+		over = append(over, fmt.Sprintf("%.1f CPU seconds, promised are %g", m.CPU.Seconds(), m.Scenario.Seconds))
+	}
 	if m.SecondPlanChanges > 0 {
 		over = append(over, fmt.Sprintf("a second plan changes %d topics", m.SecondPlanChanges))
 	}

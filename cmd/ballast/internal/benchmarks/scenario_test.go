@@ -43,7 +43,7 @@ func Promised() (all []Scenario) {
 		add("two replicas in three racks", balance, 8, 512, func(c *Cluster) { c.RF = 2 })
 		add("racks of 120, 90, 60 and 30", balance, 20, 512, func(c *Cluster) { c.Racks = []int{120, 90, 60, 30} })
 	}
-	add("30 of 300 brokers new", "load", 20, 1024, func(c *Cluster) { c.Traffic = true })
+	add("30 of 300 brokers new", "load", 15, 1024, func(c *Cluster) { c.Traffic = true })
 	quiet := Cluster{Racks: []int{10, 10, 10}, Topics: 5000, Partitions: 10, RF: 3, Striped: true}
 	drained := large
 	drained.New = 0
