@@ -8,7 +8,8 @@
 # make vulncheck  known vulnerabilities in the code that ballast calls
 # make bench    benchmarks, such as those in docs/performance.md
 # make bench-kafka  the same moves by ballast and by kafka-reassign-partitions, on real Kafka;
-#                   then what producers feel behind slow links (as root), drawn into the SVG file PICTURE
+#                   then what producers feel behind slow links (as root), drawn into the SVG file PICTURE;
+#                   then the traffic after a rack stops
 # make demo     repair and balance an embedded cluster
 # make build    bin/ballast
 # make install  ballast and its shell completions, below PREFIX (/usr/local)

@@ -1,6 +1,7 @@
 package busytest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -24,7 +25,7 @@ const (
 	drain    = `broker "4" { drain = true }`
 )
 
-// cluster is four real brokers with one topic, and the program that changes them.
+// cluster is real brokers, four by default, with one topic, and the program that changes them.
 type cluster struct {
 	testing.TB
 	*realkafka.Cluster
@@ -42,8 +43,8 @@ func newCluster(t testing.TB, o realkafka.Options) *cluster {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	o.Brokers = 4
-	o.Racks = 1
+	o.Brokers = cmp.Or(o.Brokers, 4)
+	o.Racks = cmp.Or(o.Racks, 1)
 	c.Cluster = realkafka.Start(t, o)
 	return c
 }
@@ -73,25 +74,34 @@ func (c *cluster) client(more ...kgo.Opt) *kgo.Client {
 
 // create spreads the topic evenly over the first brokers, with a partition for each size in bytes.
 func (c *cluster) create(brokers int32, sizes []int64) {
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic = topic
-	t.NumPartitions = -1
-	t.ReplicationFactor = -1
-	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}}
+	var lists [][]int32
 	for p := range int32(len(sizes)) {
 		list := []int32{1 + p%brokers}
 		for i := range int32(replicas - 1) {
 			list = append(list, 1+(p+1+(p/brokers+i)%(brokers-1))%brokers)
 		}
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: list})
+		lists = append(lists, list)
+	}
+	c.createOn(lists)
+	c.fill(sizes)
+}
+
+// createOn creates the topic with these replica lists.
+func (c *cluster) createOn(lists [][]int32) {
+	t := kmsg.NewCreateTopicsRequestTopic()
+	t.Topic = topic
+	t.NumPartitions = -1
+	t.ReplicationFactor = -1
+	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}}
+	for p, list := range lists {
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: list})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)
 	_, err := request.RequestWith(c.Context(), c.client())
 	c.must(err)
 	c.must(c.AwaitTopics(c.Context(), topic))
-	c.partitions = len(sizes)
-	c.fill(sizes)
+	c.partitions = len(lists)
 }
 
 // fill writes batches of one record, like the producers. A follower fetches whole batches, so

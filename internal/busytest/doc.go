@@ -4,4 +4,5 @@
 // kafka_test.go has a long story on loopback. kafka_bench_test.go has the runs of
 // `make bench-kafka` behind limited links, and picture_test.go draws two of them for the
 // documents. All use the cluster in cluster_test.go and the clients in clients_test.go.
+// rack_bench_test.go stops a rack after a balance, and compares the traffic with the plan.
 package busytest

@@ -131,11 +131,8 @@ func (c *Cluster) run(ctx context.Context) error {
 	var g errgroup.Group
 	for _, n := range c.nodes {
 		g.Go(func() error {
-			if !c.Options.ZooKeeper() {
-				out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile)
-				if err != nil {
-					return fmt.Errorf("formatting node %d: %w\n%s", n.id, err, out)
-				}
+			if err := c.format(n); err != nil {
+				return err
 			}
 			return n.start()
 		})
@@ -153,6 +150,17 @@ func (c *Cluster) run(ctx context.Context) error {
 	c.id = *m.ClusterID
 	if c.Options.Secure != nil {
 		return c.addUser(ctx, c.Options.Secure)
+	}
+	return nil
+}
+
+// format prepares the empty log dirs of a node. Only KRaft needs that.
+func (c *Cluster) format(n *node) error {
+	if c.Options.ZooKeeper() {
+		return nil
+	}
+	if out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile); err != nil {
+		return fmt.Errorf("formatting node %d: %w\n%s", n.id, err, out)
 	}
 	return nil
 }
@@ -225,6 +233,14 @@ func (c *Cluster) Restart(id state.BrokerID) error {
 		return err
 	}
 	return c.awaitAlive(ctx, id)
+}
+
+// ReplaceDisk gives a stopped broker an empty log dir. It does not work with Options.Disks.
+func (c *Cluster) ReplaceDisk(id state.BrokerID) error {
+	if err := os.RemoveAll(filepath.Join(c.nodes[id].dir, "data")); err != nil {
+		return err
+	}
+	return c.format(c.nodes[id])
 }
 
 // Pause freezes a node (SIGSTOP). Its connections stay open, but it does not respond.

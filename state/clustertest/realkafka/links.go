@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -145,6 +146,19 @@ func (c *Cluster) LimitLinks(bytesPerSecond int64) error {
 		}
 	}
 	return nil
+}
+
+// BytesSent returns what a broker's link has sent so far, with the headers of packets. It needs
+// Options.Links.
+func (c *Cluster) BytesSent(id state.BrokerID) (int64, error) {
+	const column = 8 // the first one of "Transmit", see proc_net(5)
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", c.network[id]))
+	_, counters, _ := strings.Cut(string(text), "eth0:")
+	fields := strings.Fields(counters)
+	if len(fields) <= column {
+		return 0, errors.Join(fmt.Errorf("broker %d has no link of its own", id), err)
+	}
+	return strconv.ParseInt(fields[column], 10, 64)
 }
 
 // Command returns a command that can reach the brokers, also with Options.Links.

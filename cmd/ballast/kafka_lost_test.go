@@ -1,0 +1,52 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/internal/wait"
+	"ballast/state"
+	"ballast/state/clustertest/realkafka"
+)
+
+// TestTheAdviceForLostPartitionsWorksOnRealKafka loses broker 2 with its disk. It has the only
+// replica of orders-1, and the only one in sync of payments-0.
+func TestTheAdviceForLostPartitionsWorksOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1})
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const records, bytes = 10, 100_000
+	s.createTopic(state.NewTopic{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}}})
+	s.createTopic(state.NewTopic{Name: "payments", Assignments: [][]state.BrokerID{{2, 3}}})
+	s.fill("orders", 2, bytes)
+	s.fill("payments", 1, bytes)
+	must(s.kafka.Stop(3))
+	s.awaits("broker 3 is out of sync", func(now *state.Snapshot) bool { return len(now.Topic("payments").Partitions[0].ISR) == 1 })
+	s.fill("payments", 1, bytes)
+	must(s.kafka.Stop(2))
+	must(s.kafka.Restart(3))
+
+	s.declare("", `broker "2" { dead = true }`)
+	wait.Until(t, "the plan advises an unclean election", func() bool {
+		cmd, out := s.command("plan")
+		_ = cmd.Run()
+		words := strings.Join(strings.Fields(out.String()), " ")
+		return strings.Contains(words, "orders-1, payments-0") && strings.Contains(words, "--election-type unclean")
+	})
+	s.tool(realkafka.ElectionCommand, "--election-type", "unclean", "--topic", "payments", "--partition", "0")
+	must(s.kafka.ReplaceDisk(2))
+	must(s.kafka.Restart(2))
+
+	s.inSync()
+	wait.Until(t, "only the records that broker 2 alone had are lost", func() bool {
+		orders, _ := s.client.Offsets(t.Context(), "orders")
+		payments, _ := s.client.Offsets(t.Context(), "payments")
+		return len(orders) == 2 && orders[0].Latest == records && orders[1].Latest == 0 && payments[0].Latest == records
+	})
+	s.fill("orders", 2, bytes)
+}
