@@ -97,11 +97,15 @@ func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 	slow := l.watchDelay()
 	l.after(150*time.Second, func() { l.ScaleTraffic(2) })
 	res := l.mustApply(d)
-	if least := 12.0 * size / (link - 13*mb); slow() > 0.15 || res.Elapsed > 2.3*least {
+	const least = 150 + (12.0*size-150*(link-13*mb))/(link-26*mb)
+	if slow() > 0.05 || res.Elapsed > 2*least {
 		t.Errorf("took %.0f s, at least %.0f; writes were slow for %.0f %% of it\n%s", res.Elapsed, least, 100*slow(), l.story())
 	}
+	if lists := strings.Count(l.story(), "per broker, for orders"); lists > 3*12 {
+		t.Errorf("the lists of 12 moves were written %d times", lists)
+	}
 	l.expectMessage("slowed for the producers of")
-	if r := res.WriteDelay; r == nil || !slices.Contains(r.Slowed, 4) || r.Highest < 0.1 {
+	if r := res.WriteDelay; r == nil || len(r.Slowed) == 0 || len(state.Without(r.Slowed, list(1, 2, 4))) > 0 || r.Highest < 0.1 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -85,7 +85,7 @@ func (s *sampler) note(now time.Time, m measurement) {
 // byBroker returns the longest delay among the partitions of each broker. A write waits for all
 // replicas in sync, so one slow broker shows in the partitions of many. A partition that is slower
 // than usual plus allowed therefore counts fully only for those of its brokers with the most such
-// partitions. For the others it counts as half of allowed: they are not slowed, but hardly speed up.
+// partitions, or nearly as many. For the others it counts as half of allowed: they are not slowed, but hardly speed up.
 func byBroker(
 	m measurement, partitions map[state.TopicPartition]*state.Partition, usual, allowed time.Duration,
 ) map[state.BrokerID]time.Duration {
@@ -105,7 +105,7 @@ func byBroker(
 			most = max(most, slow[id])
 		}
 		for _, id := range partitions[tp].ISR {
-			if delay <= threshold || slow[id] == most {
+			if delay <= threshold || 4*slow[id] > 3*most {
 				longest[id] = max(longest[id], delay)
 			} else {
 				longest[id] = max(longest[id], allowed/2)

@@ -157,8 +157,12 @@ func (m *meter) measure(often bool) bool {
 
 // copied returns the bytes that each broker has received and sent, up to the last reading.
 func (m *meter) copied() throttle.Copied {
+	var unknown []state.BrokerID
 	for _, mv := range m.moves {
 		for _, id := range mv.receivers {
+			if mv.Status == step.Submitted && m.isUnresponsive(id) {
+				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
+			}
 			bytes := mv.onDisk[id]
 			if mv.Status == step.Succeeded {
 				bytes = max(bytes, mv.whole.Bytes)
@@ -170,7 +174,7 @@ func (m *meter) copied() throttle.Copied {
 			mv.counted[id] = bytes
 		}
 	}
-	return throttle.Copied{At: m.measured, Received: maps.Clone(m.received), Sent: maps.Clone(m.sent)}
+	return throttle.Copied{At: m.measured, Received: maps.Clone(m.received), Sent: maps.Clone(m.sent), Unknown: unknown}
 }
 
 func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {

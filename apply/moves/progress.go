@@ -56,10 +56,9 @@ func (pr *progressReporter) report(s *session.Session, p event.Progress) {
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
 	pr.rate = p.Rate
-	s.Emit(event.Event{
-		Kind:     event.Progressed,
-		Progress: &p,
-		Message: fmt.Sprintf("%d of %s done, %s of %s copied, %s",
-			p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), p.Pace),
-	})
+	message := fmt.Sprintf("%d of %s done, %s of %s copied", p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
+	if len(pr.samples) > 1 { // one gives no rate
+		message += ", " + p.Pace.String()
+	}
+	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: message})
 }

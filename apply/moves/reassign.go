@@ -118,8 +118,8 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	}
 	k.meter = newMeter(k.session, k.job, k.disks, k.moves)
 	k.meter.planHandovers()
-	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter}
 	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.moves)
+	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter, rates: k.throttles.rates}
 	k.pacer = &pacer{session: k.session, job: k.job, moves: k.moves, throttles: k.throttles}
 	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
 	k.writes = newWriteGuard(k.session, k.job, k.settings)
@@ -235,7 +235,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && k.space.gate(m) == nil })
 	isNext := func(m *move) bool { return k.throttles.next[m] } // they keep their turn while their throttle is set
 	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
-	chosen := k.window.choose(candidates, k.throttles.rates)
+	chosen := k.window.choose(candidates)
 
 	// The loop writes these settings at the end of the round.
 	k.throttles.prepare(chosen)

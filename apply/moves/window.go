@@ -20,6 +20,7 @@ type window struct {
 	leaderChanges *step.LeaderBudget
 
 	meter *meter
+	rates *throttle.Rates // nil without a throttle
 
 	// Of the present round:
 	countedIn *session.View
@@ -36,6 +37,12 @@ func (w *window) refresh() {
 	w.changing = map[int32]bool{}
 	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // the space guard checks each log dir
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), unlimited)
+	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
+	if w.rates != nil {
+		w.schedule.Rate = w.rates.Ceiling()
+		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)
+		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
+	}
 	for _, m := range w.meter.moves {
 		if !m.inFlight(w.session.View) || m.stalled() {
 			continue
@@ -55,20 +62,15 @@ func (w *window) changes(id state.BrokerID) bool {
 	return w.changing[w.meter.indexOf[id]]
 }
 
-// choose returns the candidates that start now. Rates is nil without a throttle.
-func (w *window) choose(candidates []*move, rates *throttle.Rates) []*move {
+// choose returns the candidates that start now.
+func (w *window) choose(candidates []*move) []*move {
 	if len(candidates) == 0 {
 		return nil
 	}
 	w.refresh()
 	s := w.schedule
-	if rates != nil {
-		s.Rate = rates.Ceiling()
-		s.Rates = lists.Map(w.meter.brokers, rates.Of)
-	}
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
 	s.Seconds = w.session.TimeLeft().Seconds()
-	s.PollSeconds = w.session.Poll.Interval.Seconds()
 	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
 	// If nothing else is in the way, only the time limit keeps a move from starting.

@@ -6,7 +6,8 @@
 //
 //	lists.go   a copy, and its entries in the lists; read it first
 //	rates.go   the rate of each broker, from the copies that run
-//	gate.go    lowers the rate of a broker while its producers wait too long, and raises it again
+//	gate.go    pauses and slows a broker while its producers wait too long, and speeds it up again
+//	copied.go  what the copies have really achieved
 //	window.go  changes a rate without a burst, although Kafka averages it
 //	pace.go    what people see of all that
 package throttle

@@ -6,51 +6,46 @@ import (
 	"time"
 
 	"ballast/apply/delay"
-	"ballast/apply/temporary"
 	"ballast/state"
 )
 
-// broker is the gate's state of one broker. Like congestion control in TCP, the gate cuts a rate
-// by a factor when writes wait too long. It then returns quickly to just below the rate that was
-// too high, and passes it slowly.
+// broker is the gate's state of one broker. When its writes wait too long, its copies pause until
+// the queues have drained. Like congestion control in TCP, the gate also cuts its rate by a factor.
+// The rate then returns quickly to just below the one that was too high, and passes it slowly.
 type broker struct {
-	rate       float64       // for its backlog; +Inf if only the ceiling limits it
-	used       float64       // the part of rate that its copies have got
-	tooHigh    float64       // the rate at which the delay last rose above its limit, or 0
-	cutAt      time.Time     // of the last cut
-	cutFor     time.Duration // the delay that caused it; 0 once the delay is within its limit again
+	rate       float64 // for its backlog; +Inf if only the ceiling limits it
+	used       float64 // the part of rate that its copies have got
+	paused     bool    // its delay is above the limit
+	tooHigh    float64 // the rate at which the delay last rose above its limit, or 0
+	best       float64 // the highest of those
+	cutAt      time.Time
 	firstCut   time.Time
 	strain     float64 // the part of max_write_delay that its copies have used lately
 	adjustedAt time.Time
+	// waitsForPeer means that the other ends of its copies left most of its rate unused at adjustedAt. Of
+	// the present round, that would change as soon as the next copy is listed, and before it starts.
+	waitsForPeer bool
 }
 
 const (
 	firstRate = 2_000_000
-	// A cut is deeper if the delay is a multiple of its limit.
-	cutFactor, deepCutFactor, deepCutAbove = 0.85, 0.5, 2
+	// A cut is deep if the last one, within Kafka's quota window, was not enough.
+	cutFactor, deepCutFactor = 0.8, 0.5
 	// cutEvery leaves time for a cut to reach the brokers, and for their queues to drain.
 	cutEvery = 2 * time.Second
 
 	// After a cut, a rate grows by approach times its distance from the rate that was too high. That
 	// slows down with each calmEvery since the first cut: a long run knows its limit, and seldom tests it.
-	approach, leastDistance, calmest = 0.5, 0.2, 8
+	approach, leastDistance, calmest = 0.5, 0.2, 12
 	calmEvery                        = 2 * time.Minute
 	fastestGrowth                    = 0.6
 	// steadyStrain is the part of max_write_delay at which a rate stays. Above it, the rate falls by
 	// up to easing per second, since the slowest writes wait many times as long as the measured ones.
 	steadyStrain, easing = 0.7, 0.1
-
-	// achievedOver is the longest time over which the achieved rate is measured.
-	achievedOver = 5 * time.Second
-	// achievedMargin allows for the bursts in which bytes arrive.
-	achievedMargin = 1.1
+	waryFor              = 30 * time.Second
+	// mostUnused is how many times the achieved rate a rate can grow to without any strain.
+	mostUnused = 8
 )
-
-// Copied is how many bytes each broker has received and sent in a run, up to a moment.
-type Copied struct {
-	At             time.Time
-	Received, Sent map[state.BrokerID]int64
-}
 
 // StartSlowly makes all brokers start at a low rate, which [Rates.Steer] then raises. Without
 // it they start at the ceiling.
@@ -61,49 +56,45 @@ func (r *Rates) StartSlowly() {
 	clear(r.windows)
 }
 
-// NoteCopied adds a measurement of the copies. A cut starts from the rate that a broker has really
-// achieved, which can be far below its throttle.
-func (r *Rates) NoteCopied(c Copied) {
-	r.copied = append(r.copied, c)
-	for len(r.copied) > 2 && c.At.Sub(r.copied[1].At) >= achievedOver {
-		r.copied = r.copied[1:]
-	}
-}
-
-// achieved returns the most that a broker can have copied per second lately, or +Inf if that is unknown.
-func (r *Rates) achieved(id state.BrokerID) float64 {
-	if len(r.copied) < 2 {
-		return math.Inf(1)
-	}
-	last := r.copied[len(r.copied)-1]
-	highest := 0.0
-	for _, from := range r.copied[:len(r.copied)-1] { // a rate that is rising shows in the shortest span
-		bytes := max(last.Received[id]-from.Received[id], last.Sent[id]-from.Sent[id])
-		highest = max(highest, float64(bytes)/last.At.Sub(from.At).Seconds())
-	}
-	return max(achievedMargin*highest, r.floor())
-}
-
 // Steer adapts the rate of each broker that copies to its write delay. A broker without a
 // reading has no producers that the gate could see.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
 		d := readings[id]
 		b.noteStrain(d)
-		isRecovering := now.Sub(b.cutAt) < 2*cutEvery && d.Delay < b.cutFor
-		switch {
+		wasPaused := b.paused
+		b.paused = d.Delay > d.Limit
+		switch achieved := r.achieved(id); {
 		case b.used == 0, now.Sub(b.cutAt) < cutEvery:
-		case d.Delay <= d.Limit:
-			b.cutFor = 0
-			r.adjust(now, b)
-		case !isRecovering:
-			r.cut(now, id, d)
+		case !b.paused:
+			r.adjust(now, b, achieved)
+		case now.Sub(b.cutAt) >= quotaWindow: // its copies can be far below their throttle
+			b.noteTooHigh(min(b.used, achieved))
+			r.cut(now, b, cutFactor*b.tooHigh)
+		case wasPaused: // queues drain slowly, or the broker itself has stalled: that says nothing new about the rate
+			r.cut(now, b, deepCutFactor*b.rate)
+		default:
+			b.noteTooHigh(min(b.used, b.rate))
+			r.cut(now, b, deepCutFactor*b.tooHigh)
 		}
 	}
 }
 
+// SingleCopyRate returns how fast a broker really copies if it should have only one large copy in each
+// direction, and otherwise 0. That is while the gate limits it, and a second one would not make it faster.
+// Each copy adds its live writes, and a piece to every fetch that producers wait for.
+func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
+	b := r.broker(id)
+	if b.rate >= float64(r.ceiling) || b.waitsForPeer {
+		return 0
+	}
+	return int64(min(b.rate, r.achieved(id)))
+}
+
 // isStarting reports whether no write delay has held the broker's rate back yet.
-func (b *broker) isStarting() bool { return b.cutAt.IsZero() && b.strain < steadyStrain/2 }
+func (b *broker) isStarting() bool { return b.cutAt.IsZero() && b.isCalm() }
+
+func (b *broker) isCalm() bool { return b.strain < steadyStrain/2 }
 
 // noteStrain adds a reading to a moving average.
 func (b *broker) noteStrain(d delay.Reading) {
@@ -115,48 +106,58 @@ func (b *broker) noteStrain(d delay.Reading) {
 	b.strain += weight * (strain - b.strain)
 }
 
-func (r *Rates) cut(now time.Time, id state.BrokerID, d delay.Reading) {
-	b := r.brokers[id]
-	factor := cutFactor
-	if d.Delay > deepCutAbove*d.Limit {
-		factor = deepCutFactor
-	}
-	present := max(min(b.used, r.achieved(id)), r.floor())
-	if b.cutFor == 0 { // further cuts only let queues drain
-		b.tooHigh = present
-	}
-	b.rate = max(factor*present, r.floor())
-	b.firstCut = cmp.Or(b.firstCut, now)
-	b.cutFor = d.Delay
-	b.cutAt = now
-	for _, name := range []string{state.FollowerRate, state.LeaderRate} {
-		if w := r.windows[temporary.BrokerKey(id, name)]; w != nil {
-			w.limitPast(r.achieved(id))
-		}
-	}
+func (b *broker) noteTooHigh(rate float64) {
+	b.tooHigh = rate
+	b.best = max(b.best, rate)
 }
 
-// adjust changes the rate of a broker whose delay is within its limit. Only a rate that is in use
-// grows. An unused one would prove nothing, and arrive all at once later.
-func (r *Rates) adjust(now time.Time, b *broker) {
+func (r *Rates) cut(now time.Time, b *broker, rate float64) {
+	b.rate = max(rate, r.floor())
+	b.firstCut = cmp.Or(b.firstCut, now)
+	b.cutAt = now
+	b.waitsForPeer = false
+	r.hasCut = true
+}
+
+// adjust changes the rate of a broker whose delay is within its limit. A rate never grows far beyond
+// what is in use. It would prove nothing, and arrive all at once later.
+func (r *Rates) adjust(now time.Time, b *broker, achieved float64) {
 	b.adjustedAt = cmp.Or(b.adjustedAt, now)
 	passed := min(now.Sub(b.adjustedAt), 2*changeEvery)
 	if passed < changeEvery {
 		return
 	}
 	b.adjustedAt = now
-	switch spare := 1 - b.strain/steadyStrain; {
+	isUnused := b.used < b.rate/2
+	b.waitsForPeer = isUnused && b.isCalm()
+	switch spare := 1 - b.strain/b.steadyStrain(now); {
 	case spare < 0:
 		b.rate = max(r.rateOf(b)*(1+easing*spare*passed.Seconds()), r.floor())
-	case b.used < b.rate/2:
-	case b.tooHigh == 0:
-		b.rate *= 1 + fastestGrowth*spare*spare
-	default:
-		distance := max(math.Abs(b.rate/b.tooHigh-1), leastDistance)
-		calm := min(1+float64(now.Sub(b.firstCut)/calmEvery), calmest)
-		b.rate *= 1 + min(approach*distance/calm*passed.Seconds(), fastestGrowth)*spare
+	case !isUnused:
+		highest := achieved * min(1/math.Sqrt(1-spare), mostUnused) // a queue grows faster than its load
+		b.rate = max(b.rate, min(b.rate*(1+b.growth(now, spare, passed)), highest))
 	}
 	if b.rate >= float64(r.ceiling) {
 		b.rate = math.Inf(1)
 	}
+}
+
+// steadyStrain returns the strain at which the rate stays. For a while after a cut it is up to half as
+// high, if the broker cannot spare what it once could. Its clients then fill its links, and their writes
+// queue up behind each other for many times the measured delay.
+func (b *broker) steadyStrain(now time.Time) float64 {
+	if now.Sub(b.cutAt) >= waryFor {
+		return steadyStrain
+	}
+	return steadyStrain * min(max(max(b.rate, b.tooHigh)/b.best, 0.5), 1)
+}
+
+// growth returns the part by which the rate can grow. Spare is 1 without any strain, and 0 at the steady one.
+func (b *broker) growth(now time.Time, spare float64, passed time.Duration) float64 {
+	if b.tooHigh == 0 {
+		return fastestGrowth * spare * spare
+	}
+	distance := max(math.Abs(b.rate/b.tooHigh-1), leastDistance)
+	calm := min(1+float64(now.Sub(b.firstCut)/calmEvery), calmest)
+	return min(approach*distance/calm*passed.Seconds(), fastestGrowth) * spare
 }

@@ -20,16 +20,17 @@ type Rates struct {
 	ceiling   int64
 	bothSides bool
 	slowStart bool
+	hasCut    bool // the gate has cut some rate
 	brokers   map[state.BrokerID]*broker
 	windows   map[temporary.Key]*window
 	inherited map[temporary.Key]int64
 	slowedAt  time.Time // when a broker last copied as fast as the gate allows, below the ceiling
-	copied    []Copied  // of the last seconds
+	copied    history
 }
 
 // minRate is the lowest rate at which a broker copies its backlog, unless the ceiling is lower.
 // Live writes come on top, so every copy ends.
-const minRate = 250_000
+const minRate = 100_000
 
 // receiverSlack raises a receiver's share while its sender's throttle holds the ceiling. It can
 // then use what another receiver leaves.
@@ -72,7 +73,7 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 	values := map[temporary.Key]int64{}
 	for key, live := range r.liveWrites(copies) {
 		id, _ := key.Broker()
-		want := demand{backlog: r.rateOf(r.broker(id)), live: live}
+		want := demand{backlog: r.rateOf(r.broker(id)), live: live, paused: r.broker(id).paused}
 		isReceiver := key.Name == state.FollowerRate
 		if isReceiver {
 			share := received[id]
@@ -80,6 +81,7 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				share *= receiverSlack
 			}
 			want.backlog = min(want.backlog, max(share, r.floor()))
+			want.paused = share == 0
 		}
 		if earlier := r.inherited[key]; earlier > 0 {
 			want.backlog = min(want.backlog, float64(earlier))
@@ -87,18 +89,22 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 		if r.windows[key] == nil {
 			r.windows[key] = &window{}
 		}
-		values[key] = r.windows[key].throttle(now, want, isGated, isGated && isReceiver)
+		if isGated && isReceiver {
+			values[key] = r.windows[key].steadyThrottle(now, want, r.highestThrottle(now, id, want))
+		} else {
+			values[key] = r.windows[key].throttle(now, want, isGated)
+		}
 	}
 	for key, w := range r.windows {
 		if _, used := values[key]; !used {
-			w.pause(now)
+			w.rest(now)
 		}
 	}
 	return values
 }
 
 // share divides the brokers' rates among the pairs of brokers that copy, and notes how much each
-// broker uses. It returns what each one receives.
+// broker uses. It returns what each one receives, without the copies that pause.
 func (r *Rates) share(copies []*Copy) map[state.BrokerID]float64 {
 	var ids []state.BrokerID
 	var rates []float64
@@ -127,14 +133,20 @@ func (r *Rates) share(copies []*Copy) map[state.BrokerID]float64 {
 	schedule.ShareBandwidth(flows, rates, rates)
 	sent := map[state.BrokerID]float64{}
 	received := map[state.BrokerID]float64{}
+	running := map[state.BrokerID]float64{}
 	for _, f := range flows {
-		sent[ids[f.From]] += f.Rate
-		received[ids[f.To]] += f.Rate
+		from, to := ids[f.From], ids[f.To]
+		sent[from] += f.Rate
+		received[to] += f.Rate
+		if !r.brokers[from].paused && !r.brokers[to].paused {
+			running[to] += f.Rate
+		}
 	}
 	for id, b := range r.brokers {
 		b.used = max(sent[id], received[id])
+		b.waitsForPeer = b.waitsForPeer && b.used > 0
 	}
-	return received
+	return running
 }
 
 // liveWrites returns for each throttle of some copies what Kafka charges to it beside the backlog.

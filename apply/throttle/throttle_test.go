@@ -76,6 +76,7 @@ type link struct {
 	*Rates
 	spare, speed float64
 	queued       float64 // seconds of writes that wait
+	calmDelay    int     // milliseconds, without a queue
 	second       int
 	window       []float64 // the bytes of the last seconds
 	total        int64
@@ -84,7 +85,7 @@ type link struct {
 }
 
 func newLink(spare float64) *link {
-	l := &link{Rates: NewRates(500*mb, true), spare: spare, speed: 2 * spare}
+	l := &link{Rates: NewRates(500*mb, true), spare: spare, speed: 2 * spare, calmDelay: 10}
 	l.StartSlowly()
 	return l
 }
@@ -109,11 +110,11 @@ func (l *link) run(seconds int) (rate float64, suffered int) {
 		l.second++
 		queued := l.queued
 		l.queued = min(max(queued+bytes/l.spare-1, 0), 1)
-		reading := delayOf(10 + int(1000*min(queued, l.queued))) // the probe repeats a high reading
+		reading := delayOf(l.calmDelay + int(1000*min(queued, l.queued))) // the probe repeats a high reading
 		if reading.Delay > reading.Limit {
 			suffered++
 		}
-		l.NoteCopied(Copied{At: at(l.second), Received: map[state.BrokerID]int64{2: l.total}})
+		l.NoteCopied(Copied{At: at(l.second), Received: map[state.BrokerID]int64{2: l.total}, Sent: map[state.BrokerID]int64{1: l.total}})
 		l.Steer(at(l.second), map[state.BrokerID]delay.Reading{2: reading})
 	}
 	return rate, suffered
@@ -125,7 +126,7 @@ func TestTheGateFindsWhatALinkCanSpare(t *testing.T) {
 			l := newLink(spare)
 			l.run(120)
 			l.writes = 0
-			if rate, suffered := l.run(3600); rate < 0.5*spare || suffered > 3600/10 || l.writes > 3600/2 {
+			if rate, suffered := l.run(3600); rate < 0.7*spare || suffered > 3600/10 || l.writes > 3600/2 {
 				t.Errorf("in an hour: %.1f MB/s, %d s of delays, %d writes", rate/mb, suffered, l.writes)
 			}
 			if limit, brokers := l.Limit(); limit != ByProducers || fmt.Sprint(brokers) != "[2]" {
@@ -163,30 +164,88 @@ func TestProducersThatAlwaysWaitLeaveTheLowestRate(t *testing.T) {
 	l := newLink(mb / 10)
 	l.speed = 100 * mb
 	l.run(60)
-	if rate, _ := l.run(110); rate < 0.9*minRate || rate > 1.5*minRate {
+	if rate, _ := l.run(110); rate < 0.9*minRate || rate > 1.1*minRate {
 		t.Errorf("%.2f MB/s", rate/mb)
 	}
 }
 
-func TestACutStartsFromTheAchievedRate(t *testing.T) {
+func TestAHighDelayPausesTheCopiesAndCutsTheAchievedRate(t *testing.T) {
 	r := NewRates(500*mb, true)
-	copies := []*Copy{copyOf(0, 1, 2), copyOf(1, 3, 4)}
+	copies := []*Copy{copyOf(0, 1, 2), copyOf(1, 3, 4), copyOf(2, 2, 5)}
+	copies[0].WriteRate = mb
 	r.Throttles(start, copies)
 	r.NoteCopied(Copied{At: start})
 	r.NoteCopied(Copied{At: at(3), Received: map[state.BrokerID]int64{2: 30 * mb}})
-	r.Steer(at(3), map[state.BrokerID]delay.Reading{2: delayOf(120), 4: delayOf(110)})
-	values := r.Throttles(at(3), copies)
-	if r.Of(2) != 9_350_000 || values[receiving(2)] > 11*mb || values[receiving(4)] != 500*mb {
-		t.Errorf("rate %d, throttles %v", r.Of(2), values)
-	}
 	for _, c := range []struct {
 		second, delay int
-		want          int64
-	}{{4, 900, 9_350_000}, {5, 115, 9_350_000}, {6, 900, 4_675_000}} {
-		r.Steer(at(c.second), map[state.BrokerID]delay.Reading{2: delayOf(c.delay)})
-		if got := r.Of(2); got != c.want {
-			t.Errorf("after %d s, at %d ms: %d, want %d", c.second, c.delay, got, c.want)
+		rate          int64
+		paused        bool
+	}{{3, 120, 8_800_000, true}, {4, 900, 8_800_000, true}, {5, 115, 4_400_000, true}, {6, 80, 4_400_000, false}} {
+		r.Steer(at(c.second), map[state.BrokerID]delay.Reading{2: delayOf(c.delay), 4: delayOf(110)})
+		values := r.Throttles(at(c.second), copies)
+		// A paused throttle still lets the copy end, in case the run is killed.
+		paused := values[receiving(2)] == minRate+mb && values[sending(2)] == minRate && values[receiving(5)] == minRate
+		if r.Of(2) != c.rate || paused != c.paused || values[receiving(4)] < 400*mb {
+			t.Errorf("after %d s, at %d ms: rate %d, throttles %v", c.second, c.delay, r.Of(2), values)
 		}
+	}
+}
+
+func TestABrokerThatCanSpareLessThanBeforeAimsAtALowerDelay(t *testing.T) {
+	for name, c := range map[string]struct {
+		delays []int // two seconds apart
+		grows  bool
+	}{
+		"one stall":             {[]int{900, 900, 900}, true},
+		"delays that come back": {[]int{200, 200, 100, 200}, false},
+	} {
+		r := NewRates(500*mb, true)
+		r.Throttles(start, []*Copy{copyOf(0, 1, 2)})
+		for i, ms := range c.delays {
+			r.Steer(at(2*i), map[state.BrokerID]delay.Reading{2: delayOf(ms)})
+		}
+		afterCuts := r.Of(2)
+		for second := range 20 {
+			r.Steer(at(10+second), map[state.BrokerID]delay.Reading{2: delayOf(60)})
+		}
+		if r.Of(2) > afterCuts != c.grows {
+			t.Errorf("after %s, the rate goes from %d to %d", name, afterCuts, r.Of(2))
+		}
+	}
+}
+
+func TestASlowCopyNeitherRaisesItsRateNorSavesUpABurst(t *testing.T) {
+	l := newLink(1000 * mb)
+	l.speed, l.calmDelay = 10*mb, 50
+	l.run(60)
+	l.speed = 1000 * mb
+	if rate, _ := l.run(1); rate > 40*mb || l.SingleCopyRate(2) == 0 {
+		t.Errorf("%.0f MB/s in the first second of a faster copy", rate/mb)
+	}
+}
+
+func TestARateGrowsIfItsCopiesCannotBeMeasured(t *testing.T) {
+	r := NewRates(50*mb, true)
+	r.StartSlowly()
+	for second := range 15 {
+		r.Throttles(at(second), []*Copy{copyOf(0, 1, 2)})
+		r.NoteCopied(Copied{At: at(second), Unknown: []state.BrokerID{1, 2}})
+		r.Steer(at(second), nil)
+	}
+	if r.Of(1) != 50*mb || r.Of(2) != 50*mb || r.SingleCopyRate(2) > 0 {
+		t.Errorf("%d and %d", r.Of(1), r.Of(2))
+	}
+}
+
+func TestABrokerThatWaitsForItsPeerGetsAnotherCopy(t *testing.T) {
+	r := NewRates(500*mb, true)
+	r.StartSlowly()
+	for second := range 10 {
+		r.Throttles(at(second), []*Copy{copyOf(0, 1, 2)})
+		r.Steer(at(second), map[state.BrokerID]delay.Reading{2: delayOf(80)})
+	}
+	if sender, receiver, idle := r.SingleCopyRate(1), r.SingleCopyRate(2), r.SingleCopyRate(3); sender > 0 || receiver == 0 || idle == 0 {
+		t.Errorf("the sender: %d; the slow receiver: %d; an idle broker: %d", sender, receiver, idle)
 	}
 }
 

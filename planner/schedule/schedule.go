@@ -67,6 +67,9 @@ type Window struct {
 	PollSeconds float64
 	// Rates has by broker the bytes per second at which it copies now, if that can be below Rate.
 	Rates []int64
+	// SingleCopyRates has a rate above 0 for each broker whose next large copy starts only in the last
+	// round of those before, at that rate.
+	SingleCopyRates []int64
 
 	free       []int64     // by broker: bytes of disk space; -1 if unknown
 	in, out    []transfers // by broker: what it receives, and what it sends
@@ -200,18 +203,28 @@ func (w *Window) isSmall(m *Move) bool {
 
 // fitsBrokerLimits reports whether the sender and all receivers can take a large move.
 func (w *Window) fitsBrokerLimits(m *Move) bool {
-	canTake := func(t *transfers, copies int) bool {
+	canTake := func(b int32, t *transfers, copies int) bool {
 		if t.largeCopies == 0 {
 			return true // otherwise a move that exceeds a limit by itself would never start
+		}
+		if w.waitsForSingleCopy(b, t) {
+			return false
 		}
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
 	}
 	for _, b := range m.To {
-		if in := &w.in[b]; !canTake(in, 1) || (in.largeCopies > 0 && in.starves(m, w.rate(b))) {
+		if in := &w.in[b]; !canTake(b, in, 1) || (in.largeCopies > 0 && in.starves(m, w.rate(b))) {
 			return false
 		}
 	}
-	return m.Source == None || canTake(&w.out[m.Source], len(m.To))
+	return m.Source == None || canTake(m.Source, &w.out[m.Source], len(m.To))
+}
+
+func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
+	if w.SingleCopyRates == nil || w.SingleCopyRates[b] == 0 {
+		return false
+	}
+	return float64(t.bytes) > float64(w.SingleCopyRates[b])*max(w.PollSeconds, 1)
 }
 
 // brokerWithoutSpace returns the first receiver that lacks the disk space for a move, or None.

@@ -169,6 +169,22 @@ func TestASlowedBrokerGetsFewerCopies(t *testing.T) {
 	}
 }
 
+func TestTheNextSingleCopyStartsInTheLastRound(t *testing.T) {
+	for left, want := range map[int64]int{1000: 1, 1001: 0} {
+		for _, brokers := range [][]int64{{1000, 0, 0, 0}, {0, 1000, 0, 0}} {
+			w := NewWindow(limits, []int64{-1, -1, -1, -1})
+			w.SingleCopyRates = brokers
+			running := copyOf(gb, 0, 1)
+			running.Arrived = gb - left
+			w.Add(running)
+			next := map[bool]*Move{true: copyOf(gb, 0, 2), false: copyOf(gb, 3, 1)}[brokers[0] > 0]
+			if got := len(w.Start([]*Move{next, next})); got != want {
+				t.Errorf("%v, with %d bytes left: %d moves start, want %d", brokers, left, got, want)
+			}
+		}
+	}
+}
+
 func TestNoCopyStartsThatWouldStarveABusyOne(t *testing.T) {
 	for writeRate, want := range map[int64]int{10_000_000: 3, 80_000_000: 2} {
 		busy := copyOf(gb, 0, 1)
