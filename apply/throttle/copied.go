@@ -22,6 +22,8 @@ type history []Copied
 const (
 	// achievedOver is the longest time over which the achieved rate is measured.
 	achievedOver = 5 * time.Second
+	// showsAfter is how long copies must run until their rate shows.
+	showsAfter = 3 * time.Second
 	// achievedMargin allows for the bursts in which bytes arrive.
 	achievedMargin = 1.1
 	// creditSeconds is how many seconds of its rate a receiver can copy in one second, to make up

@@ -13,11 +13,13 @@ import (
 // the queues have drained. Like congestion control in TCP, the gate also cuts its rate by a factor.
 // The rate then returns quickly to just below the one that was too high, and passes it slowly.
 type broker struct {
-	rate       float64 // for its backlog; +Inf if only the ceiling limits it
-	used       float64 // the part of rate that its copies have got
-	paused     bool    // its delay is above the limit
-	tooHigh    float64 // the rate at which the delay last rose above its limit, or 0
-	best       float64 // the highest of those
+	rate       float64   // for its backlog; +Inf if only the ceiling limits it
+	used       float64   // the part of rate that its copies have got
+	paused     bool      // its delay was above the limit, and its queues have not drained yet
+	highAt     time.Time // when it was last above the limit
+	runsSince  time.Time // when its copies began, or went on after a pause
+	tooHigh    float64   // the rate at which the delay last rose above its limit, or 0
+	best       float64   // the highest of those
 	cutAt      time.Time
 	firstCut   time.Time
 	strain     float64 // the part of max_write_delay that its copies have used lately
@@ -33,6 +35,8 @@ const (
 	cutFactor, deepCutFactor = 0.8, 0.5
 	// cutEvery leaves time for a cut to reach the brokers, and for their queues to drain.
 	cutEvery = 2 * time.Second
+	// longestDrain ends a pause while the delay is within its limit, but stays near it.
+	longestDrain = 6 * time.Second
 
 	// After a cut, a rate grows by approach times its distance from the rate that was too high. That
 	// slows down with each calmEvery since the first cut: a long run knows its limit, and seldom tests it.
@@ -41,7 +45,7 @@ const (
 	fastestGrowth                    = 0.6
 	// steadyStrain is the part of max_write_delay at which a rate stays. Above it, the rate falls by
 	// up to easing per second, since the slowest writes wait many times as long as the measured ones.
-	steadyStrain, easing = 0.7, 0.1
+	steadyStrain, easing = 0.7, 0.5
 	waryFor              = 30 * time.Second
 	// mostUnused is how many times the achieved rate a rate can grow to without any strain.
 	mostUnused = 8
@@ -61,19 +65,25 @@ func (r *Rates) StartSlowly() {
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
 		d := readings[id]
-		b.noteStrain(d)
 		wasPaused := b.paused
-		b.paused = d.Delay > d.Limit
-		switch achieved := r.achieved(id); {
+		isHigh := b.noteDelay(now, d)
+		if b.used == 0 || wasPaused || b.runsSince.IsZero() {
+			b.runsSince = now
+		}
+		achieved := math.Inf(1)
+		if now.Sub(b.runsSince) >= showsAfter {
+			achieved = r.achieved(id)
+		}
+		switch {
 		case b.used == 0, now.Sub(b.cutAt) < cutEvery:
 		case !b.paused:
 			r.adjust(now, b, achieved)
 		case now.Sub(b.cutAt) >= quotaWindow: // its copies can be far below their throttle
 			b.noteTooHigh(min(b.used, achieved))
 			r.cut(now, b, cutFactor*b.tooHigh)
-		case wasPaused: // queues drain slowly, or the broker itself has stalled: that says nothing new about the rate
+		case wasPaused && isHigh: // the broker itself can have stalled, which says nothing about the rate
 			r.cut(now, b, deepCutFactor*b.rate)
-		default:
+		default: // the delay is back, or the queues drain slowly
 			b.noteTooHigh(min(b.used, b.rate))
 			r.cut(now, b, deepCutFactor*b.tooHigh)
 		}
@@ -96,14 +106,21 @@ func (b *broker) isStarting() bool { return b.cutAt.IsZero() && b.isCalm() }
 
 func (b *broker) isCalm() bool { return b.strain < steadyStrain/2 }
 
-// noteStrain adds a reading to a moving average.
-func (b *broker) noteStrain(d delay.Reading) {
+// noteDelay adds a reading to the moving average of the strain, and begins or ends a pause. It reports
+// whether the delay is above its limit.
+func (b *broker) noteDelay(now time.Time, d delay.Reading) bool {
 	const weight = 0.4
 	strain := 0.0
 	if d.Delay > d.Before {
 		strain = min(float64(d.Delay-d.Before)/float64(d.Limit-d.Before), 1)
 	}
 	b.strain += weight * (strain - b.strain)
+	isHigh := d.Delay > d.Limit
+	if isHigh {
+		b.highAt = now
+	}
+	b.paused = isHigh || (b.paused && strain > steadyStrain && now.Sub(b.highAt) < longestDrain)
+	return isHigh
 }
 
 func (b *broker) noteTooHigh(rate float64) {
@@ -132,7 +149,7 @@ func (r *Rates) adjust(now time.Time, b *broker, achieved float64) {
 	b.waitsForPeer = isUnused && b.isCalm()
 	switch spare := 1 - b.strain/b.steadyStrain(now); {
 	case spare < 0:
-		b.rate = max(r.rateOf(b)*(1+easing*spare*passed.Seconds()), r.floor())
+		b.rate = max(min(r.rateOf(b), achieved)*math.Exp(easing*max(spare, -0.5)*passed.Seconds()), r.floor())
 	case !isUnused:
 		highest := achieved * min(1/math.Sqrt(1-spare), mostUnused) // a queue grows faster than its load
 		b.rate = max(b.rate, min(b.rate*(1+b.growth(now, spare, passed)), highest))

@@ -174,20 +174,33 @@ func TestAHighDelayPausesTheCopiesAndCutsTheAchievedRate(t *testing.T) {
 	copies := []*Copy{copyOf(0, 1, 2), copyOf(1, 3, 4), copyOf(2, 2, 5)}
 	copies[0].WriteRate = mb
 	r.Throttles(start, copies)
+	r.Steer(start, nil)
 	r.NoteCopied(Copied{At: start})
 	r.NoteCopied(Copied{At: at(3), Received: map[state.BrokerID]int64{2: 30 * mb}})
 	for _, c := range []struct {
 		second, delay int
 		rate          int64
 		paused        bool
-	}{{3, 120, 8_800_000, true}, {4, 900, 8_800_000, true}, {5, 115, 4_400_000, true}, {6, 80, 4_400_000, false}} {
-		r.Steer(at(c.second), map[state.BrokerID]delay.Reading{2: delayOf(c.delay), 4: delayOf(110)})
+	}{{3, 120, 8_800_000, true}, {4, 900, 8_800_000, true}, {5, 115, 4_400_000, true}, {6, 90, 4_400_000, true}, {11, 90, 0, false}} {
+		r.Steer(at(c.second), map[state.BrokerID]delay.Reading{2: delayOf(c.delay), 4: delayOf(10)})
 		values := r.Throttles(at(c.second), copies)
 		// A paused throttle still lets the copy end, in case the run is killed.
 		paused := values[receiving(2)] == minRate+mb && values[sending(2)] == minRate && values[receiving(5)] == minRate
-		if r.Of(2) != c.rate || paused != c.paused || values[receiving(4)] < 400*mb {
+		if (c.paused && r.Of(2) != c.rate) || paused != c.paused || values[receiving(4)] < 400*mb {
 			t.Errorf("after %d s, at %d ms: rate %d, throttles %v", c.second, c.delay, r.Of(2), values)
 		}
+	}
+}
+
+func TestACutIgnoresTheAchievedRateOfACopyThatHasJustBegun(t *testing.T) {
+	r := NewRates(500*mb, true)
+	r.StartSlowly()
+	r.NoteCopied(Copied{At: start})
+	r.NoteCopied(Copied{At: at(1)})
+	r.Throttles(at(1), []*Copy{copyOf(0, 1, 2)})
+	r.Steer(at(1), map[state.BrokerID]delay.Reading{2: delayOf(120)})
+	if r.Of(2) != cutFactor*firstRate {
+		t.Error(r.Of(2))
 	}
 }
 
@@ -196,8 +209,9 @@ func TestABrokerThatCanSpareLessThanBeforeAimsAtALowerDelay(t *testing.T) {
 		delays []int // two seconds apart
 		grows  bool
 	}{
-		"one stall":             {[]int{900, 900, 900}, true},
-		"delays that come back": {[]int{200, 200, 100, 200}, false},
+		"one stall":                {[]int{900, 900, 900}, true},
+		"delays that come back":    {[]int{200, 200, 50, 200}, false},
+		"queues that drain slowly": {[]int{200, 100, 100}, false},
 	} {
 		r := NewRates(500*mb, true)
 		r.Throttles(start, []*Copy{copyOf(0, 1, 2)})
