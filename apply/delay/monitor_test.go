@@ -40,7 +40,13 @@ func newFake(partitions int) *fake {
 	}
 }
 
-func (f *fake) Now() time.Time { return f.now }
+// Now never returns the same time twice, like a real clock.
+func (f *fake) Now() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.now = f.now.Add(time.Nanosecond)
+	return f.now
+}
 
 func (f *fake) Sleep(_ context.Context, d time.Duration) error {
 	f.now = f.now.Add(d)

@@ -105,7 +105,7 @@ func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 	l.began = p.clock.Now()
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
-		p.readWatermarks(ctx, l)
+		p.compare(ctx, l, 0)
 		return
 	}
 	if isSilent := l.began.Sub(asked) >= p.longest; isSilent { // its producers get no answer either
@@ -116,7 +116,12 @@ func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 }
 
 func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
-	waited := p.clock.Now().Sub(l.began)
+	p.compare(ctx, l, p.clock.Now().Sub(l.began))
+}
+
+// compare gives the delay waited to the partitions whose high watermark has reached their log end. At the
+// first reading that is exactly 0, since any delay shows that a partition has producers.
+func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))
 	isOver := p.clock.Now().Sub(l.began) >= p.longest
