@@ -68,12 +68,15 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 // A comment has one screen before its details, with the most severe notices.
 func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	p := grown(3000)
-	long := strings.Repeat("<\u202e|", 30_000)
 	for i := range 3000 {
 		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete, Risks: []plans.Risk{{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records (0 B)."}}})
 		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))
 	}
 	for i := range 40 {
+		long := strings.Repeat("<\u202e|", markdownWords)
+		if i == 0 {
+			long = strings.Repeat("<\u202e|", MarkdownLimit/2) // longer than a whole comment
+		}
 		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
 	}
 	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Code: "bad", Summary: "This is wrong"})
