@@ -42,6 +42,13 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	if err != nil {
 		return CancelResult{}, err
 	}
+	if all && s.View.DeniesMoves() {
+		return CancelResult{}, &Refusal{
+			Code:    "unsupported",
+			Summary: "The cluster does not list its moves",
+			Next:    "Nothing was written. Leave out -all.",
+		}
+	}
 	var res CancelResult
 	inFlight, unordered := movesToCancel(s, all, &res)
 	inFlight, res.Refused, err = moves.SafeToCancel(s, inFlight)

@@ -34,6 +34,14 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 	if len(p.Steps) == 0 {
 		return ElectResult{}, nil
 	}
+	if !s.Cluster.Supports(state.ElectLeadersAPI) {
+		return ElectResult{}, &Refusal{
+			Code:    "unsupported",
+			Summary: "This cluster does not offer elections",
+			Next:    "Nothing was written. It chooses its leaders itself.",
+		}
+	}
+
 	// The journal of an unfinished apply must stay, so the election is appended to it.
 	ownsJournal := !s.Recorded.Unfinished()
 	if ownsJournal {

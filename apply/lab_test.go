@@ -32,14 +32,15 @@ const mb = 1_000_000
 type lab struct {
 	*testing.T
 	*sandbox.Sandbox
-	checker *checker.Checker
-	initial *state.Snapshot
-	clock   *clock
-	client  *kafka.Client
-	log     *memory // of the journal
-	events  []event.Event
-	on      func(event.Event)    // called at each event, or nil
-	run     func(*apply.Options) // changes the next runs, or nil
+	checker   *checker.Checker
+	initial   *state.Snapshot
+	behaviors []sandbox.Behavior
+	clock     *clock
+	client    *kafka.Client
+	log       *memory // of the journal
+	events    []event.Event
+	on        func(event.Event)    // called at each event, or nil
+	run       func(*apply.Options) // changes the next runs, or nil
 }
 
 // clock is virtual time that lets things happen at a moment.
@@ -98,7 +99,7 @@ func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic
 	snap.Topics = topics
 	o := sandbox.Options{Snapshot: snap, Clock: sandbox.NewVirtual(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
 	change(&o)
-	l := &lab{T: t, initial: o.Snapshot, clock: &clock{Clock: o.Clock}, log: &memory{}}
+	l := &lab{T: t, initial: o.Snapshot, behaviors: o.Behaviors, clock: &clock{Clock: o.Clock}, log: &memory{}}
 	var err error
 	l.checker, err = checker.Start(o, func(v checker.Violation) { t.Error(v) })
 	l.must(err)
@@ -189,6 +190,11 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	snap, err := l.client.Snapshot(l.Context())
 	l.must(err)
+	if len(l.behaviors) > 0 { // as the commands do
+		l.client.AddFixedOverrides(l.Context(), snap)
+		_, err = l.client.AddOffsets(l.Context(), snap)
+		l.must(err)
+	}
 	for tp, p := range snap.Partitions { // as -traffic would measure them
 		if initial := l.initial.Partition(tp); initial != nil {
 			p.WriteRate = initial.WriteRate

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -65,6 +67,7 @@ func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outco
 			if sent && answer != journal.Refused {
 				t.Ours = true
 				t.Accepted = answer == journal.Accepted
+				t.Effective = t.Accepted
 				t.SetStatus(step.Submitted)
 			}
 		}
@@ -172,6 +175,10 @@ func (l *loop) updateStatus(t *step.Task, f step.Finding) {
 		t.WaitFor(f.Hold, now)
 	case step.StageUnknown:
 		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", f.Why), now)
+	case step.StageAltered:
+		if t.MismatchLasts(now) {
+			l.fail(t, f.Why)
+		}
 	case step.StageConflict:
 		if t.MismatchLasts(now) {
 			l.failOutdated(t, f.Why)
@@ -327,6 +334,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	for i, t := range tasks {
 		err := errs[i]
 		t.Accepted = err == nil || errors.Is(err, info.AlreadyErr)
+		t.Effective = err == nil
 		switch outcome := session.OutcomeOf(err); {
 		case t.Accepted:
 		case outcome == session.Unanswered:
@@ -339,6 +347,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
 			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down. If it was unregistered, declare dead = true for it",
 				err, l.downBrokers(t)[0]))
+		case len(t.Step.Moves) > 0 && (state.IsDenial(err.Error()) || errors.Is(err, kerr.InvalidReplicaAssignment)):
+			l.fail(t, strings.TrimSuffix(err.Error(), ".")+". "+plans.HostedAdvice)
 		default:
 			l.fail(t, err.Error())
 		}

@@ -42,6 +42,7 @@ func (p preflight) check() error {
 		p.consented,
 		p.supported,
 		p.authorized,
+		p.movesReadable,
 		p.preconditions,
 	} {
 		if err := check(); err != nil {
@@ -50,6 +51,7 @@ func (p preflight) check() error {
 	}
 	p.warnOfFullDisks()
 	p.warnOfLeftovers()
+	p.warnOfSkippedGates()
 	return nil
 }
 
@@ -62,7 +64,7 @@ func CheckCluster(ctx context.Context, o Options, live *state.Snapshot) error {
 	s.View = session.NewView(live, s.Clock.Now())
 	r := newRun(s, o)
 	p := preflight{session: s, job: r.job, options: o, kinds: newKinds(r, nil)}
-	return cmp.Or(p.supported(), p.authorized(), p.preconditions())
+	return cmp.Or(p.supported(), p.authorized(), p.movesReadable(), p.preconditions())
 }
 
 func (p preflight) sameCluster() error {
@@ -186,7 +188,33 @@ func (p preflight) supported() error {
 		}
 	}
 	return session.RefuseIfAny(missing, "unsupported", "This plan needs requests that the brokers do not know",
-		"Nothing was written. ballast can still create topics and change configs here.")
+		"Nothing was written. "+plans.HostedAdvice+".")
+}
+
+// movesReadable refuses moves if the cluster denies their list. No move could start or end.
+func (p preflight) movesReadable() error {
+	var denials []string
+	for _, u := range p.session.View.Unread {
+		if u.What == "reassignments" && state.IsDenial(u.Reason) && len(p.job.StepsOf(plans.Reassign)) > 0 {
+			denials = append(denials, u.Reason)
+		}
+	}
+	return session.RefuseIfAny(denials, "unsupported", "This plan moves replicas, but the cluster denies the list of its moves",
+		"Nothing was written. "+plans.HostedAdvice+".")
+}
+
+// warnOfSkippedGates says what the gates of moves cannot check, because the cluster does not offer it.
+func (p preflight) warnOfSkippedGates() {
+	if len(p.job.StepsOf(plans.Reassign)) == 0 {
+		return
+	}
+	if p.session.View.Lacks(state.DescribeLogDirsAPI) {
+		p.session.Warn("The cluster does not offer %s, so apply cannot check disk space, and a copy must end within stall_timeout",
+			state.DescribeLogDirsAPI.Name)
+	}
+	if p.session.View.LacksConfig(state.MinISRConfig) {
+		p.session.Warn("The cluster does not offer %s, so no gate checks it", state.MinISRConfig)
+	}
 }
 
 // preconditions asks each kind of step that the plan has.
@@ -264,7 +292,7 @@ func (p preflight) warnOfFullDisks() {
 func (p preflight) warnOfLeftovers() {
 	live := p.job.Initial.Snapshot
 	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool { return p.session.Recorded.Setting(key) == nil })
-	if len(throttles) == 0 {
+	if len(throttles) == 0 || p.job.Plan.Hosted() { // such a cluster can throttle its own moves
 		return
 	}
 	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: ballast throttle clear",

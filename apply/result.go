@@ -161,6 +161,7 @@ func (res *Result) reason(stop error) string {
 type topicOutcome struct {
 	unfinished bool
 	ours       bool // a run of this plan has changed it
+	grown      bool // its new partitions exist
 	configs    int  // that were changed
 }
 
@@ -176,6 +177,7 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		topic.ours = topic.ours || t.Ours
 		if t.Status == step.Succeeded {
 			topic.configs += len(t.Step.Config)
+			topic.grown = topic.grown || t.Step.Kind == plans.AddPartitions
 		} else {
 			topic.unfinished = true
 		}
@@ -192,6 +194,9 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		}
 		c.Config = make([]plans.ConfigChange, topic.configs) // only their number counts
 		c.Assignments = completedAssignments(v, &c)
+		if topic.unfinished && !topic.grown {
+			c.Partitions = nil
+		}
 		updated := sum.TopicsUpdate
 		sum.Add(c.Edits())
 		if topic.unfinished {

@@ -58,19 +58,21 @@ func TestSoak(t *testing.T) {
 // which broker a client asks: a failure can take a few attempts to repeat.
 type soak struct {
 	*lab
-	random  *rand.Rand
-	topics  []state.Topic
-	desired *config.Desired
-	lasting []func() // heal the faults that do not pass by themselves
+	random    *rand.Rand
+	topics    []state.Topic
+	desired   *config.Desired
+	redeclare func()   // changes desired before each new plan; nil for most scenarios
+	lasting   []func() // heal the faults that do not pass by themselves
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-func newSoak(t *testing.T, seed uint64) *soak {
+func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := &soak{random: r, topics: randomTopics(r)}
 	s.lab = newLabOf(t, func(o *sandbox.Options) {
 		simulated(o)
+		o.Behaviors = behaviors
 		o.Before43 = r.IntN(2) == 0
 		o.Snapshot.MinISRCapped = new(!o.Before43 || r.IntN(2) == 0)
 		o.MetadataLag = pick(r, 0, 0, 300*time.Millisecond)
@@ -94,8 +96,8 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	return s
 }
 
-// playSeed plays the scenario of a seed. Every fifth has several disks per broker, and
-// another fifth has heavy traffic.
+// playSeed plays the scenario of a seed. Every seventh is on a hosted cluster. Of the others, every
+// fifth has several disks per broker, and another fifth has heavy traffic.
 func playSeed(t *testing.T, seed uint64) {
 	var s *soak
 	defer func() {
@@ -103,11 +105,14 @@ func playSeed(t *testing.T, seed uint64) {
 			t.Log("\n" + s.story())
 		}
 	}()
-	switch seed % 5 {
-	case 3:
+	switch {
+	case seed%7 == 6:
+		s = newHostedSoak(t, seed)
+		s.play(faults)
+	case seed%5 == 3:
 		s = newBusySoak(t, seed)
 		s.playBusy()
-	case 4:
+	case seed%5 == 4:
 		s = newDiskSoak(t, seed)
 		s.playWithDisks()
 	default:
@@ -142,6 +147,9 @@ func (s *soak) play(faults []fault) {
 // the leaders of moves that were in flight.
 func (s *soak) converge() {
 	for range 3 {
+		if s.redeclare != nil {
+			s.redeclare()
+		}
 		plan := s.tryPlan(s.desired)
 		if plan.Errored {
 			for _, d := range plan.Diagnostics {

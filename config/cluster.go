@@ -28,6 +28,10 @@ func (l *loader) readCluster() Cluster {
 	if b.exists() {
 		c.Name = l.blocks["cluster"][0].Labels[0]
 	}
+	placeReplicas := true
+	read(b, "place_replicas", &placeReplicas, values.AsBool) // without env(), since reviews need it, too
+	c.Hosted = !placeReplicas
+
 	b.scope = private // first, so that the other attributes refuse its credentials
 	sasl := b.inner("sasl")
 	c.SASL = l.readSASL(sasl)

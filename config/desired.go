@@ -77,6 +77,7 @@ type Cluster struct {
 	PropertiesFile string   // Kafka's client properties, instead of TLS and SASL; "" if none
 	TLS            *TLS     // nil: connections are not encrypted
 	SASL           *SASL    // nil: connections are not authenticated
+	Hosted         bool     `json:",omitempty"` // place_replicas = false: the cluster chooses brokers and leaders
 	Broken         bool     // the block has errors, so it must not be used to connect
 	Source         Source   `json:"-"`
 }
@@ -240,10 +241,11 @@ const (
 
 // AbsentTopic is a topic that must not exist.
 type AbsentTopic struct {
-	Name        string
-	MaxBytes    int64  // do not delete it if it holds more
-	AllowRemote bool   // delete it even if it has data in tiered storage
-	Source      Source `json:"-"`
+	Name             string
+	MaxBytes         int64  // do not delete it if it holds more
+	AllowRemote      bool   // delete it even if it has data in tiered storage
+	AllowUnknownSize bool   `json:",omitempty"` // delete it even if the cluster offers no sizes
+	Source           Source `json:"-"`
 }
 
 // Unmanaged is the block for topics that nobody declared.

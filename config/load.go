@@ -51,7 +51,7 @@ type Loaded struct {
 	Desired     *Desired
 	Diagnostics []diag.Diagnostic // in file order
 
-	files   map[string]*hclfile.File // by the names in Diagnostic.File
+	files   map[string]*hclfile.File // by the names in diag.Diagnostic.File
 	dir     string
 	options Options
 	loader  *loader // nil if there are no files
@@ -161,6 +161,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Classes = l.readClasses()
 	d.Unmanaged = l.readUnmanaged()
 	d.Balance = l.readBalance()
+	l.checkHosted(d)
 	d.Policies = l.readPolicies()
 	d.Builtin = l.readBuiltinPolicies()
 	d.Teams = l.readTeams(d.Journal)

@@ -18,6 +18,7 @@ import (
 // method here and add it to the list.
 var topicChecks = []func(c *topicCheck){
 	(*topicCheck).values,
+	(*topicCheck).hosted,
 	(*topicCheck).brokers,
 	(*topicCheck).racks,
 	(*topicCheck).pins,

@@ -53,6 +53,7 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 		a := &AbsentTopic{Name: b.topic, Source: sourceOf(syntax.DefRange)}
 		read(b, "max_bytes", &a.MaxBytes, values.AsBytes)
 		read(b, "allow_remote", &a.AllowRemote, values.AsBool)
+		read(b, "allow_unknown_size", &a.AllowUnknownSize, values.AsBool)
 		all = append(all, &declaration{name: b.topic, nameAt: syntax.LabelRanges[0], block: b, absent: a, broken: *b.failed})
 	}
 	return all

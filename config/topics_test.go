@@ -70,7 +70,7 @@ func TestConfigurationBecomesPlainData(t *testing.T) {
 	if want := []Broker{{ID: 0, Rack: "r3", Weight: 2, Source: Source{"main.hcl", 6}}, {ID: 6, Drain: true, Weight: 1, Source: Source{"main.hcl", 5}}}; !cmp.Equal(d.Brokers, want) {
 		t.Error(cmp.Diff(want, d.Brokers))
 	}
-	if want := []AbsentTopic{{"old", 1 << 30, true, Source{"main.hcl", 46}}}; !cmp.Equal(d.Absent, want) {
+	if want := []AbsentTopic{{"old", 1 << 30, true, false, Source{"main.hcl", 46}}}; !cmp.Equal(d.Absent, want) {
 		t.Error(cmp.Diff(want, d.Absent))
 	}
 	if !cmp.Equal(d.Apply, DefaultApply()) {

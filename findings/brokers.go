@@ -30,7 +30,7 @@ func brokersDown(c *cluster) (found []Finding) {
 	}
 	for tp, p := range c.snapshot.Partitions {
 		for _, id := range p.Target() {
-			if !c.alive[id] {
+			if !c.alive[id] && id >= 0 { // in a plan, a negative id stands for a broker that the cluster chooses
 				down[id] = append(down[id], tp)
 			}
 		}
@@ -53,6 +53,9 @@ func brokersDown(c *cluster) (found []Finding) {
 		if n := len(f.Partitions); n > 0 {
 			f.Detail = fmt.Sprintf("It has replicas of %s. Start it. If it never comes back, declare dead = true for it to rebuild them.",
 				phrase.Count(n, "partition"))
+		}
+		if c.config.Cluster.Hosted {
+			f.Detail = fmt.Sprintf("It has replicas of %s.", phrase.Count(len(f.Partitions), "partition"))
 		}
 		found = append(found, f)
 	}

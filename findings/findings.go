@@ -21,10 +21,20 @@ var rules = []func(c *cluster) []Finding{
 	topicsInUse,
 	removedDenials,
 	ineffectiveGrants,
-	failures,
+	placedByBallast(failures),
 	weakTopics,
-	overloadedBrokers,
-	brokersWithoutLeaders,
+	placedByBallast(overloadedBrokers),
+	placedByBallast(brokersWithoutLeaders),
+}
+
+// placedByBallast leaves a rule about placement out if the cluster places replicas itself.
+func placedByBallast(rule func(*cluster) []Finding) func(*cluster) []Finding {
+	return func(c *cluster) []Finding {
+		if c.config.Cluster.Hosted {
+			return nil
+		}
+		return rule(c)
+	}
 }
 
 // Finding is one problem of a cluster.

@@ -68,7 +68,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		}
 	}
 	for r, rule := range healthRules {
-		if n := len(lists[r]); n > 0 {
+		if n := len(lists[r]); n > 0 && (rule.code != NotPreferred || !c.config.Cluster.Hosted) {
 			found = append(found, Finding{
 				Code:       rule.code,
 				Kind:       rule.kind,

@@ -19,7 +19,11 @@ func weakTopics(c *cluster) (found []Finding) {
 			continue
 		}
 		factor := t.ReplicationFactor()
-		for _, f := range []*Finding{fewReplicas(c, t, factor), noSpareReplica(c, t, factor), uncleanElection(c, t)} {
+		weak := []*Finding{uncleanElection(c, t)}
+		if !c.snapshot.NotOffered.Replicas {
+			weak = slices.Insert(weak, 0, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
+		}
+		for _, f := range weak {
 			if f != nil {
 				found = append(found, *f)
 			}

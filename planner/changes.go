@@ -20,7 +20,7 @@ func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
 		var change *plans.Change
 		switch {
 		case t.IsDeleted() && t.Live != nil:
-			change = deletionOf(t)
+			change = deletionOf(c, t)
 		case t.Changeable():
 			change = changeOf(c, t)
 		}
@@ -31,6 +31,7 @@ func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
 		if at := t.Source(""); at.File != "" || t.Role == model.RoleAbsent {
 			change.Source = &at
 		}
+		change.Hosted = c.Config.Cluster.Hosted
 		change.TopicID = model.OrEmpty(t.Live).ID
 		out = append(out, *change)
 		t.Change = &out[len(out)-1]
@@ -44,7 +45,7 @@ func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
 	return out
 }
 
-func deletionOf(t *model.Topic) *plans.Change {
+func deletionOf(c *model.Cluster, t *model.Topic) *plans.Change {
 	return &plans.Change{
 		Topic:             t.Name,
 		Action:            plans.Delete,
@@ -52,12 +53,16 @@ func deletionOf(t *model.Topic) *plans.Change {
 		ReplicationFactor: &plans.BeforeAfter{Before: model.UsualFactor(t.Live)},
 		MaxBytes:          &t.Absent.MaxBytes,
 		AllowRemote:       t.Absent.AllowRemote,
+		AllowUnknownSize:  t.Absent.AllowUnknownSize && c.Snapshot.Lacks(state.DescribeLogDirsAPI),
 		HeldBytes:         t.Live.Size().Bytes,
 	}
 }
 
 // changeOf returns how a topic is created or updated, or nil if it needs no change.
 func changeOf(c *model.Cluster, t *model.Topic) *plans.Change {
+	if c.Config.Cluster.Hosted {
+		return hostedChangeOf(c, t)
+	}
 	out := &plans.Change{Topic: t.Name, Action: plans.Update, Config: c.Configs.Changes(t)}
 	existing := len(t.LivePartitions())
 	for i, after := range t.After {

@@ -66,12 +66,15 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 
 // undeclaredChange says what a change does that the configuration does not ask for, or "".
 func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) string {
+	if change.Hosted != c.Config.Cluster.Hosted && (change.Partitions != nil || len(change.Assignments) > 0) {
+		return "ignores place_replicas for"
+	}
 	if specialtopics.IsKafkasOwn(t.Name) && (change.Action != plans.Update || change.Partitions != nil) {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
 		withinLimit := t.Role == model.RoleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.Absent.MaxBytes
-		if !withinLimit || (change.AllowRemote && !t.Absent.AllowRemote) {
+		if !withinLimit || (change.AllowRemote && !t.Absent.AllowRemote) || (change.AllowUnknownSize && !t.Absent.AllowUnknownSize) {
 			return "deletes"
 		}
 		return ""
@@ -84,6 +87,9 @@ func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) st
 	}
 	if change.Partitions != nil && change.Partitions.After != t.Want.Partitions {
 		return "adds partitions to"
+	}
+	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.Want.ReplicationFactor {
+		return "changes the number of replicas of"
 	}
 	if change.AllowDataLoss && (t.Want == nil || !t.Want.AllowDataLoss) {
 		return "allows data loss in"

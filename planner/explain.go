@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -65,6 +66,9 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 // Explain makes a plan and explains the placement of one partition: which rules it follows,
 // and what every other broker would have cost. It returns an error if the plan does not place it.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
+	if d.Cluster.Hosted {
+		return nil, errors.New("with place_replicas = false, the cluster chooses the brokers, so there is nothing to explain")
+	}
 	r := &report.Report{}
 	if o.WhatIf {
 		s, _ = withFutureBrokers(d, s)

@@ -27,6 +27,7 @@ import (
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
 	r := &report.Report{}
+	s = d.Cluster.View(s)
 	if o.WhatIf {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}
@@ -42,14 +43,19 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		checkWhatIf(p.WhatIf, r)
 	}
 	validate.All(c, topics, o.Refused, r)
+	access.Plan(d, s, p, r)
+	if d.Cluster.Hosted {
+		planHosted(c, topics, p, o, r)
+		return finish(p, d, o, r)
+	}
 
 	solution, balance := place(c, topics, r)
 	p.Balance = balance
-	access.Plan(d, s, p, r)
 	p.Changes = changes(c, topics)
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
 	p.Brokers = brokerChanges(c.Topology)
+	checkOffered(c, p, r)
 	if o.OnlyEdits {
 		addErrorsOf(r, topics)
 		return finish(p, d, o, r)
@@ -80,13 +86,18 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	estimate.CheckDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, layouts, p, r)
 	warnings.All(c, topics, p, r)
+	judge(c, topics, p, after, o, r)
+	addErrorsOf(r, topics)
+	return finish(p, d, o, r)
+}
+
+// judge reports what a complete plan leaves out, what it makes worse, and the policies that it fails.
+func judge(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.Snapshot, o Options, r *report.Report) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
 	addFindings(c, p, after, r)
 	policies.Check(c, topics, p, after, r)
-	addErrorsOf(r, topics)
-	return finish(p, d, o, r)
 }
 
 // Options has the other input of Make.
@@ -108,7 +119,7 @@ type Options struct {
 	Ours func(topic string, partition int32) bool
 	// OursInLogDir is the same for a move between log dirs.
 	OursInLogDir func(state.AlterLogDir) bool
-	// Refused has, by topic, why the brokers refused its change when they validated it.
+	// Refused has, by topic, why the brokers refused its change when they validated it, and what to do.
 	Refused map[string]string
 }
 
@@ -163,6 +174,8 @@ func checkCluster(c *model.Cluster, r *report.Report) bool {
 	case want != "" && want != actual:
 		r.Fail("cluster_id_mismatch", "", c.Config.Cluster.Source, "This is another cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
+	case c.Snapshot.NotOffered.Replicas && !c.Config.Cluster.Hosted:
+		r.Fail("not_offered", "", c.Config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice+".")
 	}
 	return len(r.List) == 0
 }

@@ -53,6 +53,9 @@ func remainingDifference(c *model.Cluster, t *model.Topic, end *state.Topic) str
 	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.Topology, t, rest) {
 		return "after its steps, the topic is not as declared"
 	}
+	if c.Config.Cluster.Hosted {
+		return ""
+	}
 	if t.Planned() {
 		for i, replicas := range t.After {
 			if why := brokenPlacement(c.Topology, t, int32(i)); why != "" {

@@ -33,6 +33,13 @@ type Change struct {
 	HeldBytes         int64          `json:"held_bytes,omitempty"`   // of a deletion: what the topic holds now
 	AllowRemote       bool           `json:"allow_remote,omitempty"` // of a deletion: also if part of it is in tiered storage
 	Risks             []Risk         `json:"risks,omitempty"`
+	// Hosted means that the cluster places the replicas (place_replicas = false). The change then
+	// has only numbers of partitions and replicas, and no Assignments.
+	Hosted bool `json:"hosted,omitempty"`
+
+	// AllowUnknownSize is the consent to a deletion in a cluster that offers no sizes.
+	AllowUnknownSize bool `json:"allow_unknown_size,omitempty"`
+
 	// Rules are the declared placement rules, as HCL attributes
 	// with JSON values: "replicas.racks": `["r1","r2"]`.
 	Rules map[string]string `json:"rules,omitempty"`
@@ -40,6 +47,9 @@ type Change struct {
 	// deletes. It is false if Config deletes none.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 }
+
+// HostedAdvice is for a cluster that does not let ballast choose brokers.
+const HostedAdvice = "If the cluster places replicas itself, set place_replicas = false in the cluster block"
 
 // BeforeAfter is a count that changes.
 type BeforeAfter struct {

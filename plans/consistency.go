@@ -40,6 +40,12 @@ func (c *Change) checkAction() error {
 // by which the topic grows.
 func (c *Change) checkAssignments() error {
 	count := cmp.Or(c.Partitions, &BeforeAfter{})
+	if c.Hosted {
+		if len(c.Assignments) > 0 || (c.Action != Delete && c.Partitions != nil && count.After <= count.Before) {
+			return errors.New("it does more than add partitions, but the cluster places its replicas")
+		}
+		return nil
+	}
 	previous := int32(-1)
 	next := count.Before // the next new partition
 	for _, a := range c.Assignments {

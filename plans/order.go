@@ -121,6 +121,9 @@ func (o *order) cordons(brokers []Broker) {
 
 func (o *order) create(c *Change) {
 	s := Step{Kind: CreateTopic, Topic: c.Topic}
+	if c.Hosted {
+		s.Partitions, s.ReplicationFactor = c.Partitions, c.ReplicationFactor.After
+	}
 	for i := range c.Assignments {
 		s.Moves = append(s.Moves, moveOf(c.Topic, &c.Assignments[i]))
 	}
@@ -179,6 +182,9 @@ func (o *order) update(c *Change, moving []*InFlight) {
 	}
 	if len(added) > 0 {
 		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, reassignID)
+	}
+	if c.Hosted && c.Partitions != nil {
+		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Partitions: c.Partitions})
 	}
 	if len(elections) > 0 {
 		elect := Step{Kind: ElectLeaders, Topic: c.Topic, Moves: elections}

@@ -149,7 +149,7 @@ type Estimate struct {
 type Bound struct {
 	Brokers []BoundBroker `json:"brokers"`
 	// Overrides has the configs of each changed topic, by topic and key. It lacks the keys of
-	// config.IsForeignKey, and topics whose configs were unreadable.
+	// topicconfig.IsForeignKey, and topics whose configs were unreadable.
 	Overrides map[string]map[string]string `json:"overrides"`
 	Ignored   map[string][]string          `json:"ignored,omitempty"` // ignore_config, by topic
 }
@@ -170,3 +170,6 @@ func (p *Plan) Drains() []Address {
 	}
 	return drains
 }
+
+// Hosted reports whether the plan changes topics in a cluster that places replicas itself.
+func (p *Plan) Hosted() bool { return len(p.Changes) > 0 && p.Changes[0].Hosted }

@@ -54,7 +54,7 @@ func (s *staleCheck) checkTopic(c *Change) {
 		s.checkPartitions(subject, c, t)
 		s.checkConfigs(subject, c, t)
 	case c.Action == Create:
-		s.placesReplicas = true
+		s.placesReplicas = s.placesReplicas || !c.Hosted
 	default:
 		s.compare(subject, "an existing topic", "deleted")
 	}

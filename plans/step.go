@@ -36,6 +36,10 @@ type Step struct {
 	LogDirMoves []LogDirMove    `json:"log_dir_moves,omitempty"` // of move_log_dir
 	Config      []StepConfig    `json:"config,omitempty"`
 	ACLs        []state.ACL     `json:"acls,omitempty"` // of grant and revoke
+	// Instead of Moves, create_topic and add_partitions have numbers if the cluster places the replicas.
+	Partitions        *BeforeAfter `json:"partitions,omitempty"`
+	ReplicationFactor int          `json:"replication_factor,omitempty"` // of create_topic
+
 	// Moves are the partitions concerned: new ones (Before empty) of create_topic
 	// and add_partitions, changed ones of reassign, and for elect_leaders those whose
 	// preferred leader is elected. If Before and After are the same list, a reassign
@@ -54,6 +58,17 @@ func (s *Step) Changed(key string) *StepConfig {
 		return &s.Config[i]
 	}
 	return nil
+}
+
+// Growth returns how many partitions the topic has before and after a step that adds some.
+func (s *Step) Growth() BeforeAfter {
+	if s.Partitions != nil {
+		return *s.Partitions
+	}
+	if len(s.Moves) == 0 {
+		return BeforeAfter{}
+	}
+	return BeforeAfter{Before: int(s.Moves[0].Partition), After: int(s.Moves[len(s.Moves)-1].Partition) + 1}
 }
 
 // StepConfig is an override that a step sets, or deletes if After is nil.

@@ -45,7 +45,10 @@ func (s *Summary) count(e *Edit) {
 	case FieldExists:
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
-	case FieldPartitions, FieldReplicationFactor: // counted by partition
+	case FieldPartitions, FieldReplicationFactor: // counted by partition, if the plan lists these
+		if n := e.Change.Partitions; e.Change.Hosted && e.Field == FieldPartitions {
+			s.PartitionsAdded += n.After - n.Before
+		}
 	case FieldConfig:
 		s.ConfigsChanged++
 	case FieldReplicas:

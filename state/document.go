@@ -17,6 +17,7 @@ type snapshotDocument struct {
 	MinISRCapped    *bool            `json:"min_isr_capped,omitempty"`
 	TopicConfigKeys []string         `json:"topic_config_keys,omitempty"`
 	FixedLogDirs    bool             `json:"fixed_log_dirs,omitempty"`
+	NotOffered      NotOffered       `json:"not_offered,omitzero"`
 	Access          *Access          `json:"access,omitempty"`
 	Brokers         []brokerDocument `json:"brokers"`
 	Topics          []topicDocument  `json:"topics"`
@@ -48,6 +49,7 @@ type topicDocument struct {
 	Name       string                 `json:"name"`
 	ID         string                 `json:"id,omitempty"`
 	Internal   bool                   `json:"internal"`
+	Remote     bool                   `json:"remote_log_dir,omitempty"`
 	Partitions []*partitionDocument   `json:"partitions"` // pointers, so that growing the list copies little
 	Config     map[string]ConfigValue `json:"config,omitzero"`
 }
@@ -82,6 +84,7 @@ func newDocument(s *Snapshot) *snapshotDocument {
 		MinISRCapped:    s.MinISRCapped,
 		TopicConfigKeys: s.TopicConfigKeys,
 		FixedLogDirs:    s.FixedLogDirs,
+		NotOffered:      s.NotOffered,
 		Access:          s.Access,
 		Brokers:         convertAll(s.Brokers, (*Broker).document),
 		Topics:          convertAll(s.Topics, (*Topic).document),
@@ -113,7 +116,7 @@ func (d LogDir) document() logDirDocument {
 
 func (t *Topic) document() topicDocument {
 	partitions := convertAll(t.Partitions, (*Partition).document)
-	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
+	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Remote: t.RemoteLogDir, Partitions: partitions, Config: t.Config}
 }
 
 func (p *Partition) document() *partitionDocument {
@@ -172,6 +175,7 @@ func (doc *snapshotDocument) snapshot() (*Snapshot, error) {
 		ClusterID:       doc.ClusterID,
 		TakenAt:         doc.TakenAt.UTC(),
 		Unread:          doc.Unread,
+		NotOffered:      doc.NotOffered,
 		Access:          doc.Access,
 		TopicConfigKeys: doc.TopicConfigKeys,
 		FixedLogDirs:    doc.FixedLogDirs,
@@ -201,7 +205,7 @@ func (d *logDirDocument) logDir() LogDir {
 
 func (t *topicDocument) topic() Topic {
 	partitions := convertAll(t.Partitions, func(p **partitionDocument) Partition { return (*p).partition() })
-	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: partitions, Config: t.Config}
+	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config}
 }
 
 func (p *partitionDocument) partition() Partition {

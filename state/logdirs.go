@@ -164,6 +164,7 @@ type BrokerLogDirs struct {
 	Broker   BrokerID
 	Dirs     []LogDir
 	Replicas []ReplicaSize
+	Remote   []string // topics with data in a log dir that is not on a disk, and so not in Dirs
 }
 
 // ReplicaSize is the size of one replica.

@@ -39,14 +39,18 @@ type OngoingReassignment struct {
 	Removing []BrokerID `json:"removing,omitempty"`
 }
 
-// NewTopic asks for a topic with explicit replicas.
+// NewTopic asks for a topic. Without Assignments, the cluster chooses its brokers.
 type NewTopic struct {
 	Name        string
 	Assignments [][]BrokerID // by partition id
 	Config      map[string]string
+
+	// These count only without Assignments. 0 is the brokers' default.
+	Partitions        int32
+	ReplicationFactor int16
 }
 
-// NewPartitions asks for more partitions with explicit replicas.
+// NewPartitions asks for more partitions. Without Assignments, the cluster chooses their brokers.
 type NewPartitions struct {
 	Topic       string
 	Count       int32        // partitions of the topic afterwards
@@ -144,17 +148,3 @@ func (e *Error) Is(target error) bool {
 func IsCordonRefusal(err error) bool {
 	return errors.Is(err, kerr.InvalidReplicaAssignment) && strings.Contains(err.Error(), "are cordoned")
 }
-
-// API is a request of Kafka's protocol that some clusters do not have.
-type API struct {
-	Key  int16
-	Name string
-}
-
-// The requests that some managed services leave out.
-var (
-	AlterLogDirsAPI       = API{Key: 34, Name: "AlterReplicaLogDirs"}
-	ElectLeadersAPI       = API{Key: 43, Name: "ElectLeaders"}
-	AlterReassignmentsAPI = API{Key: 45, Name: "AlterPartitionReassignments"}
-	ListReassignmentsAPI  = API{Key: 46, Name: "ListPartitionReassignments"}
-)

@@ -67,6 +67,8 @@ type Snapshot struct {
 	Unread    []Unread // reasons for missing data; may be incomplete
 	Access    *Access  // nil if nobody asked for the ACLs
 
+	NotOffered NotOffered
+
 	// TopicConfigKeys is the complete list of the topic configs that the brokers have,
 	// sorted; nil if it is unknown.
 	TopicConfigKeys []string
@@ -110,6 +112,8 @@ type Topic struct {
 	Internal   bool
 	Partitions []Partition            // sorted by id, from 0 without gaps
 	Config     map[string]ConfigValue // nil if unreadable
+
+	RemoteLogDir bool // brokers report data of it in a log dir that is not on their disks
 
 	// HeldMinISR is the min ISR in effect, if Config shows the value that apply will restore
 	// after a copy. Otherwise it is 0. Files do not have it.
@@ -239,6 +243,14 @@ func (t *Topic) Size() Size {
 		sum.Bytes += size.Bytes
 	}
 	return sum
+}
+
+// HasRemoteData reports whether the topic can hold records that its Size does not count.
+func (t *Topic) HasRemoteData() bool { return t.Tiered() || t.RemoteLogDir }
+
+// HasNoRecords reports whether the offsets of all partitions are known, and show no record.
+func (t *Topic) HasNoRecords() bool {
+	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || p.Offsets.Earliest != p.Offsets.Latest })
 }
 
 // ReplicationFactor returns the largest number of replicas that a partition of

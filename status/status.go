@@ -156,13 +156,15 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	d := cmp.Or(from.Config, &config.Desired{})
+	snap = d.Cluster.View(snap)
 	rep := newReport(snap, from.Now())
 	recorded := rep.readJournal(ctx, from.Journal, began)
 	stored, err := readSizes(ctx, from.Cluster, snap)
 	if err != nil {
 		return nil, err
 	}
-	rep.describe(snap, cmp.Or(from.Config, &config.Desired{}), recorded, stored)
+	rep.describe(snap, d, recorded, stored)
 	rep.addRates(previous)
 	rep.addProgress(snap, recorded, previous)
 	return rep, nil
@@ -170,6 +172,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 
 // OfSnapshot returns the report of a saved snapshot. That has no journal, and no speeds of copies.
 func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
+	snap = d.Cluster.View(snap)
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Replay(nil), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {

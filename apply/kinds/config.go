@@ -91,6 +91,16 @@ func configsUnknown(topic string) step.Finding {
 	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
 }
 
+// dropped returns the finding of a config that the cluster has accepted, and does not show.
+func dropped(c plans.StepConfig, own *string) step.Finding {
+	if c.After == nil {
+		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
+			"Unless somebody has set it again, the cluster keeps it: add it to ignore_config", c.Name, state.QuoteValue(own))
+	}
+	return step.Altered("the cluster accepted %s = %q, but it is %s. "+
+		"Unless somebody has changed it since, the cluster has dropped it: remove it from the declaration", c.Name, *c.After, state.QuoteValue(own))
+}
+
 // wasRead reports whether this round has read the configs of a task.
 func (k *SetConfig) wasRead(t *step.Task) bool {
 	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]
@@ -115,6 +125,8 @@ func (k *SetConfig) Check(t *step.Task) step.Finding {
 		case !shown.Known, shown.Deleted:
 			return configsUnknown(t.Topic)
 		case has(c.After):
+		case has(c.Before) && t.Effective:
+			result = dropped(c, shown.Own)
 		case has(c.Before):
 			result = step.NotStarted
 		default:
@@ -131,7 +143,12 @@ func (k *SetConfig) Gate(t *step.Task) *event.Hold {
 		return nil
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
-	return k.health.MinISRGate(t.Topic, before, k.minISRAfter(t.Topic, change))
+	after := k.minISRAfter(t.Topic, change)
+	isDenied := func(u state.Unread) bool { return u.What == "broker_config" && state.IsDenial(u.Reason) }
+	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
+		return health.MinISRUnknown(t.Topic).LastingIf(true)
+	}
+	return k.health.MinISRGate(t.Topic, before, after)
 }
 
 // minISRAfter returns min.insync.replicas after a change, or 0 if that is unknown.

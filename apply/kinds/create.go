@@ -61,7 +61,9 @@ func (k *CreateTopic) Check(t *step.Task) step.Finding {
 	if topic == nil {
 		return step.NotStarted
 	}
-	if why := differsFrom(topic, t.Step.Moves); why != "" {
+	if why, advice := differsFrom(k.session.View, topic, t.Step); why != "" && t.Effective && advice != "" {
+		return step.Altered("the cluster has created it, but %s. %s", why, advice)
+	} else if why != "" {
 		return step.Conflict("it already exists, but %s", why)
 	}
 	for _, c := range t.Step.Config {
@@ -69,11 +71,15 @@ func (k *CreateTopic) Check(t *step.Task) step.Finding {
 		if !shown.Known || shown.Deleted {
 			return configsUnknown(t.Topic)
 		}
-		if !sameValue(c.Name, shown.Own, c.After) {
+		switch {
+		case sameValue(c.Name, shown.Own, c.After):
+		case t.Effective:
+			return dropped(c, shown.Own)
+		default:
 			return step.Conflict("it already exists, but %s is %s", c.Name, state.QuoteValue(shown.Own))
 		}
 	}
-	return awaitLeaders(topic, t.Step.Moves)
+	return awaitLeaders(topic, t.Step)
 }
 
 func (k *CreateTopic) Gate(t *step.Task) *event.Hold { return k.health.NewPartitionsGate(t.Step.Moves) }
@@ -91,6 +97,7 @@ func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
 func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	return k.session.Cluster.CreateTopics(ctx, lists.Map(tasks, func(t *step.Task) state.NewTopic {
 		topic := state.NewTopic{Name: t.Topic, Assignments: step.ReplicaLists(t.Step.Moves), Config: map[string]string{}}
+		topic.Partitions, topic.ReplicationFactor = int32(t.Step.Growth().After), int16(t.Step.ReplicationFactor)
 		for _, c := range t.Step.Config {
 			if c.After != nil {
 				topic.Config[c.Name] = *c.After
@@ -100,33 +107,31 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 	}))
 }
 
-// partitionsAfter returns how many partitions a topic has once the new ones exist.
-func partitionsAfter(added []plans.Move) int32 {
-	if len(added) == 0 {
-		return 0
+// differsFrom says how the last partitions of a topic differ from those that a step adds, or "".
+// If the cluster itself can be the cause, advice says what to do.
+func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice string) {
+	n := s.Growth()
+	if len(t.Partitions) != n.After || len(s.Moves) > n.After {
+		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), n.After), ""
 	}
-	return added[len(added)-1].Partition + 1
-}
-
-// differsFrom says how the last partitions of a topic differ from the planned ones, or "".
-func differsFrom(t *state.Topic, planned []plans.Move) string {
-	if want := partitionsAfter(planned); len(t.Partitions) != int(want) || len(planned) > int(want) {
-		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), want)
+	if factor := v.HostedFactor(t); s.ReplicationFactor > 0 && factor > 0 && factor != s.ReplicationFactor {
+		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
+			fmt.Sprintf("Declare replication_factor = %d", factor)
 	}
-	for i, p := range t.Partitions[len(t.Partitions)-len(planned):] {
-		if !slices.Equal(p.Target(), planned[i].After) {
-			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), planned[i].After)
+	for i, p := range t.Partitions[n.After-len(s.Moves):] {
+		if !slices.Equal(p.Target(), s.Moves[i].After) {
+			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), s.Moves[i].After), plans.HostedAdvice
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // awaitLeaders completes the creation of partitions once all of them have leaders.
-func awaitLeaders(t *state.Topic, added []plans.Move) step.Finding {
-	for i, p := range t.Partitions[len(t.Partitions)-len(added):] {
-		if p.Leader == state.NoLeader {
-			return step.InProgress(event.PartitionHold("leader", added[i].Key(), event.NoBroker, "Start one of its brokers.",
-				"it has no leader yet"))
+func awaitLeaders(t *state.Topic, s *plans.Step) step.Finding {
+	for _, p := range t.Partitions {
+		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
+			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
+			return step.InProgress(event.PartitionHold("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet"))
 		}
 	}
 	return step.Completed

@@ -57,7 +57,10 @@ func (k *DeleteTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
-	if why := k.whyKept(s, live.Topic(s.Topic)); why != "" {
+	if k.job.Plan.Hosted() {
+		live = live.Hosted()
+	}
+	if why := k.whyKept(s, live); why != "" {
 		return "not deleted, because " + why
 	}
 	return ""
@@ -65,8 +68,10 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 
 // whyKept says why a topic must not be deleted, or "". Records in tiered storage are in no
 // log dir, so they cannot be measured.
-func (k *DeleteTopic) whyKept(s *plans.Step, t *state.Topic) string {
-	switch {
+func (k *DeleteTopic) whyKept(s *plans.Step, live *state.Snapshot) string {
+	change := k.job.Changes[s.Topic]
+	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
+	switch t := live.Topic(s.Topic); {
 	case s.MaxBytes == nil:
 		return "the plan has no max_bytes for it"
 	case t == nil:
@@ -75,22 +80,26 @@ func (k *DeleteTopic) whyKept(s *plans.Step, t *state.Topic) string {
 		return step.Recreated.Why
 	case !s.AllowRemote && t.Config == nil:
 		return "its configs cannot be read, so it may use tiered storage"
-	case !s.AllowRemote && t.Tiered():
+	case !s.AllowRemote && t.HasRemoteData():
 		return "it uses tiered storage, whose size is unknown. To delete it anyway, set allow_remote = true"
+	case offersNoSizes && change != nil && change.AllowUnknownSize:
 	case t.FirstLeaderless() >= 0:
 		return fmt.Sprintf("partition %d has no leader, so its size is unknown", t.FirstLeaderless())
+	case offersNoSizes:
+		return k.whyNotEmpty(t, "the cluster offers no sizes")
 	case !t.Size().Known:
 		return "its size cannot be read"
 	case t.Size().Bytes > *s.MaxBytes:
 		return fmt.Sprintf("it holds %s bytes, more than max_bytes = %s", humanize.Comma(t.Size().Bytes), humanize.Comma(*s.MaxBytes))
 	case *s.MaxBytes == 0:
-		return k.whyNotEmpty(t)
+		return k.whyNotEmpty(t, "max_bytes is 0")
 	}
 	return ""
 }
 
-// whyNotEmpty checks the offsets, because the log dirs can show a record late.
-func (k *DeleteTopic) whyNotEmpty(t *state.Topic) string {
+// whyNotEmpty checks the offsets, because the log dirs can show a record late. rule says why
+// the topic must be empty.
+func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
 	var offsets map[int32]state.Offsets
 	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, func(ctx context.Context) (err error) {
 		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
@@ -105,7 +114,7 @@ func (k *DeleteTopic) whyNotEmpty(t *state.Topic) string {
 			return fmt.Sprintf("the offsets of partition %d cannot be read, so it may hold records", i)
 		}
 		if o.Earliest != o.Latest {
-			return fmt.Sprintf("partition %d has records %d to %d, and max_bytes is 0", i, o.Earliest, o.Latest-1)
+			return fmt.Sprintf("partition %d has records %d to %d, and %s", i, o.Earliest, o.Latest-1, rule)
 		}
 	}
 	return ""

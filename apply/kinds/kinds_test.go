@@ -147,11 +147,11 @@ func TestConfigsThatWereNotReadDecideNothing(t *testing.T) {
 func TestAllowRemoteCoversTieredStorage(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	k := NewDeleteTopic(f.Session, f.Job)
-	step := &plans.Step{MaxBytes: new(int64(100)), AllowRemote: true}
+	step := &plans.Step{Topic: "orders", MaxBytes: new(int64(100)), AllowRemote: true}
 	f.SetConfig(state.RemoteStorage, "true")
-	Expect(t, "tiered", k.whyKept(step, f.Orders), "")
+	Expect(t, "tiered", k.whyKept(step, f.View.Snapshot), "")
 	f.Orders.Config = nil
-	Expect(t, "unknown", k.whyKept(step, f.Orders), "")
+	Expect(t, "unknown", k.whyKept(step, f.View.Snapshot), "")
 }
 
 func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {

@@ -48,18 +48,24 @@ func (k *AddPartitions) Check(t *step.Task) step.Finding {
 	if topic == nil || len(topic.Partitions) == 0 {
 		return step.TopicMissing
 	}
-	if len(topic.Partitions) == int(t.Step.Moves[0].Partition) {
+	if len(topic.Partitions) == t.Step.Growth().Before {
 		return step.NotStarted
 	}
-	if why := differsFrom(topic, t.Step.Moves); why != "" {
+	if why, advice := differsFrom(k.session.View, topic, t.Step); why != "" && t.Effective && advice != "" {
+		return step.Altered("the cluster has added them, but %s. %s", why, advice)
+	} else if why != "" {
 		return step.Conflict("%s. Somebody else has changed it", why)
 	}
-	return awaitLeaders(topic, t.Step.Moves)
+	return awaitLeaders(topic, t.Step)
 }
 
 // Gate waits for the topic's moves. Kafka takes the number of replicas from the list of
-// partition 0, in which a move in flight has both the adding and the removing ones.
+// partition 0, in which a move in flight has both the adding and the removing ones. A cluster
+// that places replicas itself can move some at any time, and is not waited for.
 func (k *AddPartitions) Gate(t *step.Task) *event.Hold {
+	if len(t.Step.Moves) == 0 {
+		return nil
+	}
 	topic := k.session.View.Topic(t.Topic)
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
@@ -88,6 +94,6 @@ func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
 
 func (k *AddPartitions) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	return k.session.Cluster.AddPartitions(ctx, lists.Map(tasks, func(t *step.Task) state.NewPartitions {
-		return state.NewPartitions{Topic: t.Topic, Count: partitionsAfter(t.Step.Moves), Assignments: step.ReplicaLists(t.Step.Moves)}
+		return state.NewPartitions{Topic: t.Topic, Count: int32(t.Step.Growth().After), Assignments: step.ReplicaLists(t.Step.Moves)}
 	}))
 }

@@ -208,11 +208,12 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 // CancelTimeout is how long a cancel may take to show.
 const CancelTimeout = 2 * time.Minute
 
-// ObserveMoves reads the metadata until it has the moves in flight.
+// ObserveMoves reads the metadata until it has the moves in flight. A cluster that denies them
+// has none of ours, unless the journal says so.
 func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
 		err := s.Observe(0)
-		if err == nil && s.View.MovesUnknown {
+		if err == nil && s.View.MovesUnknown && (len(s.Recorded.Moves) > 0 || !s.View.DeniesMoves()) {
 			return errors.New("the controller does not list them. Check that it runs, and that ballast has Describe on the cluster")
 		}
 		return err

@@ -46,9 +46,9 @@ type Cluster interface {
 	// quorum.
 	Voters(ctx context.Context) ([]state.Voter, error)
 
-	// CreateTopics creates topics with explicit replicas.
+	// CreateTopics creates topics.
 	CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error)
-	// AddPartitions adds partitions with explicit replicas (KIP-195).
+	// AddPartitions adds partitions (KIP-195).
 	AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error)
 	// AlterConfigs changes only the named configs (KIP-339).
 	AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error)

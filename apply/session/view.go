@@ -34,7 +34,7 @@ func NewView(snap *state.Snapshot, at time.Time) *View {
 		Snapshot:      snap,
 		At:            at,
 		Alive:         map[state.BrokerID]bool{},
-		MovesUnknown:  slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.What == "reassignments" }),
+		MovesUnknown:  snap.MovesUnknown(),
 		Unconfirmed:   map[string]bool{},
 		endingSince:   map[state.TopicPartition]time.Time{},
 		BrokerConfigs: map[temporary.Key]Reading{},

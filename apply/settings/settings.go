@@ -52,6 +52,8 @@ type setting struct {
 	shownBy  []state.BrokerID // brokers that have confirmed the value
 	since    time.Time        // when it was last confirmed or changed
 	resendAt time.Time        // if it does not show by then; zero before the first write
+	accepted time.Time        // when Kafka first accepted it; zero once a broker has shown it
+	missing  time.Time        // when brokers last agreed that it is not set
 	announce bool             // it was written, and no event has said so yet
 	blocker  *event.Hold      // why it cannot be written now
 	lost     bool             // somebody has changed or removed it, and ours does not show again yet
@@ -60,7 +62,8 @@ type setting struct {
 }
 
 const (
-	verifyEvery    = 5 * time.Second // for changes by others
+	verifyEvery    = 5 * time.Second  // for changes by others
+	droppedAfter   = 30 * time.Second // an accepted value that no broker has shown by then is not waited for
 	releaseEvery   = time.Second
 	restoreTimeout = 30 * time.Second // at the end of a run
 )
@@ -105,6 +108,10 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	overdue := s.session.View.At.Sub(v.since) > s.session.Poll.Every(session.MetadataGracePeriod, 2)
 	if v.blocker != nil || len(late) == 0 || !overdue {
 		return v.blocker
+	}
+	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
+		return event.ClusterHold(name, event.NoBroker, plans.HostedAdvice+".",
+			"the cluster accepted %s, and has dropped it. No copy starts without it", key).LastingIf(true)
 	}
 	return event.ClusterHold(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
 }
@@ -235,6 +242,11 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
 		action, next := temporary.Set(key, s.ours.Complete(s.recordOf(key), shown[key].Own), v.Value,
 			shown[key].Observed, v.attempt)
+		if shown[key].Known && shown[key].Own == nil {
+			v.missing = s.session.Clock.Now()
+		} else if shown[key].Known {
+			v.accepted = time.Time{}
+		}
 		switch {
 		case action == temporary.InPlace:
 			v.attempt.Confirmed = true
@@ -287,6 +299,9 @@ func (s *Settings) set(decisions []decision) error {
 		v.announce = !value.IsMinISR()
 		s.Written = s.session.Clock.Now()
 		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
+		if errs[i] == nil && v.accepted.IsZero() && !v.lost {
+			v.accepted = s.Written
+		}
 		if v.lost { // copies run without it, and it can be removed again before it shows
 			v.resendAt = s.Written.Add(releaseEvery)
 		}

@@ -23,11 +23,12 @@ type Task struct {
 	Move    *plans.Move       // nil if it is not about the replicas or the leader of one partition
 	DirMove *plans.LogDirMove // nil if it does not move a replica between log dirs
 
-	Status   Status
-	Ours     bool   // a run of this plan has sent its request
-	Accepted bool   // and Kafka has accepted it
-	Failure  string // why it failed; "" if it failed with another task
-	Outdated bool   // it failed because the cluster is no longer as the plan assumes
+	Status    Status
+	Ours      bool   // a run of this plan has sent its request
+	Accepted  bool   // and Kafka has accepted it
+	Effective bool   // and has not answered that it was done already
+	Failure   string // why it failed; "" if it failed with another task
+	Outdated  bool   // it failed because the cluster is no longer as the plan assumes
 
 	AsAssumed     bool      // the last check found the cluster as the plan assumes
 	MismatchSince time.Time // since when the cluster shows something unexpected

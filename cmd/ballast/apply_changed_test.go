@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
@@ -66,9 +67,8 @@ func newBranch(t *testing.T, hcl string, acls ...state.ACL) *branch {
 }
 
 func startBranch(t *testing.T, snap *state.Snapshot) *branch {
-	b := &branch{T: t, box: startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000}), root: t.TempDir()}
-	b.dir = filepath.Join(b.root, "prod")
-	b.git("init", "--quiet", "--template=", "--initial-branch=main")
+	b := newRepository(t)
+	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\njournal { backend = \"local\" }\n", b.box.Bootstrap()[0])+
 		"apply {\n gate_settle = \"0s\"\n gate_timeout = \"20s\"\n max_batch_partitions = 1\n}\n")
 	b.ok(os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
@@ -382,8 +382,15 @@ func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 
 func TestWhatApplyWouldRefuseStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicA)
+	b.box.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: This plan moves replicas`, topicWith("a", "replication_factor = 3")+topicC)
+	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
+}
+
+func TestWhatIsNotOfferedStopsOnlyItsKey(t *testing.T) {
+	b := newBranch(t, topicA)
 	b.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
-	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: This plan needs requests`, topicWith("a", "replication_factor = 3")+topicC)
+	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: The cluster does not offer`, topicWith("a", "replication_factor = 3")+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }
 

@@ -11,6 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/plans"
+	"ballast/state"
 )
 
 func cancelCommand() *cli.Command {
@@ -58,7 +59,7 @@ func confirmCancel(c *cli.Context, ws *flow.Workspace) error {
 		return nil
 	}
 	moves, err := ws.Client.Reassignments(c.Context)
-	if err != nil {
+	if err != nil && !state.IsDenial(err.Error()) { // then it cancels none
 		return flow.ReadError(c.Context, err)
 	}
 	snap, err := ws.Client.Snapshot(c.Context)

@@ -38,6 +38,9 @@ func runElect(c *cli.Context) error {
 		return err
 	}
 	defer ws.Close()
+	if ws.Loaded.Desired.Cluster.Hosted {
+		return fail("This cluster chooses its leaders itself", "Nothing was written. The cluster block has place_replicas = false.")
+	}
 	snap, err := ws.Client.Metadata(c.Context, nil)
 	if err != nil {
 		return flow.ReadError(c.Context, err)

@@ -71,6 +71,7 @@ func runImport(c *cli.Context) error {
 	}
 	if needsClusterBlock {
 		o.Cluster = new(ws.Options.Connect.Block(dir, snap.ClusterID))
+		o.Cluster.Hosted = ws.SeemsHosted(c.Context, snap)
 	}
 	return addBlocks(c, ws, snap, o)
 }

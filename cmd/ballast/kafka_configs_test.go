@@ -78,11 +78,11 @@ func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 				Changes:  changes,
 			})
 		}
-		theirs := client.Refusals(t.Context(), creations, alters)
+		theirs := client.Refusals(t.Context(), kafka.Trial{Topics: creations, Configs: alters})
 		refused += len(theirs)
 		for _, topic := range wanted {
-			if ours := refusalOffline(snap, topic); (ours == "") != (theirs[topic.Name] == "") {
-				t.Errorf("%s with %v\nballast: %s\nbrokers: %s", topic.Name, topic.Config, ours, theirs[topic.Name])
+			if ours := refusalOffline(snap, topic); (ours == "") != (theirs[topic.Name] == nil) {
+				t.Errorf("%s with %v\nballast: %s\nbrokers: %v", topic.Name, topic.Config, ours, theirs[topic.Name])
 			}
 		}
 	}

@@ -215,7 +215,7 @@ func TestClustersWithoutMovesGetEverythingElse(t *testing.T) {
 	s.declare("main.hcl", "topic \"orders\" {\n  partitions         = 1\n"+
 		"  replication_factor = 3\n  config             = { \"segment.ms\" = \"1d\" }\n}\n")
 	before := len(s.box.Writes())
-	s.checkContains(s.ballast(exitError, "apply", "-auto-approve"), "requests that the brokers do not know", "AlterPartitionReassignments", "ListPartitionReassignments")
+	s.checkContains(s.ballast(exitError, "apply", "-auto-approve"), "does not offer AlterPartitionReassignments", "place_replicas = false")
 	if after := len(s.box.Writes()); after != before {
 		t.Errorf("%d requests were written", after-before)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/config/units"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -24,7 +26,7 @@ func sandboxCommand() *cli.Command {
 		Usage:     "run an embedded Kafka cluster for tests and rehearsals",
 		UsageText: "ballast sandbox [flags]",
 		Description: "Listens on loopback until Ctrl-C and prints its bootstrap addresses when it is ready. Kafka's own\n" +
-			"tools can connect to it.\n\n" +
+			"tools can connect to it. -behave takes these names:\n" + behaviorNames() + "\n" +
 			"Examples:\n" +
 			"  ballast sandbox\t6 empty brokers in 3 racks\n" +
 			"  ballast sandbox -snapshot prod.json -speed 100\ta copy of a cluster, 100 times as fast",
@@ -35,10 +37,18 @@ func sandboxCommand() *cli.Command {
 			intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 3),
 			floatFlag("speed", "run the cluster at `X` times real speed", 1),
 			linkFlag(),
+			listFlag("behave", "imitate a hosted cluster in the way called `NAME` (repeatable)"),
 		},
 		Before: requireArgs(0, 0),
 		Action: runSandbox,
 	}
+}
+
+func behaviorNames() (text string) {
+	for row := range slices.Chunk(sandbox.Behaviors, 4) {
+		text += "  " + strings.Trim(fmt.Sprint(row), "[]") + "\n"
+	}
+	return text
 }
 
 func linkFlag() cli.Flag {
@@ -66,7 +76,9 @@ func runSandbox(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	box, err := sandbox.Start(sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: c.Float64("speed"), Link: linkOf(c)})
+	o := sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: c.Float64("speed"), Link: linkOf(c)}
+	o.Behaviors = lists.Map(c.StringSlice("behave"), func(name string) sandbox.Behavior { return sandbox.Behavior(name) })
+	box, err := sandbox.Start(o)
 	if err != nil {
 		return fail("Cannot start the sandbox", "%v", err)
 	}

@@ -103,7 +103,7 @@ func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
 // undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
 // leaves to their applications. A topic that the options name exactly is always imported.
 func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics []*topic, expected []string) {
-	racks := racksOf(s)
+	declarationOf := declarer(s, cmp.Or(o.Cluster, &d.Cluster))
 	others := append(mirroredTopics(s), config.DefaultJournalTopic)
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -114,12 +114,12 @@ func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics [
 		switch {
 		case d.Mentions(t.Name) || !o.selects(t.Name):
 		case o.Internal || slices.Contains(o.Topics, t.Name):
-			topics = append(topics, declarationOf(t, racks))
+			topics = append(topics, declarationOf(t))
 		case d.Expects(t):
 		case glob != "":
 			expected = append(expected, glob)
 		default:
-			topics = append(topics, declarationOf(t, racks))
+			topics = append(topics, declarationOf(t))
 		}
 	}
 	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })

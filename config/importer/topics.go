@@ -1,8 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -31,9 +33,30 @@ func (t *topic) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// declarationOf returns the declaration of a live topic.
-func declarationOf(live *state.Topic, racks racks) *topic {
-	t := &topic{name: live.Name, partitions: len(live.Partitions), factor: live.ReplicationFactor(), config: map[string]string{}}
+// declarer returns the function that makes the declarations of a cluster's topics.
+func declarer(s *state.Snapshot, cluster *config.Cluster) func(*state.Topic) *topic {
+	s = cluster.View(s)
+	racks := racksOf(s)
+	return func(live *state.Topic) *topic {
+		t := &topic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
+		overrides := live.Overrides()
+		for _, key := range s.NotOffered.ConfigResets {
+			delete(overrides, key)
+		}
+		if cluster.Hosted {
+			t.factor = s.HostedFactor(live)
+			t.readConfig(overrides, cmp.Or(t.factor, math.MaxInt))
+		} else {
+			t.readConfig(overrides, t.readReplicas(live, racks))
+		}
+		return t
+	}
+}
+
+// readReplicas takes the replication factor and the spread over racks. It returns the number of
+// replicas of the smallest partition.
+func (t *topic) readReplicas(live *state.Topic, racks racks) int {
+	t.factor = live.ReplicationFactor()
 	fewest := t.factor
 	for i := range live.Partitions {
 		fewest = min(fewest, len(live.Partitions[i].Target()))
@@ -50,8 +73,7 @@ func declarationOf(live *state.Topic, racks racks) *topic {
 		t.spread = config.SpreadKeep
 		t.note("These partitions are not even over the racks: %s. Remove rack_spread to move them.", phrase.List("%d", uneven))
 	}
-	t.readConfig(live.Overrides(), fewest)
-	return t
+	return fewest
 }
 
 // readConfig takes the overrides that can be declared, and ignores the others.

@@ -24,11 +24,11 @@ import (
 func Update(l *config.Loaded, s *state.Snapshot, o Options) Result {
 	var r Result
 	byBlock := map[config.Source][]edit{}
-	racks := racksOf(s)
+	declarationOf := declarer(s, &l.Desired.Cluster)
 	for i := range l.Desired.Topics {
 		want := &l.Desired.Topics[i]
 		if live := s.Topic(want.Name); live != nil && o.selects(want.Name) {
-			byBlock[want.Source] = append(byBlock[want.Source], r.topicEdits(l.Desired, want, declarationOf(live, racks))...)
+			byBlock[want.Source] = append(byBlock[want.Source], r.topicEdits(l.Desired, want, declarationOf(live))...)
 		}
 	}
 	r.principalEdits(l.Desired, s, o, byBlock)
@@ -68,6 +68,7 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 	}
 	switch {
 	case want.ReplicationFactor == 0 || want.ReplicationFactor == live.factor:
+	case live.factor == 0 && d.Cluster.Hosted: // unknown
 	case live.factor == 0:
 		r.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
 			"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")

@@ -89,6 +89,12 @@ func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
 	if c.ClusterID != "" {
 		body.SetAttributeValue("cluster_id", cty.StringVal(c.ClusterID))
 	}
+	if c.Hosted {
+		body.AppendNewline()
+		const why = "# The cluster lacks or denies reassignments. If only a right is missing, remove this line.\n"
+		body.AppendUnstructuredTokens(hclwrite.Tokens{{Type: hclsyntax.TokenComment, Bytes: []byte(why)}})
+		body.SetAttributeValue("place_replicas", cty.False)
+	}
 	const comment = "Each apply records its work in a topic, so any machine can continue it."
 	w.block("cluster.hcl", "journal", nil, comment).SetAttributeValue("backend", cty.StringVal(string(config.KafkaJournal)))
 }
@@ -116,7 +122,7 @@ func literal(key, value string) cty.Value {
 	return cty.StringVal(value)
 }
 
-// longestDurationMs is 99,999 days, the most that config.ParseDuration reads.
+// longestDurationMs is 99,999 days, the most that units.ParseDuration reads.
 const longestDurationMs = 99_999 * 86_400_000
 
 type unit struct {

@@ -35,7 +35,7 @@ func checkConsent(before, after *state.Topic, approved change) error {
 }
 
 func checkDeletion(t *state.Topic, approved change) error {
-	if size := t.Size(); !size.Known || size.Bytes > approved.MaxBytes {
+	if size := t.Size(); (!size.Known || size.Bytes > approved.MaxBytes) && !approved.AllowUnknownSize {
 		return fmt.Errorf("topic %q was deleted with a size of %+v, and max_bytes is %d", t.Name, size, approved.MaxBytes)
 	}
 	if t.Config["remote.storage.enable"].Value == "true" && !approved.AllowRemote {

@@ -44,10 +44,14 @@ type change struct {
 		After       string
 		AfterSource string `json:"after_source"`
 	}
-	Assignments   []assignment
-	MaxBytes      int64 `json:"max_bytes"`
-	AllowRemote   bool  `json:"allow_remote"`
-	AllowDataLoss bool  `json:"allow_data_loss"`
+	Partitions        *struct{ After int }
+	ReplicationFactor struct{ After int } `json:"replication_factor"`
+	Hosted            bool
+	Assignments       []assignment
+	MaxBytes          int64 `json:"max_bytes"`
+	AllowRemote       bool  `json:"allow_remote"`
+	AllowUnknownSize  bool  `json:"allow_unknown_size"`
+	AllowDataLoss     bool  `json:"allow_data_loss"`
 }
 
 type assignment struct {
@@ -62,6 +66,9 @@ type step struct {
 	Config []struct{ Name, After string } // After is "" for a deletion
 	ACLs   []state.ACL
 	Moves  []assignment
+
+	Partitions        *struct{ After int32 } // instead of Moves, if the cluster places replicas
+	ReplicationFactor int16                  `json:"replication_factor"`
 }
 
 // change returns what the plan changes of a topic: nothing, if it does not name it.

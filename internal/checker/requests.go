@@ -29,6 +29,8 @@ type write struct {
 	kind string
 	state.TopicPartition
 	replicas []state.BrokerID
+	count    int32 // of the topic's partitions, if the cluster chooses their brokers
+	factor   int16 // the same for the replicas of a new topic
 	acl      state.ACL
 	logDir   string
 
@@ -60,6 +62,10 @@ func (list *writeList) add(kind, topic string, partition int32, replicas []int32
 	*list = append(*list, write{kind: kind, TopicPartition: tp, replicas: state.BrokerIDs(replicas)})
 }
 
+func (list *writeList) addCount(kind, topic string, count int32, factor int16) {
+	*list = append(*list, write{kind: kind, TopicPartition: state.TopicPartition{Topic: topic}, count: count, factor: factor})
+}
+
 func (list *writeList) addConfig(kind string, resource state.ConfigResource, key string, value *string) {
 	w := write{kind: kind, setting: setting{resource, key}}
 	if resource.Type == state.TopicResource {
@@ -79,6 +85,9 @@ func writesOf(request kmsg.Request) writeList {
 		list.addCreations(r)
 	case *kmsg.CreatePartitionsRequest:
 		for _, t := range r.Topics {
+			if len(t.Assignment) == 0 {
+				list.addCount(addPartitions, t.Topic, t.Count, 0)
+			}
 			first := t.Count - int32(len(t.Assignment))
 			for i, a := range t.Assignment {
 				list.add(addPartitions, t.Topic, first+int32(i), a.Replicas)
@@ -130,7 +139,7 @@ func writesOf(request kmsg.Request) writeList {
 func (list *writeList) addCreations(r *kmsg.CreateTopicsRequest) {
 	for _, t := range r.Topics {
 		if len(t.ReplicaAssignment) == 0 {
-			list.add(createTopic, t.Topic, 0, nil)
+			list.addCount(createTopic, t.Topic, t.NumPartitions, t.ReplicationFactor)
 		}
 		for _, a := range t.ReplicaAssignment {
 			list.add(createTopic, t.Topic, a.Partition, a.Replicas)

@@ -174,6 +174,12 @@ func (r *Run) checkChange(c change, t *state.Topic) error {
 			return fmt.Errorf("has %s = %q, not %q", config.Name, got, want)
 		}
 	}
+	if c.Partitions != nil && len(t.Partitions) != c.Partitions.After {
+		return fmt.Errorf("has %d partitions, not %d", len(t.Partitions), c.Partitions.After)
+	}
+	if c.Hosted && c.Action == "create" && len(t.Partitions[0].Target()) != c.ReplicationFactor.After {
+		return fmt.Errorf("has partition 0 on %v, not on %d brokers", t.Partitions[0].Target(), c.ReplicationFactor.After)
+	}
 	for _, a := range c.Assignments {
 		if int(a.Partition) >= len(t.Partitions) {
 			return fmt.Errorf("has no partition %d", a.Partition)

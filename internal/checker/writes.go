@@ -38,6 +38,9 @@ func (p *plan) hasStep(w write) bool {
 }
 
 func (s step) has(w write) bool {
+	if w.count != 0 {
+		return s.Partitions != nil && s.Partitions.After == w.count && s.ReplicationFactor == w.factor
+	}
 	for _, config := range s.Config {
 		if config.Name == w.setting.key && config.After == w.value {
 			return true

@@ -7,6 +7,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,8 +40,55 @@ func (c *Client) ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.A
 	return describeACLs(ctx, c.readFrom(broker))
 }
 
+// describeACLs reads all ACLs, with their principals as they were granted.
 func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
+	acls, err := describeACLsOf(ctx, from, nil)
+	if err != nil || !slices.ContainsFunc(acls, isNumbered) {
+		return acls, err
+	}
+	named, err := describeACLsOf(ctx, from, new(namedUsers))
+	if err != nil && !state.IsDenial(err.Error()) {
+		return nil, err
+	}
+	return withNames(acls, named), nil
+}
+
+// namedUsers is the filter for which some clusters return "UserV2:sa-x1" instead of "User:1234".
+// To Kafka, it is a principal like any other.
+const namedUsers = "UserV2:*"
+
+var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
+
+func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
+
+// withNames replaces numbered principals by their names. Nothing links the two but the rule, so
+// a rule keeps its numbers unless each of them has a name. acls is sorted.
+func withNames(acls, named []state.ACL) []state.ACL {
+	rule := func(acl state.ACL) state.ACL {
+		acl.Principal = ""
+		return acl
+	}
+	for i := range named {
+		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
+	}
+	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
+	added := state.ACLsWithout(named, acls)
+	names := map[state.ACL]int{} // by rule: its new names, less its numbers
+	for _, acl := range added {
+		names[rule(acl)]++
+	}
+	numbers := slices.DeleteFunc(state.ACLsWithout(acls, named), func(acl state.ACL) bool { return !isNumbered(acl) })
+	for _, acl := range numbers {
+		names[rule(acl)]--
+	}
+	replaced := slices.DeleteFunc(numbers, func(acl state.ACL) bool { return names[rule(acl)] < 0 })
+	return state.SortedACLs(state.ACLsWithout(acls, replaced), added)
+}
+
+// describeACLsOf reads the ACLs of a principal, or of all for nil.
+func describeACLsOf(ctx context.Context, from requester, principal *string) ([]state.ACL, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
+	req.Principal = principal
 	req.ResourceType = kmsg.ACLResourceTypeAny
 	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
 	req.Operation = kmsg.ACLOperationAny

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -39,6 +40,8 @@ type Client struct {
 	clusterInfo
 	opts Options
 	kgo  *kgo.Client
+
+	alwaysClosed sync.Map // has the API keys whose last request ended with errAlwaysClosed
 }
 
 // clusterInfo is what the first broker that answers reports about its cluster.

@@ -138,15 +138,18 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 	out := make(map[string]state.ConfigValue, len(list))
 	for i := range list {
 		if v := list[i].Value; v != nil {
-			out[unique.Make(list[i].Name).Value()] = state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(list[i].Source)}
+			out[unique.Make(list[i].Name).Value()] = state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(&list[i])}
 		}
 	}
 	return out
 }
 
-func sourceOf(source kmsg.ConfigSource) state.ConfigSource {
-	switch source {
+func sourceOf(config *kmsg.DescribeConfigsResponseResourceConfig) state.ConfigSource {
+	switch config.Source {
 	case kmsg.ConfigSourceDynamicTopicConfig:
+		if config.ReadOnly { // a hosted cluster has set it, and nobody can remove it
+			return state.SourceStatic
+		}
 		return state.SourceTopic
 	case kmsg.ConfigSourceDynamicBrokerConfig:
 		return state.SourceBroker

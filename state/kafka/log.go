@@ -37,6 +37,7 @@ type LogOptions struct {
 	Topic   string
 	Session time.Duration    // after which a dead holder loses the lock; 0 is 15 s
 	Avoid   []state.BrokerID // a new topic gets no replicas on these, unless no others are alive
+	Hosted  bool             // the cluster chooses the brokers of a new topic
 	Advice  string           // what to do if the topic or its lock is unavailable; it ends such errors
 }
 

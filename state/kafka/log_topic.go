@@ -63,15 +63,29 @@ func (l *Log) isCordoned(ctx context.Context, id state.BrokerID) bool {
 	return err == nil && state.AllCordoned(dirs.Dirs)
 }
 
-func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) error {
-	topic := state.NewTopic{
-		Name:        l.opts.Topic,
-		Assignments: [][]state.BrokerID{replicas},
-		Config:      map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, len(replicas)-1))},
+// newTopics returns the requests that can create the topic, the best first. Hosted clusters
+// refuse a choice of brokers, a min ISR or a replication factor.
+func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
+	plain := map[string]string{state.CleanupPolicy: "compact"}
+	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, len(replicas)-1))}
+	for _, config := range []map[string]string{strict, plain} {
+		if !l.opts.Hosted {
+			choices = append(choices, state.NewTopic{Name: l.opts.Topic, Assignments: [][]state.BrokerID{replicas}, Config: config})
+		}
+		choices = append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, ReplicationFactor: int16(len(replicas)), Config: config})
 	}
-	errs, err := l.client.CreateTopics(ctx, []state.NewTopic{topic})
-	if err == nil {
-		err = errs[0]
+	return append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, Config: plain})
+}
+
+func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err error) {
+	for _, topic := range l.newTopics(replicas) {
+		var errs []error
+		if errs, err = l.client.CreateTopics(ctx, []state.NewTopic{topic}); err == nil {
+			err = errs[0]
+		}
+		if !isRefusal(err) {
+			break
+		}
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		right := state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}

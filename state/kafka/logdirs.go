@@ -1,9 +1,11 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +45,11 @@ func (c *Client) ReplicaSizes(
 // logDirsOf asks one broker about some partitions, or about all if none are given.
 func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state.TopicPartition) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
+	if !c.Supports(state.DescribeLogDirsAPI) {
+		// Callers take an answer as proof that the broker runs, so it must still give one.
+		_, err := metadataRequest([]string{}).RequestWith(ctx, c.readFrom(id))
+		return out, cmp.Or(err, unsupported(state.DescribeLogDirsAPI.Name))
+	}
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	for topic, ids := range idsByTopic(only) {
 		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: ids})
@@ -59,6 +66,10 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 	}
 	for i := range resp.Dirs {
 		dir := &resp.Dirs[i]
+		if strings.Contains(dir.Dir, "://") { // such as remote://bucket
+			out.Remote = append(out.Remote, topicsWithData(dir)...)
+			continue
+		}
 		out.Dirs = append(out.Dirs, state.LogDir{
 			Path:     dir.Dir,
 			Total:    sizeOf(dir.TotalBytes),
@@ -79,6 +90,15 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 		}
 	}
 	return out, nil
+}
+
+func topicsWithData(dir *kmsg.DescribeLogDirsResponseDir) (topics []string) {
+	for _, t := range dir.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p kmsg.DescribeLogDirsResponseDirTopicPartition) bool { return p.Size != 0 }) {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
 }
 
 // sizeOf converts a size that is -1 if it is not known.

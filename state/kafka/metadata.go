@@ -47,6 +47,9 @@ func (c *Client) withMoves(ctx context.Context, read topicReader) (*state.Snapsh
 		if err != nil {
 			return nil, err
 		}
+		if len(unread) > 0 || s.Lacks(state.ListReassignmentsAPI) {
+			inferMoves(s)
+		}
 		consistent := addMoves(s, before, after)
 		lastAttempt := backoff > 2*time.Second
 		if consistent || lastAttempt {
@@ -70,6 +73,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 		return nil, err
 	}
 	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.minISRCapped)}
+	s.NotOffered.Requests = c.missingRequests()
 	for i := range m.Brokers {
 		b := &m.Brokers[i]
 		s.Brokers = append(s.Brokers, state.Broker{
@@ -87,6 +91,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	}
 	slices.SortFunc(s.Brokers, func(a, b state.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
+	standInForReplicas(s)
 	return s, nil
 }
 

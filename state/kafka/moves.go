@@ -18,7 +18,7 @@ import (
 func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.Topics = nil // all; an empty list would be none
-	resp, err := req.RequestWith(ctx, c.readFromAny())
+	resp, err := req.RequestWith(ctx, requester(c.readOptional))
 	if err == nil {
 		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
 	}
@@ -30,9 +30,10 @@ func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment
 		for _, p := range t.Partitions {
 			out = append(out, state.OngoingReassignment{
 				TopicPartition: state.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-				Replicas:       state.BrokerIDs(p.Replicas),
-				Adding:         state.BrokerIDs(p.AddingReplicas),
-				Removing:       state.BrokerIDs(p.RemovingReplicas),
+				// Some clusters list only the target.
+				Replicas: state.Union(state.BrokerIDs(p.Replicas), state.BrokerIDs(p.RemovingReplicas)...),
+				Adding:   state.BrokerIDs(p.AddingReplicas),
+				Removing: state.BrokerIDs(p.RemovingReplicas),
 			})
 		}
 	}
@@ -42,8 +43,11 @@ func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment
 
 // movesIfAllowed returns the moves in flight, or why they cannot be read.
 func (c *Client) movesIfAllowed(ctx context.Context) ([]state.OngoingReassignment, []state.Unread, error) {
+	if !c.Supports(state.ListReassignmentsAPI) {
+		return nil, nil, nil
+	}
 	moves, err := c.Reassignments(ctx)
-	if errors.As(err, new(*state.Error)) {
+	if errors.As(err, new(*state.Error)) || errors.Is(err, errAlwaysClosed) {
 		return nil, []state.Unread{{What: "reassignments", Reason: unreadReason(err, "Describe on the cluster")}}, nil
 	}
 	return moves, nil, err

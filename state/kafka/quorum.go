@@ -21,7 +21,7 @@ func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
 	t.Topic = "__cluster_metadata"
 	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	req.Topics = append(req.Topics, t)
-	r, err := req.RequestWith(ctx, c.readFromAny())
+	r, err := req.RequestWith(ctx, requester(c.readOptional))
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return nil, nil
 	}

@@ -23,7 +23,10 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 
 // readFromAny returns a requester for reads that any broker can serve. If one does not
 // respond, it tries others, for three times Options.Timeout in total.
-func (c *Client) readFromAny() requester {
+func (c *Client) readFromAny() requester { return c.readFromAnyUntil(nil) }
+
+// readFromAnyUntil is readFromAny, but gives up at an error while brokers answer other requests.
+func (c *Client) readFromAnyUntil(final error) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		if !c.apis[req.Key()] {
 			return nil, unsupported(kmsg.NameForKey(req.Key()))
@@ -39,14 +42,16 @@ func (c *Client) readFromAny() requester {
 			if !retriable || sleep(ctx, 50*time.Millisecond) != nil {
 				return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 			}
-			c.refreshController(ctx)
+			if c.refreshController(ctx) && errors.Is(err, final) {
+				return nil, final
+			}
 		}
 	}
 }
 
 // refreshController makes franz-go look up the controller again, since the last one may have
-// died. It asks several brokers at once, since one may hang.
-func (c *Client) refreshController(ctx context.Context) {
+// died. It asks several brokers at once, since one may hang, and reports whether any answers.
+func (c *Client) refreshController(ctx context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan error, 3)
@@ -58,9 +63,10 @@ func (c *Client) refreshController(ctx context.Context) {
 	}
 	for range cap(answers) {
 		if <-answers == nil {
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // readOnce sends a read to the broker that franz-go chooses, and waits for Options.Timeout.

@@ -39,6 +39,7 @@ func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	severalDirs := slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return len(b.LogDirs) > 1 })
 	s.FixedLogDirs = severalDirs && !c.Supports(state.AlterLogDirsAPI)
 	s.TopicConfigKeys = s.ShownConfigKeys()
+	s.NotOffered.Configs = missingConfigs(s)
 	s.Unread = append(s.Unread, slices.Concat(unread...)...)
 	return normalized(s)
 }
@@ -115,20 +116,28 @@ func brokerResources(s *state.Snapshot) []state.ConfigResource {
 // addLogDirs reads the brokers' log dirs. The size of a partition is that of its leader's
 // replica.
 func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
-	replicas := make([][]state.ReplicaSize, len(s.Brokers))
+	answers := make([]state.BrokerLogDirs, len(s.Brokers))
 	errs := make([]error, len(s.Brokers))
 	inParallel(len(s.Brokers), func(i int) {
 		b := &s.Brokers[i]
 		dirs, err := c.logDirsOf(ctx, b.ID)
 		b.LogDirs = dirs.Dirs
 		b.Cordoned = state.AllCordoned(dirs.Dirs)
-		replicas[i] = dirs.Replicas
-		errs[i] = err
+		answers[i] = dirs
+		if !errors.Is(err, kerr.UnsupportedVersion) || !s.Lacks(state.DescribeLogDirsAPI) {
+			errs[i] = err
+		}
 	})
+	markIfAllClose(s, errs)
 	onlyOnDisk := map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
-		for _, r := range replicas[i] {
+		for _, name := range answers[i].Remote {
+			if t := s.Topic(name); t != nil {
+				t.RemoteLogDir = true
+			}
+		}
+		for _, r := range answers[i].Replicas {
 			if p := s.Partition(r.TopicPartition); p != nil {
 				p.AddReplica(r, len(s.Brokers[i].LogDirs))
 			} else if !slices.Contains(onlyOnDisk[r.Topic], id) {

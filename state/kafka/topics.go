@@ -1,17 +1,19 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 )
 
-// CreateTopics creates topics with explicit assignments. Brokers show them a moment
-// later.
+// CreateTopics creates topics. Brokers show them a moment later.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
 }
@@ -21,7 +23,7 @@ func (c *Client) createTopics(ctx context.Context, topics []state.NewTopic, mode
 		name:   "CreateTopics",
 		key:    func(t state.NewTopic) string { return t.Name },
 		check:  checkNewTopic,
-		weight: func(t state.NewTopic) int { return 1 + len(t.Assignments) + len(t.Config) },
+		weight: func(t state.NewTopic) int { return 1 + max(len(t.Assignments), int(t.Partitions)) + len(t.Config) },
 		send: func(ctx context.Context, to requester, batch []state.NewTopic) (map[string]error, error) {
 			return c.sendCreateTopics(ctx, to, batch, mode)
 		},
@@ -50,18 +52,44 @@ func (c *Client) sendCreateTopics(ctx context.Context, to requester, topics []st
 		return nil, err
 	}
 	errs := map[string]error{}
+	factors := map[string]int16{}
 	for _, t := range resp.Topics {
 		errs[t.Topic] = kafkaError(t.ErrorCode, t.ErrorMessage)
+		factors[t.Topic] = t.ReplicationFactor
+	}
+	for _, t := range topics {
+		if given := factors[t.Name]; mode == validateOnly && errs[t.Name] == nil {
+			if err := checkFactor(t, given); err != nil {
+				errs[t.Name] = err
+			}
+		}
 	}
 	return errs, nil
+}
+
+// checkFactor returns an error if a cluster would replace the replication factor of a new topic.
+// Brokers report the one that they give since Kafka 2.4 (KIP-525).
+func checkFactor(t state.NewTopic, given int16) error {
+	wanted := t.ReplicationFactor
+	if len(t.Assignments) > 0 {
+		wanted = int16(len(t.Assignments[0]))
+	}
+	if wanted <= 0 || given <= 0 || given == wanted {
+		return nil
+	}
+	return kafkaError(kerr.InvalidReplicationFactor.Code, new(fmt.Sprintf("the cluster would use replication_factor = %d, not %d", given, wanted)))
 }
 
 func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	out := kmsg.NewCreateTopicsRequestTopic()
 	out.Topic = t.Name
-	// Both follow from the assignments, or else from the brokers' defaults.
+	// With -1, both follow from the assignments, or else from the brokers' defaults.
 	out.NumPartitions = -1
 	out.ReplicationFactor = -1
+	if len(t.Assignments) == 0 {
+		out.NumPartitions = cmp.Or(t.Partitions, -1)
+		out.ReplicationFactor = cmp.Or(t.ReplicationFactor, -1)
+	}
 	for n, replicas := range t.Assignments {
 		out.ReplicaAssignment = append(out.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
 			Partition: int32(n),
@@ -74,19 +102,26 @@ func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	return out
 }
 
-// AddPartitions adds partitions with explicit assignments.
+// AddPartitions adds partitions.
 func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error) {
+	return c.addPartitions(ctx, adds, execute)
+}
+
+func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, mode requestMode) ([]error, error) {
 	writer := batchWriter[state.NewPartitions, string]{
 		name:   "CreatePartitions",
 		key:    func(add state.NewPartitions) string { return add.Topic },
-		weight: func(add state.NewPartitions) int { return len(add.Assignments) },
-		send:   c.sendCreatePartitions,
+		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
+		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {
+			return c.sendCreatePartitions(ctx, to, batch, mode)
+		},
 	}
 	return writer.write(ctx, c, anyBroker, adds)
 }
 
-func (c *Client) sendCreatePartitions(ctx context.Context, to requester, adds []state.NewPartitions) (map[string]error, error) {
+func (c *Client) sendCreatePartitions(ctx context.Context, to requester, adds []state.NewPartitions, mode requestMode) (map[string]error, error) {
 	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.ValidateOnly = mode == validateOnly
 	req.TimeoutMillis = c.brokerTimeoutMillis()
 	for _, add := range adds {
 		t := kmsg.CreatePartitionsRequestTopic{Topic: add.Topic, Count: add.Count}

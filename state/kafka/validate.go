@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -17,30 +18,48 @@ const (
 	validateOnly
 )
 
-// Refusals asks the brokers whether they would accept new topics and changes of topic
-// configs. It changes nothing (validate_only). It returns Kafka's error by topic for what
-// is invalid or against the cluster's policy.
+// Trial has the changes that Refusals asks about.
+type Trial struct {
+	Topics     []state.NewTopic
+	Partitions []state.NewPartitions
+	Configs    []state.AlterConfigs // of topics
+}
+
+// Refusals asks the brokers whether they would accept some changes. It changes nothing
+// (validate_only). It returns Kafka's error by topic for what is invalid or against the
+// cluster's policy.
 //
 // A topic that is missing from the result is not proven valid: validation needs the same
 // rights as the change, and an answer within the client's timeout.
-func (c *Client) Refusals(ctx context.Context, topics []state.NewTopic, alters []state.AlterConfigs) map[string]string {
+func (c *Client) Refusals(ctx context.Context, trial Trial) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	refusals := map[string]string{}
+	refusals := map[string]error{}
 	addIfRefused := func(topic string, err error) {
-		for _, refusal := range []*kerr.Error{kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException} {
-			if errors.Is(err, refusal) {
-				refusals[topic] = err.Error()
-			}
+		if isRefusal(err) {
+			refusals[topic] = err
 		}
 	}
-	errs, _ := c.createTopics(ctx, topics, validateOnly) // each item has the request's error
+	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly) // each item has the request's error
 	for i, err := range errs {
-		addIfRefused(topics[i].Name, err)
+		addIfRefused(trial.Topics[i].Name, err)
 	}
-	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, alters)
+	errs, _ = c.addPartitions(ctx, trial.Partitions, validateOnly)
 	for i, err := range errs {
-		addIfRefused(alters[i].Resource.Name, err)
+		addIfRefused(trial.Partitions[i].Topic, err)
+	}
+	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, trial.Configs)
+	for i, err := range errs {
+		addIfRefused(trial.Configs[i].Resource.Name, err)
 	}
 	return refusals
+}
+
+// isRefusal reports whether a cluster has refused an item because of what it asks for.
+func isRefusal(err error) bool {
+	refusals := []error{
+		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException, kerr.InvalidRequest,
+		kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.UnsupportedVersion,
+	}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }

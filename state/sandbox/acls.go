@@ -80,11 +80,16 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	}
+	byName := c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
+	if byName {
+		filter.Principal = nil
+	}
 	for _, acl := range c.acls {
 		if !matchesACL(filter, acl) {
 			continue
 		}
 		w := wireACL(acl)
+		w.Principal = c.shownPrincipal(acl.Principal, byName)
 		resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{
 			ResourceType: w.ResourceType, ResourceName: w.ResourceName, ResourcePatternType: w.ResourcePatternType,
 			ACLs: []kmsg.DescribeACLsResponseResourceACL{{

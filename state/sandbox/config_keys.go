@@ -131,6 +131,8 @@ func (c *cluster) checkTopicConfig(key string, value *string) error {
 	k := topicConfigs[key]
 	_, ofSnapshot := c.otherKeys[key]
 	switch {
+	case c.refusesConfig(key, value):
+		return refuse(kerr.PolicyViolation, "Config %s cannot be changed in this cluster.", key)
 	case value == nil || ofSnapshot:
 		return nil
 	case k == nil:

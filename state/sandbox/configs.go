@@ -81,7 +81,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 	out := make([]configEntry, 0, cmp.Or(len(keys), len(state.TopicConfigs)))
 	for i := range state.TopicConfigs {
 		k := &state.TopicConfigs[i]
-		if keys != nil && !slices.Contains(keys, k.Name) {
+		if (keys != nil && !slices.Contains(keys, k.Name)) || c.hides(k.Name) {
 			continue
 		}
 		e := entry(k.Name, k.Type, c.topicSettings(t, k.Name, c.broker))
@@ -177,7 +177,9 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 		if err != nil {
 			return err
 		}
-		next[change.Name] = value
+		if !c.drops(change.Name) {
+			next[change.Name] = value
+		}
 	}
 	if t != nil {
 		if err := c.checkCombination(t, next); err != nil {

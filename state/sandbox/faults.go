@@ -32,7 +32,8 @@ type Fault struct {
 	// not change lists of metadata in place: the cluster shares them.
 	Rewrite func(kmsg.Response)
 
-	hits int
+	hits      int
+	permanent bool // it is how the cluster always behaves
 }
 
 // Order injects a fault, and returns a function that removes it.
@@ -67,7 +68,9 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 			continue
 		}
 		f.hits++
-		c.lastFault = c.now
+		if !f.permanent {
+			c.lastFault = c.now
+		}
 		effect.Delay += f.Delay
 		effect.Code = cmp.Or(f.Code, effect.Code)
 		effect.NoRequest = effect.NoRequest || f.NoRequest || f.Unknown

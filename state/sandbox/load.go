@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ func load(o Options) (*cluster, error) {
 		defaults:   map[string]string{},
 		static:     map[string]string{},
 		now:        o.Clock.Now(),
+		choresAt:   o.Clock.Now(),
 		ratesStale: true,
 		controller: -1,
 	}
@@ -178,6 +180,8 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 			t.overrides[key] = v.Value
 		}
 	}
+	maps.DeleteFunc(t.overrides, func(key, _ string) bool { return c.drops(key) })
+	c.addFixedOverride(t)
 	t.readThrottles()
 	t.partitions = make([]*partition, 0, len(from.Partitions))
 	for i := range from.Partitions {

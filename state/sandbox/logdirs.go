@@ -25,6 +25,9 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 		}
 		resp.Dirs = append(resp.Dirs, out)
 	}
+	if c.behaves(RemoteLogDir) {
+		resp.Dirs = append(resp.Dirs, remoteLogDir(resp.Dirs))
+	}
 }
 
 // replicasIn returns the replicas in a log directory of the broker that is asked, of the

@@ -66,6 +66,7 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 		m.Replicas = v.replicas
 		m.ISR = v.isr
 		m.OfflineReplicas = c.offline(p, v.replicas)
+		c.hideReplicas(p, m)
 		if v.leader < 0 {
 			m.ErrorCode = kerr.LeaderNotAvailable.Code
 		}

@@ -165,6 +165,8 @@ type cluster struct {
 	steady      []*partition      // partitions with turnover
 	now         time.Time
 	lastFault   time.Time // when a fault last changed an answer
+	chores      int       // how often doChores has acted
+	choresAt    time.Time // when it acts next
 	ratesStale  bool      // rates must be recalculated
 	created     int       // topics so far
 	controller  int32

@@ -71,7 +71,7 @@ func listReassignments(c *call, req *kmsg.ListPartitionReassignmentsRequest, res
 		}
 		out := &resp.Topics[len(resp.Topics)-1]
 		out.Partitions = append(out.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{
-			Partition: p.id, Replicas: p.replicas, AddingReplicas: p.adding, RemovingReplicas: p.removing,
+			Partition: p.id, Replicas: c.listedReplicas(p, p.replicas), AddingReplicas: p.adding, RemovingReplicas: p.removing,
 		})
 	}
 }

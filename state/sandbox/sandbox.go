@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 )
@@ -60,6 +59,8 @@ type Options struct {
 	// sync, those that stay included.
 	Before43 bool
 
+	// Behaviors make the cluster differ from Apache Kafka. It also lacks what Snapshot.NotOffered lists.
+	Behaviors []Behavior
 	// Voters are the brokers that vote in the metadata quorum; none: the
 	// controllers are separate nodes.
 	Voters []state.BrokerID
@@ -92,6 +93,11 @@ func Start(o Options) (*Sandbox, error) {
 	if o.Snapshot == nil || len(o.Snapshot.Brokers) == 0 {
 		return nil, errors.New("a sandbox needs a snapshot with at least one broker")
 	}
+	for _, b := range o.Behaviors {
+		if !slices.Contains(Behaviors, b) {
+			return nil, fmt.Errorf("there is no behavior %q. Use one of %s", b, Behaviors)
+		}
+	}
 	if o.Clock == nil {
 		o.Clock = NewScaled(o.Speed)
 	}
@@ -103,9 +109,7 @@ func Start(o Options) (*Sandbox, error) {
 		return nil, err
 	}
 	s := &Sandbox{clock: o.Clock, cluster: c, loads: map[int16]Load{}, groups: map[string]*group{}, hidden: map[hiddenKey]*hiddenConfig{}}
-	if o.Snapshot.FixedLogDirs {
-		s.Order(Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Unknown: true})
-	}
+	s.withholdRequests()
 	if o.Link == 0 {
 		s.SetLink(s.WideLink(0))
 	}
@@ -175,6 +179,8 @@ func (s *Sandbox) Close() error {
 // unlocks it.
 func (s *Sandbox) lock() (*cluster, func()) {
 	s.mu.Lock()
-	s.cluster.advance(s.clock.Now())
+	now := s.clock.Now()
+	s.cluster.doChores(now)
+	s.cluster.advance(now)
 	return s.cluster, s.mu.Unlock
 }

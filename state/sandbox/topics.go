@@ -58,10 +58,14 @@ func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]
 	if *partitions > maxEntries {
 		return nil, refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
-	if len(t.ReplicaAssignment) > 0 {
-		return c.manualTopic(t)
+	asked, err := c.hostedTopic(*t)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(asked.ReplicaAssignment) > 0:
+		return c.manualTopic(&asked)
 	}
-	return c.autoTopic(t)
+	return c.autoTopic(&asked)
 }
 
 func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
@@ -127,8 +131,11 @@ func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validat
 		made = c.addTopic(t.Topic)
 	}
 	for _, x := range t.Configs {
-		made.overrides[x.Name] = *x.Value
+		if !c.drops(x.Name) {
+			made.overrides[x.Name] = *x.Value
+		}
 	}
+	c.addFixedOverride(made)
 	made.readThrottles()
 	if !validateOnly {
 		for _, list := range lists {
@@ -182,7 +189,10 @@ func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopi
 	have := len(t.partitions)
 	rf := len(t.partitions[0].replicas)
 	added := int(r.Count) - have
-	if r.Assignment == nil {
+	if r.Assignment != nil && c.behaves(RefuseAssignments) {
+		return nil, errNoAssignments
+	}
+	if r.Assignment == nil || c.behaves(IgnoreAssignments) {
 		return c.autoAssign(t, added, rf)
 	}
 	if len(r.Assignment) != added {

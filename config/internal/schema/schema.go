@@ -31,7 +31,7 @@ var Language = []BlockSchema{
 	{
 		Name:     "cluster",
 		Labels:   []string{"name"},
-		Optional: []string{"bootstrap", "cluster_id", "properties_file"},
+		Optional: []string{"bootstrap", "cluster_id", "properties_file", "place_replicas"},
 		Blocks: []BlockSchema{
 			{
 				Name:     "sasl",
@@ -61,7 +61,7 @@ var Language = []BlockSchema{
 		Optional: append([]string{"for_each", "name", "allow_data_loss"}, sharedAttributes...),
 		Blocks:   sharedBlocks,
 	},
-	{Name: "absent_topic", Labels: []string{"name"}, Optional: []string{"max_bytes", "allow_remote"}},
+	{Name: "absent_topic", Labels: []string{"name"}, Optional: []string{"max_bytes", "allow_remote", "allow_unknown_size"}},
 	{
 		Name:     "principal",
 		Labels:   []string{"name"},

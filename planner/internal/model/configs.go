@@ -12,11 +12,14 @@ import (
 
 // ConfigResolver finds the effective values of topic configs: a topic's override, or else the value
 // that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
-type ConfigResolver struct{ Inheritance *state.Inheritance }
+type ConfigResolver struct {
+	Inheritance *state.Inheritance
+	fixed       []string // overrides that the cluster never removes
+}
 
 // NewConfigResolver returns a resolver with the defaults that a snapshot shows.
 func NewConfigResolver(s *state.Snapshot) ConfigResolver {
-	return ConfigResolver{Inheritance: state.NewInheritance(s)}
+	return ConfigResolver{Inheritance: state.NewInheritance(s), fixed: s.NotOffered.ConfigResets}
 }
 
 // Value returns the effective value of a key, or false if it is unknown.
@@ -76,7 +79,10 @@ func (r ConfigResolver) Changes(t *Topic) []plans.ConfigChange {
 	}
 	for key, now := range live {
 		_, isDeclared := t.Want.Config[key]
-		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic || topicconfig.IsForeignKey(key, t.IgnoredKeys()) {
+		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic {
+			continue
+		}
+		if topicconfig.IsForeignKey(key, t.IgnoredKeys()) || slices.Contains(r.fixed, key) {
 			continue
 		}
 		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}

@@ -125,6 +125,9 @@ func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) policyvar
 		Config:            map[string]string{},
 		ReplicasPerRack:   map[string]int{},
 	}
+	if c.Snapshot.NotOffered.Replicas && t.Want != nil {
+		out.ReplicationFactor = t.Want.ReplicationFactor
+	}
 	for i := range after.Partitions {
 		for _, b := range after.Partitions[i].Target() {
 			if rack := c.Broker(b).Rack; rack != "" {

@@ -71,8 +71,10 @@ func (r *replay) Apply(s *plans.Step) (problem string) {
 		t = &state.Topic{Name: s.Topic, Config: r.configs.AfterStep(map[string]state.ConfigValue{}, s.Config)}
 		r.changed[s.Topic] = t
 		r.addPartitions(t, s.Moves)
+		addUnplaced(t, s)
 	case plans.AddPartitions:
 		problem = r.addPartitions(t, s.Moves)
+		addUnplaced(t, s)
 	case plans.SetConfig:
 		t.Config = r.configs.AfterStep(t.Config, s.Config)
 	case plans.DeleteTopic:
@@ -110,6 +112,22 @@ func (r *replay) addPartitions(t *state.Topic, moves []plans.Move) (problem stri
 		t.Partitions = append(t.Partitions, p)
 	}
 	return problem
+}
+
+// addUnplaced adds the partitions whose brokers the cluster chooses. Their replicas get negative
+// ids, which no broker has.
+func addUnplaced(t *state.Topic, s *plans.Step) {
+	if s.Partitions == nil {
+		return
+	}
+	replicas := make([]state.BrokerID, cmp.Or(s.ReplicationFactor, model.UsualFactor(t), 1))
+	for i := range replicas {
+		replicas[i] = state.NoLeader - 1 - state.BrokerID(i)
+	}
+	for id := len(t.Partitions); id < s.Partitions.After; id++ {
+		p := state.Partition{ID: int32(id), Replicas: replicas, ISR: replicas, Leader: replicas[0], Size: state.KnownSize(0)}
+		t.Partitions = append(t.Partitions, p)
+	}
 }
 
 // setReplicas puts a partition on brokers. The leader stays if it can, or else is the first that

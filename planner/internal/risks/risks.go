@@ -208,6 +208,10 @@ func riskTopicDeleted(_ *model.Cluster, t *model.Topic, add addRisk) {
 	if t.Change.Action != plans.Delete {
 		return
 	}
+	if !t.Live.Size().Known && (t.Change.AllowUnknownSize || !t.Live.HasNoRecords()) {
+		add("topic_deleted", "Deletes all records. The cluster offers no sizes, so their amount is unknown.")
+		return
+	}
 	more := ""
 	if slices.ContainsFunc(t.Live.Partitions, func(p state.Partition) bool { return p.InFlight() }) {
 		more = " One of its partitions is being moved."

@@ -32,7 +32,10 @@ func checkConfigKeys(c *model.Cluster, t *model.Topic, r *report.Report) {
 		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
 			advice = fmt.Sprintf("Did you mean %q?", meant)
 		}
-		if complete != nil {
+		if c.Snapshot.LacksConfig(key) {
+			t.Reject("not_offered", at, fmt.Sprintf("The cluster does not offer %s, which topic %q declares", key, t.Name),
+				"No topic shows that config, so it would have no effect. Remove the line.")
+		} else if complete != nil {
 			t.Reject("config_key_unknown", at, summary, "The brokers of this cluster have no such topic config. "+advice)
 		} else if seemsToLack(c, key) {
 			r.Warn("config_key_unknown", t.Name, at,
@@ -78,7 +81,7 @@ func checkConfigConflicts(c *model.Cluster, t *model.Topic) {
 func checkRefusal(t *model.Topic, reason string) {
 	if reason != "" {
 		t.Reject("refused_by_kafka", t.Source(""), fmt.Sprintf("Kafka would refuse the change of topic %q", t.Name),
-			"The brokers answered a trial with "+phrase.Safe(reason)+"\nChange the topic's block accordingly.")
+			"The brokers answered a trial with "+reason)
 	}
 }
 
@@ -122,5 +125,17 @@ func checkKafkasOwn(t *model.Topic) {
 			fmt.Sprintf("%s Remove the line, or declare partitions = %d.", kind.MorePartitions, len(t.Live.Partitions)))
 	case kind.Compacted && strings.Contains(t.Want.Config[state.CleanupPolicy], "delete"):
 		refuse("config."+state.CleanupPolicy, "must stay compacted", kind.LostRecords+" Remove cleanup.policy from the block.")
+	}
+}
+
+// checkHostedFactor refuses another replication factor for a topic whose replicas the cluster places.
+func checkHostedFactor(c *model.Cluster, t *model.Topic) {
+	if t.Live == nil || t.Want.ReplicationFactor == 0 {
+		return
+	}
+	if live := c.Snapshot.HostedFactor(t.Live); live > 0 && live != t.Want.ReplicationFactor {
+		t.Reject("needs_placement", t.Source("replication_factor"),
+			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.Name, phrase.Count(live, "replica"), t.Want.ReplicationFactor),
+			fmt.Sprintf("With place_replicas = false, ballast moves no replicas. Declare replication_factor = %d.", live))
 	}
 }

@@ -36,7 +36,7 @@ func All(c *model.Cluster, topics []*model.Topic, refused map[string]string, r *
 				"ballast cannot see whether the topic exists, so the plan does not change it. Grant ballast's principal the right:\n"+
 					"  kafka-acls --add --allow-principal User:NAME --operation Describe --topic "+t.Name)
 		case t.Role == model.RoleAbsent:
-			checkDeletion(t)
+			checkDeletion(c, t)
 		default:
 			checkNames(c, t, r)
 			checkPartitions(t)
@@ -45,7 +45,9 @@ func All(c *model.Cluster, topics []*model.Topic, refused map[string]string, r *
 			checkConfigConflicts(c, t)
 			checkRefusal(t, refused[t.Name])
 			checkMinISR(c, t)
-			if t.StartsMoves() || t.Grows() {
+			if c.Config.Cluster.Hosted {
+				checkHostedFactor(c, t)
+			} else if t.StartsMoves() || t.Grows() {
 				checkPins(c, t)
 				checkPinnedMinISR(c, t)
 				checkRacks(c, t)
@@ -216,7 +218,7 @@ func checkConfigsReadable(c *model.Cluster, t *model.Topic, r *report.Report) {
 // with acks=all fail. Kafka itself accepts that.
 func checkMinISR(c *model.Cluster, t *model.Topic) {
 	rf := t.Factor()
-	if !t.Planned() || !t.HasSettings() || rf == 0 {
+	if !t.Planned() || !t.HasSettings() || rf == 0 || (c.Snapshot.NotOffered.Replicas && t.Want.ReplicationFactor == 0) {
 		return
 	}
 	minimum := c.Configs.DeclaredMinISR(t)
@@ -288,14 +290,20 @@ func checkPinnedMinISR(c *model.Cluster, t *model.Topic) {
 
 // checkDeletion checks the limits for deleting a topic that is declared absent. Apply checks them
 // again right before the deletion, and also refuses if the configs are unreadable then.
-func checkDeletion(t *model.Topic) {
+func checkDeletion(c *model.Cluster, t *model.Topic) {
 	if t.Live == nil {
 		return
 	}
 	held := t.Live.Size()
 	a := t.Absent
+	offersNoSizes := c.Snapshot.Lacks(state.DescribeLogDirsAPI)
 	switch {
-	case !held.Known:
+	case offersNoSizes && !a.AllowUnknownSize && !t.Live.HasNoRecords():
+		t.Reject("absent_topic_size_unknown", a.Source,
+			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.Name),
+			"The cluster offers no sizes, and the topic's offsets do not show that it is empty. "+
+				"To delete it with all its records, set allow_unknown_size = true.")
+	case !held.Known && !offersNoSizes:
 		t.Reject("absent_topic_size_unknown", a.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.Name),
 			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
@@ -304,7 +312,7 @@ func checkDeletion(t *model.Topic) {
 		t.Reject("absent_topic_too_large", a.Source,
 			fmt.Sprintf("Topic %q is not empty (%s), so it will not be deleted", t.Name, phrase.Bytes(held.Bytes)),
 			fmt.Sprintf("To delete it anyway, raise max_bytes from %d to %d or more.", a.MaxBytes, held.Bytes))
-	case t.Live.Tiered() && !a.AllowRemote:
+	case t.Live.HasRemoteData() && !a.AllowRemote:
 		t.Reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.Name),
 			"max_bytes does not cover that data. To delete it, too, set allow_remote = true.")
 	}

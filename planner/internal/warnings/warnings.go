@@ -43,6 +43,12 @@ func All(c *model.Cluster, topics []*model.Topic, p *plans.Plan, r *report.Repor
 	}
 }
 
+// Hosted is All for a cluster that places replicas itself.
+func Hosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, r *report.Report) {
+	warnSinglePartition(c, topics, p, r)
+	warnUnread(c, topics, p, r)
+}
+
 // warnNewPartitionFactor warns if new partitions get another replication factor than most
 // existing ones.
 func warnNewPartitionFactor(_ *model.Cluster, topics []*model.Topic, _ *plans.Plan, r *report.Report) {
@@ -87,6 +93,10 @@ func warnUnread(c *model.Cluster, _ []*model.Topic, _ *plans.Plan, r *report.Rep
 		switch what {
 		case "topic":
 			title = "No permission to describe some topics: " + phrase.List("%q", names[what])
+		case "reassignments":
+			if state.IsDenial(why[what]) {
+				why[what] += ". " + plans.HostedAdvice
+			}
 		case "metadata":
 			title = "Broker " + phrase.List("%s", names[what]) + " shows a different state of the cluster than another broker"
 		}

@@ -108,6 +108,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	}
 	desired := *r.Desired
 	desired.Topics = []config.Topic{t}
+	desired.Cluster.Hosted = false // the question is how ballast would place it
 	desired.Absent = nil
 	desired.Policies = nil
 	desired.Principals = nil

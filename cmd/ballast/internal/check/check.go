@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"ballast/config"
@@ -35,18 +36,26 @@ type Observation struct {
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
+	seen.Snapshot = d.Cluster.View(seen.Snapshot)
+	if d.Cluster.Hosted && seen.VotersErr != nil && state.IsDenial(seen.VotersErr.Error()) {
+		seen.Snapshot.Withhold(state.DescribeQuorumAPI) // in the view, which is a copy
+		seen.VotersErr = nil
+	}
 	all := newBrokers(seen.Snapshot, d.Brokers)
 	stopping, err := all.nodesToStop(o, seen.Voters)
 	if err != nil {
 		return nil, err
 	}
-	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept}
+	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
 	absent, empty := c.brokerFindings()
 	reasons := slices.Concat(absent, c.quorumFindings(), c.unreadFindings(), partitions)
+	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
+		reasons = []Finding{{Code: NotOffered, Summary: "The cluster does not list its replicas, so the effect of a stop is unknown"}}
+	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(empty, accepted, c.notChecked(o)))
+	r.Warnings = state.NotNil(slices.Concat(empty, accepted, c.notOffered(), c.notChecked(o)))
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
 	r.Findings = otherFindings(d, seen.Snapshot)
@@ -90,6 +99,7 @@ type checker struct {
 	brokers  brokers
 	stopping []state.BrokerID // sorted
 	accept   []string
+	hosted   bool // the cluster places replicas itself
 }
 
 func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stopping, id) }
@@ -248,6 +258,26 @@ func (c checker) unreadFindings() (found []Finding) {
 		}
 	}
 	return found
+}
+
+// notOffered says once what the check skips because the cluster does not offer it.
+func (c checker) notOffered() []Finding {
+	s := c.Snapshot
+	var skipped []string
+	skipIf := func(lacks bool, what string) {
+		if lacks {
+			skipped = append(skipped, what)
+		}
+	}
+	skipIf(s.NotOffered.Replicas, "replicas")
+	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
+	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
+	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
+	skipIf(s.Lacks(state.DescribeQuorumAPI) && (c.hosted || len(skipped) > 0), "the KRaft quorum") // alone, that means ZooKeeper
+	if len(skipped) == 0 {
+		return nil
+	}
+	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
 }
 
 // notChecked warns of what this kind of check cannot see.

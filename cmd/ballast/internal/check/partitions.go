@@ -62,13 +62,17 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
+		factor := 0
+		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
+			factor = c.Snapshot.HostedFactor(t)
+		}
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			name := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			if code := c.outage(t, p); code != "" {
 				byCode[code] = append(byCode[code], name)
 			}
-			if c.lags(p) {
+			if c.lags(p, factor) {
 				byCode[Lagging] = append(byCode[Lagging], name)
 			}
 		}
@@ -113,7 +117,7 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 		return WouldBeOffline
 	case len(inSyncAfter) < needed:
 		return WouldBeUnderMinISR
-	case !known:
+	case !known && !c.Snapshot.LacksConfig(state.MinISRConfig):
 		return Unknown
 	}
 	return ""
@@ -130,8 +134,12 @@ func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 }
 
 // lags reports whether a live broker has a replica out of sync. As in Kafka's metric
-// UnderReplicatedPartitions, a replica that a move adds does not count.
-func (c checker) lags(p *state.Partition) bool {
+// UnderReplicatedPartitions, a replica that a move adds does not count. If the cluster does
+// not list its moves, that is any replica beyond the topic's replication factor.
+func (c checker) lags(p *state.Partition, factor int) bool {
+	if factor > 0 && len(c.inSync(p)) >= factor {
+		return false
+	}
 	behind := state.Without(state.Without(p.Replicas, p.Adding), c.inSync(p))
 	return slices.ContainsFunc(behind, func(id state.BrokerID) bool { return c.brokers[id].alive })
 }

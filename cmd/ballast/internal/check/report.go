@@ -54,6 +54,7 @@ const (
 	BrokerSilent       Code = "broker_silent" // listed as alive, but it does not answer
 	QuorumLost         Code = "quorum_lost"
 	Unknown            Code = "unknown"
+	NotOffered         Code = "not_offered" // what the cluster never shows; a reason only if the answer depends on it
 	Offline            Code = "offline"
 	UnderMinISR        Code = "under_min_isr"
 	WouldBeOffline     Code = "would_be_offline"
@@ -78,5 +79,7 @@ type LeaderChange struct {
 
 // FailsPermanently reports whether the check fails for a reason that waiting cannot remove.
 func (r *Report) FailsPermanently() bool {
-	return slices.ContainsFunc(r.Reasons, func(f Finding) bool { return f.Code == CannotSurvive || f.Code == TooFewReplicas })
+	return slices.ContainsFunc(r.Reasons, func(f Finding) bool {
+		return f.Code == CannotSurvive || f.Code == TooFewReplicas || f.Code == NotOffered
+	})
 }

@@ -32,10 +32,10 @@ func After(s *state.Snapshot, p *plans.Plan) *state.Snapshot {
 // withChange returns a topic with the replicas of a change.
 func withChange(t state.Topic, c plans.Change) state.Topic {
 	t.Partitions = slices.Clone(t.Partitions)
+	for c.Partitions != nil && len(t.Partitions) < c.Partitions.After {
+		t.Partitions = append(t.Partitions, state.Partition{ID: int32(len(t.Partitions))})
+	}
 	for _, a := range c.Assignments {
-		for int(a.Partition) >= len(t.Partitions) {
-			t.Partitions = append(t.Partitions, state.Partition{ID: int32(len(t.Partitions))})
-		}
 		t.Partitions[a.Partition].Replicas = a.After
 	}
 	return t

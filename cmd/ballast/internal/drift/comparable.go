@@ -11,8 +11,9 @@ import (
 )
 
 // Comparable returns the configuration to plan a report from. A plan refuses a topic that has too many
-// partitions, or too much data to delete. Both are drift, and must not hide the topic's other
-// differences. It returns d itself if no topic is affected.
+// partitions, too much data to delete, or a replication factor that only the cluster can change.
+// These are drift, and must not hide the topic's other differences.
+// It returns d itself if no topic is affected.
 func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	out := *d
 	out.Topics = slices.Clone(d.Topics)
@@ -23,11 +24,16 @@ func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 			t.Partitions = 0
 			result = &out
 		}
+		if t := &out.Topics[i]; otherHostedFactor(d, t, s) > 0 {
+			t.ReplicationFactor = 0
+			result = &out
+		}
 	}
 	for i := range out.Absent {
 		if a := &out.Absent[i]; s.Topic(a.Name) != nil {
 			a.MaxBytes = math.MaxInt64
 			a.AllowRemote = true
+			a.AllowUnknownSize = true
 			result = &out
 		}
 	}
@@ -39,10 +45,28 @@ func hasExtraPartitions(t *config.Topic, s *state.Snapshot) bool {
 	return live != nil && t.Partitions > 0 && len(live.Partitions) > t.Partitions
 }
 
-// extraPartitions returns an item for each topic in a scope that has more partitions than declared.
-func extraPartitions(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items []Item) {
+// otherHostedFactor returns the replication factor that the cluster has given a topic instead of
+// the declared one, or 0.
+func otherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) int {
+	live := s.Topic(t.Name)
+	if !d.Cluster.Hosted || live == nil || t.ReplicationFactor == 0 || s.HostedFactor(live) == t.ReplicationFactor {
+		return 0
+	}
+	return s.HostedFactor(live)
+}
+
+// unplannable returns the differences in a scope that Comparable has left out of the plan.
+func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items []Item) {
 	for i := range d.Topics {
-		if t := &d.Topics[i]; hasExtraPartitions(t, s) && scope.Has(plans.TopicAddress(t.Name)) {
+		t := &d.Topics[i]
+		if !scope.Has(plans.TopicAddress(t.Name)) {
+			continue
+		}
+		if live := otherHostedFactor(d, t, s); live > 0 {
+			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d", live, t.ReplicationFactor, live)
+			items = append(items, Item{Kind: ReplicationFactor, Topic: t.Name, Detail: detail})
+		}
+		if hasExtraPartitions(t, s) {
 			live := len(s.Topic(t.Name).Partitions)
 			detail := fmt.Sprintf("%d partitions, declared %d; Kafka cannot remove any, so declare %d", live, t.Partitions, live)
 			items = append(items, Item{Kind: Partitions, Topic: t.Name, Count: live - t.Partitions, Detail: detail})

@@ -38,7 +38,7 @@ func differenceOf(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
 	switch adds := e.After == plans.Present; {
 	case e.Field == plans.FieldExists && adds:
-		item.Kind, item.Count, item.Detail = Missing, len(e.Change.Assignments), "the topic does not exist"
+		item.Kind, item.Count, item.Detail = Missing, e.Change.Partitions.After, "the topic does not exist"
 	case e.Field == plans.FieldExists:
 		item.Kind, item.Detail = Present, "the topic exists"
 	case e.Field == plans.FieldPartitions:

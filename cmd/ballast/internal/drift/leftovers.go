@@ -18,6 +18,9 @@ const (
 // leftovers returns the settings that look as if a drain or a move had left them behind. They
 // can also be deliberate, so only those that do harm are drift.
 func leftovers(s *state.Snapshot, d *config.Desired) []Item {
+	if d.Cluster.Hosted {
+		return nil // ballast sets none of them there, and the cluster can
+	}
 	return slices.Concat(leftoverCordons(s, d), leftoverThrottles(s), lowMinISRs(s, d))
 }
 
@@ -48,7 +51,7 @@ func mayBeMoving(s *state.Snapshot) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.Unread, func(u state.Unread) bool { return u.What == "reassignments" })
+	return s.MovesUnknown()
 }
 
 // leftoverThrottles returns the throttles of single brokers and topics, unless a move may need

@@ -114,7 +114,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	r.Durable = append(r.Durable, removedBy(p)...)
 	r.addDiagnostics(p.Diagnostics)
 	if s != nil {
-		r.Durable = append(r.Durable, extraPartitions(d, s, p.Scope)...)
+		r.Durable = append(r.Durable, unplannable(d, s, p.Scope)...)
 		r.addFindings(findings.Diagnose(d, s), s, p.Scope)
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)

@@ -30,6 +30,7 @@ func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
 		Topic:  declared.Topic,
 		Avoid:  leavingBrokers(ws.Loaded.Desired, p),
+		Hosted: ws.Loaded.Desired.Cluster.Hosted || (p != nil && p.Hosted()),
 		Advice: ws.localJournalAdvice(),
 	})
 	if ctx.Err() != nil {

@@ -84,7 +84,7 @@ func (m *Planning) Observe(ctx context.Context) bool {
 		m.Plan = planner.Errored(m.Planner, []diag.Diagnostic{failure.Diagnostic(err, "cluster_unreadable")})
 		return false
 	}
-	m.Snapshot = snap
+	m.Snapshot = m.Loaded.Desired.Cluster.View(snap)
 	return true
 }
 
@@ -94,7 +94,12 @@ func (m *Planning) PlanWithin(ctx context.Context, d *config.Desired, scope plan
 	m.Planner.Scope = scope
 	options := m.Planner
 	p := planner.Make(d, m.Snapshot, options)
-	if options.Refused = m.refusalsOf(ctx, p); len(options.Refused) > 0 {
+	refused := m.refusalsOf(ctx, p)
+	if len(refused) > 0 && m.Client.AddFixedOverrides(ctx, m.Snapshot) {
+		p = planner.Make(d, m.Snapshot, options)
+		refused = m.refusalsOf(ctx, p)
+	}
+	if options.Refused = refused; len(refused) > 0 {
 		return planner.Make(d, m.Snapshot, options)
 	}
 	return p

@@ -3,32 +3,109 @@ package flow
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/state/kafka"
 )
 
-// refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics and configs.
-// Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
+// refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics, partitions and
+// configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
 func (m *Planning) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
 	if m.Client == nil || m.Options.WhatIf { // the cluster would refuse the brokers that it lacks
 		return nil
 	}
-	var topics []state.NewTopic
-	var alters []state.AlterConfigs
-	for i := range p.Changes {
-		switch change := &p.Changes[i]; {
-		case change.Action == plans.Create:
-			topics = append(topics, creationOf(change))
-		case len(change.Config) > 0:
-			alters = append(alters, alterationOf(change))
+	trial := trialOf(p)
+	refusals := m.Client.Refusals(ctx, trial)
+	maps.DeleteFunc(refusals, func(topic string, err error) bool {
+		return errors.Is(err, kerr.InvalidReplicaAssignment) && m.mustWait(changeOf(p, topic))
+	})
+	withoutBrokers := refusals
+	if len(refusals) > 0 && !p.Hosted() {
+		for i := range trial.Topics {
+			trial.Topics[i].Assignments = nil
+		}
+		for i := range trial.Partitions {
+			trial.Partitions[i].Assignments = nil
+		}
+		withoutBrokers = m.Client.Refusals(ctx, trial)
+	}
+	reasons := map[string]string{}
+	for topic, err := range refusals {
+		reasons[topic] = phrase.Safe(err.Error()) + "\n" + adviceFor(changeOf(p, topic), withoutBrokers[topic] == nil)
+	}
+	return reasons
+}
+
+// changeOf returns the change of a topic that a plan changes.
+func changeOf(p *plans.Plan, topic string) *plans.Change {
+	at, _ := slices.BinarySearchFunc(p.Changes, topic, func(c plans.Change, name string) int { return strings.Compare(c.Topic, name) })
+	return &p.Changes[at]
+}
+
+// adviceFor says what to do about a refused change.
+func adviceFor(change *plans.Change, onlyBrokersRefused bool) string {
+	if onlyBrokersRefused {
+		return "They accept it without a choice of brokers. " + plans.HostedAdvice + "."
+	}
+	advice := "Change the topic's block accordingly."
+	for _, k := range change.Config {
+		if k.Step().After == nil {
+			return advice + fmt.Sprintf(" To keep an override that the cluster sets itself, add: ignore_config = [%q]", k.Name)
 		}
 	}
-	return m.Client.Refusals(ctx, topics, alters)
+	return advice
+}
+
+// trialOf returns the changes of a plan that brokers can validate.
+func trialOf(p *plans.Plan) (trial kafka.Trial) {
+	for i := range p.Changes {
+		change := &p.Changes[i]
+		if change.Action == plans.Create {
+			trial.Topics = append(trial.Topics, creationOf(change))
+		}
+		if n := change.Partitions; change.Action == plans.Update && n != nil {
+			add := state.NewPartitions{Topic: change.Topic, Count: int32(n.After), Assignments: newLists(change)}
+			trial.Partitions = append(trial.Partitions, add)
+		}
+		if change.Action == plans.Update && len(change.Config) > 0 {
+			trial.Configs = append(trial.Configs, alterationOf(change))
+		}
+	}
+	return trial
+}
+
+// newLists returns the replicas of a change's new partitions.
+func newLists(change *plans.Change) (lists [][]state.BrokerID) {
+	for _, a := range change.Assignments {
+		if len(a.Before) == 0 {
+			lists = append(lists, a.After)
+		}
+	}
+	return lists
+}
+
+// mustWait reports whether Kafka takes the replicas of new partitions only later: after the return
+// of a broker, the end of a cordon, or a move of partition 0.
+func (m *Planning) mustWait(change *plans.Change) bool {
+	first := m.Snapshot.Partition(state.TopicPartition{Topic: change.Topic})
+	isClosed := func(id state.BrokerID) bool {
+		b := m.Snapshot.Broker(id)
+		return b == nil || !b.Alive || b.Cordoned
+	}
+	return slices.ContainsFunc(newLists(change), func(list []state.BrokerID) bool {
+		return slices.ContainsFunc(list, isClosed) || (first != nil && len(list) != len(first.Replicas))
+	})
 }
 
 // refusalByCluster returns the error for which apply would refuse a plan, such as a missing right, or none.
@@ -53,9 +130,12 @@ func asDiagnostics(err error) []diag.Diagnostic {
 }
 
 func creationOf(change *plans.Change) state.NewTopic {
-	topic := state.NewTopic{Name: change.Topic, Config: map[string]string{}}
-	for i := range change.Assignments {
-		topic.Assignments = append(topic.Assignments, change.Assignments[i].After)
+	topic := state.NewTopic{
+		Name:              change.Topic,
+		Assignments:       newLists(change),
+		Partitions:        int32(change.Partitions.After),
+		ReplicationFactor: int16(change.ReplicationFactor.After),
+		Config:            map[string]string{},
 	}
 	for _, k := range change.Config {
 		topic.Config[k.Name] = *k.After

@@ -143,6 +143,7 @@ func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error)
 	if snap.Access, err = ws.Client.Access(ctx); err != nil {
 		return nil, ReadError(ctx, err)
 	}
+	ws.Client.AddFixedOverrides(ctx, snap)
 	if !files.HasConfiguration(ws.Options.Dir) {
 		return snap, nil // a new configuration has no journal
 	}
@@ -179,7 +180,14 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
-	return snap, nil
+	ws.Client.AddFixedOverrides(ctx, snap)
+	return ws.Loaded.Desired.Cluster.View(snap), nil
+}
+
+// SeemsHosted reports whether the cluster that a snapshot was just read from lacks or denies
+// reassignments, or does not list its replicas.
+func (ws *Workspace) SeemsHosted(ctx context.Context, snap *state.Snapshot) bool {
+	return snap.NotOffered.Replicas || snap.DeniesMoves() || ws.Client.DeniesReassignments(ctx)
 }
 
 // ReadError is the error for a cluster that could not be read, unless the user

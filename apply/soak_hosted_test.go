@@ -1,0 +1,139 @@
+package apply_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/config"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// newHostedSoak returns a scenario on a cluster with random behaviors of hosted clusters.
+func newHostedSoak(t *testing.T, seed uint64) *soak {
+	r := rand.New(rand.NewPCG(seed, 7))
+	hosted := r.IntN(3) > 0
+	behaviors := []sandbox.Behavior{sandbox.ListTargets, sandbox.RemoteLogDir, sandbox.RemoveThrottles, sandbox.FixSegmentBytes}
+	if hosted {
+		behaviors = slices.Clone(sandbox.Behaviors)
+	}
+	behaviors = slices.DeleteFunc(behaviors, func(sandbox.Behavior) bool { return r.IntN(3) > 0 })
+
+	s := newSoak(t, seed, behaviors...)
+	s.note("place_replicas = %t, and the cluster behaves as %v", !hosted, behaviors)
+	for i := range s.desired.Absent {
+		s.desired.Absent[i].AllowRemote = true
+		s.desired.Absent[i].AllowUnknownSize = true
+	}
+	if hosted {
+		s.desired.Cluster.Hosted = true
+		s.desired.Brokers = nil
+		s.redeclare = s.declareWhatIsOffered
+		s.redeclare()
+	}
+	return s
+}
+
+// declareWhatIsOffered changes the topics' declarations as the errors of a plan would advise.
+func (s *soak) declareWhatIsOffered() {
+	live := s.Sandbox.Snapshot()
+	keepsMinISR := !slices.ContainsFunc(s.behaviors, func(b sandbox.Behavior) bool {
+		return b == sandbox.LackConfigs || b == sandbox.DropConfigs || b == sandbox.RefuseMinISR
+	})
+	for i := range s.desired.Topics {
+		want := &s.desired.Topics[i]
+		want.Replicas, want.Leaders = config.Replicas{}, config.Leaders{}
+		want.ReplicationFactor = sandbox.FixedFactor
+		if t := live.Topic(want.Name); t != nil {
+			want.ReplicationFactor = live.HostedFactor(t)
+		}
+		delete(want.Config, state.MinISRConfig)
+		if keepsMinISR {
+			want.Config[state.MinISRConfig] = "1"
+		}
+	}
+}
+
+// behaving runs a test in simulated time, on a cluster with a topic "orders" on brokers 1 and 2.
+func behaving(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		test(newLabOf(t, func(o *sandbox.Options) {
+			simulated(o)
+			o.Behaviors = []sandbox.Behavior{behavior}
+		}, stored("orders", 400*mb, list(1, 2))))
+	})
+}
+
+func TestDroppedThrottlesAreNotWaitedFor(t *testing.T) {
+	behaving(t, sandbox.DropConfigs, func(l *lab) {
+		res := l.stopped(l.plan(limited(5*mb, pinned("orders", list(1, 3)))))
+		l.expectMessage("has dropped it")
+		if took := time.Duration(res.Elapsed) * time.Second; took > time.Minute || len(l.submitted()) > 0 {
+			l.Errorf("it took %s, and submitted %v", took, l.submitted())
+		}
+	})
+}
+
+func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
+	behaving(t, sandbox.DropConfigs, func(l *lab) {
+		for _, name := range []string{"orders", "new"} {
+			topic := wanted(name, 1, 2)
+			topic.Config[state.MinISRConfig] = "2"
+			l.events = nil
+			if res := l.stopped(l.plan(limited(0, topic))); res.Outdated {
+				l.Error("somebody else is blamed")
+			}
+			l.expectMessage("the cluster has dropped it")
+		}
+	})
+}
+
+func TestThrottlesThatAreRemovedEveryTwoMinutesArePutBack(t *testing.T) {
+	behaving(t, sandbox.RemoveThrottles, func(l *lab) {
+		d := limited(mb/2, pinned("orders", list(1, 3)))
+		l.mustApply(d)
+		l.expectMessage("puts it back every time")
+	})
+}
+
+func TestMovesWithoutLogDirsSayOnceWhatIsNotChecked(t *testing.T) {
+	behaving(t, sandbox.LackLogDirs, func(l *lab) {
+		l.mustApply(limited(50*mb, pinned("orders", list(1, 3))))
+		if n := strings.Count(l.story(), "does not offer DescribeLogDirs"); n != 1 {
+			l.Errorf("said %d times:\n%s", n, l.story())
+		}
+	})
+}
+
+func TestWithoutSizesATopicMustStillBeEmptyAtItsDeletion(t *testing.T) {
+	behaving(t, sandbox.DenyLogDirs, func(l *lab) {
+		d := limited(0, wanted("new", 1, 2))
+		d.Cluster.Hosted = true
+		l.mustApply(d)
+
+		d.Topics, d.Absent = nil, []config.AbsentTopic{{Name: "new", MaxBytes: 1 << 40}}
+		p := l.plan(d)
+		l.must(l.Fill("new", 0, mb))
+		l.stopped(p)
+		l.expectMessage("has records 0 to")
+	})
+}
+
+func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
+	behaving(t, sandbox.LackReassignments, func(l *lab) {
+		l.Order(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
+		l.stopped(l.plan(limited(0, wanted("new", 1, 2))))
+		l.expectMessage("place_replicas = false")
+		if l.cancel(false); l.unfinished() {
+			l.Error("the run is still unfinished")
+		}
+	})
+}

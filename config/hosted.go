@@ -1,0 +1,64 @@
+package config
+
+import (
+	"slices"
+
+	"ballast/config/diag"
+	"ballast/state"
+)
+
+// This file has the rules of place_replicas = false.
+
+// View returns a snapshot as it counts for this cluster: see state.Snapshot.Hosted.
+func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
+	if c.Hosted {
+		return s.Hosted()
+	}
+	return s
+}
+
+// needsPlacement returns the error for a declaration that needs a move, an election or a cordon.
+func needsPlacement(what string, at Source) diag.Diagnostic {
+	return diag.ErrorAt("needs_placement", what+" needs ballast to place replicas",
+		"The cluster block has place_replicas = false, so the cluster chooses brokers and leaders. Remove this declaration.", at.asRange())
+}
+
+// checkHosted reports the top-level blocks that ask for placement.
+func (l *loader) checkHosted(d *Desired) {
+	if !d.Cluster.Hosted {
+		return
+	}
+	for _, b := range d.Brokers {
+		if b.Drain || b.Dead || b.NoLeaders || slices.ContainsFunc(b.LogDirs, LogDir.Empties) {
+			l.add(needsPlacement("This broker block", b.Source))
+		}
+	}
+	if d.Balance != nil {
+		l.add(needsPlacement("The balance block", d.Balance.Source))
+	}
+}
+
+// hosted reports the first rule of a topic that asks for placement.
+func (c *topicCheck) hosted() {
+	r, l := &c.Replicas, &c.Leaders
+	for _, rule := range []struct {
+		attribute string
+		isSet     bool
+	}{
+		{"replicas.racks", r.Racks != nil},
+		{"replicas.brokers", r.Brokers != nil},
+		{"replicas.class", r.Class != ""},
+		{"replicas.rack_spread", r.RackSpread == SpreadEven || r.RackSpread == SpreadDistinct},
+		{"replicas.per_rack", r.PerRack != nil},
+		{"replicas.pin", len(r.Pin) > 0},
+		{"replicas.balance", r.Balance == BalanceTopic},
+		{"leaders.racks", len(l.Racks) > 0},
+		{"leaders.brokers", len(l.Brokers) > 0},
+		{"leaders.balance", l.Balance == BalanceTopic},
+	} {
+		if rule.isSet && c.desired.Cluster.Hosted {
+			c.found = append(c.found, needsPlacement(rule.attribute, c.At(rule.attribute)))
+			return
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package planner
+
+import (
+	"fmt"
+
+	"ballast/config"
+	"ballast/planner/internal/model"
+	"ballast/planner/internal/report"
+	"ballast/planner/internal/warnings"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// This file plans for clusters that do not let ballast place replicas.
+
+// planHosted is the rest of Make for a cluster that places replicas itself. Its plans have
+// numbers of partitions and replicas, and nothing about brokers.
+func planHosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, o Options, r *report.Report) {
+	p.Changes = changes(c, topics)
+	if !o.OnlyEdits {
+		p.Steps = plans.Order(p)
+		after := verify(c, topics, p.Steps, r)
+		p.Summary = summarize(p, topics)
+		p.Bound = basis(c, topics)
+		p.Scope.Unfinished = unknownFactors(c, topics)
+		warnings.Hosted(c, topics, p, r)
+		judge(c, topics, p, after, o, r)
+	}
+	addErrorsOf(r, topics)
+}
+
+// unknownFactors returns the keys of the scope whose replication factors cannot be verified now.
+func unknownFactors(c *model.Cluster, topics []*model.Topic) (unfinished []plans.Unfinished) {
+	for _, t := range topics {
+		if t.Keys != nil && len(t.Keys.Factor) > 0 && c.Snapshot.HostedFactor(t.Live) == 0 {
+			key := plans.TopicKey(t.Name, plans.FieldReplicationFactor, "")
+			unfinished = append(unfinished, plans.Unfinished{Key: key, Reason: "the cluster does not show the replication factor"})
+		}
+	}
+	return unfinished
+}
+
+// hostedChangeOf is changeOf for a cluster that places replicas itself.
+func hostedChangeOf(c *model.Cluster, t *model.Topic) *plans.Change {
+	out := &plans.Change{Topic: t.Name, Action: plans.Update, Config: c.Configs.Changes(t)}
+	if t.Grows() {
+		out.Partitions = &plans.BeforeAfter{Before: len(t.LivePartitions()), After: t.PartitionCount()}
+	}
+	switch {
+	case t.Live == nil:
+		out.Action = plans.Create
+		out.ReplicationFactor = &plans.BeforeAfter{After: t.Want.ReplicationFactor}
+	case out.Partitions == nil && len(out.Config) == 0:
+		return nil
+	}
+	return out
+}
+
+// checkOffered refuses the edits that need what the cluster does not offer, once for each
+// declaration that causes some.
+func checkOffered(c *model.Cluster, p *plans.Plan, r *report.Report) {
+	if lacks := c.Snapshot.NotOffered; len(lacks.Requests)+len(lacks.Configs) == 0 {
+		return
+	}
+	reported := map[plans.Address]bool{}
+	for e := range p.Edits() {
+		missing, advice := missingFor(c, &e)
+		cause := e.Causes[0]
+		if missing == "" || reported[cause] {
+			continue
+		}
+		reported[cause] = true
+		summary := fmt.Sprintf("The cluster does not offer %s, which %s needs", missing, cause.Words())
+		if topic, isTopic := cause.Topic(); isTopic && e.Change.Source != nil {
+			r.Fail("not_offered", topic, *e.Change.Source, summary, advice)
+		} else {
+			r.FailAbout(cause, "not_offered", config.Source{}, summary, advice)
+		}
+	}
+}
+
+// missingFor returns the request or config that an edit needs and the cluster lacks, or "".
+func missingFor(c *model.Cluster, e *plans.Edit) (missing, advice string) {
+	var needed []state.API
+	moves := e.Field == plans.FieldReplicas && e.Before != plans.Absent
+	if moves {
+		needed = []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI}
+	} else if e.Field == plans.FieldLeaders {
+		needed = []state.API{state.ElectLeadersAPI}
+	}
+	for _, api := range needed {
+		if c.Snapshot.Lacks(api) {
+			return api.Name, plans.HostedAdvice + "."
+		}
+	}
+	if moves && e.Copies > 0 && c.Config.Apply.BytesPerSecond > 0 && c.Snapshot.LacksConfig(state.FollowerList) {
+		return "replication throttles", plans.HostedAdvice + `. To copy without a limit, set throttle = "none" in the apply block.`
+	}
+	return "", ""
+}

@@ -1,0 +1,150 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+// This file finds out what a cluster does not offer. It asks the cluster, and knows no vendor.
+
+// missingRequests returns the names of the optional requests that the brokers do not know.
+func (c *Client) missingRequests() (names []string) {
+	for _, api := range state.OptionalAPIs {
+		if !c.Supports(api) {
+			names = append(names, api.Name)
+		}
+	}
+	return names
+}
+
+// missingConfigs returns the optional configs that no topic shows, if any shows configs at all.
+func missingConfigs(s *state.Snapshot) []string {
+	if !slices.ContainsFunc(s.Topics, func(t state.Topic) bool { return len(t.Config) > 0 }) {
+		return nil
+	}
+	var missing []string
+	for _, key := range state.OptionalConfigs {
+		if !slices.ContainsFunc(s.Topics, func(t state.Topic) bool { return t.Config[key].Source != "" }) {
+			missing = append(missing, key)
+		}
+	}
+	return missing
+}
+
+// errAlwaysClosed is how some clusters deny a request that they claim to know.
+var errAlwaysClosed = errors.New(state.ConnectionClosed + ": the brokers close the connection at this request, but answer others")
+
+// readOptional is readFromAny for a request that a cluster can deny by closing the connection.
+// franz-go retries that for ten seconds, so later calls only try once.
+func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if _, wasClosed := c.alwaysClosed.Load(req.Key()); wasClosed {
+		once, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
+		defer cancel()
+		if _, err := c.kgo.SeedBrokers()[0].Request(once, req); errors.Is(explainFailure(once, err), errClosed) {
+			return nil, errAlwaysClosed
+		}
+		c.alwaysClosed.Delete(req.Key())
+	}
+	resp, err := c.readFromAnyUntil(errClosed)(ctx, req)
+	if err == errClosed { // a wrapped one means that all requests fail
+		c.alwaysClosed.Store(req.Key(), true)
+		return nil, errAlwaysClosed
+	}
+	return resp, err
+}
+
+// markIfAllClose replaces the errors of a request to each broker by errAlwaysClosed, if all live
+// brokers have closed the connection. One alone may have died.
+func markIfAllClose(s *state.Snapshot, errs []error) {
+	for i := range s.Brokers {
+		if s.Brokers[i].Alive && !errors.Is(errs[i], errClosed) {
+			return
+		}
+	}
+	for i := range errs {
+		if s.Brokers[i].Alive {
+			errs[i] = errAlwaysClosed
+		}
+	}
+}
+
+// standInForReplicas gives each partition a replica if the metadata lists none at all.
+func standInForReplicas(s *state.Snapshot) {
+	for _, p := range s.Partitions {
+		if len(p.Replicas) > 0 || len(s.Brokers) == 0 {
+			return
+		}
+	}
+	for _, p := range s.Partitions {
+		s.NotOffered.Replicas = true
+		s.MinISRCapped = new(true) // so that no min ISR is compared with the stand-in
+		p.Replicas, p.ISR, p.Offline = []state.BrokerID{s.Brokers[0].ID}, nil, nil
+		if p.Leader != state.NoLeader {
+			p.Replicas, p.ISR = []state.BrokerID{p.Leader}, []state.BrokerID{p.Leader}
+		}
+	}
+}
+
+// inferMoves is for clusters that do not list their moves. If the metadata shows only a move's
+// target as its replicas, the brokers that it leaves are still in sync or lead.
+func inferMoves(s *state.Snapshot) {
+	for _, p := range s.Partitions {
+		serving := p.ISR
+		if p.Leader != state.NoLeader && !slices.Contains(serving, p.Leader) {
+			serving = append(slices.Clone(serving), p.Leader)
+		}
+		if leaving := state.Without(serving, p.Replicas); len(leaving) > 0 && len(p.Replicas) > 0 {
+			p.Adding = state.Without(p.Replicas, serving)
+			p.Removing = leaving
+			p.Replicas = append(p.Replicas, leaving...)
+		}
+	}
+}
+
+// DeniesReassignments reports whether the cluster denies us reassignments. Kafka cannot validate
+// one, so it sends a request without any. That changes nothing.
+func (c *Client) DeniesReassignments(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	ask := func() error {
+		return c.write(ctx, state.AlterReassignmentsAPI.Name, anyBroker, func(ctx context.Context, to requester) error {
+			_, err := c.sendReassignments(ctx, to, nil)
+			return err
+		})
+	}
+	err := ask()
+	if errors.Is(err, errClosed) { // once can be chance
+		err = ask()
+	}
+	return err != nil && (errors.Is(err, errClosed) || state.IsDenial(err.Error()))
+}
+
+// AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are
+// the overrides that all topics have, and whose removal the brokers refuse in a trial. The trial
+// needs AlterConfigs on a topic.
+func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool {
+	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t state.Topic) bool { return t.Internal || t.Config == nil })
+	if len(topics) == 0 {
+		return false
+	}
+	var fixed []string
+	for key := range topics[0].Overrides() {
+		if slices.ContainsFunc(topics, func(t state.Topic) bool { return t.Config[key].Source != state.SourceTopic }) {
+			continue
+		}
+		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
+		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
+		// Kafka refuses some resets of retention only because they conflict with other configs.
+		if !state.IsRetentionKey(key) && len(c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})) > 0 {
+			fixed = append(fixed, key)
+		}
+	}
+	slices.Sort(fixed)
+	s.NotOffered.ConfigResets = fixed
+	return len(fixed) > 0
+}
