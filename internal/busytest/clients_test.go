@@ -101,20 +101,29 @@ func (cs *clients) double() {
 }
 
 func (cs *clients) noteMoves(ctx context.Context, client *kgo.Client) {
+	moving := movingPartitions(ctx, client, replicas)
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, p := range moving {
+		cs.moves[p] = cs.moves[p].untilNow()
+		cs.copy = cs.copy.untilNow()
+	}
+}
+
+// movingPartitions returns those with more replicas than their factor, or none if no broker answers.
+func movingPartitions(ctx context.Context, client *kgo.Client, factor int) (moving []int32) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topic)}}
 	response, err := request.RequestWith(ctx, client)
 	if err != nil {
-		return
+		return nil
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
 	for _, p := range response.Topics[0].Partitions {
-		if len(p.Replicas) > replicas {
-			cs.moves[p.Partition] = cs.moves[p.Partition].untilNow()
-			cs.copy = cs.copy.untilNow()
+		if len(p.Replicas) > factor {
+			moving = append(moving, p.Partition)
 		}
 	}
+	return moving
 }
 
 // untilNow extends a span to the present. An empty one begins now.

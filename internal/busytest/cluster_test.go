@@ -88,11 +88,18 @@ func (c *cluster) create(brokers int32, sizes []int64) {
 
 // createOn creates the topic with these replica lists.
 func (c *cluster) createOn(lists [][]int32) {
+	c.createTopic(topic, lists, map[string]string{"min.insync.replicas": "2"})
+	c.partitions = len(lists)
+}
+
+func (c *cluster) createTopic(name string, lists [][]int32, configs map[string]string) {
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic = topic
+	t.Topic = name
 	t.NumPartitions = -1
 	t.ReplicationFactor = -1
-	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}}
+	for key, value := range configs {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
 	for p, list := range lists {
 		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: list})
 	}
@@ -100,8 +107,7 @@ func (c *cluster) createOn(lists [][]int32) {
 	request.Topics = append(request.Topics, t)
 	_, err := request.RequestWith(c.Context(), c.client())
 	c.must(err)
-	c.must(c.AwaitTopics(c.Context(), topic))
-	c.partitions = len(lists)
+	c.must(c.AwaitTopics(c.Context(), name))
 }
 
 // fill writes batches of one record, like the producers. A follower fetches whole batches, so
@@ -122,8 +128,11 @@ func (c *cluster) fill(sizes []int64) {
 
 // declare writes the configuration: the topic as it is, and more blocks.
 func (c *cluster) declare(blocks ...string) {
-	text := fmt.Sprintf("topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = 2\n}\n%s\n",
-		topic, c.partitions, replicas, strings.Join(blocks, "\n"))
+	c.write(fmt.Sprintf("topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = 2\n}\n%s\n",
+		topic, c.partitions, replicas, strings.Join(blocks, "\n")))
+}
+
+func (c *cluster) write(text string) {
 	c.must(os.WriteFile(filepath.Join(c.dir, "main.hcl"), []byte(text), 0o644))
 }
 
