@@ -8,7 +8,7 @@
 //  1. add a field to a type in desired.go, and its name to internal/schema,
 //  2. read it in layers.go (for topics and defaults), or in the function for its block,
 //     such as readApply in blocks.go,
-//  3. describe it in docs/language.md. A test compares the two.
+//  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.
 //
 // team_folders.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
 // settings that contradict each other.

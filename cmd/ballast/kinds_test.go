@@ -229,6 +229,8 @@ func (k *kindTest) checkMerge(p *plans.Plan) {
 	b := k.branchAtBase(k.snapshot("cluster.json"))
 	b.merge(exitDone, "Done in ", read(filepath.Join(k.dir, "main.hcl")))
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+	rest := planner.Make(config.Load(k.dir, config.Options{}).Desired, b.box.Snapshot(), planner.Options{})
+	k.expect(rest.Empty(), "Snapshot in state/sandbox does not show it")
 	closesWithThePlan := k.key.Address.IsBroker()
 	k.expect(closesWithThePlan || strings.Contains(read(filepath.Join(b.dir, kindsJournal)), `"awaits":`),
 		"addStep in merge/work.go does not say which request closes its key")

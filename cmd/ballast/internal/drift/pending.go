@@ -74,12 +74,15 @@ func (item *Item) isRemovedBy(isOpen map[plans.Key]bool) bool {
 		return isOpen[plans.ACLKey(item.acl)]
 	case Cordon, Drain, LogDirMove:
 		return isOpen[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
-	default:
+	case Placement, Order:
 		for _, cause := range item.causes {
 			if !isOpen[plans.Key{Address: cause}] && cause != plans.BalanceAddress {
 				return false
 			}
 		}
 		return len(item.causes) > 0
+	case Throttle, LowMinISR, FailedLogDir: // no merge removes them
+	case DeadBroker, Offline, UnderMinISR, UnderReplicated, Applying, Unbalanced, InFlight, Leader: // they do not last
 	}
+	return false
 }
