@@ -55,6 +55,16 @@ func shown(d *config.Desired, before, after *state.Snapshot) (text string) {
 	return text
 }
 
+// diagnosed returns the summaries of a cluster's findings with a code.
+func diagnosed(d *config.Desired, s *state.Snapshot, code string) (text string) {
+	for _, f := range findings.Diagnose(d, s) {
+		if f.Code == code {
+			text += f.Summary + "\n"
+		}
+	}
+	return text
+}
+
 // expect fails unless the text has all parts. Without parts, it must be empty.
 func expect(t *testing.T, text string, parts ...string) {
 	t.Helper()
@@ -75,17 +85,18 @@ func TestDisksThatWillFill(t *testing.T) {
 		rate          int64 // 0: not measured
 		want          []string
 	}{
-		"measured":             {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
-		"guessed":              {"retention.ms " + day, "retention.ms 2592000000", 0, []string{"in 4 days", "guess"}},
-		"unlimited":            {"retention.ms " + day, "retention.ms -1", 0, []string{"in 4 days", "within a year"}},
-		"worse":                {"retention.ms 864000000", "retention.ms 2592000000", rate, []string{"lack 7.5 TB (1.5 TB without this plan)"}},
-		"better":               {"retention.ms 2592000000", "retention.ms 864000000", rate, nil},
-		"fits":                 {"retention.ms " + day, "retention.ms 172800000", rate, nil},
-		"limited by size":      {"retention.ms " + day, "retention.ms -1 retention.bytes 200000000000", rate, nil},
-		"higher limit of size": {"retention.ms -1 retention.bytes 100000000000", "retention.ms -1 retention.bytes 900000000000", 0, []string{"fill up, and lack 1.2 TB", "guess"}},
-		"slow":                 {"retention.ms " + day, "retention.ms -1", 10, nil},
-		"compacted":            {"cleanup.policy compact retention.ms " + day, "cleanup.policy compact retention.ms -1", rate, nil},
-		"tiered":               {"retention.ms " + day, "retention.ms -1 remote.storage.enable true local.retention.ms " + day, rate, nil},
+		"measured":              {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
+		"guessed":               {"retention.ms " + day, "retention.ms 2592000000", 0, []string{"in 4 days", "guess"}},
+		"unlimited":             {"retention.ms " + day, "retention.ms -1", 0, []string{"in 4 days", "within a year"}},
+		"worse":                 {"retention.ms 864000000", "retention.ms 2592000000", rate, []string{"lack 7.5 TB (1.5 TB without this plan)"}},
+		"better":                {"retention.ms 2592000000", "retention.ms 864000000", rate, nil},
+		"fits":                  {"retention.ms " + day, "retention.ms 172800000", rate, nil},
+		"limited by size":       {"retention.ms " + day, "retention.ms -1 retention.bytes 200000000000", rate, nil},
+		"higher limit of size":  {"retention.ms -1 retention.bytes 100000000000", "retention.ms -1 retention.bytes 900000000000", 0, []string{"fill up, and lack 1.2 TB", "guess"}},
+		"slow":                  {"retention.ms " + day, "retention.ms -1", 10, nil},
+		"compacted":             {"cleanup.policy compact retention.ms " + day, "cleanup.policy compact retention.ms -1", rate, nil},
+		"local, but not tiered": {"retention.ms " + day, "retention.ms -1 local.retention.ms " + day, rate, []string{"in 4 days"}},
+		"tiered":                {"retention.ms " + day, "retention.ms -1 remote.storage.enable true local.retention.ms " + day, rate, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			with := func(configs string) *state.Snapshot {
@@ -98,6 +109,12 @@ func TestDisksThatWillFill(t *testing.T) {
 			expect(t, shown(&config.Desired{}, with(test.before), with(test.after)), test.want...)
 		})
 	}
+}
+
+func TestAMovedReplicaTakesSpaceOnItsNewBroker(t *testing.T) {
+	before := lab(written(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 3}), gb))
+	after := lab(written(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 4}), gb))
+	expect(t, shown(&config.Desired{}, before, after), "The disks of broker 4 fill up", "lack 50")
 }
 
 func TestAFailureThatGetsWorseHasBothFigures(t *testing.T) {
@@ -182,4 +199,43 @@ func TestABrokerThatIsDownIsNamedOnlyInItsScope(t *testing.T) {
 			t.Errorf("topic %s: %+v", name, got)
 		}
 	}
+}
+
+func TestADrainingBrokerCanBeDownOnlyOnceItIsEmpty(t *testing.T) {
+	d := &config.Desired{Brokers: []config.Broker{{ID: 4, Drain: true}}}
+	s := lab(topic("a", "", ids{2, 3, 4}))
+	s.Brokers[3].Alive = false
+	expect(t, diagnosed(d, s, findings.BrokerDown), "Broker 4 is down")
+	s.Topics[0] = topic("a", "", ids{1, 2, 3})
+	expect(t, diagnosed(d, s, findings.BrokerDown))
+}
+
+func TestABrokerLeadsNothingOnlyIfThatIsDeclared(t *testing.T) {
+	s := lab(topic("a", "", slices.Repeat([]ids{{1, 4}, {2, 4}, {3, 4}}, 3)...))
+	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 leads no partitions")
+	expect(t, diagnosed(&config.Desired{Brokers: []config.Broker{{ID: 4, NoLeaders: true}}}, s, "leaders_away"))
+}
+
+func TestAFailureDoesNotStopWritesThatAlreadyFail(t *testing.T) {
+	s := lab(topic("a", "min.insync.replicas 3", ids{1, 2, 3}, ids{1, 2, 3}))
+	s.Topics[0].Partitions[0].ISR = ids{1, 2}
+	expect(t, diagnosed(&config.Desired{}, s, "broker_failure"), "up to 1 partition refuses")
+}
+
+func TestANewReplicaDoesNotPutItsPartitionAtTheMinISR(t *testing.T) {
+	s := lab(topic("a", "min.insync.replicas 2", ids{1, 2, 3}))
+	p := &s.Topics[0].Partitions[0]
+	p.ISR = ids{1, 2}
+	expect(t, diagnosed(&config.Desired{}, s, findings.AtMinISR), "1 partition is at")
+	p.Adding = ids{3}
+	expect(t, diagnosed(&config.Desired{}, s, findings.AtMinISR))
+}
+
+func TestThreeReplicasAreExpectedFromThreeBrokersOn(t *testing.T) {
+	d := &config.Desired{Builtin: config.BuiltinPolicies{FewReplicas: true}}
+	s := lab(topic("a", "", ids{1, 2}))
+	s.Brokers = s.Brokers[:3]
+	expect(t, diagnosed(d, s, "few_replicas"), "fewer than three replicas")
+	s.Brokers = s.Brokers[:2]
+	expect(t, diagnosed(d, s, "few_replicas"))
 }

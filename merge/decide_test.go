@@ -46,6 +46,21 @@ func words(keys []plans.Key) string {
 	return strings.Join(all, ", ")
 }
 
+// planOf is a planner that accepts every scope.
+func planOf(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }
+
+// decide runs a merge from base to head, with the keys that earlier runs have left. Commits are their own text.
+func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.OpenKey) *Decision {
+	t.Helper()
+	m := &Merge{Head: head, Cursor: journal.Cursor{Commit: base, Open: open}, Live: live}
+	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commit), nil }
+	d, err := m.Decide(makePlan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
 func TestWhichKeysDiffer(t *testing.T) {
 	const common = "balance {}\nbroker \"1\" { drain = true }\ntopic \"b\" {}\ntopic \"c\" { partitions = 2 }\n"
 	const inClass = "topic \"d\" {\n replicas { class = \"fast\" }\n}\n"
@@ -118,7 +133,7 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 				return load(t, declaration(test.commits[n])), err
 			}
 			var err error
-			if d, err = m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }); err != nil {
+			if d, err = m.Decide(planOf); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -182,7 +197,7 @@ func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
 		m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "head", Open: []journal.OpenKey{key}}, Live: cluster(""), Now: sent.Add(after)}
 		m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
-		d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} })
+		d, err := m.Decide(planOf)
 		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Own().Conflicts) == 0) != repeats {
 			t.Errorf("after %s: got %+v, %v", after, d, err)
 		}
@@ -203,5 +218,103 @@ func TestAGrantThatFailsStopsNoOtherTeamOfItsPrincipal(t *testing.T) {
 	})
 	if err != nil || !d.Plan.Scope.HasKey(plans.ACLKey(grants[1])) || len(d.Waiting) != 1 {
 		t.Errorf("got %+v, %v", d, err)
+	}
+}
+
+func TestARetentionWaitsForTheCleanupPolicyOfItsMerge(t *testing.T) {
+	const head = `topic "a" { config = { "cleanup.policy" = "compact", "retention.ms" = 1000, "segment.ms" = 2 } }`
+	d := decide(t, `topic "a" {}`, head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		if scope.HasKey(plans.TopicKey("a", plans.FieldConfig, state.CleanupPolicy)) {
+			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
+		}
+		return planOf(d, scope)
+	})
+	if got := words(d.Plan.Scope.Keys); got != "topic.a config segment.ms" {
+		t.Error(got)
+	}
+}
+
+func TestEarlierRunsUseUpTheBytesOfABalance(t *testing.T) {
+	const head = `balance { max_copy = 100 }`
+	for copied, want := range map[int64]int64{30: 70, 130: 0, -30: 100} {
+		left := int64(-1)
+		decide(t, head, head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+			left = *d.Balance.MaxCopy
+			return planOf(d, scope)
+		}, journal.OpenKey{Key: plans.BalanceKey, Copied: copied})
+		if left != want {
+			t.Errorf("after %d bytes, %d are left, want %d", copied, left, want)
+		}
+	}
+}
+
+func TestAnACLIsRevokedUnlessItsOwnPrincipalStillImpliesIt(t *testing.T) {
+	const base = "principal \"User:app\" {\n allow {\n operations = [\"Describe\"]\n resources = [\"topic:a\"]\n }\n}"
+	live := cluster("")
+	live.Access.ACLs = load(t, base).Principals[0].ACLs
+	for reader, revokes := range map[string]bool{"User:app": false, "User:other": true} {
+		d := decide(t, base, fmt.Sprintf(`principal %q { reads = ["a"] }`, reader), live, planOf)
+		if d.Plan.Scope.HasKey(plans.ACLKey(live.Access.ACLs[0])) != revokes {
+			t.Errorf("if %s reads the topic: %s", reader, words(d.Plan.Scope.Keys))
+		}
+	}
+}
+
+var factorKey = plans.TopicKey("a", plans.FieldReplicationFactor, "")
+
+func withFactor(n int) string { return fmt.Sprintf(`topic "a" { replication_factor = %d }`, n) }
+
+func TestAFactorStaysOpenUntilItsMovesHaveEnded(t *testing.T) {
+	open := []journal.OpenKey{{Key: factorKey, Expected: []string{"1", "2"}}}
+	live := cluster("")
+	for want, adding := range [][]state.BrokerID{nil, {2}} {
+		live.Topics[0].Partitions[0].Adding = adding
+		if got := Pending(open, load(t, withFactor(2)), live, time.Time{}); len(got) != want {
+			t.Errorf("while Kafka adds %v: %+v", adding, got)
+		}
+	}
+}
+
+func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
+	live := cluster("")
+	live.Topics[0].Partitions = append(live.Topics[0].Partitions, state.Partition{ID: 1, Replicas: []state.BrokerID{1}})
+	earlier := journal.OpenKey{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
+	if d := decide(t, withFactor(2), withFactor(3), live, planOf, earlier); len(d.Conflicts) > 0 || !d.Plan.Scope.HasKey(factorKey) {
+		t.Errorf("got %+v", d)
+	}
+}
+
+func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
+	earlier := journal.OpenKey{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	for own, steps := range [][]plans.Step{nil, {{Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a"}}}}} {
+		d := decide(t, withFactor(3), withFactor(3), cluster(""), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+			scope.Unfinished = []plans.Unfinished{{Key: factorKey, Reason: "a broker is down"}}
+			return &plans.Plan{Scope: scope, Steps: steps}
+		}, earlier)
+		if len(d.Own().Waiting) != own || len(Done(d.Cursor).Open) != 1 {
+			t.Errorf("with %d steps: %+v", len(steps), d)
+		}
+	}
+}
+
+func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
+	for head, fails := range map[string]bool{"": true, `topic "a" {}`: true, `topic "a" { allow_data_loss = true }`: false} {
+		loss := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Loss: "old records"}
+		r := &reviewer{head: declare(load(t, head), cluster("")), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
+		if r.checkConsent(); diag.HasErrors(r.plan.Diagnostics) != fails {
+			t.Errorf("with %q: %+v", head, r.plan.Diagnostics)
+		}
+	}
+}
+
+func TestABrokenPrincipalIsNotRecalledFromAnUnreadableFolder(t *testing.T) {
+	version := func(teamIsBroken bool, principals ...config.Principal) *config.Desired {
+		return &config.Desired{Teams: []config.Team{{Name: "t", Broken: teamIsBroken}}, Principals: principals}
+	}
+	r := NewRecall(version(false, config.Principal{Name: "User:app", Folder: "t", Broken: true}))
+	r.From(version(true))
+	r.From(version(false, config.Principal{Name: "User:app", Folder: "t", ACLs: []state.ACL{{Principal: "User:app"}}}))
+	if got := r.Desired.Principals; !r.Done() || len(got) != 1 || len(got[0].ACLs) != 1 {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -134,6 +134,33 @@ func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
 	}
 }
 
+func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
+	f := newFake(12)
+	for _, id := range all {
+		f.delays[id] = 400 * ms
+	}
+	m := NewMonitor(f, f, 100*ms)
+	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all[:5]); err != nil {
+		t.Fatal(err)
+	}
+	if got := f.slow(t, m); got != "[]" {
+		t.Error(got)
+	}
+}
+
+func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
+	f := newFake(12)
+	m := f.monitor(t)
+	for _, p := range f.Partitions {
+		p.Adding = []state.BrokerID{6}
+		p.Replicas = append(p.Replicas, 6)
+	}
+	f.delays[3] = 200 * ms
+	if got := f.slow(t, m); got != "[3]" {
+		t.Error(got)
+	}
+}
+
 // pausing is a clock on which a delay ends after some time.
 type pausing struct {
 	*fake

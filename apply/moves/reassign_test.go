@@ -342,6 +342,29 @@ func TestASignalChangesTheThrottleOfMoves(t *testing.T) {
 	Expect(t, "throttle", k.throttles.ceiling(), f.Limits.BytesPerSecond/2)
 }
 
+func TestAWaitingMoveDoesNotThrottleThatOfAnotherTool(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	list := temporary.TopicKey("orders", state.LeaderList)
+	k, m := planMove(f, "1,2", "1,3")
+	k.space.refresh()
+	f.Admitted(k, m.Task)
+	Expect(t, "before its start", WantedBy(k, list), "0:1,0:2")
+	f.SetPartitions("1,2,4 isr=1,2 adding=4")
+	Expect(t, "once another tool moves the partition", WantedBy(k, list), "restore")
+}
+
+func TestAGateLimitsThePaceOnlyIfNoMoveIsReady(t *testing.T) {
+	f := NewFixture(t, "1,2", "1,2")
+	second := StepTo("1,2", "1,3")
+	second.Moves[0].Partition = 1
+	k := newReassign(f)
+	tasks := TasksOf(k, StepTo("1,2", "1,3"), second)
+	tasks[0].Hold = &event.Hold{Gate: "disk"}
+	Expect(t, "one move waits", k.pacer.pace().Gate, "")
+	tasks[1].Hold = tasks[0].Hold
+	Expect(t, "both wait", k.pacer.pace().Gate, "disk")
+}
+
 func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
 	f := NewFixture(t, "1,3 isr=1 adding=3", "1,3 isr=1 adding=3", "1,3 adding=3")
 	f.Orders.Partitions[1].Size.Bytes = 950

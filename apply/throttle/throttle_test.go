@@ -43,6 +43,18 @@ func TestListsHaveTheCopiesThatFit(t *testing.T) {
 	}
 }
 
+func TestAListNeverExceedsItsCapacity(t *testing.T) {
+	copies := []*Copy{copyOf(7, 1, 2, 3), copyOf(5, 4, 2), copyOf(6, 1, 2)}
+	for capacity := range 20 {
+		lists, _ := Lists(copies, true, func(temporary.Key) int { return capacity })
+		for _, list := range lists {
+			if len(list) > capacity {
+				t.Errorf("%q has more than %d bytes", list, capacity)
+			}
+		}
+	}
+}
+
 func TestRatesFollowTheCopiesThatRun(t *testing.T) {
 	busy := copyOf(0, 1, 2)
 	busy.WriteRate, busy.Followers, busy.Sources = 30*mb, 2, []state.BrokerID{1, 5}
@@ -189,6 +201,17 @@ func TestAHighDelayPausesTheCopiesAndCutsTheAchievedRate(t *testing.T) {
 		if (c.paused && r.Of(2) != c.rate) || paused != c.paused || values[receiving(4)] < 400*mb {
 			t.Errorf("after %d s, at %d ms: rate %d, throttles %v", c.second, c.delay, r.Of(2), values)
 		}
+	}
+}
+
+func TestAPauseBeginsEvenIfTheThrottleHasJustChanged(t *testing.T) {
+	r := NewRates(500*mb, true)
+	copies := []*Copy{copyOf(0, 1, 2)}
+	r.Throttles(start, copies)
+	soon := start.Add(changeEvery / 2)
+	r.Steer(soon, map[state.BrokerID]delay.Reading{2: delayOf(120)})
+	if got := r.Throttles(soon, copies)[receiving(2)]; got != minRate {
+		t.Error(got)
 	}
 }
 
