@@ -156,7 +156,9 @@ func summarizeBalance(c *model.Cluster, topics []*model.Topic, result *placement
 	for _, t := range topics {
 		for id, change := range t.Balanced {
 			out.Copies += change.Copies
-			out.Bytes += int64(change.Copies) * max(0, t.Rules.Partitions[id].Size)
+			if change.Copies > 0 {
+				out.Bytes += int64(change.Copies) * t.Live.Partitions[id].CopySize().Bytes
+			}
 		}
 	}
 	for _, m := range result.Measures {

@@ -128,7 +128,7 @@ func newAssignment(c *model.Cluster, t *model.Topic, p *state.Partition, after [
 		return a, needsElection(c.Topology, t, p)
 	}
 	if added := state.Without(after, before); p.Size.Known && len(added) > 0 {
-		a.Bytes = new(p.Size.Bytes * int64(len(added)))
+		a.Bytes = new(p.CopySize().Bytes * int64(len(added)))
 	}
 	a.Reasons = reasonsFor(c, t, p, before, after)
 	return a, true

@@ -226,7 +226,7 @@ func alternativeOn(c *model.Cluster, t *model.Topic, e *Explanation, b state.Bro
 	if !slices.Contains(e.Before, b) {
 		a.Copies--
 	}
-	if size := t.Live.Partitions[e.Partition].Size; a.Copies != 0 && size.Known {
+	if size := t.Live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
 		a.Bytes = new(int64(a.Copies) * size.Bytes)
 	}
 	switch a.Copies {

@@ -146,7 +146,11 @@ func addArrivals(c *model.Cluster, layouts []*layout, t *model.Topic, a *plans.A
 		if l == nil || (isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided)) {
 			continue
 		}
-		l.Replicas = append(l.Replicas, &logdirs.Replica{TopicPartition: tp, Size: a.CopySize().Bytes, Movable: true})
+		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
+		if !isNew {
+			replica.Size = t.Live.Partitions[a.Partition].Size.Bytes
+		}
+		l.Replicas = append(l.Replicas, replica)
 	}
 }
 

@@ -64,6 +64,7 @@ type partitionDocument struct {
 	Offline  []BrokerID `json:"offline,omitempty"`
 	ELR      []BrokerID `json:"elr,omitempty"`
 	Bytes    *int64     `json:"bytes,omitempty"`
+	Skipped  int64      `json:"skipped_bytes,omitempty"`
 
 	WriteRate   *int64     `json:"write_bytes_per_second,omitempty"`
 	ReadRate    *int64     `json:"read_bytes_per_second,omitempty"`
@@ -130,6 +131,7 @@ func (p *Partition) document() *partitionDocument {
 		Offline:     p.Offline,
 		ELR:         p.ELR,
 		Bytes:       encodeSize(p.Size),
+		Skipped:     p.Skipped,
 		WriteRate:   encodeRate(p.WriteRate),
 		ReadRate:    encodeRate(p.ReadRate),
 		Offsets:     p.Offsets,
@@ -219,6 +221,7 @@ func (p *partitionDocument) partition() Partition {
 		Offline:   p.Offline,
 		ELR:       p.ELR,
 		Size:      decodeSize(p.Bytes),
+		Skipped:   p.Skipped,
 		WriteRate: decodeRate(p.WriteRate),
 		ReadRate:  decodeRate(p.ReadRate),
 		Offsets:   p.Offsets,

@@ -117,7 +117,7 @@ func (p *Partition) normalize() error {
 	if p.Leader != NoLeader && !slices.Contains(p.Replicas, p.Leader) {
 		return fmt.Errorf("leader %d is not a replica", p.Leader)
 	}
-	if p.Size.Bytes < 0 {
+	if p.Size.Bytes < 0 || p.Skipped < 0 {
 		return errors.New("the size is negative")
 	}
 	if len(p.Target()) == 0 {

@@ -120,6 +120,7 @@ func QuoteValue(value *string) string {
 type Offsets struct {
 	Earliest int64 `json:"earliest"`
 	Latest   int64 `json:"latest"`
+	CopyFrom int64 `json:"-"` // where a new replica starts, if it skips records on the leader's disk; else 0
 }
 
 // Error is Kafka's error for one item of a request.

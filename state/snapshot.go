@@ -131,6 +131,7 @@ type Partition struct {
 	Offline  []BrokerID // replicas on a dead broker or an offline log dir, if reported
 	ELR      []BrokerID // eligible leader replicas (KIP-966)
 	Size     Size       // of the leader's replica
+	Skipped  int64      // bytes of Size that a new replica is known to skip, see SkipTieredConfig
 
 	Copied  map[BrokerID]int64         // bytes that replicas in Adding or out of sync already have, if reported
 	LogDirs ReplicaDirs                // only of replicas that a broker with several log dirs reports

@@ -30,6 +30,8 @@ type OffsetQuery struct {
 	TopicPartition
 	Leader BrokerID
 	Tiered bool // see Topic.Tiered: the earliest offset is then the first on the leader's disk
+
+	SkipsTiered bool // see Snapshot.SkipsTiered: with Tiered, also ask for Offsets.CopyFrom
 }
 
 // OffsetQueries returns the queries for all partitions.
@@ -51,11 +53,6 @@ func (s *Snapshot) OffsetQueries() []OffsetQuery {
 type Positions struct {
 	Offsets                    // of the records on the leader's disk
 	Committed map[string]int64 `json:"committed,omitzero"` // by consumer group; nil if unknown
-}
-
-// Tiered reports whether the topic is known to keep old records in remote storage (KIP-405).
-func (t *Topic) Tiered() bool {
-	return strings.EqualFold(strings.TrimSpace(t.Config[RemoteStorage].Value), "true")
 }
 
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.

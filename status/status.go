@@ -318,7 +318,7 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 				c.Bytes = &n
 			}
 			if n, ok := sizes[replica{tp, p.Leader}]; ok {
-				c.Of = &n
+				c.Of = new(max(n-p.Skipped, min(n, sizes[replica{tp, b}])))
 			}
 			m.Copies = append(m.Copies, c)
 		}

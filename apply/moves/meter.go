@@ -48,6 +48,9 @@ type copyProgress struct {
 
 	counted map[state.BrokerID]int64 // the part of each copy that the meter's totals have
 
+	copyFrom int64      // see state.Offsets.CopyFrom; it stays as it was at the start of the copy
+	untiered state.Size // bytes of each copy; only known if it skips what is in tiered storage
+
 	backlog      sample    // bytes left to copy, taken once per backlogWindow
 	behindSince  time.Time // since when the backlog has not shrunk; zero if it has
 	leastBacklog int64     // at that time
@@ -62,6 +65,18 @@ type sample struct {
 
 // total returns the bytes of all copies, or 0 if the size is unknown.
 func (c *copyProgress) total() int64 { return max(c.whole.Bytes, 0) * int64(len(c.whole.To)) }
+
+// copySize returns the bytes of each copy if the leader has that many.
+func (c *copyProgress) copySize(ofLeader int64) int64 {
+	if !c.untiered.Known {
+		return ofLeader
+	}
+	bytes := c.untiered.Bytes
+	for _, arrived := range c.onDisk { // an earlier run can have started it at an earlier offset
+		bytes = max(bytes, arrived)
+	}
+	return min(bytes, ofLeader)
+}
 
 // arrivedPerCopy returns the mean size of the copies that are not in sync yet.
 func (c *copyProgress) arrivedPerCopy() int64 {
@@ -99,6 +114,9 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 		mv.counted = map[state.BrokerID]int64{}
 		if p := s.View.Partition(mv.Partition()); p != nil && p.Size.Known {
 			m.sizes[mv.Partition()] = p.Size.Bytes
+		}
+		if p := job.Initial.Partition(mv.Partition()); p != nil && p.Skipped > 0 {
+			mv.untiered = p.CopySize()
 		}
 	}
 	m.updateMoves()
@@ -207,10 +225,16 @@ func (m *meter) measureTraffic() {
 	if len(due) == 0 {
 		return
 	}
+	skipsTiered := m.job.Initial.SkipsTiered()
 	// Measure reports a stop.
 	offsets, _ := m.session.Cluster.PartitionOffsets(m.session.ReadCtx, lists.Map(due, func(mv *move) state.OffsetQuery {
 		t := m.job.Initial.Topic(mv.Topic)
-		return state.OffsetQuery{TopicPartition: mv.Partition(), Leader: m.session.View.Leader(mv.Partition()), Tiered: t != nil && t.Tiered()}
+		return state.OffsetQuery{
+			TopicPartition: mv.Partition(),
+			Leader:         m.session.View.Leader(mv.Partition()),
+			Tiered:         t != nil && t.Tiered(),
+			SkipsTiered:    skipsTiered,
+		}
 	}))
 	for _, mv := range due {
 		o, hasOffsets := offsets[mv.Partition()]
@@ -218,7 +242,12 @@ func (m *meter) measureTraffic() {
 		if !hasOffsets || !hasSize {
 			continue
 		}
-		mv.addReading(state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}, mv.Status == step.Submitted)
+		log := state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}
+		if !mv.duringCopy {
+			mv.copyFrom = o.CopyFrom
+		}
+		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: mv.copyFrom > o.Earliest}
+		mv.addReading(log, mv.Status == step.Submitted)
 	}
 }
 
@@ -242,7 +271,8 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		From:      m.indices(state.Without(mv.sources, mv.Move.After)),
 	}
 	if size, known := m.sizes[mv.Partition()]; known {
-		c.Bytes = size
+		c.Bytes = mv.copySize(size)
+		c.Skipped = size - c.Bytes
 	}
 	if p.Leader != state.NoLeader {
 		c.Source = m.indexOf[mv.sender(p)]

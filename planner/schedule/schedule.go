@@ -15,6 +15,7 @@ const None = -1
 // Brokers are numbered from 0.
 type Move struct {
 	Bytes     int64   // size of each copy; -1 if unknown
+	Skipped   int64   // bytes that need disk space, but are not copied: they are in tiered storage
 	Arrived   int64   // the part of Bytes that a move in flight has already copied
 	WriteRate int64   // bytes per second that producers add; 0 if unknown
 	Source    int32   // the leader, or None
@@ -28,6 +29,9 @@ type Move struct {
 
 // size returns the bytes of each copy, or 0 if they are unknown.
 func (m *Move) size() int64 { return max(m.Bytes, 0) }
+
+// Space returns the bytes that each new replica needs on a disk, or 0 if they are unknown.
+func (m *Move) Space() int64 { return m.size() + m.Skipped }
 
 // remaining returns the bytes that each new replica must still copy.
 func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
@@ -130,7 +134,7 @@ func (w *Window) Add(m *Move) {
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
-	reserved := diskspace.Needed(m.remaining(), w.Headroom)
+	reserved := diskspace.Needed(m.remaining()+m.Skipped, w.Headroom)
 	isSmall := w.isSmall(m)
 	for _, b := range m.To {
 		w.in[b].add(m.Source, m, isSmall)
@@ -230,7 +234,7 @@ func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 // brokerWithoutSpace returns the first receiver that lacks the disk space for a move, or None.
 func (w *Window) brokerWithoutSpace(m *Move) int32 {
 	for _, b := range m.To {
-		if w.free[b] >= 0 && w.free[b] < diskspace.Needed(m.size(), w.Headroom) {
+		if w.free[b] >= 0 && w.free[b] < diskspace.Needed(m.Space(), w.Headroom) {
 			return b
 		}
 	}

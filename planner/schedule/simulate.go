@@ -217,7 +217,7 @@ func (s *simulator) start(m *Move) {
 	active := &activeMove{Move: *m}
 	active.To = slices.Clone(m.To)
 	for _, b := range m.To {
-		s.addedBytes[b] += m.size()
+		s.addedBytes[b] += m.Space()
 		s.addedReplicas[b]++
 		s.Peak[b] = max(s.Peak[b], s.addedBytes[b])
 		s.Copies[b] = max(s.Copies[b], s.addedReplicas[b])
@@ -293,7 +293,7 @@ func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
 		b := m.To[i]
 		s.spareBytes[b] -= c.remaining
 		if s.Free[b] >= 0 {
-			s.Free[b] = max(0, s.Free[b]-m.size())
+			s.Free[b] = max(0, s.Free[b]-m.Space())
 		}
 		m.To = slices.Delete(m.To, i, i+1)
 		m.copies = slices.Delete(m.copies, i, i+1)
@@ -311,10 +311,10 @@ func (s *simulator) finish(m *Move) {
 		s.Restored = s.Seconds
 	}
 	for _, b := range m.From {
-		s.addedBytes[b] -= m.size()
+		s.addedBytes[b] -= m.Space()
 		s.addedReplicas[b]--
 		if s.Free[b] >= 0 && s.brokers[b].Frees {
-			s.Free[b] += m.size()
+			s.Free[b] += m.Space()
 		}
 	}
 }

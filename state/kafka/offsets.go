@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -21,10 +22,11 @@ const (
 	latestOffset        = -1
 	earliestOffset      = -2
 	earliestLocalOffset = -4 // KIP-405
+	pendingUploadOffset = -6 // the first that is not in tiered storage (KIP-1023)
 )
 
-// PartitionOffsets reads the earliest and latest offsets of partitions, with two requests per
-// leader. A partition whose offsets cannot be read is missing from the result. The error is
+// PartitionOffsets reads the earliest and latest offsets of partitions, with up to three requests
+// per leader. A partition whose offsets cannot be read is missing from the result. The error is
 // that of ctx.
 func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
 	byLeader := map[state.BrokerID][]state.OffsetQuery{}
@@ -45,11 +47,14 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 			return
 		}
 		latest, _ := c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset) // then the partitions are missing
+		// A new replica asks for offset 0, and skips only if the leader's disk no longer has it.
+		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0 })
+		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset) // then copies count in full
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, first := range earliest {
 			if last, ok := latest[tp]; ok && first <= last {
-				offsets[tp] = state.Offsets{Earliest: first, Latest: last}
+				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
 	})
@@ -119,6 +124,24 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", queries[0].Leader))
 	}
 	return offsets, nil
+}
+
+// addSkipped finds out how much of each tiered partition a new replica does not copy. The error
+// is that of ctx.
+func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) error {
+	if !s.SkipsTiered() {
+		return nil
+	}
+	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool { return q.Tiered })
+	for i := range queries {
+		queries[i].SkipsTiered = true
+	}
+	offsets, err := c.PartitionOffsets(ctx, queries)
+	for tp, o := range offsets {
+		p := s.Partition(tp)
+		p.Skipped = state.LogReading{Offsets: o, Size: p.Size}.BytesBefore(o.CopyFrom)
+	}
+	return err
 }
 
 // AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets its

@@ -26,14 +26,17 @@ func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 		c.addTopicConfigs, c.addBrokerConfigs, c.addLogDirs, c.addELR,
 	}
 	unread := make([][]state.Unread, len(readers))
-	g, ctx := errgroup.WithContext(ctx)
+	g, readCtx := errgroup.WithContext(ctx)
 	for i, read := range readers {
 		g.Go(func() (err error) {
-			unread[i], err = read(ctx, s)
+			unread[i], err = read(readCtx, s)
 			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	if err := c.addSkipped(ctx, s); err != nil {
 		return nil, err
 	}
 	severalDirs := slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return len(b.LogDirs) > 1 })
@@ -90,10 +93,10 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) ([]stat
 	return unreadable("topic_config", resources, errs, "DescribeConfigs on the topic"), err
 }
 
-// brokerConfigs are the configs of a broker that a snapshot holds: throttles, cordons, and
-// the retention and min ISR that a topic gets if its own setting is removed.
+// brokerConfigs are the configs of a broker that a snapshot holds: throttles, cordons, where
+// copies start, and the retention and min ISR that a topic gets if its own setting is removed.
 var brokerConfigs = append(state.RetentionDefaults(),
-	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig)
+	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
 // addBrokerConfigs reads the brokerConfigs of all brokers.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {

@@ -34,6 +34,7 @@ var (
 		"listeners":               {kind: state.TypeList, unset: true, perBroker: true},
 		"log.retention.hours":     {kind: state.TypeInt, value: "168", readOnly: true},
 		state.TieredStorageConfig: {kind: state.TypeBoolean, unset: true, readOnly: true},
+		state.SkipTieredConfig:    {kind: state.TypeBoolean, unset: true},
 		"num.partitions":          {kind: state.TypeInt, value: "1", readOnly: true},
 		"log.cleaner.threads":     {kind: state.TypeInt, value: "1"},
 	}

@@ -209,6 +209,7 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 		adding:   state.Int32s(from.Adding),
 		removing: state.Int32s(from.Removing),
 		size:     sizeOr(from.Size, 0),
+		skipped:  from.Skipped,
 	}
 	if err := c.checkAssignment(p.replicas, anyRF); err != nil {
 		return fmt.Errorf("sandbox: %s-%d: %w", t.name, p.id, err)
@@ -216,6 +217,9 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	p.isr = intersect(p.isr, p.replicas)
 	p.elr = intersect(p.elr, p.replicas)
 	t.partitions = append(t.partitions, p)
+	if p.skipped > 0 { // a replica skips only if the leader's disk no longer has offset 0
+		p.log.start, p.log.end = 1, 1
+	}
 	if p.size > 0 {
 		p.log.fill(p.size)
 	}
@@ -247,6 +251,7 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 			f.bytes = float64(min(copied[state.BrokerID(f.broker)], p.size))
 		}
 	}
+	p.skipTiered()
 	for _, id := range p.isr {
 		if !c.usable(p, id) {
 			c.leaveISR(p, id)

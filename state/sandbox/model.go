@@ -75,6 +75,7 @@ type partition struct {
 	stalled   bool
 	log       log
 	size      int64     // bytes of an in-sync replica
+	skipped   int64     // the part of size that a new replica does not copy, see tiered.go
 	traffic   float64   // bytes per second that producers add
 	grown     float64   // a fraction of a byte of traffic that is not in size yet
 	turnover  float64   // bytes per second that producers add and retention deletes, see traffic.go
@@ -90,6 +91,7 @@ type follower struct {
 	p         *partition
 	broker    int32
 	bytes     float64 // what it has, unless caughtUp
+	skipped   float64 // the part of bytes that is not on its disk
 	caughtUp  bool    // it has all bytes, and joins the ISR at joinAt
 	joinAt    time.Time
 	rate      float64   // bytes per second by which it grows, set by allocateBandwidth; below 0 if turnover outruns it
@@ -122,7 +124,7 @@ func (p *partition) follower(id int32) *follower {
 // bytesAt returns what the replica on a broker holds.
 func (p *partition) bytesAt(id int32) int64 {
 	if f := p.follower(id); f != nil && !f.caughtUp {
-		return int64(f.bytes)
+		return int64(f.bytes - f.skipped)
 	}
 	return p.size
 }

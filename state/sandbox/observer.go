@@ -86,7 +86,7 @@ type Replication struct {
 	Required int // in sync, for a write with acks=all
 	InFlight bool
 	Bytes    int64                    // of the leader's log
-	Copying  map[state.BrokerID]int64 // bytes of the added replicas that are not in sync yet
+	Copying  map[state.BrokerID]int64 // bytes of the added replicas that are not in sync yet, with those that they skip
 	Futures  map[state.BrokerID]int64 // bytes of copies in another log dir of the same broker
 }
 
@@ -109,6 +109,9 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 	}
 	for _, id := range without(p.adding, p.isr) {
 		r.Copying[state.BrokerID(id)] = p.bytesAt(id)
+		if f := p.follower(id); f != nil {
+			r.Copying[state.BrokerID(id)] += int64(f.skipped)
+		}
 	}
 	for _, id := range p.replicas {
 		if f := v.cluster.byID[id].future(p); f != nil {

@@ -112,13 +112,15 @@ func (c *cluster) copyFor(d time.Duration) {
 		if f.removed || f.caughtUp {
 			continue
 		}
-		copied := max(-f.bytes, min(f.rate*seconds, float64(f.p.size)-f.bytes))
+		copied := max(f.skipped-f.bytes, min(f.rate*seconds, float64(f.p.size)-f.bytes))
 		if copied == 0 && f.bytes < float64(f.p.size) {
 			continue
 		}
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)
 		if f.bytes >= float64(f.p.size)-0.5 && c.canCopy(f) {
+			c.useDisk(f.p, f.broker, f.skipped)
+			f.skipped = 0
 			f.caughtUp = true
 			f.joinAt = c.now.Add(d + joinDelay)
 			c.ratesStale = true

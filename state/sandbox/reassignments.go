@@ -114,6 +114,7 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 		p.adding = adding
 	}
 	c.updateFollowers(p, 0)
+	p.skipTiered()
 	c.completeMove(p)
 	return nil
 }

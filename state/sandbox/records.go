@@ -155,6 +155,8 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			}
 			item.LeaderEpoch = part.epoch
 			switch {
+			case p.Timestamp == pendingUploadOffset:
+				item.Offset = part.firstUntiered()
 			case p.Timestamp != latestOffset:
 				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp)
 			case req.ReplicaID == debuggingReplica:
@@ -197,6 +199,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 				kept := min(f.bytes, float64(left))
 				c.useDisk(p, f.broker, kept-f.bytes)
 				f.bytes = kept
+				c.useDisk(p, f.broker, f.skipped)
+				f.skipped = 0
 			}
 		}
 		c.grow(p, left-p.size)

@@ -91,6 +91,7 @@ func (c *cluster) topicState(t *topic) state.Topic {
 		v.ELR = state.BrokerIDs(p.elr)
 		if p.leader >= 0 {
 			v.Size = state.KnownSize(p.size)
+			v.Skipped = p.skipped
 		}
 		c.addReplicaStates(p, &v)
 		out.Partitions = append(out.Partitions, v)

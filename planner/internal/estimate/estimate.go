@@ -88,7 +88,8 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move
 	}
 	m.Urgent = len(topo.Online(p, a.After)) > m.Live
 	if p.Size.Known {
-		m.Bytes = p.Size.Bytes
+		m.Bytes = p.CopySize().Bytes
+		m.Skipped = p.Size.Bytes - m.Bytes
 	}
 	if topo.Broker(p.Leader).Alive {
 		m.Source = int32(topo.IndexOf[p.Leader])

@@ -29,8 +29,8 @@ func FailDiskFull(c *model.Cluster, topics []*model.Topic, sim *Simulation, r *r
 	var names []string
 	var heldInRack []*model.Topic
 	for _, m := range sim.moves {
-		if m.Bytes > 0 && slices.Contains(m.To, full) {
-			bytes += m.Bytes
+		if m.Space() > 0 && slices.Contains(m.To, full) {
+			bytes += m.Space()
 			names = append(names, model.PartitionName(m.topic.Name, m.assignment.Partition))
 			if !slices.Contains(heldInRack, m.topic) && onlyRackRulePrevents(c, m, b) {
 				heldInRack = append(heldInRack, m.topic)
@@ -48,7 +48,7 @@ func firstFullBroker(sim *Simulation, headroom float64) int32 {
 	for _, i := range sim.Blocked {
 		m := sim.moves[i]
 		for _, to := range m.To {
-			if free := sim.Free[to]; free >= 0 && free < diskspace.Needed(m.Bytes, headroom) {
+			if free := sim.Free[to]; free >= 0 && free < diskspace.Needed(m.Space(), headroom) {
 				return to
 			}
 		}

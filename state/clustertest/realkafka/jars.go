@@ -19,12 +19,18 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+    %[2]s
   </dependencies>
   <build><plugins><plugin>
     <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.8.1</version>
   </plugin></plugins></build>
 </project>
 `
+
+// tieredStorageJar has LocalTieredStorage, with which Kafka's own tests keep remote segments in a directory.
+const tieredStorageJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-storage</artifactId>
+  <version>` + DefaultVersion + `</version><classifier>test-fixtures</classifier>
+  <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>`
 
 // cacheDir is where jars of all versions are kept, outside of the repository.
 func cacheDir() (string, error) {
@@ -64,7 +70,11 @@ func fetch(ctx context.Context, cache, dir, version string) error {
 	}
 	defer os.RemoveAll(tmp)
 	file := filepath.Join(tmp, "pom.xml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, pom, version), 0o644); err != nil {
+	more := ""
+	if version == DefaultVersion {
+		more = tieredStorageJar
+	}
+	if err := os.WriteFile(file, fmt.Appendf(nil, pom, version, more), 0o644); err != nil {
 		return err
 	}
 	out := filepath.Join(tmp, "jars")

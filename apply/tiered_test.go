@@ -1,0 +1,55 @@
+package apply_test
+
+import (
+	"testing"
+
+	"ballast/apply/event"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// newTieredLab has a partition of 1 GB, of which 900 MB are in tiered storage, too. Brokers 1 to
+// skipping let new replicas skip those. Broker 2 has so many bytes free.
+func newTieredLab(t *testing.T, skipping state.BrokerID, free int64) *lab {
+	topic := with(stored("orders", 1000*mb, list(1)), state.RemoteStorage, "true")
+	topic.Partitions[0].Skipped = 900 * mb
+	return newLabOf(t, func(o *sandbox.Options) {
+		for id := state.BrokerID(1); id <= skipping; id++ {
+			o.Snapshot.Broker(id).Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: "true", Source: state.SourceStatic}}
+		}
+		o.Snapshot.Broker(2).LogDirs = []state.LogDir{{Path: "/a", Total: state.KnownSize(free), Usable: state.KnownSize(free)}}
+	}, topic)
+}
+
+func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
+	t.Parallel()
+	topic := pinned("orders", list(1, 2))
+	topic.Config[state.RemoteStorage] = "true"
+	d := limited(2*mb, topic)
+
+	l := newTieredLab(t, 6, 5000*mb)
+	p := l.plan(d)
+	if p.Summary.BytesToCopy != 100*mb || p.Estimate.Bytes != 100*mb || p.Estimate.Seconds > 80 || p.Brokers[1].Peak.Bytes != 1000*mb {
+		t.Errorf("summary %+v\nestimate %+v\nbroker 2 %+v", p.Summary, p.Estimate, p.Brokers[1])
+	}
+	halfway := false
+	l.on = func(e event.Event) {
+		if e.Kind != event.Progressed {
+			return
+		}
+		halfway = halfway || (e.Progress.BytesDone > 25*mb && e.Progress.BytesDone < 75*mb)
+		if e.Progress.Bytes != 100*mb {
+			t.Errorf("progress %+v", *e.Progress)
+		}
+	}
+	if res := l.done(p); res.Elapsed > 80 || !halfway {
+		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.story())
+	}
+
+	if p := newTieredLab(t, 5, 5000*mb).plan(d); p.Estimate.Bytes != 1000*mb {
+		t.Errorf("if one broker does not skip, the estimate is %+v", p.Estimate)
+	}
+	if p := newTieredLab(t, 6, 500*mb).tryPlan(d); !p.Errored {
+		t.Error("the plan accepts a disk that the replica will outgrow")
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ballast/config/units"
+	"ballast/internal/wait"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/clustertest/realkafka"
+)
+
+// TestTieredStorageOnRealKafka compares the bytes of plans and of progress with those that reach
+// the disk of a new replica. Each partition has 31 MB in segments of 4 MB, and keeps 12 MB or more
+// on its brokers.
+func TestTieredStorageOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Version: realkafka.DefaultVersion, Config: realkafka.TieredStorage(t)})
+	s.createTieredTopic("local", 31*megabyte)
+	s.createTieredTopic("skipping", 31*megabyte)
+	s.createTieredTopic("young", 10*megabyte) // all of it is still on the leader's disk
+
+	s.copiesAsPlanned("local", 12*megabyte, 17*megabyte)
+
+	skip := state.AlterConfigs{
+		Resource: state.ConfigResource{Type: state.BrokerResource},
+		Changes:  []state.ConfigChange{{Name: state.SkipTieredConfig, Value: new("true")}},
+	}
+	if errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{skip}); err != nil || errs[0] != nil {
+		t.Fatal(err, errs)
+	}
+	wait.Until(t, "all full segments are in tiered storage", func() bool {
+		now, err := s.client.Snapshot(t.Context())
+		if err != nil {
+			return false
+		}
+		p := now.Partition(state.TopicPartition{Topic: "skipping"})
+		return p.Skipped > 0 && p.CopySize().Bytes <= 4*megabyte
+	})
+	copied, out := s.copiesAsPlanned("skipping", 1, 4*megabyte)
+	for _, progress := range regexp.MustCompile(` of (\S+) (\w+) copied`).FindAllStringSubmatch(out, -1) {
+		if total, err := units.ParseBytes(progress[1] + progress[2]); err != nil || !isNear(total, copied) {
+			t.Errorf("the progress says%s", progress[0])
+		}
+	}
+	if !strings.Contains(out, " copied, ") {
+		t.Error("apply has shown no progress")
+	}
+	s.copiesAsPlanned("young", 10*megabyte, 11*megabyte)
+}
+
+// createTieredTopic fills a partition on broker 1, and waits until local retention has done its work.
+func (s *story) createTieredTopic(name string, bytes int64) {
+	s.createTopic(state.NewTopic{Name: name, Assignments: [][]state.BrokerID{{1}}, Config: map[string]string{
+		state.RemoteStorage:       "true",
+		state.LocalRetentionBytes: "12000000",
+		"segment.bytes":           "4000000",
+	}})
+	s.fill(name, 1, bytes)
+	wait.Until(s, "old segments have left the disk", func() bool { return s.bytesOnDisk(name, 1) < 16*megabyte })
+}
+
+func (s *story) bytesOnDisk(topic string, broker state.BrokerID) int64 {
+	answer := s.client.ReplicaSizes(s.Context(), map[state.BrokerID][]state.TopicPartition{broker: {{Topic: topic}}})
+	if replicas := answer[broker].Replicas; len(replicas) == 1 {
+		return replicas[0].Bytes
+	}
+	return math.MaxInt64
+}
+
+// copiesAsPlanned gives a topic a replica on broker 2, which must get from least to most bytes. It
+// returns those, and the output of apply.
+func (s *story) copiesAsPlanned(topic string, least, most int64) (copied int64, out string) {
+	const layout = `cluster "real" { bootstrap = [%q] }
+apply { throttle = "%dkB/s" }
+topic %q {
+  replicas { pin = { 0 = [1, 2] } }
+  config = { "remote.storage.enable" = true, "local.retention.bytes" = "12MB", "segment.bytes" = "4MB" }
+}
+`
+	const seconds = 8 // so that apply has progress to show
+	text := fmt.Appendf(nil, layout, s.kafka.Address(1), most/seconds/1000, topic)
+	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), text, 0o644); err != nil {
+		s.Fatal(err)
+	}
+	var plan plans.Plan
+	if err := json.Unmarshal([]byte(s.ballast(exitDone, "plan", "-json")), &plan); err != nil {
+		s.Fatal(err)
+	}
+	out = s.ballast(exitDone, "apply", "-auto-approve")
+	copied = s.bytesOnDisk(topic, 2)
+	s.Logf("%s: Kafka has copied %d of the leader's %d bytes\n%s", topic, copied, s.bytesOnDisk(topic, 1), out)
+	if copied < least || copied > most {
+		s.Errorf("%s: want a copy of %d to %d bytes", topic, least, most)
+	}
+	for what, bytes := range map[string]int64{"summary": plan.Summary.BytesToCopy, "estimate": plan.Estimate.Bytes} {
+		if !isNear(bytes, copied) {
+			s.Errorf("%s: the %s has %d bytes", topic, what, bytes)
+		}
+	}
+	return copied, out
+}
+
+func isNear(shown, copied int64) bool { return math.Abs(float64(shown-copied)) <= 0.05*float64(copied) }
