@@ -1,19 +1,19 @@
-# docker build -t ballast .
-# docker run --rm --user "$(id -u):$(id -g)" -v "$PWD:/work" ballast plan
-FROM golang:1.26 AS build
-WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
-COPY . .
-RUN CGO_ENABLED=0 make build && \
-    install -D bin/ballast /image/bin/ballast && \
-    install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
-    mkdir -m 1777 /image/tmp /image/work
+# GoReleaser builds this image around the binary of a release: see .goreleaser.yaml.
+# docker run --rm --user "$(id -u):$(id -g)" -v "$PWD:/work" IMAGE plan prod
+FROM debian:bookworm-slim
 
-# The image has the static binary, the certificates of public authorities and /tmp.
-FROM scratch
-COPY --from=build /image/ /
-# Not root. --user lets it write plans and its journal into your directory.
-USER 65532:65532
+# apply -changed needs git, and the jobs in ci/gitlab.yml also need curl and jq.
+# Without safe.directory, git refuses a checkout that another user owns, as in most CI systems.
+RUN apt-get update && \
+    apt-get install --yes --no-install-recommends ca-certificates curl git jq && \
+    rm -rf /var/lib/apt/lists/* && \
+    git config --system safe.directory '*' && \
+    useradd --uid 65532 --key UID_MAX=65532 --create-home ballast && \
+    install -d -o ballast /work
+
+COPY ballast /usr/local/bin/
+COPY bin/THIRD_PARTY_LICENSES.txt /usr/share/doc/ballast/
+
+USER 65532
 WORKDIR /work
-ENTRYPOINT ["/bin/ballast"]
+ENTRYPOINT ["ballast"]

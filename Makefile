@@ -13,7 +13,7 @@
 # make demo     repair and balance an embedded cluster
 # make build    bin/ballast
 # make install  ballast and its shell completions, below PREFIX (/usr/local)
-# make release  dist/: binaries for Linux, macOS and Windows, with checksums
+# make release  what a tag publishes, in dist/; needs GoReleaser, and Docker for the image
 
 GO          ?= go
 VERSION     ?= 0.1.0
@@ -47,7 +47,7 @@ install: build
 	bin/ballast completion fish > $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/ballast.fish
 
 release:
-	scripts/release.sh "$(VERSION)" "$(LDFLAGS)"
+	IMAGE=ballast goreleaser release --snapshot --clean $(if $(shell command -v docker),,--skip=docker)
 
 demo: build
 	@examples/demo/demo.sh bin/ballast

@@ -27,18 +27,20 @@ inputs:
     description: With review, the file of the workflow that runs drift.
     default: drift.yml
 
-# The program is built from the commit of this action: no input chooses it. No step that runs it
-# has GitHub's token. The files that it trusts are outside of the checkout, where a pull request
-# cannot put them.
+# No input chooses the program: it is the release whose tag names this action. With a commit or a
+# branch instead, it is built from that, which needs Go. No step that runs it has GitHub's token.
+# The files that it trusts are outside of the checkout, where a pull request cannot put them.
 runs:
   using: composite
   steps:
-    - name: Build ballast
+    - name: Install ballast
       id: setup
       shell: bash
       env:
         COMMAND: ${{ inputs.command }}
         DIR: ${{ inputs.dir }}
+        REPOSITORY: ${{ github.action_repository }}
+        REF: ${{ github.action_ref }}
       run: |
         case "$COMMAND" in
           review | apply | drift) ;;
@@ -48,7 +50,11 @@ runs:
         name=${DIR//[^A-Za-z0-9_]/-}
         journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name # if it is not in the cluster
         mkdir -p "$work/bin" "$journal"
-        go build -C "$GITHUB_ACTION_PATH" -o "$work/bin/ballast" ./cmd/ballast
+        if [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
+          "$GITHUB_ACTION_PATH/ci/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
+        else
+          go build -C "$GITHUB_ACTION_PATH" -o "$work/bin/ballast" ./cmd/ballast
+        fi
         echo "$work/bin" >> "$GITHUB_PATH"
         printf 'work=%s\nname=%s\njournal=%s\n' "$work" "$name" "$journal" >> "$GITHUB_OUTPUT"
 

@@ -6,12 +6,9 @@
 # any other variable, such as PATH, and so choose the program that gets Kafka's credentials.
 spec:
   inputs:
-    source:
-      description: The URL of ballast's repository. Write it out, without variables.
+    image:
+      description: The image of a release of ballast, with its tag or digest. Write it out, without variables.
       regex: ^[\w:/.@-]+$
-    version:
-      description: The tag to build.
-      regex: ^[\w.-]+$
     dir:
       description: The directory with the cluster's configuration. It also names the jobs and the environments.
       regex: ^\w[\w./-]*$
@@ -48,7 +45,7 @@ workflow:
     on_new_commit: interruptible # a merge interrupts the running apply, and takes over its work
 
 ".ballast $[[ inputs.dir ]]":
-  image: golang:1.26
+  image: { name: "$[[ inputs.image ]]", entrypoint: [""] }
   variables:
     GIT_DEPTH: 0
   before_script:
@@ -59,10 +56,8 @@ workflow:
     # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
     - work=$(mktemp -d)
     - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/$name" # if it is not in the cluster
-    - git clone --quiet --depth 1 --branch '$[[ inputs.version ]]' '$[[ inputs.source ]]' "$work/source"
-    - go build -C "$work/source" -o "$work/ballast" ./cmd/ballast
     - |
-      ballast() { "$work/ballast" "$@" ${var_file:+-var-file "$var_file"} "$dir"; }
+      ballast() { command ballast "$@" ${var_file:+-var-file "$var_file"} "$dir"; }
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
         git fetch --quiet origin "$CI_DEFAULT_BRANCH"
@@ -83,7 +78,6 @@ workflow:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
   script:
-    - command -v jq > /dev/null || { apt-get update && apt-get install --yes jq; }
     - |
       gitlab() {
         path=$1; shift
@@ -102,7 +96,7 @@ workflow:
     - sed "1s/.*/$marker/" "$work/plan.md" > "$work/comment.md"
     - |
       if [ -f "$work/plan" ]; then
-        "$work/ballast" show -format html "$work/plan" > .ballast-out/plan.html
+        command ballast show -format html "$work/plan" > .ballast-out/plan.html
         printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
       fi
     - notes=merge_requests/$CI_MERGE_REQUEST_IID/notes

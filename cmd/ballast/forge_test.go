@@ -26,7 +26,7 @@ type forge struct {
 	*testing.T
 	repo     string // the repository, with main checked out
 	home     string // what a runner keeps between jobs
-	source   string // a repository that stands in for ballast's own
+	release  string // the files of ballast's release
 	kafka    string // addresses, which the configuration reads as a secret
 	varFile  string // the input var-file of all jobs
 	server   *httptest.Server
@@ -56,37 +56,16 @@ func newForge(t *testing.T, kafka []string, files map[string]string) *forge {
 			t.Skipf("the workflows need %s", program)
 		}
 	}
-	f := &forge{T: t, repo: t.TempDir(), home: t.TempDir(), source: t.TempDir(), kafka: strings.Join(kafka, ",")}
+	f := &forge{T: t, repo: t.TempDir(), home: t.TempDir(), release: t.TempDir(), kafka: strings.Join(kafka, ",")}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /gh", f.gh)
 	f.gitlabAPI(mux)
+	f.publishRelease(mux)
 	f.server = httptest.NewServer(mux)
 	t.Cleanup(f.server.Close)
 	f.git("init", "--quiet", "--initial-branch=main")
 	f.commit("main", files)
-	f.publishSource()
 	return f
-}
-
-// publishSource creates the repository from which jobs build ballast. Their go does not compile it,
-// but links the program under test.
-func (f *forge) publishSource() {
-	f.put(f.source+"/go.mod", "module ballast\n")
-	f.put(f.source+"/cmd/ballast/main.go", "package main\n\nfunc main() { println(\"built\") }\n")
-	for _, args := range []string{"init --quiet", "add .", "commit --quiet --message source", "tag v0.1.0"} {
-		f.git(append([]string{"-C", f.source}, strings.Fields(args)...)...)
-	}
-	f.put(f.home+"/.gitconfig", fmt.Sprintf("[url \"file://%s\"]\ninsteadOf = https://gitlab.com/OWNER/ballast.git\n", f.source))
-	for name, script := range map[string]string{
-		"go": fmt.Sprintf(`cp %q "$5"`, f.home+"/bin/program"), // go build -C DIR -o FILE
-		"program": fmt.Sprintf(`echo $$ > "${PID_FILE:-/dev/null}"; BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q "$@"`,
-			checkersVariable, checkers(), os.Args[0]),
-	} {
-		f.put(f.home+"/bin/"+name, "#!/bin/sh\n"+script+"\n")
-		if err := os.Chmod(f.home+"/bin/"+name, 0o755); err != nil {
-			f.Fatal(err)
-		}
-	}
 }
 
 func (f *forge) git(args ...string) string {
@@ -178,7 +157,7 @@ func (f *forge) command(ctx context.Context, dir, script string, env map[string]
 	if err != nil {
 		f.Fatal(err)
 	}
-	path := bin + ":" + f.home + "/bin:" + os.Getenv("PATH")
+	path := bin + ":" + os.Getenv("PATH")
 	if env["PATH"] != "" {
 		path = env["PATH"] + ":" + path
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// The Makefile sets these variables when it links the program.
+// The Makefile and GoReleaser set these variables when they link the program.
 var (
 	version  = "0.1.0"
 	commit   = "" // "" uses the commit that Go records

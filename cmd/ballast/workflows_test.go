@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -177,6 +176,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 		case s.Uses == ballastAction:
 			a := readAction(g.T)
 			inner := maps.Clone(values)
+			inner["github.action_repository"], inner["github.action_ref"], _ = strings.Cut(s.Uses, "@")
 			for name, input := range a.Inputs {
 				inner["inputs."+name] = cmp.Or(with[name], input.Default)
 			}
@@ -197,7 +197,7 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 	maps.Copy(env, map[string]string{
 		"RUNNER_TEMP": g.temp, "RUNNER_TOOL_CACHE": g.home, "PATH": strings.ReplaceAll(read(g.temp+"/path"), "\n", ":"),
 		"GITHUB_PATH": g.temp + "/path", "GITHUB_OUTPUT": g.temp + "/output", "GITHUB_STEP_SUMMARY": g.temp + "/summary",
-		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": g.source,
+		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": actionPath(g.T), "GITHUB_SERVER_URL": g.server.URL,
 	})
 	ctx := g.ctx
 	if ctx.Err() != nil { // a step that runs always
@@ -309,7 +309,7 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 	temp := f.TempDir()
 	env := map[string]string{
 		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
-		"TMPDIR": temp, "PID_FILE": temp + "/pid",
+		"TMPDIR": temp, "PID_FILE": temp + "/pid", "PATH": f.home + "/image",
 		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD", // a pipeline's variables set no flags
 	}
 	ref := "main"
@@ -338,28 +338,6 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 	return out, code
 }
 
-// In the other tests, go only links the program under test.
-func TestWorkflowsBuildFromSource(t *testing.T) {
-	t.Parallel()
-	f := newForge(t, nil, map[string]string{"README.md": "empty"})
-	if err := os.Remove(f.home + "/bin/go"); err != nil {
-		t.Fatal(err)
-	}
-	for name, script := range map[string]string{
-		"GitLab": strings.Join(readPipeline(t, "prod", nil)[".ballast prod"].BeforeScript, "\n"),
-		"GitHub": readAction(t).Runs.Steps[0].Run + "\nPATH=$(cat \"$GITHUB_PATH\"):$PATH",
-	} {
-		temp := t.TempDir()
-		env := map[string]string{
-			"GOCACHE": goCache(t), "TMPDIR": temp, "COMMAND": "drift", "CI_DEFAULT_BRANCH": "main",
-			"GITHUB_ACTION_PATH": f.source, "GITHUB_PATH": temp + "/path", "GITHUB_OUTPUT": temp + "/output", "RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
-		}
-		if out, code := f.shell(f.repo, script+"\nballast", env); code != 0 || !strings.HasSuffix(strings.TrimSpace(out), "built") {
-			t.Errorf("%s ends with %d:\n%s", name, code, out)
-		}
-	}
-}
-
 func parseYAML(t *testing.T, file string, into any) {
 	t.Helper()
 	src, err := os.ReadFile(file)
@@ -374,15 +352,6 @@ func parseYAML(t *testing.T, file string, into any) {
 func read(file string) string {
 	src, _ := os.ReadFile(file) // it need not exist
 	return strings.TrimSpace(string(src))
-}
-
-func goCache(t *testing.T) string {
-	t.Helper()
-	out, err := exec.Command("go", "env", "GOCACHE").Output()
-	if err != nil {
-		t.Skipf("nothing can be built: %v", err)
-	}
-	return strings.TrimSpace(string(out))
 }
 
 // The job has a shallow clone, and cannot write to it.

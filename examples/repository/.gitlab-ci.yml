@@ -17,8 +17,7 @@ include:
     file: ci/gitlab.yml
     inputs:
       dir: staging
-      source: https://gitlab.com/OWNER/ballast.git
-      version: v0.1.0
+      image: ghcr.io/OWNER/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
@@ -28,8 +27,7 @@ include:
     file: ci/gitlab.yml
     inputs:
       dir: prod
-      source: https://gitlab.com/OWNER/ballast.git
-      version: v0.1.0
+      image: ghcr.io/OWNER/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]

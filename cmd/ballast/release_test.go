@@ -1,0 +1,111 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// releaseFiles returns the names that GoReleaser gives this machine's archive and the checksums.
+func releaseFiles(t *testing.T) (archive, checksums string) {
+	type named struct {
+		Name string `yaml:"name_template"`
+	}
+	var settings struct {
+		Archives []named
+		Checksum named
+	}
+	parseYAML(t, "../../.goreleaser.yaml", &settings)
+	values := strings.NewReplacer("{{ .Version }}", "0.1.0", "{{ .Os }}", runtime.GOOS, "{{ .Arch }}", runtime.GOARCH)
+	return values.Replace(settings.Archives[0].Name) + ".tar.gz", settings.Checksum.Name
+}
+
+// publishRelease serves a release of the program under test. A directory stands in for its image.
+func (f *forge) publishRelease(mux *http.ServeMux) {
+	const script = "#!/bin/sh\necho $$ > \"${PID_FILE:-/dev/null}\"; BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q \"$@\"\n"
+	image := f.home + "/image"
+	f.put(image+"/ballast", fmt.Sprintf(script, checkersVariable, checkers(), os.Args[0]))
+	if err := os.Chmod(image+"/ballast", 0o755); err != nil {
+		f.Fatal(err)
+	}
+	archive, checksums := releaseFiles(f.T)
+	data, err := exec.Command("tar", "-czf", "-", "-C", image, "ballast").Output()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.put(filepath.Join(f.release, archive), string(data))
+	f.put(filepath.Join(f.release, checksums), fmt.Sprintf("%x  %s\n", sha256.Sum256(data), archive))
+	const path = "/OWNER/ballast/releases/download/v0.1.0/"
+	mux.Handle("GET "+path, http.StripPrefix(path, http.FileServer(http.Dir(f.release))))
+}
+
+func actionPath(t *testing.T) string {
+	path, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// install runs the action's first step. It returns the output, and the program if it was installed.
+func (f *forge) install(action, ref string) (out, program string) {
+	temp := f.TempDir()
+	out, code := f.shell(f.repo, readAction(f.T).Runs.Steps[0].Run, map[string]string{
+		"COMMAND": "drift", "REPOSITORY": "OWNER/ballast", "REF": ref, "GOCACHE": goCache(f.T),
+		"GITHUB_SERVER_URL": f.server.URL, "GITHUB_ACTION_PATH": action, "GITHUB_PATH": temp + "/path", "GITHUB_OUTPUT": temp + "/output",
+		"RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
+	})
+	found, _ := filepath.Glob(temp + "/*/bin/ballast")
+	if (code == 0) != (len(found) == 1) {
+		f.Errorf("the step ends with %d, and leaves %v:\n%s", code, found, out)
+	}
+	return out, strings.Join(found, "")
+}
+
+func TestTheActionInstallsOnlyWhatMatchesTheChecksums(t *testing.T) {
+	t.Parallel()
+	f := newForge(t, nil, map[string]string{"README.md": "empty"})
+	archive, checksums := releaseFiles(t)
+	checksums = filepath.Join(f.release, checksums)
+	right := read(checksums) + "\n"
+	other := strings.Repeat("0", 64) + "  "
+	for name, c := range map[string]struct{ tag, checksums, refusal string }{
+		"one of several":          {"v0.1.0", other + "other.tar.gz\n" + right, ""},
+		"a wrong checksum":        {"v0.1.0", other + archive + "\n", "does not match"},
+		"that of another archive": {"v0.1.0", strings.Replace(right, archive, "other.tar.gz", 1), "does not match"},
+		"no checksums":            {"v0.1.0", "", "does not match"},
+		"a tag without a release": {"v0.2.0", right, "Cannot download"},
+	} {
+		f.put(checksums, c.checksums)
+		if out, program := f.install(actionPath(t), c.tag); !strings.Contains(out, c.refusal) || (program == "") != (c.refusal != "") {
+			t.Errorf("%s: installed %q:\n%s", name, program, out)
+		}
+	}
+}
+
+func TestTheActionBuildsACommit(t *testing.T) {
+	t.Parallel()
+	f := newForge(t, nil, map[string]string{
+		"go.mod":              "module ballast\n",
+		"cmd/ballast/main.go": "package main\n\nfunc main() { println(\"built\") }\n",
+	})
+	log, program := f.install(f.repo, f.git("rev-parse", "HEAD"))
+	if out, err := exec.Command(program).CombinedOutput(); err != nil || string(out) != "built\n" {
+		t.Errorf("%v: %s\n%s", err, out, log)
+	}
+}
+
+func goCache(t *testing.T) string {
+	t.Helper()
+	out, err := exec.Command("go", "env", "GOCACHE").Output()
+	if err != nil {
+		t.Skipf("nothing can be built: %v", err)
+	}
+	return strings.TrimSpace(string(out))
+}
