@@ -143,6 +143,12 @@ func (s *soak) play(faults []fault) {
 	s.converge()
 }
 
+func (s *soak) hasLostADisk() bool {
+	return slices.ContainsFunc(s.Snapshot().Brokers, func(b state.Broker) bool {
+		return slices.ContainsFunc(b.LogDirs, func(dir state.LogDir) bool { return dir.Offline })
+	})
+}
+
 // converge wants exit 0 and an empty plan. That can take a second run, for instance to elect
 // the leaders of moves that were in flight.
 func (s *soak) converge() {
@@ -153,7 +159,8 @@ func (s *soak) converge() {
 		plan := s.tryPlan(s.desired)
 		if plan.Errored {
 			for _, d := range plan.Diagnostics {
-				if d.Severity == diag.SeverityError && d.Code != "growth_factor" { // a lost disk explains only that one
+				isExplained := d.Code == "growth_factor" || (d.Code == "absent_topic_size_unknown" && s.hasLostADisk())
+				if d.Severity == diag.SeverityError && !isExplained { // a lost disk explains only these
 					s.Errorf("%+v", d)
 				}
 			}

@@ -191,18 +191,20 @@ func (w *Window) fits(m *Move) bool {
 }
 
 // isSmall reports whether the brokers of a move can finish it within a round, together with
-// their other small copies.
+// their other small copies. What producers write meanwhile counts: beside a large copy, a busy one can starve.
 func (w *Window) isSmall(m *Move) bool {
-	perRound := func(b int32) int64 { return int64(w.rate(b) * max(w.PollSeconds, 1)) }
 	if m.Bytes < 0 {
 		return false
 	}
+	round := max(w.PollSeconds, 1)
+	perRound := func(b int32) int64 { return int64(w.rate(b) * round) }
+	bytes := m.Bytes + int64(float64(m.WriteRate)*round)
 	for _, b := range m.To {
-		if w.in[b].smallBytes+m.Bytes > perRound(b) {
+		if w.in[b].smallBytes+bytes > perRound(b) {
 			return false
 		}
 	}
-	return m.Source == None || w.out[m.Source].smallBytes+m.Bytes*int64(len(m.To)) <= perRound(m.Source)
+	return m.Source == None || w.out[m.Source].smallBytes+bytes*int64(len(m.To)) <= perRound(m.Source)
 }
 
 // fitsBrokerLimits reports whether the sender and all receivers can take a large move.
@@ -211,13 +213,13 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 		if t.largeCopies == 0 {
 			return true // otherwise a move that exceeds a limit by itself would never start
 		}
-		if w.waitsForSingleCopy(b, t) {
+		if w.waitsForSingleCopy(b, t) || t.starves(m, w.rate(b)) {
 			return false
 		}
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
 	}
 	for _, b := range m.To {
-		if in := &w.in[b]; !canTake(b, in, 1) || (in.largeCopies > 0 && in.starves(m, w.rate(b))) {
+		if !canTake(b, &w.in[b], 1) {
 			return false
 		}
 	}

@@ -186,12 +186,24 @@ func TestTheNextSingleCopyStartsInTheLastRound(t *testing.T) {
 }
 
 func TestNoCopyStartsThatWouldStarveABusyOne(t *testing.T) {
-	for writeRate, want := range map[int64]int{10_000_000: 3, 80_000_000: 2} {
+	for writeRate, want := range map[int64]int{10_000_000: 3, 80_000_000: 1} {
 		busy := copyOf(gb, 0, 1)
 		busy.WriteRate = writeRate
 		w := NewWindow(limits, []int64{-1, -1, -1, -1})
 		if got := len(w.Start([]*Move{busy, copyOf(gb, 0, 2), copyOf(gb, 3, 1)})); got != want {
 			t.Errorf("beside %d bytes per second of writes, %d moves start, want %d", writeRate, got, want)
+		}
+	}
+}
+
+func TestATinyPartitionWithFastProducersWaitsForItsTurn(t *testing.T) {
+	for writeRate, want := range map[int64]int{1000: 1, 4 * limits.Rate: 0} {
+		w := NewWindow(limits, []int64{-1, -1, -1})
+		w.Add(copyOf(gb, 0, 1))
+		tiny := copyOf(1000, 2, 1)
+		tiny.WriteRate = writeRate
+		if got := len(w.Start([]*Move{tiny})); got != want {
+			t.Errorf("with %d bytes per second of writes, %d moves start, want %d", writeRate, got, want)
 		}
 	}
 }
