@@ -2,12 +2,12 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"ballast/config/units"
@@ -45,12 +45,13 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 		return p.Skipped > 0 && p.CopySize().Bytes <= 4*megabyte
 	})
 	copied, out := s.copiesAsPlanned("skipping", 1, 4*megabyte)
-	for _, progress := range regexp.MustCompile(` of (\S+) (\w+) copied`).FindAllStringSubmatch(out, -1) {
+	lines := regexp.MustCompile(` of (\S+) (\w+) copied`).FindAllStringSubmatch(out, -1)
+	for _, progress := range lines {
 		if total, err := units.ParseBytes(progress[1] + progress[2]); err != nil || !isNear(total, copied) {
 			t.Errorf("the progress says%s", progress[0])
 		}
 	}
-	if !strings.Contains(out, " copied, ") {
+	if len(lines) == 0 {
 		t.Error("apply has shown no progress")
 	}
 	s.copiesAsPlanned("young", 10*megabyte, 11*megabyte)
@@ -91,7 +92,9 @@ topic %q {
 		s.Fatal(err)
 	}
 	var plan plans.Plan
-	if err := json.Unmarshal([]byte(s.ballast(exitDone, "plan", "-json")), &plan); err != nil {
+	cmd, planned := s.command("plan", "-json")
+	cmd.Stderr = s.Output() // warnings are no part of the document
+	if err := errors.Join(cmd.Run(), json.Unmarshal(planned.Bytes(), &plan)); err != nil {
 		s.Fatal(err)
 	}
 	out = s.ballast(exitDone, "apply", "-auto-approve")
