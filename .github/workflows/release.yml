@@ -12,9 +12,8 @@ jobs:
     timeout-minutes: 60
     permissions:
       contents: write # the release and its files
-      packages: write # the image
     env:
-      IMAGE: ghcr.io/${{ github.repository }} # the packages of this repository
+      IMAGE: ${{ vars.REGISTRY }}/ballast
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
@@ -35,8 +34,9 @@ jobs:
 
       - name: Log in to the registry
         env:
-          TOKEN: ${{ github.token }}
-        run: docker login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          ACCOUNT: ${{ vars.REGISTRY_USER }}
+          TOKEN: ${{ secrets.REGISTRY_TOKEN }}
+        run: docker login "${IMAGE%%/*}" --username "$ACCOUNT" --password-stdin <<< "$TOKEN"
 
       - uses: goreleaser/goreleaser-action@9c156ee8a17a598857849441385a2041ef570552 # v6.3.0
         with:

@@ -17,7 +17,7 @@ include:
     file: ci/gitlab.yml
     inputs:
       dir: staging
-      image: ghcr.io/OWNER/ballast:v0.1.0
+      image: REGISTRY/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
@@ -27,7 +27,7 @@ include:
     file: ci/gitlab.yml
     inputs:
       dir: prod
-      image: ghcr.io/OWNER/ballast:v0.1.0
+      image: REGISTRY/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
