@@ -215,6 +215,16 @@ func TestAPauseBeginsEvenIfTheThrottleHasJustChanged(t *testing.T) {
 	}
 }
 
+func TestASignalDuringAPauseLeavesAThrottleWithWhichTheCopyEnds(t *testing.T) {
+	r := NewRates(40*mb, true)
+	copies := []*Copy{copyOf(0, 1, 2)}
+	r.broker(1).paused = true
+	r.SetCeiling(80 * mb)
+	if values := r.Throttles(start, copies); values[sending(1)] != minRate || values[receiving(2)] != minRate {
+		t.Error(values)
+	}
+}
+
 func TestACutIgnoresTheAchievedRateOfACopyThatHasJustBegun(t *testing.T) {
 	r := NewRates(500*mb, true)
 	r.StartSlowly()

@@ -77,7 +77,7 @@ func (w *window) set(now time.Time, want demand, value, tolerance float64) int64
 		value = want.lowest()
 	}
 	isDue := now.Sub(w.changedAt) >= changeEvery || (want.paused && value < w.value)
-	if isDue && math.Abs(value-w.value) > tolerance*want.backlog {
+	if w.value < want.lowest() || (isDue && math.Abs(value-w.value) > tolerance*want.backlog) {
 		w.changedAt = now
 		w.value = value
 	}
