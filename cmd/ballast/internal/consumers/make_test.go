@@ -98,9 +98,11 @@ func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 	before := cluster("grows", 1)
 	before.Topics = append([]state.Topic{{Name: "goes", Partitions: make([]state.Partition, 2)}}, before.Topics...)
 	after := After(before, &plans.Plan{Changes: []plans.Change{
-		{Topic: "comes", Action: plans.Create, Assignments: []plans.Assignment{{Partition: 0, After: one}, {Partition: 1, After: one}}},
+		{Topic: "comes", Action: plans.Create, Partitions: &plans.BeforeAfter{After: 2},
+			Assignments: []plans.Assignment{{Partition: 0, After: one}, {Partition: 1, After: one}}},
 		{Topic: "goes", Action: plans.Delete},
-		{Topic: "grows", Action: plans.Update, Assignments: []plans.Assignment{{Partition: 0, After: []state.BrokerID{2}}, {Partition: 2, After: one}, {Partition: 1, After: one}}},
+		{Topic: "grows", Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 1, After: 3},
+			Assignments: []plans.Assignment{{Partition: 0, After: []state.BrokerID{2}}, {Partition: 2, After: one}, {Partition: 1, After: one}}},
 	}})
 	got, _ := json.Marshal(Resized(before, after))
 	if want := `[{"topic":"comes","before":0,"after":2},{"topic":"goes","before":2,"after":0},{"topic":"grows","before":1,"after":3}]`; string(got) != want {

@@ -21,7 +21,7 @@ func drifted() *plans.Plan {
 	return &plans.Plan{
 		Cluster: plans.Cluster{ID: "abc", Name: "lab", TakenAt: "2026-01-02T00:00:00Z"},
 		Changes: []plans.Change{
-			{Topic: "gone", Action: plans.Create, Assignments: []plans.Assignment{{After: list(1)}}},
+			{Topic: "gone", Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}, Assignments: []plans.Assignment{{After: list(1)}}},
 			{Topic: "old", Action: plans.Delete},
 			{
 				Topic: "orders", Action: plans.Update,
