@@ -384,12 +384,13 @@ func (s *soak) anotherToolWrites() func() {
 func TestSoakRegressions(t *testing.T) {
 	t.Parallel()
 	for name, seed := range map[string]uint64{
-		"old metadata shows a repaired partition as unwritable": 62372,
-		"a broker returns while a drain is confirmed":           67007,
-		"no broker reports its log dirs to a resumed run":       82345,
-		"a drained partition has never accepted writes":         110097,
-		"a partition is repaired although its hold is refused":  126176,
-		"a run is killed before it sees that space was taken":   1157,
+		"old metadata shows a repaired partition as unwritable":   62372,
+		"a broker returns while a drain is confirmed":             67007,
+		"no broker reports its log dirs to a resumed run":         82345,
+		"a drained partition has never accepted writes":           110097,
+		"a partition is repaired although its hold is refused":    126176,
+		"a new plan waits for a move whose leader could go first": 78524,
+		"a run is killed before it sees that space was taken":     1157,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

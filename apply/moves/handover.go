@@ -15,9 +15,12 @@ import (
 // does not send everything. While a move is in flight, the preferred leader is already the first
 // of its new list (KIP-455). So a preferred election gives it the planned leader early.
 
-// planHandovers marks the moves whose planned leader should send the copy.
+// planHandovers marks the moves whose planned leader should send the copy. A move that was in flight
+// when the plan was made is only waited for: the plan shows no change of its leader.
 func (m *meter) planHandovers() {
-	moves := lists.Filter(m.moves, func(mv *move) bool { return !mv.Finished() && mv.Step != nil })
+	moves := lists.Filter(m.moves, func(mv *move) bool {
+		return !mv.Finished() && mv.Step != nil && !slices.Equal(mv.Move.Before, mv.Move.After)
+	})
 	copies := lists.Map(moves, func(mv *move) *schedule.Move { return &mv.remaining })
 	for _, i := range schedule.Handovers(copies, len(m.brokers), m.job.Limits.BytesPerSecond) {
 		moves[i].handsOver = true
