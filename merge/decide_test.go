@@ -2,8 +2,6 @@ package merge
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,11 +16,7 @@ import (
 
 func load(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	loaded := config.Load(dir, config.Options{})
+	loaded := loadWithErrors(t, hcl)
 	if diag.HasErrors(loaded.Diagnostics) {
 		t.Fatalf("%s: %+v", hcl, loaded.Diagnostics)
 	}
@@ -77,6 +71,23 @@ func TestWhichKeysDiffer(t *testing.T) {
 		{logDir, logDir + `unmanaged { replicas = "drain" }`, "balance balance, broker.1 drain, broker.2 drain /a"},
 		{"", `unmanaged { expected = ["x"] }`, ""},
 		{"", `apply { throttle = "1MB/s" }`, "apply throttle"},
+		{`broker "2" {}`, `broker "2" { disk = "1GB" }`, "balance balance"},
+		{`broker "2" {}`, `broker "2" { leaders = false }`, "balance balance, broker.2 leaders"},
+		{`broker "2" {}`, `broker "3" {}`, "balance balance"},
+		{`broker "2" {}`, `broker "2" { dead = true }`, "broker.2 dead"},
+		{`broker "2" {}`, `broker "2" { drain = false }`, "broker.2 drain"},
+		{`broker "2" { drain = true }`, `broker "2" { drain = false }`, "broker.2 drain"},
+		{logDir, strings.Replace(logDir, "drain", "dead", 1), "broker.2 dead /a, broker.2 drain /a"},
+		{"", `unmanaged { replicas = "keep" }`, ""},
+		{"", `unmanaged { exclude = ["x"] }`, ""},
+		{`unmanaged { replicas = "drain" }`, "unmanaged {\n replicas = \"drain\"\n exclude = [\"x\"]\n}", "balance balance, broker.1 drain"},
+		{"", "defaults {\n leaders { balance = \"keep\" }\n}", ""},
+		{"", "defaults {\n leaders { balance = \"topic\" }\n}", "topic.b leaders, topic.c leaders"},
+		{"", `absent_topic "d" {}`, "topic.d exists"},
+		{"", `topic "d" {}`, "topic.d exists, topic.d leaders, topic.d replicas"},
+		{withSegment(1), `topic "a" { ignore_config = ["segment.ms"] }`, "topic.a config segment.ms"},
+		{`broker_class "fast" { brokers = [2] }`, `broker_class "fast" { brokers = [3] }`, ""},
+		{inClass + `broker_class "fast" { racks = ["x"] }`, inClass + `broker_class "fast" { racks = ["y"] }`, "topic.d replicas"},
 		{grant, grant + `team "t" { topics = ["b"] }`, ""},
 		{grant, "", `principal.User:app acl Read on topic "b"`},
 		{inClass + `broker_class "fast" { brokers = [2] }`, inClass + `broker_class "fast" { brokers = [3] }`, "topic.d replicas"},
@@ -114,6 +125,7 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 		"it is new":                   {[]string{unset, "2"}, []string{unset}, "writes"},
 		"it is new, but set by hand":  {[]string{unset, "2"}, []string{"3"}, "conflicts"},
 		"its topic is new":            {[]string{undeclared, "2"}, []string{"3"}, "writes"},
+		"it is the target, as 02":     {[]string{"1", "2"}, []string{"02"}, "closes"},
 		"it is removed":               {[]string{"1", unset}, []string{"1"}, "writes"},
 		"its topic is removed":        {[]string{"1", undeclared}, []string{"1"}, "closes"},
 		"a write was lost":            {[]string{"1", "2", "3"}, []string{"1", "1"}, "writes"},
@@ -308,13 +320,121 @@ func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
 }
 
 func TestABrokenPrincipalIsNotRecalledFromAnUnreadableFolder(t *testing.T) {
-	version := func(teamIsBroken bool, principals ...config.Principal) *config.Desired {
+	folder := func(teamIsBroken bool, principals ...config.Principal) *config.Desired {
 		return &config.Desired{Teams: []config.Team{{Name: "t", Broken: teamIsBroken}}, Principals: principals}
 	}
-	r := NewRecall(version(false, config.Principal{Name: "User:app", Folder: "t", Broken: true}))
-	r.From(version(true))
-	r.From(version(false, config.Principal{Name: "User:app", Folder: "t", ACLs: []state.ACL{{Principal: "User:app"}}}))
+	r := NewRecall(folder(false, config.Principal{Name: "User:app", Folder: "t", Broken: true}))
+	r.From(folder(true))
+	r.From(folder(false, config.Principal{Name: "User:app", Folder: "t", ACLs: []state.ACL{{Principal: "User:app"}}}))
 	if got := r.Desired.Principals; !r.Done() || len(got) != 1 || len(got[0].ACLs) != 1 {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestWhichKeysAConfigurationLeavesUndeclared(t *testing.T) {
+	const placesAll = "unmanaged { replicas = \"place\" }\n"
+	live := &state.Snapshot{Topics: []state.Topic{{Name: "a"}, {Name: "t1"}}}
+	rules := func(topic string) plans.Key { return plans.TopicKey(topic, plans.FieldReplicas, "") }
+	for _, test := range []struct {
+		hcl      string
+		key      plans.Key
+		declared bool
+	}{
+		{placesAll, rules("a"), true},
+		{placesAll + brokenTopic, rules("a"), false},
+		{placesAll + "---\n{", rules("t1"), false},
+		{`topic "a" {}`, segmentKey, true},
+		{`topic "a" { ignore_config = ["segment.*"] }`, segmentKey, false},
+		{`topic "a" {}`, factorKey, false},
+		{`topic "a" {}`, plans.TopicKey("a", plans.FieldPartitions, ""), false},
+	} {
+		expectEqual(t, test.hcl+": "+test.key.Words(), declare(loadWithErrors(t, test.hcl).Desired, live).value(test.key).isDeclared(), test.declared)
+	}
+	broken := load(t, allows("Read"))
+	broken.Principals[0].Broken = true
+	expectEqual(t, "an ACL of a broken principal", declare(broken, live).value(plans.ACLKey(broken.Principals[0].ACLs[0])).isDeclared(), false)
+}
+
+func TestOnlyAChangedThrottleIsSet(t *testing.T) {
+	const throttle = "apply { throttle = \"1MB/s\" }\n"
+	expectEqual(t, "changed", decide(t, "", throttle, cluster(""), planOf).Throttle, new(int64(1_000_000)))
+	expectEqual(t, "refused", decide(t, "", throttle, cluster(""), refusing("", "throttle")).Throttle, nil)
+	expectEqual(t, "unchanged", decide(t, throttle, throttle+`topic "b" {}`, cluster(""), planOf).Throttle, nil)
+}
+
+func TestAConflictFailsOnlyTheRunThatOpensItsKey(t *testing.T) {
+	earlier := journal.OpenKey{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}, Started: true}
+	for base, own := range map[string]bool{withSegment(1): true, withSegment(2): false} {
+		d := decide(t, base, withSegment(2), cluster("3"), planOf, earlier)
+		if len(d.Conflicts) != 1 || d.Conflicts[0].Own != own || len(d.Cursor.Open) > 0 {
+			t.Errorf("from %s: %+v", base, d)
+		}
+	}
+}
+
+func TestTheNoteOfAMissingTopicIsOwnIfAnyOfItsKeysIs(t *testing.T) {
+	for _, fresh := range [][]bool{{false, false}, {true, false}, {false, true}} {
+		var d Decision
+		for i, key := range []plans.Key{segmentKey, factorKey} {
+			d.add(&change{OpenKey: journal.OpenKey{Key: key, Reason: "why"}, verdict: waits, fresh: fresh[i]}, &state.Snapshot{})
+		}
+		expectEqual(t, fmt.Sprint(fresh), d.Waiting, []Note{{Key: existsKey, Reason: "why", Own: fresh[0] || fresh[1]}})
+	}
+}
+
+func TestTheCursorAfterARun(t *testing.T) {
+	waiting := journal.OpenKey{Key: existsKey, Reason: "a policy"}
+	whole := journal.OpenKey{Key: segmentKey, Started: true}
+	partial := journal.OpenKey{Key: factorKey, Reason: "no room", Started: true, Partial: true, Awaits: []journal.Request{{}}}
+	cursor := func(plan string, open ...journal.OpenKey) journal.Cursor {
+		return journal.Cursor{Commit: "head", Plan: plan, Open: open}
+	}
+	before := cursor("plan", waiting, whole, partial)
+
+	expectEqual(t, "done", Done(before), cursor("", waiting, journal.OpenKey{Key: factorKey, Reason: "no room"}))
+	interrupted := whole
+	interrupted.Reason = "interrupted"
+	expectEqual(t, "stopped", Stopped(before, "interrupted"), cursor("plan", waiting, interrupted, partial))
+	after, closed := Cancelled(before)
+	expectEqual(t, "cancelled", after, cursor("", waiting))
+	expectEqual(t, "closed by cancel", closed, []plans.Key{segmentKey, factorKey})
+	expectEqual(t, "the input", before, cursor("plan", waiting, whole, partial))
+}
+
+func TestWhichOpenKeysArePending(t *testing.T) {
+	reading := clusterAllowing(t, "Read")
+	segment := journal.OpenKey{Key: segmentKey, Expected: []string{`"1"`}}
+	sent := segment
+	sent.Sent = []journal.Sent{{}}
+	revocation := journal.OpenKey{Key: plans.ACLKey(reading.Access.ACLs[0]), Expected: []string{plans.Present}}
+	for name, test := range map[string]struct {
+		head string
+		live *state.Snapshot
+		open []journal.OpenKey
+		want string
+	}{
+		"a config":                     {withSegment(2), cluster("1"), []journal.OpenKey{segment}, "config"},
+		"one that is applied":          {withSegment(2), cluster("2"), []journal.OpenKey{segment}, ""},
+		"one that was changed by hand": {withSegment(2), cluster("3"), []journal.OpenKey{segment}, ""},
+		"one that was sent long ago":   {withSegment(2), cluster("1"), []journal.OpenKey{sent}, ""},
+		"a new topic, once":            {withSegment(2), &state.Snapshot{}, []journal.OpenKey{segment, {Key: existsKey}}, "exists"},
+		"a grant":                      {allows("Read"), cluster(""), []journal.OpenKey{{Key: revocation.Key}}, "acl"},
+		"a revocation":                 {"", reading, []journal.OpenKey{revocation}, "acl"},
+		"one that is applied, too":     {"", cluster(""), []journal.OpenKey{revocation}, ""},
+		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.OpenKey{revocation}, "acl"},
+		"the stop of a drain":          {"", cluster(""), []journal.OpenKey{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
+	} {
+		got := ""
+		for _, key := range Pending(test.open, load(t, test.head), test.live, time.Time{}.Add(time.Hour)) {
+			got += string(key.Field)
+		}
+		expectEqual(t, name, got, test.want)
+	}
+}
+
+func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
+	balance := load(t, "balance {}")
+	expectEqual(t, "new", Balances(load(t, ""), balance, nil), true)
+	expectEqual(t, "still open", Balances(balance, balance, []journal.OpenKey{{Key: plans.BalanceKey}}), true)
+	expectEqual(t, "unchanged", Balances(balance, balance, []journal.OpenKey{{Key: segmentKey}}), false)
 }

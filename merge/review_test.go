@@ -1,0 +1,202 @@
+package merge
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// loadWithErrors loads a main.hcl. What follows a line "---" is the file of the team t, which owns t*.
+func loadWithErrors(t *testing.T, hcl string) *config.Loaded {
+	t.Helper()
+	dir := t.TempDir()
+	top, team, hasTeam := strings.Cut(hcl, "---\n")
+	files := map[string]string{"main.hcl": top}
+	if hasTeam {
+		files = map[string]string{"main.hcl": top + "\nteam \"t\" { topics = [\"t*\"] }", "teams/t/main.hcl": team}
+	}
+	for name, text := range files {
+		os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755)
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return config.Load(dir, config.Options{})
+}
+
+func review(t *testing.T, base, head string, live *state.Snapshot) *plans.Plan {
+	t.Helper()
+	return Review(loadWithErrors(t, base), loadWithErrors(t, head), live, planOf)
+}
+
+func withRetention(days int) string {
+	return fmt.Sprintf("topic \"a\" {\n config = { \"retention.ms\" = \"%dd\" }\n}\n", days)
+}
+
+const brokenTopic = `topic "a" { partitions = -1 }`
+
+func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
+	const plain, deleted, all = `topic "a" {}`, `absent_topic "a" {}`, "all of its records"
+	hidden := &state.Snapshot{Unread: []state.Unread{{What: "topic", Name: "a"}}}
+	noConfigs := cluster("")
+	noConfigs.Topics[0].Config = nil
+	segment := []plans.KeyChange{{Key: segmentKey, Before: "1 ms", After: "2 ms"}}
+	conflicting := func(why string) []plans.KeyChange {
+		return []plans.KeyChange{{Key: segmentKey, Before: "1 ms", After: "2 ms", Conflict: why}}
+	}
+	added := plans.KeyChange{Key: existsKey, After: plans.Present}
+	for name, test := range map[string]struct {
+		base, head string
+		live       *state.Snapshot
+		listed     []plans.KeyChange
+		planned    string
+	}{
+		"a config":                    {withSegment(1), withSegment(2), cluster("1"), segment, "topic.a config segment.ms"},
+		"one that is applied already": {withSegment(1), withSegment(2), cluster("2"), segment, ""},
+		"one that cannot be read":     {withSegment(1), withSegment(2), noConfigs, segment, "topic.a config segment.ms"},
+		"one of a hidden topic":       {withSegment(1), withSegment(2), hidden, segment, "topic.a config segment.ms"},
+		"one that conflicts": {
+			withSegment(1), withSegment(2), cluster("3"), conflicting("it is 3 ms, not 1 ms as expected"), "topic.a config segment.ms",
+		},
+		"one of a missing topic": {withSegment(1), withSegment(2), &state.Snapshot{}, conflicting("the topic does not exist"), ""},
+		"a factor that conflicts in part": {
+			withFactor(2), withFactor(3), clusterWithFactors(2, 4),
+			[]plans.KeyChange{{Key: factorKey, Before: "2", After: "3", Conflict: "partition 1 has 4 replicas, not 2 as expected"}}, "topic.a replication_factor",
+		},
+		"a new topic": {
+			"", withSegment(2), &state.Snapshot{}, []plans.KeyChange{added}, "topic.a config segment.ms, topic.a exists, topic.a leaders, topic.a replicas",
+		},
+		"an adopted topic": {
+			"", withSegment(2), cluster("1"), []plans.KeyChange{{Key: segmentKey, After: "2 ms"}, added},
+			"topic.a config segment.ms, topic.a leaders, topic.a replicas",
+		},
+		"a removed block": {withSegment(1), "", cluster("1"), []plans.KeyChange{{Key: existsKey, Before: plans.Present}}, ""},
+		"a deletion that only the base shows": {
+			plain, deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, Before: plans.Present, After: plans.Absent, Loss: all}}, "",
+		},
+		"one that only the snapshot shows": {"", deleted, cluster(""), []plans.KeyChange{{Key: existsKey, After: plans.Absent, Loss: all}}, "topic.a exists"},
+		"one that neither shows":           {"", deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, After: plans.Absent}}, ""},
+		"a topic that breaks":              {withSegment(1), brokenTopic, cluster("1"), nil, ""},
+		"a topic that is mended": {
+			brokenTopic, withSegment(2), cluster("1"), []plans.KeyChange{{Key: segmentKey, After: "2 ms"}},
+			"topic.a config segment.ms, topic.a leaders, topic.a replicas",
+		},
+	} {
+		p := review(t, test.base, test.head, test.live)
+		expectEqual(t, name, p.Review.Keys, test.listed)
+		expectEqual(t, name, words(p.Scope.Keys), test.planned)
+	}
+}
+
+func TestAReviewListsRevocationsThenLossesThenConflicts(t *testing.T) {
+	base := allows("Read") + `topic "b" { partitions = 1 }` + "\n" + `topic "c" {}`
+	head := `broker "1" { drain = true }` + "\n" + `topic "b" { partitions = 2 }` + "\n" + `absent_topic "c" {}`
+	var got []plans.Address
+	for _, k := range review(t, base, head, cluster("")).Review.Keys {
+		got = append(got, k.Address)
+	}
+	expectEqual(t, "the order", got, []plans.Address{"principal.User:app", "topic.c", "topic.b", "broker.1"})
+}
+
+func TestAReviewFindsALossInTheBase(t *testing.T) {
+	const day = "records older than 1 day"
+	block := func(lines ...string) string { return "topic \"a\" {\n" + strings.Join(lines, "\n") + "\n}" }
+	const week, oneDay, ignored = `config = { "retention.ms" = "7d" }`, `config = { "retention.ms" = "1d" }`, `ignore_config = ["cleanup.policy"]`
+	const compactedWeek = `config = { "retention.ms" = "7d", "cleanup.policy" = "compact" }`
+	const bothWeek = `config = { "retention.ms" = "7d", "cleanup.policy" = "delete" }`
+	for name, test := range map[string]struct {
+		base, head string
+		compacted  bool // by hand
+		want       string
+	}{
+		"a shorter retention":               {base: block(week), head: block(oneDay), want: day},
+		"a longer one":                      {base: block(oneDay), head: block(week)},
+		"an adopted topic":                  {head: block(oneDay)},
+		"a removed block":                   {base: block(week)},
+		"a retention that is now ignored":   {base: block(week), head: block(`ignore_config = ["retention.ms"]`)},
+		"a retention that was ignored":      {base: block(`ignore_config = ["retention.ms"]`), head: block(oneDay)},
+		"drift does not hide it":            {base: block(week), head: block(oneDay), compacted: true, want: day},
+		"an ignored policy counts as it is": {base: block(week, ignored), head: block(oneDay, ignored), compacted: true},
+		"a declared policy counts":          {base: block(compactedWeek), head: strings.Replace(block(compactedWeek), "7d", "1d", 1)},
+		"a policy that is left to others":   {base: block(bothWeek), head: block(oneDay, ignored), want: day},
+	} {
+		live := cluster("")
+		if test.compacted {
+			live.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
+		}
+		p, got := review(t, test.base, test.head, live), ""
+		for _, k := range p.Review.Keys {
+			got += k.Loss
+		}
+		expectEqual(t, name, got, test.want)
+		expectEqual(t, name+": errored", p.Errored, got != "")
+	}
+}
+
+func TestAReviewFindsTheLossOfAReset(t *testing.T) {
+	p := review(t, `topic "a" { config = { "cleanup.policy" = "compact" } }`, `topic "a" {}`, cluster(""))
+	if k := p.Review.Keys[0]; k.After != "unset" || k.Loss == "" {
+		t.Errorf("got %+v", k)
+	}
+}
+
+func TestAReviewPrefersTheLossThatTheSnapshotShows(t *testing.T) {
+	for want, loss := range map[string]plans.RecordLoss{"what is there": {{}}, "records older than 1 day": nil} {
+		p := Review(loadWithErrors(t, withRetention(7)), loadWithErrors(t, withRetention(1)), cluster(""), func(*config.Desired, plans.Scope) *plans.Plan {
+			return &plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: state.RetentionMs, Loss: loss, DataLoss: "what is there"}}}}}
+		})
+		if d := p.Diagnostics[0]; d.Summary != `Topic "a" would lose `+want || d.Address != "topic.a" || d.File != "main.hcl" || d.Line != 2 {
+			t.Errorf("got %+v", d)
+		}
+	}
+}
+
+func TestTheWarningsAndErrorsOfAReview(t *testing.T) {
+	const plain, consent = `topic "a" {}`, `topic "a" { allow_data_loss = true }`
+	const brokenFolder, brokenInTeam = "---\n{", "---\ntopic \"t1\" { partitions = -1 }\n"
+	const lossWithConsent = "topic \"a\" {\n allow_data_loss = true\n config = { \"retention.ms\" = \"1d\", \"segment.ms\" = 2 }\n}"
+	for name, test := range map[string]struct{ base, head, want string }{
+		"a removed block":                  {withSegment(1), "", "no_longer_declared at topic.a"},
+		"that of a missing topic":          {`topic "b" {}`, "", ""},
+		"a deletion":                       {plain, `absent_topic "a" {}`, ""},
+		"consent without a loss":           {plain, consent, "consent_added at topic.a"},
+		"consent for a loss":               {withRetention(7), lossWithConsent, ""},
+		"consent that was there":           {consent, consent, ""},
+		"consent in a new block":           {"", consent, ""},
+		"a new error":                      {plain, brokenTopic, "error at topic.a"},
+		"an old error":                     {brokenTopic, brokenTopic + "\n# a comment", ""},
+		"an old error of another team":     {brokenInTeam, "# a comment\n" + brokenInTeam, ""},
+		"an old error of the changed team": {brokenInTeam, brokenInTeam + "# a comment", "error at topic.t1"},
+		"a folder that stays unreadable":   {brokenFolder, brokenFolder, ""},
+		"a folder that is readable again":  {brokenFolder, "---\n", "base_unreadable at "},
+	} {
+		p := review(t, test.base, test.head, cluster(""))
+		var got []string
+		for _, d := range p.Diagnostics {
+			if d.Severity == diag.SeverityError {
+				d.Code = "error"
+			}
+			got = append(got, d.Code+" at "+d.Address)
+		}
+		expectEqual(t, name, strings.Join(got, ", "), test.want)
+		expectEqual(t, name+": errored", p.Errored, strings.HasPrefix(test.want, "error"))
+	}
+}
+
+func TestOutsideCountsWhatAPlanLeavesAlone(t *testing.T) {
+	configs := []plans.ConfigChange{{Name: "segment.ms"}, {Name: "flush.ms"}}
+	own := errorAt("topic.a", "No")
+	p := &plans.Plan{Scope: plans.OnlyKeys([]plans.Key{segmentKey}), Diagnostics: []diag.Diagnostic{own}}
+	drift := &plans.Plan{
+		Changes:     []plans.Change{{Topic: "a", Config: configs[:1]}, {Topic: "b", Config: configs}, {Topic: "c", Config: configs}},
+		Diagnostics: []diag.Diagnostic{own, errorAt("topic.d", "No")},
+	}
+	expectEqual(t, "outside", Outside(p, drift), plans.Outside{Drifted: 2, Errors: 1})
+}
