@@ -65,6 +65,11 @@ func TestANewTopicIsCreatedWholeOrNotAtAll(t *testing.T) {
 	expectEqual(t, "the outcome", outcome(d), `Stays open: topic "a": No segment.ms.`)
 }
 
+func TestTheKeysOfABrokerWaitOneByOne(t *testing.T) {
+	d := decide(t, "", "broker \"1\" {\n drain = true\n leaders = false\n}", cluster(""), refusing("broker.1", "drain"))
+	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "broker.1 leaders")
+}
+
 func TestARetentionDoesNotWaitForThatOfAnotherMerge(t *testing.T) {
 	const base = `topic "a" { config = { "retention.ms" = 1000 } }`
 	const head = `topic "a" { config = { "retention.ms" = 1000, "retention.bytes" = 1000 } }`
@@ -114,6 +119,16 @@ func TestAStoppedDrainIsPlannedAsDrainFalse(t *testing.T) {
 	}
 }
 
+func TestADrainThatReachesMoreTopicsIsNotStopped(t *testing.T) {
+	const drain = "broker \"1\" { drain = true }\n"
+	d := decide(t, drain, drain+`unmanaged { replicas = "drain" }`, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		expectEqual(t, "stopped", d.Brokers[0].Undrain, false)
+		return planOf(d, scope)
+	})
+	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "broker.1 drain")
+	expectEqual(t, "expected", d.Cursor.Open[0].Expected, nil)
+}
+
 func TestOnlyAPlanSeesTheBytesThatAreLeft(t *testing.T) {
 	head := load(t, `balance { max_copy = 100 }`)
 	changes := []*change{{OpenKey: journal.OpenKey{Key: plans.BalanceKey, Copied: 30}}, {OpenKey: journal.OpenKey{Key: segmentKey, Copied: 5}}}
@@ -125,7 +140,7 @@ func TestOnlyAPlanSeesTheBytesThatAreLeft(t *testing.T) {
 }
 
 func TestAnErrorOfNoKeyDecidesNothing(t *testing.T) {
-	for head, want := range map[string]int{"": 1, `broker "1" { drain = true }`: 2} {
+	for head, want := range map[string]int{"": 1, `broker "1" { drain = true }` + "\n" + `topic "b" {}`: 2} {
 		made := 0
 		d := decide(t, "", head, cluster(""), counting(&made, refusing("", "")))
 		if expectEqual(t, head, d, &Decision{Plan: d.Plan}); !d.Plan.Errored || made != want {
@@ -154,6 +169,7 @@ func TestTheSearchForTheKeysThatFail(t *testing.T) {
 		"a key needs a later one":    {"/a/first /a/bad /a/second", needsSecond, "-, bad, -", 9},
 		"none is named":              {"/a/x /b/x /c/x /d/bad", refusing("", "bad"), "-, -, -, No bad", 6},
 		"another address is named":   {"/a/x /b/bad", refusing("broker.1", "bad"), "-, No bad", 4},
+		"a good team takes one plan": {"1/a/x 1/b/x 1/c/x 2/d/bad", refusing("", "bad"), "-, -, -, No bad", 4},
 		"teams are searched as such": {"1/a/x 2/b/bad 1/c/x 3/d/x", refusing("", "bad"), "-, No bad, -, -", 6},
 	} {
 		var units []*unit

@@ -92,10 +92,13 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 		"a config was reset by hand": {
 			withSegment(1), withSegment(2), cluster(""), `Conflict: topic "a": segment.ms: it is unset, not 1 ms as expected.`,
 		},
-		"a config is spelled differently":  {withSegment(1), withSegment(2), cluster("01"), "topic.a config segment.ms"},
-		"an inherited value is not set":    {plain, withSegment(2), inherited, "topic.a config segment.ms"},
-		"unreadable configs wait":          {plain, withSegment(2), noConfigs, `Stays open: topic "a": segment.ms: the configs of the topic cannot be read.`},
-		"unreadable configs stop no rule":  {plain, placed, noConfigs, "topic.a replicas"},
+		"a config is spelled differently": {withSegment(1), withSegment(2), cluster("01"), "topic.a config segment.ms"},
+		"an inherited value is not set":   {plain, withSegment(2), inherited, "topic.a config segment.ms"},
+		"unreadable configs wait":         {plain, withSegment(2), noConfigs, `Stays open: topic "a": segment.ms: the configs of the topic cannot be read.`},
+		"unreadable configs stop no rule": {plain, placed, noConfigs, "topic.a replicas"},
+		"an undeclared topic gets a factor": {
+			"", "defaults \"all\" {\n topics = [\"*\"]\n undeclared = true\n replication_factor = 3\n}", cluster(""), "topic.a leaders, topic.a replicas, topic.a replication_factor",
+		},
 		"a drain starts":                   {"", drain, cluster(""), "broker.1 drain"},
 		"a removed drain is stopped":       {drain, "", cluster(""), "broker.1 drain"},
 		"a removed drain = false closes":   {`broker "1" { drain = false }`, "", cluster(""), ""},
@@ -116,6 +119,17 @@ func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 	if got := d.Cursor.Open[2]; got.Field != plans.FieldLeaders || got.Expected != nil {
 		t.Errorf("a rule has no live value, but got %+v", got)
 	}
+}
+
+func TestANewTopicDoesNotGetWhatIsNoLongerDeclared(t *testing.T) {
+	open := decide(t, "", withFactor(3), &state.Snapshot{}, refusing("", "topic.a")).Cursor.Open
+	d := decide(t, withFactor(3), `topic "a" {}`, &state.Snapshot{}, planOf, open...)
+	expectEqual(t, "the outcome", outcome(d), "topic.a exists, topic.a leaders, topic.a replicas")
+}
+
+func TestAnEmptyConfigIsNotUnset(t *testing.T) {
+	expectEqual(t, "set", same(segmentKey, plans.Absent, `""`), false)
+	expectEqual(t, "reset", same(segmentKey, `""`, plans.Absent), false)
 }
 
 func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
@@ -203,6 +217,7 @@ func TestTheVerdictOfAnACL(t *testing.T) {
 		"what it implies goes with it":        {"Read", "", "Describe Read", "Describe Read"},
 		"what it implied is left":             {"Read", "", "Describe", "Describe Read"},
 		"one that was added by hand stays":    {"Read", "", "Read Write", "Read"},
+		"one that a wider one replaces stays": {"Read", "All", "Describe Read", "All"},
 		"what another one implies stays":      {"Read Write", "Write", "Describe Read Write", "Read"},
 		"what is declared in its place stays": {"Read", "Describe", "Describe Read", "Read"},
 	} {

@@ -66,6 +66,7 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 			withSegment(1), withSegment(2), cluster("3"), conflicting("it is 3 ms, not 1 ms as expected"), "topic.a config segment.ms",
 		},
 		"one of a missing topic": {withSegment(1), withSegment(2), &state.Snapshot{}, conflicting("the topic does not exist"), ""},
+		"a reset":                {withSegment(1), plain, cluster("1"), []plans.KeyChange{{Key: segmentKey, Before: "1 ms", After: "unset"}}, "topic.a config segment.ms"},
 		"a factor that conflicts in part": {
 			withFactor(2), withFactor(3), clusterWithFactors(2, 4),
 			[]plans.KeyChange{{Key: factorKey, Before: "2", After: "3", Conflict: "partition 1 has 4 replicas, not 2 as expected"}}, "topic.a replication_factor",
@@ -116,16 +117,17 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 		compacted  bool // by hand
 		want       string
 	}{
-		"a shorter retention":               {base: block(week), head: block(oneDay), want: day},
-		"a longer one":                      {base: block(oneDay), head: block(week)},
-		"an adopted topic":                  {head: block(oneDay)},
-		"a removed block":                   {base: block(week)},
-		"a retention that is now ignored":   {base: block(week), head: block(`ignore_config = ["retention.ms"]`)},
-		"a retention that was ignored":      {base: block(`ignore_config = ["retention.ms"]`), head: block(oneDay)},
-		"drift does not hide it":            {base: block(week), head: block(oneDay), compacted: true, want: day},
-		"an ignored policy counts as it is": {base: block(week, ignored), head: block(oneDay, ignored), compacted: true},
-		"a declared policy counts":          {base: block(compactedWeek), head: strings.Replace(block(compactedWeek), "7d", "1d", 1)},
-		"a policy that is left to others":   {base: block(bothWeek), head: block(oneDay, ignored), want: day},
+		"a shorter retention":                 {base: block(week), head: block(oneDay), want: day},
+		"a longer one":                        {base: block(oneDay), head: block(week)},
+		"an adopted topic":                    {head: block(oneDay)},
+		"a removed block":                     {base: block(week)},
+		"a retention that is now ignored":     {base: block(week), head: block(`ignore_config = ["retention.ms"]`)},
+		"a retention that was ignored":        {base: block(`ignore_config = ["retention.ms"]`), head: block(oneDay)},
+		"drift does not hide it":              {base: block(week), head: block(oneDay), compacted: true, want: day},
+		"an ignored policy counts as it is":   {base: block(week, ignored), head: block(oneDay, ignored), compacted: true},
+		"a declared policy counts":            {base: block(compactedWeek), head: strings.Replace(block(compactedWeek), "7d", "1d", 1)},
+		"a compaction that is left to others": {base: block(compactedWeek), head: block(oneDay, ignored)},
+		"a policy that is left to others":     {base: block(bothWeek), head: block(oneDay, ignored), want: day},
 	} {
 		live := cluster("")
 		if test.compacted {
@@ -145,6 +147,26 @@ func TestAReviewFindsTheLossOfAReset(t *testing.T) {
 	if k := p.Review.Keys[0]; k.After != "unset" || k.Loss == "" {
 		t.Errorf("got %+v", k)
 	}
+}
+
+func TestAReviewFindsALossInATopicThatTheSnapshotLacks(t *testing.T) {
+	p := review(t, withRetention(7), withRetention(1), &state.Snapshot{})
+	expectEqual(t, "the loss", p.Review.Keys[0].Loss, "records older than 1 day")
+}
+
+func TestAnUncleanElectionLosesRecordsOnlyOfOfflinePartitions(t *testing.T) {
+	for leader, loses := range map[state.BrokerID]bool{1: false, state.NoLeader: true} {
+		live := cluster("")
+		live.Topics[0].Partitions[0].Leader = leader
+		p := review(t, `topic "a" {}`, `topic "a" { config = { "unclean.leader.election.enable" = true } }`, live)
+		expectEqual(t, fmt.Sprint("with leader ", leader), p.Review.Keys[0].Loss != "", loses)
+	}
+}
+
+func TestAReviewPlansGrantsButNoRevocationsWithoutTheACLs(t *testing.T) {
+	p := review(t, allows("Read"), allows("Write"), &state.Snapshot{})
+	expectEqual(t, "planned", words(p.Scope.Keys), `principal.User:app acl Write on topic "a"`)
+	expectEqual(t, "listed", len(p.Review.Keys), 2)
 }
 
 func TestAReviewPrefersTheLossThatTheSnapshotShows(t *testing.T) {
@@ -168,6 +190,7 @@ func TestTheWarningsAndErrorsOfAReview(t *testing.T) {
 		"a deletion":                       {plain, `absent_topic "a" {}`, ""},
 		"consent without a loss":           {plain, consent, "consent_added at topic.a"},
 		"consent for a loss":               {withRetention(7), lossWithConsent, ""},
+		"consent for another change":       {withSegment(1), consent, "consent_added at topic.a"},
 		"consent that was there":           {consent, consent, ""},
 		"consent in a new block":           {"", consent, ""},
 		"a new error":                      {plain, brokenTopic, "error at topic.a"},

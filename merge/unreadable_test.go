@@ -82,6 +82,7 @@ func TestWhatHasErrorsCountsAsItWasLastRead(t *testing.T) {
 		"two topics":                       {[]string{"!a !b", "a=2 !b", "a=1 b=1"}, "a=2 b=1"},
 		"an absent topic":                  {[]string{"-b !a", "-a"}, "-a -b"},
 		"an undeclared topic stays broken": {[]string{"!a", "-b"}, "!a"},
+		"also beside one that is found":    {[]string{"!a !b", "b=1"}, "b=1 !a"},
 		"a topic in an unreadable folder":  {[]string{"!t1", "!t/", "t1=1"}, "t1=1"},
 		"a topic beside that folder":       {[]string{"!t1", "!t/ t1=2"}, "t1=2"},
 		"a folder":                         {[]string{"!t/ u1=2", "!t/", "t1=1 u1=1 User:app"}, "t1=1 u1=2 User:app"},

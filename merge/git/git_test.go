@@ -269,3 +269,16 @@ func TestAMissingObjectIsNoEmptyFile(t *testing.T) {
 	err := r.open().extract(t.Context(), []string{"100644 blob " + strings.Repeat("1", 40) + "\tmain.hcl"}, t.TempDir())
 	r.expectError(err, "Fetch the whole repository", false)
 }
+
+func TestOpenSaysWhatIsMissing(t *testing.T) {
+	r := &repository{T: t, root: t.TempDir()}
+	if above, _ := findRoot(r.root); above != "" {
+		t.Skip("the temporary directory is in a repository")
+	}
+	_, err := Open(t.Context(), r.root)
+	r.expectError(err, "is not in a git repository", false)
+	r.git("init", "--template=")
+	t.Setenv("PATH", r.root)
+	_, err = Open(t.Context(), r.root)
+	r.expectError(err, "the program git is not installed", false)
+}
