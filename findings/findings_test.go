@@ -1,11 +1,14 @@
 package findings_test
 
 import (
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/plans"
 	"ballast/state"
@@ -47,9 +50,76 @@ func written(t state.Topic, bytesPerSecond int64) state.Topic {
 	return t
 }
 
+// down stops some brokers of a snapshot, and leaves its partitions as they are.
+func down(s *state.Snapshot, brokers ...state.BrokerID) *state.Snapshot {
+	for _, id := range brokers {
+		s.Broker(id).Alive = false
+	}
+	return s
+}
+
+// holding is a topic "a" with these partitions.
+func holding(configs string, partitions ...state.Partition) state.Topic {
+	t := topic("a", configs)
+	for i, p := range partitions {
+		p.ID = int32(i)
+		t.Partitions = append(t.Partitions, p)
+	}
+	return t
+}
+
+func declaring(brokers ...config.Broker) *config.Desired { return &config.Desired{Brokers: brokers} }
+
+func line(n int) config.Source { return config.Source{File: "main.hcl", Line: n} }
+
+// planned returns the findings that a plan for everything shows.
+func planned(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
+	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has})
+}
+
+func withCode(code string, found []findings.Finding) []findings.Finding {
+	return slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Code != code })
+}
+
+// only returns the one finding with a code.
+func only(t *testing.T, code string, found []findings.Finding) findings.Finding {
+	t.Helper()
+	if found = withCode(code, found); len(found) != 1 {
+		t.Fatalf("want one %s, got %+v", code, found)
+	}
+	return found[0]
+}
+
+// each returns a part of each finding, with "; " between them.
+func each[T any](found []findings.Finding, part func(findings.Finding) T) string {
+	var parts []string
+	for _, f := range found {
+		parts = append(parts, fmt.Sprint(part(f)))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func code(f findings.Finding) string                       { return f.Code }
+func summary(f findings.Finding) string                    { return f.Summary }
+func address(f findings.Finding) plans.Address             { return f.Address }
+func partitions(f findings.Finding) []state.TopicPartition { return f.Partitions }
+
+func equal[T any](t *testing.T, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got  %+v\nwant %+v", got, want)
+	}
+}
+
+// points fails unless a finding has a kind, an address and a source.
+func points(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source config.Source) {
+	t.Helper()
+	equal(t, []any{f.Kind, f.Address, f.Source}, []any{kind, at, source})
+}
+
 // shown returns the text of all findings that a plan for everything shows.
 func shown(d *config.Desired, before, after *state.Snapshot) (text string) {
-	for _, f := range findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has}) {
+	for _, f := range planned(d, before, after) {
 		text += f.Summary + ". " + f.Detail + "\n"
 	}
 	return text
@@ -238,4 +308,77 @@ func TestThreeReplicasAreExpectedFromThreeBrokersOn(t *testing.T) {
 	expect(t, diagnosed(d, s, "few_replicas"), "fewer than three replicas")
 	s.Brokers = s.Brokers[:2]
 	expect(t, diagnosed(d, s, "few_replicas"))
+}
+
+func TestTheMostSeriousFindingsComeFirst(t *testing.T) {
+	s := down(lab(holding("min.insync.replicas 3", state.Partition{Replicas: ids{1, 4}, ISR: ids{1}, Leader: 1})), 4)
+	s.MinISRCapped = new(false)
+	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
+	found := findings.Diagnose(&config.Desired{}, s)
+	equal(t, each(found, code), "broker_down; under_min_isr; under_replicated; rf_below_min_isr; log_dir_nearly_full; broker_failure")
+	equal(t, each(planned(&config.Desired{}, s, s), code), "broker_down; rf_below_min_isr")
+
+	var severities []diag.Severity
+	for _, d := range findings.Diagnostics(found) {
+		severities = append(severities, d.Severity)
+	}
+	equal(t, severities, append([]diag.Severity{diag.SeverityError, diag.SeverityError}, slices.Repeat([]diag.Severity{diag.SeverityWarning}, 4)...))
+	equal(t, findings.Diagnostics(nil), []diag.Diagnostic{})
+}
+
+func TestAWarningHasAllOfItsFinding(t *testing.T) {
+	f := findings.Finding{Code: "code", Kind: findings.Broken, Address: "topic.a", Source: line(7), Summary: "summary", Detail: "detail"}
+	want := diag.Diagnostic{Severity: diag.SeverityWarning, Code: "code", Summary: "summary", Detail: "detail", Address: "topic.a", Topic: "a", File: "main.hcl", Line: 7}
+	equal(t, f.Warning(), want)
+	f.Address, want.Address, want.Topic = "broker.1", "broker.1", ""
+	equal(t, f.Warning(), want)
+}
+
+func TestAFindingConcernsItsAddressAndItsTopics(t *testing.T) {
+	f := findings.Finding{Address: "topic.a", Partitions: []state.TopicPartition{{Topic: "b"}, {Topic: "c"}}}
+	for at, want := range map[plans.Address]bool{"topic.a": true, "topic.c": true, "topic.d": false} {
+		equal(t, f.Concerns(plans.Only(at).Has), want)
+	}
+}
+
+func TestAPlanIsComparedWithTheEndOfMovesInFlight(t *testing.T) {
+	live, weak := lab(topic("a", "", ids{1, 2})), lab(topic("a", "", ids{1}))
+	change := findings.Change{Live: live, Without: weak, With: weak, InScope: plans.Scope{}.Has}
+	equal(t, each(findings.Compare(&config.Desired{}, change), code), "")
+	change.Live, change.Without = weak, live
+	equal(t, each(findings.Compare(&config.Desired{}, change), code), "broker_failure")
+}
+
+func TestOutsideItsScopeAPlanShowsOnlyWhatItBreaks(t *testing.T) {
+	before, after := down(lab(), 3), down(lab(), 3, 4)
+	change := findings.Change{Live: before, Without: before, With: after, InScope: plans.Only("topic.a").Has}
+	equal(t, each(findings.Compare(&config.Desired{}, change), summary), "Broker 4 is down")
+}
+
+func TestAHostedClusterGetsNoAdviceAboutPlacement(t *testing.T) {
+	s := lab(topic("a", "min.insync.replicas 2", slices.Repeat([]ids{{1, 2}}, 2001)...))
+	s.Topics[0].Partitions[0].Leader = 2
+	d := &config.Desired{Builtin: config.BuiltinPolicies{BrokerLoad: true, FewReplicas: true}}
+	equal(t, each(findings.Diagnose(d, s), code), "leader_not_preferred; broker_failure; few_replicas; broker_load; leaders_away")
+	d.Cluster.Hosted = true
+	equal(t, each(findings.Diagnose(d, s), code), "few_replicas")
+}
+
+func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
+	nothing := plans.Only("topic.other").Has
+	anew := func(d *config.Desired, live, without, with *state.Snapshot, code string) {
+		t.Helper()
+		only(t, code, findings.Compare(d, findings.Change{Live: live, Without: without, With: with, InScope: nothing}))
+	}
+	twoFailed := failedDisk(lab())
+	twoFailed.Brokers[3].LogDirs[0].Offline = true
+	anew(declaring(), lab(), failedDisk(lab()), twoFailed, findings.LogDirFailed)
+
+	a := topic("a", "", ids{4})
+	anew(declaring(config.Broker{ID: 4, Dead: true}), lab(), down(lab(a), 4), down(lab(topic("_schemas", "", ids{4}), a), 4), "partitions_lost")
+
+	read, write := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares")
+	one, both := guarded(deny(read)), guarded(deny(read), deny(write))
+	anew(granting(config.Desired{}, read, write), one, one, both, "grant_denied")
+	anew(declaring(), both, one, guarded(), "deny_removed")
 }

@@ -1,0 +1,161 @@
+package findings_test
+
+import (
+	"fmt"
+	"testing"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/state"
+)
+
+const willFill = "disk_will_fill"
+
+// growing is a topic whose partitions grow by 1 MB/s from 100 GB to a limit in GB.
+func growing(name string, limit int, lists ...ids) state.Topic {
+	return written(topic(name, fmt.Sprint("retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
+}
+
+func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
+	unreported := func(s *state.Snapshot) *state.Snapshot {
+		s.Brokers[0].LogDirs = nil
+		return s
+	}
+	leaving := growing("a", 600, ids{1, 2})
+	leaving.Partitions[0].Removing = ids{1}
+	unreadable := growing("a", 600, ids{1})
+	unreadable.Config = nil
+	for name, test := range map[string]struct {
+		s        *state.Snapshot
+		declared int64 // the disk of broker 1
+		want     string
+	}{
+		"just fits":          {s: lab(growing("a", 500, ids{1}))},
+		"just too much":      {s: lab(growing("a", 501, ids{2})), want: "broker 2 fill up in 5 days, and lack 1.0 GB"},
+		"replicas add up":    {s: lab(growing("a", 400, ids{1}, ids{1})), want: "broker 1 fill up in 2 days, and lack 200 GB"},
+		"one stops early":    {s: lab(growing("a", 150, ids{1}), growing("b", 600, ids{1})), want: "broker 1 fill up in 4 days, and lack 150 GB"},
+		"the soonest counts": {s: lab(growing("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
+		"a broker is down":   {s: down(lab(growing("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"a replica leaves":   {s: lab(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"unknown retention":  {s: lab(unreadable)},
+		"unknown disk":       {s: unreported(lab(growing("a", 600, ids{1})))},
+		"declared disk":      {unreported(lab(growing("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},
+		"already too full":   {unreported(lab(growing("a", 600, ids{1}))), 50 * gb, "broker 1 fill up in 0 minutes, and lack 500 GB"},
+		"after other topics": {s: lab(topic("a", ""), topic("b", "", ids{1}), written(topic("c", "cleanup.policy compact", ids{1}), gb), growing("d", 600, ids{1})), want: "broker 1 fill up in 5 days, and lack 100 GB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			want := ""
+			if test.want != "" {
+				want = "The disks of " + test.want + "\n"
+			}
+			equal(t, diagnosed(declaring(config.Broker{ID: 1, Disk: test.declared}), test.s, willFill), want)
+		})
+	}
+}
+
+func TestTheTopicThatFillsADisk(t *testing.T) {
+	d := &config.Desired{Topics: []config.Topic{{Name: "b", Lines: map[string]config.Source{"config.retention.ms": line(5)}}}}
+	limited := func(a, b, c int) *state.Snapshot {
+		return lab(growing("a", a, ids{2}), growing("b", b, ids{2}), growing("c", c, ids{2}))
+	}
+	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
+	points(t, f, findings.Risky, "", config.Source{})
+	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
+
+	f = only(t, willFill, planned(d, limited(500, 100, 600), limited(500, 200, 600)))
+	points(t, f, findings.Risky, "topic.b", line(5))
+	expect(t, f.Detail, `Topic "b" adds 100 GB`)
+
+	for name, test := range map[string]struct {
+		before, after *state.Snapshot
+		want          string
+	}{
+		"the larger change":           {limited(100, 100, 100), limited(200, 500, 300), `Topic "b" adds 400 GB`},
+		"the first of equal ones":     {limited(100, 100, 100), limited(400, 400, 400), `Topic "a" adds 300 GB`},
+		"not a change without growth": {lab(growing("a", 200, ids{2}), growing("b", 600, ids{1})), lab(growing("a", 100, ids{2}), growing("b", 600, ids{2})), `Topic "b" adds 500 GB`},
+		"only what is on that broker": {lab(growing("a", 100, ids{1}, ids{2}, ids{2})), lab(growing("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
+		"the first of equal brokers":  {lab(growing("a", 100, ids{2, 3})), lab(growing("a", 600, ids{2, 3})), "Broker 2 has"},
+		"more partitions":             {lab(growing("a", 100, ids{1})), lab(growing("a", 100, ids{1}, ids{2}, ids{2}, ids{2})), `Topic "a" adds 300 GB`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expect(t, only(t, willFill, planned(d, test.before, test.after)).Detail, test.want)
+		})
+	}
+}
+
+func TestEachPartitionGrowsAtItsOwnRate(t *testing.T) {
+	s := lab(growing("a", 600, ids{1}, ids{2}))
+	s.Topics[0].Partitions[0].WriteRate = state.KnownRate(0)
+	expect(t, diagnosed(&config.Desired{}, s, willFill), "broker 2 fill up in 5 days")
+}
+
+func TestATopicThatShrinksMakesRoomAtOnce(t *testing.T) {
+	before, after := lab(growing("a", 100, ids{1}), growing("b", 100, ids{1})), lab(growing("a", 10, ids{1}), growing("b", 700, ids{1}))
+	expect(t, shown(&config.Desired{}, before, after), "fill up in 6 days, and lack 110 GB")
+}
+
+func TestAnIdleTopicDoesNotMakeAForecastAGuess(t *testing.T) {
+	empty := func(configs string) state.Topic {
+		return holding(configs, state.Partition{Replicas: ids{1}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(0)})
+	}
+	before, after := lab(empty("retention.ms 1"), growing("b", 100, ids{1})), lab(empty("retention.ms 2"), growing("b", 600, ids{1}))
+	expect(t, shown(&config.Desired{}, before, after), "in 5 days", "measured rates")
+}
+
+func TestARiseThatDoesNotShowIsNotWorse(t *testing.T) {
+	before, after := lab(growing("a", 5000, ids{1})), lab(growing("a", 5001, ids{1}))
+	expect(t, shown(&config.Desired{}, before, after))
+}
+
+func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
+	const tiered = "remote.storage.enable true retention.ms -1 retention.bytes 700000000000 "
+	for configs, want := range map[string]string{
+		tiered: "lack 200 GB",
+		tiered + "local.retention.bytes 600000000000": "lack 100 GB",
+		tiered + "local.retention.ms 550000000":       "lack 50 GB",
+	} {
+		expect(t, diagnosed(&config.Desired{}, lab(written(topic("a", configs, ids{1}), 1_000_000)), willFill), want)
+	}
+}
+
+func TestWithoutAShownRetentionATopicKeepsAWeek(t *testing.T) {
+	expect(t, diagnosed(&config.Desired{}, lab(written(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 105 GB")
+}
+
+func TestLogDirsThatWereNearlyFull(t *testing.T) {
+	s := lab()
+	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
+	s.Brokers[0].LogDirs[0].Offline = true
+	expect(t, diagnosed(&config.Desired{}, s, "log_dir_nearly_full"))
+
+	s.Brokers[1].LogDirs[0].Usable = state.KnownSize(1000)
+	s.Brokers[2].LogDirs[0].Usable = state.KnownSize(0)
+	f := only(t, "log_dir_nearly_full", findings.Diagnose(&config.Desired{}, s))
+	points(t, f, findings.Risky, "", config.Source{})
+	expect(t, f.Summary+f.Detail, "2 nearly full log dirs", `"/data" of broker 2 (1.0 kB free), "/data" of broker 3 (0 B free). `)
+	expect(t, each(withCode("log_dir_nearly_full", planned(&config.Desired{}, lab(), s)), summary))
+}
+
+func TestMorePartitionsOfAFullTopicCanFillADisk(t *testing.T) {
+	const full = "retention.bytes 100000000000"
+	after := lab(topic("a", full, ids{1}, ids{2}, ids{2}, ids{2}))
+	f := only(t, willFill, planned(&config.Desired{}, lab(topic("a", full, ids{1})), after))
+	equal(t, f.Address, "topic.a")
+	expect(t, f.Summary, "broker 2 fill up, and lack 200 GB")
+}
+
+func TestGrowthAtAnUnknownSpeedCountsAtOnce(t *testing.T) {
+	before := lab(growing("a", 100, ids{1}), topic("b", "retention.bytes 100000000000", ids{2}))
+	after := lab(growing("a", 600, ids{1}), topic("b", "retention.bytes 600000000000", ids{2}))
+	expect(t, shown(&config.Desired{}, before, after), "2 brokers fill up, and lack 200 GB", "Broker 2 has")
+}
+
+func TestNoLimitIsNotAVeryHighLimit(t *testing.T) {
+	before := lab(topic("a", "retention.ms -1 retention.bytes 100000000000", ids{1}))
+	expect(t, shown(&config.Desired{}, before, lab(topic("a", "retention.ms -1 retention.bytes -1", ids{1}))))
+}
+
+func TestAHugeShortageDoesNotOverflow(t *testing.T) {
+	s := lab(written(topic("a", "retention.ms -1", ids{1}), 1000*gb))
+	expect(t, diagnosed(&config.Desired{}, s, willFill), "lack 4.6 EB")
+}
