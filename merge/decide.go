@@ -151,7 +151,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 		c := &change{OpenKey: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
 		if acl, exists := acls[key.Key]; exists {
 			c.was.acl = &acl
-		} else if key.Field == plans.FieldACL && !c.target.isDeclared() && live.Access != nil {
+		} else if key.Field == plans.FieldACL && !c.target.isDeclared() && live.Access != nil && live.Access.Unreadable == "" {
 			continue // it is revoked
 		} else if key.Field == plans.FieldDrain {
 			c.was.text = on

@@ -422,6 +422,7 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 		"a revocation":                 {"", reading, []journal.OpenKey{revocation}, "acl"},
 		"one that is applied, too":     {"", cluster(""), []journal.OpenKey{revocation}, ""},
 		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.OpenKey{revocation}, "acl"},
+		"one beside unreadable ACLs":   {"", &state.Snapshot{Access: &state.Access{Unreadable: "denied"}}, []journal.OpenKey{revocation}, "acl"},
 		"the stop of a drain":          {"", cluster(""), []journal.OpenKey{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
 		got := ""

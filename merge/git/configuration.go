@@ -62,7 +62,7 @@ func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.D
 	if err != nil {
 		return nil, err
 	}
-	if errs := merge.SharedErrors(loaded); len(errs) > 0 && commit != h.Head { // the plan shows those of the head
+	if errs := merge.SharedErrors(loaded); len(errs) > 0 { // also the head can have some, without the files that git does not track
 		return nil, unusable("the configuration of commit %.12s has errors: %s (%s:%d)", commit, errs[0].Summary, errs[0].File, errs[0].Line)
 	}
 	if loaded.Desired == nil {

@@ -223,6 +223,14 @@ func TestTheHeadCannotReadWhatGitDoesNotHave(t *testing.T) {
 	r.expectError(err, "without the files that git does not track", true)
 }
 
+func TestAHeadThatNeedsAnUntrackedFileForABrokerIsUnusable(t *testing.T) {
+	r := newRepository(t)
+	head := r.commit(files{"kafka/main.hcl": `broker "1" { drain = file("n.txt") == "5" }`})
+	r.write(files{"kafka/n.txt": "5"})
+	_, err := r.history().ConfigurationAt(t.Context(), head)
+	r.expectError(err, "has errors", true)
+}
+
 func TestErrorsAreLookedUpInEarlierCommits(t *testing.T) {
 	const teams = "team \"t\" { topics = [\"t*\"] }\nteam \"u\" { topics = [\"u*\"] }\n"
 	r := newRepository(t)
