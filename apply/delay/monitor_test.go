@@ -221,3 +221,128 @@ func TestADelayThatCannotBeMeasuredIsAnError(t *testing.T) {
 		t.Errorf("with a follower out of sync: %v", err)
 	}
 }
+
+func TestTheMeanLeavesOutThePauseAndTheMedianIsTheLowerOne(t *testing.T) {
+	for _, c := range []struct {
+		sorted       []time.Duration
+		mean, median time.Duration
+	}{{[]time.Duration{4}, 4, 4}, {[]time.Duration{4, 900}, 4, 4}, {[]time.Duration{2, 6, 900}, 4, 6}, {[]time.Duration{0, 0, 9, 900}, 3, 0}} {
+		if mean(c.sorted) != c.mean || median(c.sorted) != c.median {
+			t.Errorf("%v: mean %s, median %s", c.sorted, mean(c.sorted), median(c.sorted))
+		}
+	}
+}
+
+func TestABaselineTakesNoMoreProbesThanItNeeds(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*fake, *Monitor)
+		probes int
+	}{
+		"with producers":    {func(*fake, *Monitor) {}, baselineProbes},
+		"without producers": {func(f *fake, _ *Monitor) { f.idle = func(int32) bool { return true } }, idleProbes},
+		"without followers": {func(f *fake, _ *Monitor) { f.Topics = nil }, 1},
+		"interrupted":       {func(f *fake, m *Monitor) { m.clock = stopped{f} }, 1},
+	} {
+		f := newFake(12)
+		m := NewMonitor(f, f, 100*ms)
+		c.change(f, m)
+		began := f.now
+		m.MeasureBaseline(t.Context(), f.Snapshot, all)
+		if got := 1 + int(f.now.Sub(began)/probeEvery); got != c.probes {
+			t.Errorf("%s: %d probes", name, got)
+		}
+	}
+}
+
+func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
+	f := newFake(12)
+	for _, id := range all {
+		f.delays[id] = 20 * ms
+	}
+	f.delays[3] = 400 * ms
+	m := f.monitor(t)
+	readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{0, 3})
+	if usual := m.Baseline(); err != nil || len(readings) != 2 || usual < 20*ms || usual > 50*ms {
+		t.Fatalf("%v, usually %s, %v", readings, usual, err)
+	}
+	for id, r := range readings {
+		if r.Before < f.delays[id] || r.Before > 2*f.delays[id] || r.Limit != r.Before+100*ms {
+			t.Errorf("broker %d: %v", id, r)
+		}
+	}
+}
+
+func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
+	f := newFake(12)
+	f.delays[3] = time.Hour
+	if got := f.slow(t, NewMonitor(f, f, 5*time.Second)); got != "[3]" {
+		t.Error(got)
+	}
+}
+
+func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
+	f := newFake(12)
+	f.delays[3] = time.Hour
+	if readings, err := NewMonitor(f, f, ms).Measure(t.Context(), f.Snapshot, all); readings[3].Delay != time.Second {
+		t.Errorf("%v, %v", readings, err)
+	}
+}
+
+func TestOnlyADelayAboveItsLimitIsMeasuredAgain(t *testing.T) {
+	m := NewMonitor(nil, nil, 100)
+	for _, c := range []struct {
+		sorted []time.Duration
+		again  bool
+	}{{[]time.Duration{100}, false}, {[]time.Duration{101}, true}, {[]time.Duration{0, 101}, true}, {[]time.Duration{0, 0, 101}, false}} {
+		if m.isInDoubt(samples{3: c.sorted}) != c.again {
+			t.Error(c.sorted)
+		}
+	}
+	for delay, again := range map[time.Duration]bool{50 * ms: false, 150 * ms: true} {
+		f := newFake(12)
+		m := f.monitor(t)
+		f.delays[3] = delay
+		began := f.now
+		if f.slow(t, m); f.now.Sub(began) >= confirmFor != again {
+			t.Errorf("at %s, it takes %s", delay, f.now.Sub(began))
+		}
+	}
+}
+
+func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
+	f := newFake(12)
+	m := f.monitor(t)
+	f.err = errDenied
+	if _, err := m.Measure(t.Context(), f.Snapshot, all); !errors.Is(err, errDenied) {
+		t.Errorf("without offsets: %v", err)
+	}
+	if readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{9}); err != nil || len(readings) > 0 {
+		t.Errorf("without partitions: %v, %v", readings, err)
+	}
+}
+
+// frozen is a clock that stands still.
+type frozen struct {
+	Clock
+	now time.Time
+}
+
+func (f frozen) Now() time.Time { return f.now }
+
+func TestWhenAMeasurementIsDue(t *testing.T) {
+	for name, c := range map[string]struct {
+		probed, written time.Duration // ago
+		due             bool
+	}{
+		"just measured":  {probeEvery - 1, 0, false},
+		"with producers": {probeEvery, idleAfter, true},
+		"they have left": {idleProbeEvery - 1, idleAfter + 1, false},
+		"now and then":   {idleProbeEvery, time.Hour, true},
+	} {
+		now := time.Unix(1e9, 0)
+		m := Monitor{clock: frozen{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)}}
+		if m.Due() != c.due {
+			t.Error(name)
+		}
+	}
+}

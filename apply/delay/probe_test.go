@@ -1,0 +1,120 @@
+package delay
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"ballast/state"
+)
+
+func orders(partition int32) state.TopicPartition {
+	return state.TopicPartition{Topic: "orders", Partition: partition}
+}
+
+// failing is a cluster in which one leader fails some requests, after it has hung for some time.
+type failing struct {
+	*fake
+	leader      state.BrokerID
+	ends, marks error
+	hangs       time.Duration
+}
+
+func (f failing) hang() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.now = f.now.Add(f.hangs)
+}
+
+func (f failing) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	if leader == f.leader && f.ends != nil {
+		f.hang()
+		return nil, f.ends
+	}
+	return f.fake.LogEnds(ctx, leader, partitions)
+}
+
+func (f failing) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	if leader == f.leader && f.marks != nil {
+		f.hang()
+		return nil, f.marks
+	}
+	return f.fake.HighWatermarks(ctx, leader, partitions)
+}
+
+var (
+	errDenied  = errors.New("denied")
+	firstOnly  = map[state.BrokerID][]state.TopicPartition{0: {orders(0)}}
+	twoLeaders = map[state.BrokerID][]state.TopicPartition{0: {orders(0)}, 3: {orders(3)}}
+)
+
+func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
+	for delay, want := range map[time.Duration]struct{ least, most time.Duration }{
+		0:         {0, 0},
+		5 * ms:    {5 * ms, 5*ms + shortestPoll},
+		400 * ms:  {400 * ms, 500*ms + shortestPoll},
+		999 * ms:  {999 * ms, time.Second},
+		time.Hour: {time.Second, time.Second},
+	} {
+		f := newFake(6)
+		f.delays[0] = delay
+		m, err := probe{f, f, time.Second}.run(t.Context(), twoLeaders)
+		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
+			t.Errorf("at %s: %v, %v", delay, m, err)
+		}
+	}
+}
+
+func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster failing
+		want    time.Duration
+		err     error
+	}{
+		"it refuses the log ends":   {failing{ends: errDenied}, 0, errDenied},
+		"it refuses the watermarks": {failing{marks: errDenied}, 0, errDenied},
+		"the log ends hang":         {failing{ends: errDenied, hangs: time.Second}, time.Second, nil},
+		"the watermarks hang":       {failing{marks: errDenied, hangs: time.Second}, time.Second, nil},
+	} {
+		c.cluster.fake = newFake(6)
+		m, err := probe{c.cluster, c.cluster, time.Second}.run(t.Context(), firstOnly)
+		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
+			t.Errorf("%s: %v, %v", name, m.delays, err)
+		}
+	}
+}
+
+func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
+	f := newFake(6)
+	m, err := probe{failing{fake: f, marks: errDenied}, f, time.Second}.run(t.Context(), twoLeaders)
+	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
+		t.Errorf("%v, %v", m.delays, err)
+	}
+}
+
+func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
+	f := newFake(6)
+	l := &leaderProbe{began: f.now, waiting: map[state.TopicPartition]int64{orders(0): 0}, delays: map[state.TopicPartition]time.Duration{}}
+	if (probe{failing{fake: f, marks: errDenied}, f, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
+		t.Error(l.delays)
+	}
+}
+
+// stopped is the clock of a run that was interrupted.
+type stopped struct{ *fake }
+
+func (stopped) Sleep(context.Context, time.Duration) error { return context.Canceled }
+
+func TestAnInterruptedProbeFails(t *testing.T) {
+	f := newFake(6)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := (probe{f, f, time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
+		t.Errorf("during its requests: %v", err)
+	}
+	f.delays[0] = time.Hour
+	if _, err := (probe{f, stopped{f}, time.Second}).run(t.Context(), firstOnly); !errors.Is(err, context.Canceled) {
+		t.Errorf("between them: %v", err)
+	}
+}

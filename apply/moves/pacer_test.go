@@ -1,0 +1,236 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"ballast/apply/delay"
+	"ballast/apply/event"
+	. "ballast/apply/internal/fixture"
+	"ballast/apply/step"
+	"ballast/apply/throttle"
+	"ballast/state"
+)
+
+// producers is a cluster whose partitions get a record per millisecond.
+type producers struct {
+	*StubCluster
+	delay time.Duration
+	idle  bool
+	err   error
+}
+
+func (p *producers) offsets(partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+	offsets := map[state.TopicPartition]int64{}
+	for _, tp := range partitions {
+		offsets[tp] = p.Time.Add(-behind).UnixMilli()
+		if p.idle {
+			offsets[tp] = 7
+		}
+	}
+	return offsets, p.err
+}
+
+func (p *producers) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return p.offsets(partitions, 0)
+}
+
+func (p *producers) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return p.offsets(partitions, p.delay)
+}
+
+// pacerFixture copies orders-0 from broker 1 to broker 3, beside producers.
+type pacerFixture struct {
+	*Fixture
+	producers *producers
+	kind      *Reassign
+	pacer     *pacer
+	move      *move
+}
+
+func newPacerFixture(t *testing.T) *pacerFixture {
+	f := &pacerFixture{Fixture: NewFixture(t, "1,2")}
+	f.producers = &producers{StubCluster: f.Stub}
+	f.Cluster = f.producers
+	f.kind, f.move = planMove(f.Fixture, "1,2", "1,3")
+	f.pacer = f.kind.pacer
+	return f
+}
+
+// start measures the baseline, and starts the copy.
+func (f *pacerFixture) start() {
+	f.pacer.measure()
+	submit(f.Fixture, f.move)
+	f.kind.throttles.choose()
+}
+
+func (f *pacerFixture) measureAfter(d time.Duration) {
+	f.Advance(d)
+	f.pacer.measure()
+}
+
+func TestCopiesStartSlowlyOnlyBesideProducersThatCanBeMeasured(t *testing.T) {
+	for name, c := range map[string]struct {
+		change           func(*pacerFixture)
+		measured, slowly bool
+		skipped, warning string
+	}{
+		"producers":            {change: func(*pacerFixture) {}, measured: true, slowly: true},
+		"no producers":         {change: func(f *pacerFixture) { f.producers.idle = true }, measured: true},
+		"no max_write_delay":   {change: func(f *pacerFixture) { f.Limits.MaxWriteDelay = 0 }},
+		"no throttle":          {change: func(f *pacerFixture) { f.kind.throttles.rates = nil }},
+		"an earlier run's":     {change: func(f *pacerFixture) { f.move.Step = nil }},
+		"the move has ended":   {change: func(f *pacerFixture) { f.move.Status = step.Succeeded }},
+		"nothing to copy":      {change: func(f *pacerFixture) { f.move.receivers = nil }},
+		"the run has to stop":  {change: func(f *pacerFixture) { f.MaxDuration = 1 }},
+		"no follower in sync":  {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed throttle"},
+		"no right for offsets": {change: func(f *pacerFixture) { f.producers.err = errors.New("denied") }, warning: "denied"},
+	} {
+		f := newPacerFixture(t)
+		rates := f.kind.throttles.rates
+		c.change(f)
+		f.pacer.measure()
+		Expect(t, name+", measured", f.pacer.monitor != nil, c.measured)
+		Expect(t, name+", slowly", rates.Of(3) < rates.Ceiling(), c.slowly)
+		ExpectText(t, name, f.Said(event.Skipped), c.skipped)
+		ExpectText(t, name, f.Said(event.Warning), c.warning)
+		f.measureAfter(time.Minute)
+		ExpectText(t, name+", later", f.Said(event.Skipped)+f.Said(event.Warning), "")
+		Expect(t, name+", a report without copies", f.kind.WriteDelay(), nil)
+	}
+}
+
+func TestAHighWriteDelaySlowsTheCopiesAndIsReported(t *testing.T) {
+	f := newPacerFixture(t)
+	f.producers.delay = 5 * time.Millisecond
+	f.start()
+	began, before := f.Stub.Time, f.kind.throttles.rates.Of(1)
+	f.measureAfter(time.Second)
+	f.producers.delay = time.Hour
+	f.measureAfter(time.Second)
+	Expect(t, "it is slower", f.kind.throttles.rates.Of(1) < before, true)
+	pace, report := f.pacer.pace(), f.kind.WriteDelay()
+	Expect(t, "pace", fmt.Sprintf("%v %s %v", *pace.WriteDelay, pace.LimitedBy, pace.Slowed), "1 producers [1]")
+	Expect(t, "report", fmt.Sprint(report.Before, report.Highest, report.Slowed), "0.01 1 [1]")
+	Expect(t, "measured", time.Duration(report.Seconds*1e9).Round(time.Second), f.Stub.Time.Sub(began).Round(time.Second))
+
+	f.move.Status, f.move.Hold = step.Pending, &event.Hold{Gate: "disk"}
+	Expect(t, "producers come before a gate", f.pacer.pace().LimitedBy, throttle.ByProducers)
+}
+
+func TestWhenTheWriteDelayIsMeasuredAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		interval, after time.Duration
+		want            bool
+	}{
+		"at once":            {0, 0, false},
+		"a second later":     {0, time.Second, true},
+		"on a large cluster": {2 * time.Second, time.Second, false},
+		"a round later":      {2 * time.Second, 2 * time.Second, true},
+	} {
+		f := newPacerFixture(t)
+		f.Poll.Interval = c.interval
+		f.start()
+		f.measureAfter(c.after)
+		Expect(t, name, f.pacer.pace().WriteDelay != nil, c.want)
+	}
+}
+
+func TestTheTimeWithoutCopiesIsNotInTheReport(t *testing.T) {
+	f := newPacerFixture(t)
+	f.pacer.measure()
+	f.Advance(time.Hour)
+	f.start()
+	f.measureAfter(time.Second)
+	Expect(t, "seconds", f.kind.WriteDelay().Seconds, 1)
+}
+
+func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
+	f := newPacerFixture(t)
+	f.start()
+	readings := map[state.BrokerID]delay.Reading{1: {Delay: time.Second}, 2: {Delay: 3 * time.Second}, 3: {}}
+	for range 20 { // in any order of the map
+		f.pacer.report(readings, time.Second)
+		Expect(t, "the slowest", *f.pacer.pace().WriteDelay, 3)
+	}
+	f.pacer.report(nil, time.Second)
+	Expect(t, "without readings", f.pacer.pace().WriteDelay, nil)
+	f.Advance(time.Hour)
+	f.pacer.report(readings, time.Second)
+	Expect(t, "without producers", f.pacer.pace().WriteDelay, nil)
+}
+
+func TestEachLongFailureOfMeasurementsIsReportedOnce(t *testing.T) {
+	f := newPacerFixture(t)
+	f.start()
+	for range 2 {
+		f.producers.err = nil
+		f.measureAfter(time.Minute)
+		f.producers.err = errors.New("denied")
+		for _, want := range []string{"", "denied", ""} {
+			f.measureAfter(unmeasuredAfter / 2)
+			ExpectText(t, "warning", f.Said(event.Warning), want)
+			Expect(t, "delay", f.pacer.pace().WriteDelay, nil)
+		}
+	}
+	f.pacer.unmeasured, f.MaxDuration = false, 1
+	f.measureAfter(time.Minute)
+	ExpectText(t, "at a stop", f.Said(event.Warning), "")
+}
+
+func TestTheLiveBrokersAtBothEndsOfCopiesAreMeasured(t *testing.T) {
+	f := NewFixture(t, "1,2", "1,4")
+	k := planMoves(f, "1,3", "1,5")
+	f.View.Alive[4] = false
+	Expect(t, "brokers", state.SameSet(k.pacer.brokersOf(k.moves), ParseBrokers("1,2,3,5")), true)
+}
+
+func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
+	held := step.Task{Hold: &event.Hold{Gate: "disk"}}
+	for name, c := range map[string]struct {
+		first, second step.Task
+		want          throttle.Limit
+	}{
+		"the first is ready":     {step.Task{}, held, throttle.ByCeiling},
+		"the other is blocked":   {held, step.Task{Blocked: true}, throttle.ByGate},
+		"the other is in flight": {held, step.Task{Status: step.Submitted}, throttle.ByGate},
+		"a stalled copy":         {step.Task{Status: step.Submitted, Hold: held.Hold}, step.Task{Blocked: true}, throttle.ByCeiling},
+	} {
+		p := planMoves(NewFixture(t, "1,2")).pacer
+		p.moves = []*move{{Task: &c.first}, {Task: &c.second}}
+		Expect(t, name, p.pace().LimitedBy, c.want)
+	}
+}
+
+func TestThePaceListsTheCopiesInFlightThatFallBehind(t *testing.T) {
+	f := NewFixture(t, "1,2", "1,2", "1,2", "1,2")
+	f.Orders.Partitions[3].Size.Bytes = 200 // so it is the first move
+	k := planMoves(f, "1,3", "1,3", "1,3", "1,3")
+	for _, m := range k.moves {
+		m.Status, m.behindSince = step.Submitted, f.View.At
+	}
+	moveOf(k, 1).Status = step.Succeeded
+	moveOf(k, 2).behindSince = time.Time{}
+	Expect(t, "behind", fmt.Sprint(k.pacer.pace().Behind), "[orders-0 orders-3]")
+}
+
+func TestTheJournalGetsThePaceNowAndThenWhileMovesAreLeft(t *testing.T) {
+	f := newPacerFixture(t)
+	recordsAfter := func(d time.Duration) bool {
+		f.Advance(d)
+		f.Recorded.Pace = nil
+		f.Must(f.pacer.recordPace(throttle.Pace{}))
+		return f.Recorded.Pace != nil
+	}
+	submit(f.Fixture, f.move)
+	Expect(t, "at the start", recordsAfter(0), false)
+	for range 2 {
+		Expect(t, "too soon", recordsAfter(paceEvery-1), false)
+		Expect(t, "in time", recordsAfter(1), true)
+	}
+	f.move.Status = step.Succeeded
+	Expect(t, "after the last move", recordsAfter(paceEvery), false)
+}
