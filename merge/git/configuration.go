@@ -62,10 +62,11 @@ func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.D
 	if err != nil {
 		return nil, err
 	}
-	if errs := merge.SharedErrors(loaded); len(errs) > 0 { // also the head can have some, without the files that git does not track
+	errs := merge.SharedErrors(loaded)
+	if len(errs) > 0 && commit != h.Head {
 		return nil, unusable("the configuration of commit %.12s has errors: %s (%s:%d)", commit, errs[0].Summary, errs[0].File, errs[0].Line)
 	}
-	if loaded.Desired == nil {
+	if len(errs) > 0 || loaded.Desired == nil { // the checkout has none, or the run would not have come so far
 		return nil, unusable("the configuration of commit %.12s cannot be read without the files that git does not track", commit)
 	}
 	h.declared[commit], err = h.recall(ctx, commit, merge.NewRecall(loaded.Desired))

@@ -228,7 +228,7 @@ func TestAHeadThatNeedsAnUntrackedFileForABrokerIsUnusable(t *testing.T) {
 	head := r.commit(files{"kafka/main.hcl": `broker "1" { drain = file("n.txt") == "5" }`})
 	r.write(files{"kafka/n.txt": "5"})
 	_, err := r.history().ConfigurationAt(t.Context(), head)
-	r.expectError(err, "has errors", true)
+	r.expectError(err, "without the files that git does not track", true)
 }
 
 func TestErrorsAreLookedUpInEarlierCommits(t *testing.T) {
