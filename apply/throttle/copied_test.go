@@ -62,6 +62,7 @@ func TestRareMeasurementsStillGiveARate(t *testing.T) {
 func TestAMissingAnswerCountsForOneQuotaWindow(t *testing.T) {
 	r := NewRates(500*mb, true)
 	r.NoteCopied(Copied{At: start, Unknown: []state.BrokerID{2}})
+	r.NoteCopied(Copied{At: at(1)})
 	r.NoteCopied(Copied{At: start.Add(quotaWindow)})
 	expectNear(t, "within it", r.achieved(2), unlimited)
 	expectNear(t, "another broker", r.achieved(1), minRate)

@@ -124,3 +124,11 @@ func TestAFullListDoesNotKeepOtherTopicsOut(t *testing.T) {
 		t.Error(listed)
 	}
 }
+
+func TestAReceiverUsesItsRateWithAllOfItsSenders(t *testing.T) {
+	r := NewRates(40*mb, true)
+	r.broker(3).rate = 10 * mb
+	if r.Throttles(start, []*Copy{copyOf(0, 1, 3), copyOf(1, 2, 3)}); !r.Gated() {
+		t.Errorf("it uses %v", r.broker(3).used)
+	}
+}

@@ -71,3 +71,9 @@ func TestAPauseLowersTheMeanDemandButARestDoesNot(t *testing.T) {
 	w.rest(start)
 	expectNear(t, "after a rest", float64(w.steadyThrottle(at(2), want, unlimited)), 11*mb)
 }
+
+func TestADemandFromJustBeforeTheWindowDoesNotCount(t *testing.T) {
+	w := steadyWindow(11 * mb)
+	w.throttle(start, demand{backlog: 22 * mb}, true)
+	expectNear(t, "mean", w.mean(start.Add(quotaWindow-changeEvery/2)), 22*mb)
+}
