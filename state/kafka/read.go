@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,31 +44,51 @@ func (c *Client) readFromAnyUntil(final error) requester {
 			if !retriable || sleep(ctx, 50*time.Millisecond) != nil {
 				return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 			}
-			if c.refreshController(ctx) && errors.Is(err, final) {
+			switch m := c.refreshController(ctx); {
+			case m == nil:
+			case errors.Is(err, final):
 				return nil, final
+			case errors.Is(err, errNoAnswer):
+				c.bootstrapFrom(m)
 			}
 		}
 	}
 }
 
 // refreshController makes franz-go look up the controller again, since the last one may have
-// died. It asks several brokers at once, since one may hang, and reports whether any answers.
-func (c *Client) refreshController(ctx context.Context) bool {
+// died. It asks several brokers at once, since one may hang. It returns the first answer, or nil.
+func (c *Client) refreshController(ctx context.Context) *kmsg.MetadataResponse {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan error, 3)
+	answers := make(chan *kmsg.MetadataResponse, 3)
 	for range cap(answers) {
 		go func() {
-			_, err := c.readOnce(ctx, metadataRequest([]string{}))
-			answers <- err
+			m, err := metadataRequest([]string{}).RequestWith(ctx, requester(c.readOnce))
+			if err != nil {
+				m = nil
+			}
+			answers <- m
 		}()
 	}
 	for range cap(answers) {
-		if <-answers == nil {
-			return true
+		if m := <-answers; m != nil {
+			return m
 		}
 	}
-	return false
+	return nil
+}
+
+// bootstrapFrom replaces the bootstrap addresses by those of the live brokers. franz-go sends every
+// few reads to a bootstrap address. One that hangs would cost Options.Timeout each time, also after
+// Kafka has noticed it.
+func (c *Client) bootstrapFrom(m *kmsg.MetadataResponse) {
+	var addresses []string
+	for _, b := range m.Brokers {
+		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+	}
+	if len(addresses) > 0 {
+		_ = c.kgo.UpdateSeedBrokers(addresses...) // an address that it cannot parse leaves the old ones
+	}
 }
 
 // readOnce sends a read to the broker that franz-go chooses, and waits for Options.Timeout.
