@@ -117,7 +117,7 @@ func TestWaitingForALock(t *testing.T) {
 	l.after(3*time.Second, func() { l.must(first.Close()) })
 	l.run = func(o *apply.Options) { o.Journal, o.LockTimeout = l.shared(), time.Minute }
 	l.done(l.plan(limited(0, pinned("orders", list(2)))))
-	if said := l.messages(event.Warning); len(said) != 1 || !strings.Contains(said[0], "by ann") {
+	if said := l.messages(event.Warning); len(said) != 1 || !strings.HasPrefix(said[0], "Waiting for the lock") || !strings.Contains(said[0], "by ann") {
 		t.Errorf("%q", said)
 	}
 }

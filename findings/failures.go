@@ -29,7 +29,7 @@ const (
 // domains are the brokers, or the racks: the things that can fail.
 type domains struct {
 	losses  []plans.Loss
-	indexOf map[state.BrokerID]int // into losses; only live brokers that belong to a domain
+	indexOf map[state.BrokerID]int // into losses
 	// exposed lists, by effect, the partitions that suffer it in some failure, and that no other
 	// finding explains.
 	exposed [effects][]state.TopicPartition

@@ -89,8 +89,7 @@ func TestAnotherMachineFinishesAKilledRun(t *testing.T) {
 	refused := b.ballast(exitError, "apply", "-auto-approve", "-throttle", fastThrottle)
 	b.checkContains(refused, "Another run holds the lock", "apply by ", " on "+host, "since ", `the topic "runs"`, "expires within 15s", "-lock-timeout", "ballast apply -resume")
 	b.checkContains(b.ballast(exitError, "cancel", "-auto-approve"), "Another run holds the lock")
-	done := b.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle, "-lock-timeout", "1m")
-	b.checkContains(done, "Waiting for the lock of the topic \"runs\"")
+	b.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle, "-lock-timeout", "1m")
 	b.checkNothingLeft()
 	b.checkSubmittedOnce()
 	for _, m := range []*machine{a, b} {
