@@ -258,7 +258,8 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 func onlyValidates(r kmsg.Request) bool {
 	create, isCreate := r.(*kmsg.CreateTopicsRequest)
 	alter, isAlter := r.(*kmsg.IncrementalAlterConfigsRequest)
-	return (isCreate && create.ValidateOnly) || (isAlter && alter.ValidateOnly)
+	grow, isGrow := r.(*kmsg.CreatePartitionsRequest)
+	return (isCreate && create.ValidateOnly) || (isAlter && alter.ValidateOnly) || (isGrow && grow.ValidateOnly)
 }
 
 func TestAWriteWithoutAnAnswerIsNotRepeatedOverARollback(t *testing.T) {

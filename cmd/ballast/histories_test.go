@@ -570,7 +570,8 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 			h.allowed[k] = h.allowed[k] || k == drainKey
 			delete(h.owed, k)
 		}
-		if strings.Contains(out, "Conflict: "+k.Words()+":") && k.Field != plans.FieldReplicationFactor {
+		conflict := "Conflict: " + k.Words() + ":"
+		if strings.Contains(out, conflict) && (k.Field != plans.FieldReplicationFactor || strings.Contains(out, conflict+" the topic does not exist")) {
 			delete(h.owed, k)
 		}
 	case isApplied, strings.Contains(out, "Conflict: "+k.Words()+":"):
