@@ -191,7 +191,7 @@ func (w *Window) fits(m *Move) bool {
 }
 
 // isSmall reports whether the brokers of a move can finish it within a round, together with
-// their other small copies. What producers write meanwhile counts: beside a large copy, a busy one can starve.
+// their other small copies. Live writes count, too: a busy copy can starve beside a large one.
 func (w *Window) isSmall(m *Move) bool {
 	if m.Bytes < 0 {
 		return false

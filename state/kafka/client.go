@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -179,7 +178,7 @@ func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker) (cluster
 	}
 	info.clusterID = orEmpty(m.ClusterID)
 	for _, b := range m.Brokers {
-		info.addresses = append(info.addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
+		info.addresses = append(info.addresses, addressOf(b))
 	}
 	return info, checkCluster(m, c.opts.ClusterID)
 }

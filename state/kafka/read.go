@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -82,13 +83,11 @@ func (c *Client) refreshController(ctx context.Context) *kmsg.MetadataResponse {
 // few reads to a bootstrap address. One that hangs would cost Options.Timeout each time, also after
 // Kafka has noticed it.
 func (c *Client) bootstrapFrom(m *kmsg.MetadataResponse) {
-	var addresses []string
-	for _, b := range m.Brokers {
-		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
-	}
-	if len(addresses) > 0 {
-		_ = c.kgo.UpdateSeedBrokers(addresses...) // an address that it cannot parse leaves the old ones
-	}
+	_ = c.kgo.UpdateSeedBrokers(lists.Map(m.Brokers, addressOf)...) // without a valid address, the old ones stay
+}
+
+func addressOf(b kmsg.MetadataResponseBroker) string {
+	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 }
 
 // readOnce sends a read to the broker that franz-go chooses, and waits for Options.Timeout.
