@@ -100,8 +100,11 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 
 // lostPartitions names the partitions whose data was only on brokers or disks that are dead for good.
 func lostPartitions(c *cluster) (found []Finding) {
-	const keepTheRest = "To lose only these partitions, start a broker with the same id and an empty disk, and remove dead = true. " +
-		"If a partition has a live replica out of sync, first keep its records with kafka-leader-election --election-type unclean."
+	// Kafka 4.4 elects the empty broker only if it has reported its new log dir before it is unfenced.
+	const keepTheRest = "To lose only these partitions:\n" +
+		"  1. If one has a live replica out of sync, keep its records with kafka-leader-election --election-type unclean.\n" +
+		"  2. Start a broker with the same id and an empty disk, and remove dead = true.\n" +
+		"  3. Run that election for each partition that still has no leader."
 	advice := map[string]string{"": keepTheRest}
 	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others
 	for _, tp := range c.partitionsWhere(c.isLost) {

@@ -42,6 +42,16 @@ func TestTheAdviceForLostPartitionsWorksOnRealKafka(t *testing.T) {
 	must(s.kafka.ReplaceDisk(2))
 	must(s.kafka.Restart(2))
 
+	// Kafka does not always elect the empty broker, and refuses to until it knows the new log dir.
+	s.awaits("orders-1 has a leader", func(now *state.Snapshot) bool {
+		if now.Topic("orders").Partitions[1].Leader == 2 {
+			return true
+		}
+		out, _ := s.kafka.Tool(realkafka.ElectionCommand, "--bootstrap-server", s.kafka.Bootstrap()[0],
+			"--election-type", "unclean", "--topic", "orders", "--partition", "1")
+		t.Log(out)
+		return false
+	})
 	s.inSync()
 	wait.Until(t, "only the records that broker 2 alone had are lost", func() bool {
 		orders, _ := s.client.Offsets(t.Context(), "orders")
