@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -103,10 +104,15 @@ type Change struct {
 func Compare(d *config.Desired, c Change) (shown []Finding) {
 	type key struct{ code, subject string }
 	before := map[key]*Finding{}
-	for _, f := range diagnose(d, c.Live, c.Without) {
-		before[key{f.Code, f.subject}] = &f
-	}
-	for _, f := range diagnose(d, c.Live, c.With) {
+	var diagnosing sync.WaitGroup
+	diagnosing.Go(func() {
+		for _, f := range diagnose(d, c.Live, c.Without) {
+			before[key{f.Code, f.subject}] = &f
+		}
+	})
+	after := diagnose(d, c.Live, c.With)
+	diagnosing.Wait()
+	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
 		isBroken := f.Kind == Broken || f.Kind == Ineffective
 		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope)) {

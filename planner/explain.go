@@ -283,7 +283,7 @@ func replicaCountsIfMoved(topics []*model.Topic, t *model.Topic) loadDescriber {
 func measureIfMoved(c *model.Cluster, topics []*model.Topic, explained *model.Topic, partition int32) loadDescriber {
 	measure := explained.Balanced[partition].Serves
 	loadOn := func(id state.BrokerID, t *model.Topic, partition int) int64 {
-		return t.Rules.Partitions[partition].LoadOn(c.IndexOf[id], c.Indexes(t.After[partition]), measure)
+		return t.Rules.Partitions[partition].LoadOn(c.Broker(id).Index, c.Indexes(t.After[partition]), measure)
 	}
 	total := map[state.BrokerID]int64{}
 	for _, t := range topics {

@@ -42,7 +42,7 @@ func newLayouts(c *model.Cluster, topics []*model.Topic, wanted func(*topology.B
 		for i := range t.LivePartitions() {
 			p := &t.Live.Partitions[i]
 			for _, id := range p.Replicas {
-				if l := layouts[c.IndexOf[id]]; l != nil {
+				if l := layouts[c.Broker(id).Index]; l != nil {
 					addReplica(c, l, t, p)
 				}
 			}
@@ -141,7 +141,7 @@ func keeps(t *model.Topic, p *state.Partition, id state.BrokerID) bool {
 func addArrivals(c *model.Cluster, layouts []*layout, t *model.Topic, a *plans.Assignment) {
 	tp := state.TopicPartition{Topic: t.Name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
-		l := layouts[c.IndexOf[id]]
+		l := layouts[c.Broker(id).Index]
 		isNew := len(a.Before) == 0
 		if l == nil || (isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided)) {
 			continue
@@ -246,7 +246,7 @@ func assignmentOf(topics []*model.Topic, tp state.TopicPartition) *plans.Assignm
 // summarizeLogDirs adds the log dirs to the plan's brokers.
 func summarizeLogDirs(c *model.Cluster, layouts []*layout, p *plans.Plan) {
 	for _, l := range layouts {
-		b := &p.Brokers[c.IndexOf[l.owner.ID]]
+		b := &p.Brokers[c.Broker(l.owner.ID).Index]
 		for i, d := range l.Dirs {
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
 				Path:       d.Path,

@@ -127,7 +127,7 @@ func brokenLeaderRule(topo *topology.Topology, t *model.Topic, end *state.Partit
 	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas) {
 		return "but has no replica where leaders are required"
 	}
-	isIneligible := func(id state.BrokerID) bool { return !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]) }
+	isIneligible := func(id state.BrokerID) bool { return !t.Rules.IsEligible(topo.Broker(id).Index) }
 	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
 	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas[:1]) && model.HasPreferredPlace(topo, t.Rules, candidates) {
 		return "but its preferred leader is not where leaders are required"
@@ -164,9 +164,9 @@ func brokenPlacement(topo *topology.Topology, t *model.Topic, partition int32) s
 	waits := false
 	for _, id := range list {
 		switch b := topo.Broker(id); {
-		case slices.Contains(p.Stays, topo.IndexOf[id]), b.IsDown():
+		case slices.Contains(p.Stays, b.Index), b.IsDown():
 			waits = true
-		case !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]):
+		case !t.Rules.IsEligible(b.Index):
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
@@ -187,7 +187,7 @@ func worsePlacement(topo *topology.Topology, t *model.Topic, p *placement.Partit
 		return "changes replicas that must stay"
 	}
 	for _, id := range state.Without(list, before) {
-		if !slices.Contains(t.Rules.Eligible, topo.IndexOf[id]) {
+		if !t.Rules.IsEligible(topo.Broker(id).Index) {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}

@@ -3,12 +3,19 @@ package state
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
+
+	jsonv2 "github.com/go-json-experiment/json" // encoding/json/v2 from Go 1.27 on
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Format and Version are in the header of each snapshot document.
@@ -101,16 +108,14 @@ func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 }
 
 func decode(text []byte) (*Snapshot, []string, error) {
-	doc, warnings, err := unmarshalDocument(text)
-	if err != nil {
-		return nil, nil, err
+	var warnings []string
+	s, err := unmarshal(text, jsonv2.RejectUnknownMembers(true))
+	if unknown, ok := errors.AsType[*jsonv2.SemanticError](err); ok && errors.Is(err, jsonv2.ErrUnknownName) {
+		warnings = append(warnings, fmt.Sprintf("ignored unknown field %q", unknown.JSONPointer.LastToken()))
+		s, err = unmarshal(text, jsonv2.RejectUnknownMembers(false))
 	}
-	if err := checkHeader(doc.Format, doc.Version); err != nil {
-		return nil, nil, err
-	}
-	s, err := doc.snapshot()
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, explain(text, err)
 	}
 	if s.ClusterID == "" {
 		warnings = append(warnings, "there is no cluster_id, so ballast cannot check that a plan is applied to the same cluster")
@@ -118,31 +123,55 @@ func decode(text []byte) (*Snapshot, []string, error) {
 	return s, warnings, nil
 }
 
-// unmarshalDocument parses the JSON. If it has an unknown field, a second pass ignores that.
-func unmarshalDocument(text []byte) (*snapshotDocument, []string, error) {
-	doc := &snapshotDocument{}
-	strict := json.NewDecoder(bytes.NewReader(text))
-	strict.DisallowUnknownFields()
-	err := decodeToEnd(strict, doc)
-	if err == nil {
-		return doc, nil, nil
+// unmarshal parses a document. Its topics are nearly all of it, so all processors share them.
+func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
+	var doc snapshotDocument[span]
+	if err := jsonv2.Unmarshal(text, &doc, options); err != nil {
+		return nil, err
 	}
-	unknownField := strings.TrimPrefix(err.Error(), "json: ")
-	doc = &snapshotDocument{}
-	if err := decodeToEnd(json.NewDecoder(bytes.NewReader(text)), doc); err != nil {
-		return nil, nil, explain(text, err)
+	if err := cmp.Or(checkHeader(doc.Format, doc.Version), doc.checkRequiredFields()); err != nil {
+		return nil, err
 	}
-	return doc, []string{"ignored " + unknownField}, nil
+	s := doc.withoutTopics()
+	s.Topics = append(s.Topics, make([]Topic, len(doc.Topics))...)
+	errs := make([]error, len(doc.Topics))
+	var parsing sync.WaitGroup
+	workers := runtime.GOMAXPROCS(0)
+	for first := range workers {
+		parsing.Go(func() {
+			for i := first; i < len(doc.Topics); i += workers {
+				s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options)
+			}
+		})
+	}
+	parsing.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	return s, s.Normalize()
 }
 
-func decodeToEnd(decoder *json.Decoder, doc *snapshotDocument) error {
-	if err := decoder.Decode(doc); err != nil {
-		return err
+// span is the place of a JSON value in a document, in bytes.
+type span struct{ start, end int64 }
+
+// UnmarshalJSONFrom checks the syntax of the next value, and notes where it is.
+func (s *span) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	value, err := decoder.ReadValue()
+	s.end = decoder.InputOffset()
+	s.start = s.end - int64(len(value))
+	return err
+}
+
+func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error) {
+	var doc topicDocument
+	if err := jsonv2.Unmarshal(text[at.start:at.end], &doc, options); err != nil {
+		if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+			invalid.ByteOffset += at.start
+			invalid.JSONPointer = "/topics" + invalid.JSONPointer
+		}
+		return Topic{}, err
 	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return errors.New("there is more text after the document")
-	}
-	return nil
+	return doc.topic()
 }
 
 func checkHeader(format string, version int) error {
@@ -167,15 +196,21 @@ func explain(text []byte, err error) error {
 			return err
 		}
 	}
-	line := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("line %d: %w", line(syntax.Offset), err)
-	}
-	if typ, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("line %d: %s cannot be %s", line(typ.Offset), typ.Field, typ.Value)
-	}
-	if errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the document is incomplete")
 	}
+	line := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("line %d: %w", line(syntax.ByteOffset), syntax.Err)
+	}
+	if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		return fmt.Errorf("line %d: %s has an invalid value", line(invalid.ByteOffset), fieldAt(invalid.JSONPointer))
+	}
 	return err
+}
+
+// fieldAt returns a path without its indexes, such as "topics.partitions.isr".
+func fieldAt(path jsontext.Pointer) string {
+	isIndex := func(token string) bool { return strings.Trim(token, "0123456789") == "" }
+	return cmp.Or(strings.Join(slices.DeleteFunc(slices.Collect(path.Tokens()), isIndex), "."), "the document")
 }

@@ -9,7 +9,8 @@ import (
 // The types below are a snapshot as JSON, as in docs/snapshot.schema.json.
 // Pointers distinguish a missing value from 0 or false.
 
-type snapshotDocument struct {
+// snapshotDocument is written with whole topics, and read with only their places in the text.
+type snapshotDocument[T topicDocument | span] struct {
 	Format          string           `json:"format"`
 	Version         int              `json:"version"`
 	ClusterID       string           `json:"cluster_id"`
@@ -20,7 +21,7 @@ type snapshotDocument struct {
 	NotOffered      NotOffered       `json:"not_offered,omitzero"`
 	Access          *Access          `json:"access,omitempty"`
 	Brokers         []brokerDocument `json:"brokers"`
-	Topics          []topicDocument  `json:"topics"`
+	Topics          []T              `json:"topics"`
 	Unread          []Unread         `json:"unread,omitempty"`
 }
 
@@ -76,8 +77,8 @@ type partitionDocument struct {
 	Future  map[BrokerID]FutureReplica `json:"future_replicas,omitempty"`
 }
 
-func newDocument(s *Snapshot) *snapshotDocument {
-	return &snapshotDocument{
+func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
+	return &snapshotDocument[topicDocument]{
 		Format:          Format,
 		Version:         Version,
 		ClusterID:       s.ClusterID,
@@ -150,7 +151,7 @@ func NotNil[T any](list []T) []T {
 	return list
 }
 
-func (doc *snapshotDocument) checkRequiredFields() error {
+func (doc *snapshotDocument[T]) checkRequiredFields() error {
 	if doc.Brokers == nil || doc.Topics == nil {
 		return errors.New(`"brokers" or "topics" is missing`)
 	}
@@ -159,20 +160,10 @@ func (doc *snapshotDocument) checkRequiredFields() error {
 			return fmt.Errorf(`brokers[%d]: "id" or "alive" is missing`, i)
 		}
 	}
-	for _, t := range doc.Topics {
-		for i, p := range t.Partitions {
-			if p == nil || p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
-				return fmt.Errorf(`topic %q, partitions[%d]: "id", "replicas", "isr" or "leader" is missing`, t.Name, i)
-			}
-		}
-	}
 	return nil
 }
 
-func (doc *snapshotDocument) snapshot() (*Snapshot, error) {
-	if err := doc.checkRequiredFields(); err != nil {
-		return nil, err
-	}
+func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 	s := &Snapshot{
 		ClusterID:       doc.ClusterID,
 		TakenAt:         doc.TakenAt.UTC(),
@@ -186,10 +177,7 @@ func (doc *snapshotDocument) snapshot() (*Snapshot, error) {
 	for _, b := range doc.Brokers {
 		s.Brokers = append(s.Brokers, b.broker())
 	}
-	for _, t := range doc.Topics {
-		s.Topics = append(s.Topics, t.topic())
-	}
-	return s, s.Normalize()
+	return s
 }
 
 func (b *brokerDocument) broker() Broker {
@@ -205,9 +193,14 @@ func (d *logDirDocument) logDir() LogDir {
 	return LogDir{Path: d.Path, Total: decodeSize(d.Total), Usable: decodeSize(d.Usable), Offline: d.Offline, Cordoned: d.Cordoned}
 }
 
-func (t *topicDocument) topic() Topic {
+func (t *topicDocument) topic() (Topic, error) {
+	for i, p := range t.Partitions {
+		if p == nil || p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
+			return Topic{}, fmt.Errorf(`topic %q, partitions[%d]: "id", "replicas", "isr" or "leader" is missing`, t.Name, i)
+		}
+	}
 	partitions := convertAll(t.Partitions, func(p **partitionDocument) Partition { return (*p).partition() })
-	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config}
+	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config}, nil
 }
 
 func (p *partitionDocument) partition() Partition {

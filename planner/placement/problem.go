@@ -1,5 +1,7 @@
 package placement
 
+import "slices"
+
 // Problem is a cluster and its topics. Everything is an index: a broker is its
 // place in Brokers, a rack a number below Racks, a topic its place in Topics. The
 // caller sorts all of them, so that equal clusters give equal answers.
@@ -65,6 +67,12 @@ type Topic struct {
 	LeaderRanks    int16
 	LeaderRequired bool // some replica must be on a broker that is named
 	Partitions     []Partition
+}
+
+// IsEligible reports whether a broker can get the topic's replicas.
+func (t *Topic) IsEligible(broker int16) bool {
+	_, found := slices.BinarySearch(t.Eligible, broker)
+	return found
 }
 
 // Partition is one partition as it is now, and its rules.

@@ -81,10 +81,10 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
 	for _, id := range state.Without(a.After, a.Before) {
-		m.To = append(m.To, int32(topo.IndexOf[id]))
+		m.To = append(m.To, int32(topo.Broker(id).Index))
 	}
 	for _, id := range state.Without(a.Before, a.After) {
-		m.From = append(m.From, int32(topo.IndexOf[id]))
+		m.From = append(m.From, int32(topo.Broker(id).Index))
 	}
 	m.Urgent = len(topo.Online(p, a.After)) > m.Live
 	if p.Size.Known {
@@ -92,9 +92,9 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move
 		m.Skipped = p.Size.Bytes - m.Bytes
 	}
 	if topo.Broker(p.Leader).Alive {
-		m.Source = int32(topo.IndexOf[p.Leader])
+		m.Source = int32(topo.Broker(p.Leader).Index)
 		if next, exists := p.Successor(a.After, func(id state.BrokerID) bool { return topo.Broker(id).Alive }); exists {
-			m.Successor = int32(topo.IndexOf[next])
+			m.Successor = int32(topo.Broker(next).Index)
 		}
 	}
 	return &move{Move: m, topic: t, assignment: a}

@@ -59,10 +59,10 @@ func leadershipOf(topo *topology.Topology, s *state.Snapshot) (leads []int, next
 		if len(alive) == 0 {
 			continue
 		}
-		leader := topo.IndexOf[alive[0]]
+		leader := topo.Broker(alive[0]).Index
 		leads[leader]++
 		if len(alive) > 1 {
-			nextLeaders[leader] = append(nextLeaders[leader], topo.IndexOf[alive[1]])
+			nextLeaders[leader] = append(nextLeaders[leader], topo.Broker(alive[1]).Index)
 		}
 	}
 	return leads, nextLeaders

@@ -25,7 +25,7 @@ func brokerLoads(topo *topology.Topology, s *state.Snapshot) []plans.Load {
 		for j := range s.Topics[i].Partitions {
 			p := &s.Topics[i].Partitions[j]
 			for k, b := range p.Target() {
-				load := &out[topo.IndexOf[b]]
+				load := &out[topo.Broker(b).Index]
 				load.Replicas++
 				if p.Size.Known {
 					load.Bytes += p.Size.Bytes

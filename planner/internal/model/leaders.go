@@ -25,5 +25,5 @@ func PreferredPlaces(l *config.Leaders) string {
 
 // HasPreferredPlace reports whether a list has a broker that the topic's leader preference names.
 func HasPreferredPlace(topo *topology.Topology, rules *placement.Topic, list []state.BrokerID) bool {
-	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return rules.LeaderRank[topo.IndexOf[id]] < rules.LeaderRanks })
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return rules.LeaderRank[topo.Broker(id).Index] < rules.LeaderRanks })
 }

@@ -138,7 +138,7 @@ func Uses(topo *topology.Topology, topics []*model.Topic) []Use {
 		for i := range t.LivePartitions() {
 			p := &t.Live.Partitions[i]
 			for _, id := range p.Replicas {
-				at := topo.IndexOf[id]
+				at := topo.Broker(id).Index
 				dir := topo.Brokers[at].LogDir(p.LogDirs.On(id))
 				if !slices.Contains(p.Offline, id) && (dir == nil || dir.AcceptsReplicas()) {
 					uses[at].add(p, &topo.Brokers[at].Broker, t.IsDeleted())

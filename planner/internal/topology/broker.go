@@ -8,6 +8,7 @@ import (
 // Broker is what the snapshot and the configuration say about one broker.
 type Broker struct {
 	state.Broker       // as in the snapshot, with the declared rack if that has none
+	Index        int16 // into Topology.Brokers
 	RackIndex    int16 // into racks; len(racks) without one
 	Drains       bool  // all replicas must leave it
 	Dead         bool  // it never comes back, so it drains even undeclared topics

@@ -15,10 +15,10 @@ import (
 // Topology is the brokers and racks of a cluster. Package placement knows both by their index in
 // these lists.
 type Topology struct {
-	Brokers []Broker                 // sorted by id: those in the snapshot, and those that only replica lists name
-	IndexOf map[state.BrokerID]int16 // into brokers
-	Racks   []string                 // sorted
+	Brokers []Broker // sorted by id: those in the snapshot, and those that only replica lists name
+	Racks   []string // sorted
 
+	byID      map[state.BrokerID]*Broker
 	bySmallID []*Broker // a large plan looks up millions of ids, and a map is too slow for that
 }
 
@@ -27,18 +27,19 @@ const maxSmallID = 1 << 14
 
 // New returns the brokers and racks of a snapshot, with what the configuration declares for them.
 func New(d *config.Desired, s *state.Snapshot) *Topology {
-	t := &Topology{Brokers: knownBrokers(s), IndexOf: map[state.BrokerID]int16{}}
+	t := &Topology{Brokers: knownBrokers(s), byID: map[state.BrokerID]*Broker{}}
 	for i := range t.Brokers {
 		id := t.Brokers[i].ID
-		t.IndexOf[id] = int16(i)
+		t.Brokers[i].Index = int16(i)
+		t.byID[id] = &t.Brokers[i]
 		if id >= 0 && id <= maxSmallID {
 			t.bySmallID = append(t.bySmallID, make([]*Broker, int(id)-len(t.bySmallID))...)
 			t.bySmallID = append(t.bySmallID, &t.Brokers[i])
 		}
 	}
 	for i := range d.Brokers {
-		if at, known := t.IndexOf[d.Brokers[i].ID]; known {
-			t.Brokers[at].declare(&d.Brokers[i])
+		if b := t.byID[d.Brokers[i].ID]; b != nil {
+			b.declare(&d.Brokers[i])
 		}
 	}
 	t.Racks = knownRacks(d, t.Brokers)
@@ -85,13 +86,16 @@ func (t *Topology) Broker(id state.BrokerID) *Broker {
 	if id >= 0 && int(id) < len(t.bySmallID) && t.bySmallID[id] != nil {
 		return t.bySmallID[id]
 	}
-	if i, ok := t.IndexOf[id]; ok {
-		return &t.Brokers[i]
+	if b := t.byID[id]; b != nil {
+		return b
 	}
 	return &Broker{Broker: state.Broker{ID: id, Unregistered: true}}
 }
 
-// RackIndex returns a rack's index in racks, or len(racks).
+// Has reports whether a broker is registered or has a replica.
+func (t *Topology) Has(id state.BrokerID) bool { return t.byID[id] != nil }
+
+// rackIndex returns a rack's index in racks, or len(racks).
 func (t *Topology) rackIndex(rack string) int16 {
 	if i, ok := slices.BinarySearch(t.Racks, rack); ok {
 		return int16(i)
@@ -123,7 +127,7 @@ func (t *Topology) IDs(indexes []int16) []state.BrokerID {
 func (t *Topology) Indexes(ids []state.BrokerID) []int16 {
 	out := make([]int16, len(ids))
 	for i, id := range ids {
-		out[i] = t.IndexOf[id]
+		out[i] = t.Broker(id).Index
 	}
 	return out
 }

@@ -83,7 +83,7 @@ func (n nameList) checkRack(c *model.Cluster, t *model.Topic, rack string, r *re
 }
 
 func (n nameList) checkBroker(c *model.Cluster, t *model.Topic, id state.BrokerID, r *report.Report) {
-	_, exists := c.IndexOf[id]
+	exists := c.Has(id)
 	isDeclared := slices.ContainsFunc(c.Config.Brokers, func(b config.Broker) bool { return b.ID == id })
 	switch {
 	case exists:

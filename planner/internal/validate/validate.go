@@ -78,7 +78,7 @@ func checkBrokers(c *model.Cluster, r *report.Report) {
 					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
 					b.ID, why))
 		}
-		if _, known := c.IndexOf[b.ID]; !known && (b.Drain || b.Dead) {
+		if !c.Has(b.ID) && (b.Drain || b.Dead) {
 			r.WarnAbout(plans.BrokerAddress(b.ID), "broker_not_registered", b.Source,
 				fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
 				topology.ListBrokers(c.Topology)+" If the broker is gone for good, remove its block.")

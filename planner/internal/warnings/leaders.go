@@ -72,7 +72,7 @@ func declaredLeader(topo *topology.Topology, t *model.Topic, partition int) stat
 	if t.Rules.LeaderRank == nil {
 		return t.After[partition][0]
 	}
-	rank := func(id state.BrokerID) int16 { return t.Rules.LeaderRank[topo.IndexOf[id]] }
+	rank := func(id state.BrokerID) int16 { return t.Rules.LeaderRank[topo.Broker(id).Index] }
 	return slices.MinFunc(t.After[partition], func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
