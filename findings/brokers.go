@@ -30,7 +30,7 @@ func brokersDown(c *cluster) (found []Finding) {
 	}
 	for tp, p := range c.snapshot.Partitions {
 		for _, id := range p.Target() {
-			if !c.alive[id] && id >= 0 { // in a plan, a negative id stands for a broker that the cluster chooses
+			if !c.alive.Get(id) && id >= 0 { // in a plan, a negative id stands for a broker that the cluster chooses
 				down[id] = append(down[id], tp)
 			}
 		}
@@ -131,9 +131,9 @@ func lostPartitions(c *cluster) (found []Finding) {
 
 // isLost reports whether a partition has no live leader, and a replica that is declared not to return.
 func (c *cluster) isLost(p *state.Partition) bool {
-	return !c.alive[p.Leader] && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
+	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
 		block := c.config.DeclaredBroker(id)
-		if !c.alive[id] {
+		if !c.alive.Get(id) {
 			return block.Dead
 		}
 		isGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
@@ -144,14 +144,13 @@ func (c *cluster) isLost(p *state.Partition) bool {
 // assigned is what the replica lists give a broker.
 type assigned struct{ replicas, leaders int }
 
-func (c *cluster) assigned() map[state.BrokerID]*assigned {
-	all := map[state.BrokerID]*assigned{}
+func (c *cluster) assigned() (all state.ByBroker[*assigned]) {
 	for _, b := range c.snapshot.Brokers {
-		all[b.ID] = &assigned{}
+		all.Set(b.ID, &assigned{})
 	}
 	for _, p := range c.snapshot.Partitions {
 		for i, id := range p.Target() {
-			if a := all[id]; a != nil {
+			if a := all.Get(id); a != nil {
 				a.replicas++
 				if i == 0 {
 					a.leaders++
@@ -175,7 +174,7 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 	var overloaded []state.BrokerID
 	most := 0
 	for _, b := range c.snapshot.Brokers {
-		if load := loads[b.ID]; load.leaders > maxLeaders || load.replicas > maxReplicas {
+		if load := loads.Get(b.ID); load.leaders > maxLeaders || load.replicas > maxReplicas {
 			overloaded = append(overloaded, b.ID)
 			most = max(most, load.replicas)
 		}
@@ -201,18 +200,21 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 		return nil // that can explain it
 	}
 	loads := c.assigned()
-	leaders := 0
-	for _, load := range loads {
-		leaders += load.leaders
+	var leaders, alive int
+	for _, b := range c.snapshot.Brokers {
+		leaders += loads.Get(b.ID).leaders
+		if b.Alive {
+			alive++
+		}
 	}
-	share := leaders / max(1, len(c.alive))
+	share := leaders / max(1, alive)
 	if share < 2 {
 		return nil // with so few partitions, it can be chance
 	}
 	for _, b := range c.snapshot.Brokers {
 		block := c.config.DeclaredBroker(b.ID)
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
-		if load := loads[b.ID]; shouldLead && load.leaders == 0 && load.replicas >= share {
+		if load := loads.Get(b.ID); shouldLead && load.leaders == 0 && load.replicas >= share {
 			found = append(found, Finding{
 				Code:    "leaders_away",
 				Kind:    Risky,

@@ -16,15 +16,13 @@ type cluster struct {
 	live     *state.Snapshot // the state in which sizes and rates were measured; can be snapshot
 
 	inheritance *state.Inheritance
-	alive       map[state.BrokerID]bool
+	alive       state.ByBroker[bool]
 }
 
 func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
-	c := &cluster{config: d, snapshot: s, live: live, inheritance: state.NewInheritance(live), alive: map[state.BrokerID]bool{}}
+	c := &cluster{config: d, snapshot: s, live: live, inheritance: state.NewInheritance(live)}
 	for _, b := range s.Brokers {
-		if b.Alive {
-			c.alive[b.ID] = true
-		}
+		c.alive.Set(b.ID, b.Alive)
 	}
 	return c
 }

@@ -28,8 +28,8 @@ const (
 
 // domains are the brokers, or the racks: the things that can fail.
 type domains struct {
-	losses  []plans.Loss
-	indexOf map[state.BrokerID]int // into losses
+	losses   []plans.Loss
+	numberOf state.ByBroker[int] // the place in losses, from 1
 	// exposed lists, by effect, the partitions that suffer it in some failure, and that no other
 	// finding explains.
 	exposed [effects][]state.TopicPartition
@@ -50,7 +50,7 @@ func failureDomains(c *cluster) (brokers, racks *domains) {
 			p := &t.Partitions[j]
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			needed := c.snapshot.RequiredISR(p, minISR)
-			inSync = slices.DeleteFunc(append(inSync[:0], p.ISR...), func(id state.BrokerID) bool { return !c.alive[id] })
+			inSync = slices.DeleteFunc(append(inSync[:0], p.ISR...), func(id state.BrokerID) bool { return !c.alive.Get(id) })
 			ofBroker := brokers.count(tp, inSync, needed)
 			ofRack := racks.count(tp, inSync, needed)
 			// A new partition can only be exposed to one broker if its topic is weak.
@@ -66,12 +66,11 @@ func failureDomains(c *cluster) (brokers, racks *domains) {
 }
 
 func newDomains(c *cluster) (brokers, racks *domains) {
-	brokers = &domains{indexOf: map[state.BrokerID]int{}}
-	racks = &domains{indexOf: map[state.BrokerID]int{}}
+	brokers, racks = &domains{}, &domains{}
 	members := map[string][]state.BrokerID{}
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
-		brokers.indexOf[b.ID] = len(brokers.losses)
+		brokers.numberOf.Set(b.ID, i+1)
 		brokers.losses = append(brokers.losses, plans.Loss{Broker: &b.ID})
 		if rack := c.rack(b); rack != "" {
 			members[rack] = append(members[rack], b.ID)
@@ -80,7 +79,7 @@ func newDomains(c *cluster) (brokers, racks *domains) {
 	for i, rack := range slices.Sorted(maps.Keys(members)) {
 		racks.losses = append(racks.losses, plans.Loss{Rack: rack})
 		for _, id := range members[rack] {
-			racks.indexOf[id] = i
+			racks.numberOf.Set(id, i+1)
 		}
 	}
 	return brokers, racks
@@ -91,8 +90,8 @@ func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed
 	var buffer [8]int
 	places := buffer[:0]
 	for _, id := range inSync {
-		if at, belongs := d.indexOf[id]; belongs {
-			places = append(places, at)
+		if n := d.numberOf.Get(id); n > 0 {
+			places = append(places, n-1)
 		}
 	}
 	slices.Sort(places)

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"ballast/internal/parallel"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
 	"ballast/planner/internal/topology"
@@ -29,8 +30,8 @@ func place(c *model.Cluster, topics []*model.Topic, r *report.Report) (*placemen
 	for {
 		placing := slices.DeleteFunc(slices.Clone(topics), func(t *model.Topic) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))
+		parallel.For(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
 		for i, t := range placing {
-			problem.Topics[i] = placementTopic(c, t, problem.Balance)
 			t.Rules = &problem.Topics[i]
 			t.EligibleIn = c.CountRacks(t.Rules.Eligible)
 		}

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	jsonv2 "github.com/go-json-experiment/json" // encoding/json/v2 from Go 1.27 on
 	"github.com/go-json-experiment/json/jsontext"
+
+	"ballast/internal/parallel"
 )
 
 // Format and Version are in the header of each snapshot document.
@@ -135,16 +135,7 @@ func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 	s := doc.withoutTopics()
 	s.Topics = append(s.Topics, make([]Topic, len(doc.Topics))...)
 	errs := make([]error, len(doc.Topics))
-	var parsing sync.WaitGroup
-	workers := runtime.GOMAXPROCS(0)
-	for first := range workers {
-		parsing.Go(func() {
-			for i := first; i < len(doc.Topics); i += workers {
-				s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options)
-			}
-		})
-	}
-	parsing.Wait()
+	parallel.For(len(doc.Topics), func(i int) { s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options) })
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}

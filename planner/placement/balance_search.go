@@ -114,11 +114,12 @@ func (b *balancer) hasTurn(i int) bool {
 	if i < perRound {
 		return true
 	}
-	every := len(b.items) / perRound
-	if b.items[i].changed {
-		every = min(every, changedEvery)
+	turn, every := i+int(b.round), len(b.items)/perRound
+	isTurnOfChanged, isTurnOfOthers := turn%min(every, changedEvery) == 0, turn%every == 0
+	if isTurnOfChanged == isTurnOfOthers {
+		return isTurnOfOthers // most items are not even read
 	}
-	return (i+int(b.round))%every == 0
+	return isTurnOfChanged == b.items[i].changed
 }
 
 // findUnderloaded sets slopes, underloaded and lowestSlopes for a round.

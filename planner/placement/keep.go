@@ -27,8 +27,9 @@ func (m *model) keep() {
 // keeper chooses the replicas that stay, one partition after the other.
 type keeper struct {
 	*model
-	present []int32 // by broker: replicas before the plan
-	inRack  []int16 // by rack: replicas of the partition
+	present []int32          // by broker: replicas before the plan
+	inRack  []int16          // by rack: replicas of the partition
+	graded  []presentReplica // memory for bestFirst
 }
 
 // selection is a choice of replicas that stay.
@@ -116,7 +117,8 @@ func (k *keeper) healthOf(p *partition, b int16) health {
 // bestFirst returns the replicas of a partition that can stay. Of equally healthy ones, those
 // on brokers with fewer replicas come first.
 func (k *keeper) bestFirst(p *partition) []presentReplica {
-	out := make([]presentReplica, 0, len(p.Replicas))
+	k.graded = slices.Grow(k.graded[:0], len(p.Replicas))
+	out := k.graded
 	for _, b := range p.Replicas {
 		if p.allows(b) || k.isExempt(p.Partition, b) {
 			out = append(out, presentReplica{broker: b, health: k.healthOf(p, b)})

@@ -102,6 +102,12 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 	}
 }
 
+func (t *transfers) clear() {
+	if len(t.peers) > 0 {
+		*t = transfers{peers: t.peers[:0]}
+	}
+}
+
 // starves reports whether one more copy would leave some copy slower than its producers. Kafka
 // divides a broker's throttle equally, whatever is written to each partition.
 func (t *transfers) starves(m *Move, rate float64) bool {
@@ -123,8 +129,8 @@ func (w *Window) reset(free []int64) {
 	w.partitions = 0
 	w.free = append(w.free[:0], free...)
 	for b := range free {
-		w.in[b] = transfers{peers: w.in[b].peers[:0]}
-		w.out[b] = transfers{peers: w.out[b].peers[:0]}
+		w.in[b].clear()
+		w.out[b].clear()
 	}
 }
 

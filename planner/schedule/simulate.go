@@ -58,7 +58,7 @@ type simulator struct {
 	Simulation
 	moves     []*Move
 	window    *Window
-	queues    [][]int // indexes of waiting moves, by first receiver; the last has those without one
+	queues    [][]int // indexes of waiting moves: a queue for each first receiver, and one for moves without any
 	started   []bool  // by move
 	active    []*activeMove
 	lookahead int     // how many moves of each queue are considered, see maxExactMoves
@@ -118,6 +118,7 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		}
 		s.queues[queue] = append(s.queues[queue], i)
 	}
+	s.queues = slices.DeleteFunc(s.queues, func(queue []int) bool { return len(queue) == 0 })
 	for _, queue := range s.queues {
 		s.copyTogether(moves, queue)
 	}

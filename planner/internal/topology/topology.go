@@ -18,27 +18,18 @@ type Topology struct {
 	Brokers []Broker // sorted by id: those in the snapshot, and those that only replica lists name
 	Racks   []string // sorted
 
-	byID      map[state.BrokerID]*Broker
-	bySmallID []*Broker // a large plan looks up millions of ids, and a map is too slow for that
+	byID state.ByBroker[*Broker]
 }
-
-// maxSmallID bounds the length of bySmallID.
-const maxSmallID = 1 << 14
 
 // New returns the brokers and racks of a snapshot, with what the configuration declares for them.
 func New(d *config.Desired, s *state.Snapshot) *Topology {
-	t := &Topology{Brokers: knownBrokers(s), byID: map[state.BrokerID]*Broker{}}
+	t := &Topology{Brokers: knownBrokers(s)}
 	for i := range t.Brokers {
-		id := t.Brokers[i].ID
 		t.Brokers[i].Index = int16(i)
-		t.byID[id] = &t.Brokers[i]
-		if id >= 0 && id <= maxSmallID {
-			t.bySmallID = append(t.bySmallID, make([]*Broker, int(id)-len(t.bySmallID))...)
-			t.bySmallID = append(t.bySmallID, &t.Brokers[i])
-		}
+		t.byID.Set(t.Brokers[i].ID, &t.Brokers[i])
 	}
 	for i := range d.Brokers {
-		if b := t.byID[d.Brokers[i].ID]; b != nil {
+		if b := t.byID.Get(d.Brokers[i].ID); b != nil {
 			b.declare(&d.Brokers[i])
 		}
 	}
@@ -83,17 +74,14 @@ func knownRacks(d *config.Desired, brokers []Broker) []string {
 
 // Broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
 func (t *Topology) Broker(id state.BrokerID) *Broker {
-	if id >= 0 && int(id) < len(t.bySmallID) && t.bySmallID[id] != nil {
-		return t.bySmallID[id]
-	}
-	if b := t.byID[id]; b != nil {
+	if b := t.byID.Get(id); b != nil {
 		return b
 	}
 	return &Broker{Broker: state.Broker{ID: id, Unregistered: true}}
 }
 
 // Has reports whether a broker is registered or has a replica.
-func (t *Topology) Has(id state.BrokerID) bool { return t.byID[id] != nil }
+func (t *Topology) Has(id state.BrokerID) bool { return t.byID.Get(id) != nil }
 
 // rackIndex returns a rack's index in racks, or len(racks).
 func (t *Topology) rackIndex(rack string) int16 {

@@ -1,0 +1,32 @@
+package state
+
+// ByBroker is a map by broker id for millions of lookups: the usual, small ids are indexes of a
+// slice. Its zero value is empty.
+type ByBroker[T any] struct {
+	small []T
+	other map[BrokerID]T
+}
+
+// maxSmallID bounds the length of ByBroker.small.
+const maxSmallID = 1 << 14
+
+// Get returns the value of a broker, or the zero value.
+func (m *ByBroker[T]) Get(id BrokerID) T {
+	if id >= 0 && int(id) < len(m.small) {
+		return m.small[id]
+	}
+	return m.other[id]
+}
+
+// Set sets the value of a broker.
+func (m *ByBroker[T]) Set(id BrokerID, value T) {
+	if id >= 0 && id <= maxSmallID {
+		m.small = append(m.small, make([]T, max(0, int(id)+1-len(m.small)))...)
+		m.small[id] = value
+		return
+	}
+	if m.other == nil {
+		m.other = map[BrokerID]T{}
+	}
+	m.other[id] = value
+}
