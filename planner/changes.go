@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"ballast/internal/parallel"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/risks"
 	"ballast/planner/internal/topology"
@@ -14,16 +15,20 @@ import (
 // changes compares every topic with its declaration and its placement. It returns the changes,
 // and points each topic to its own.
 func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
-	out := make([]plans.Change, 0, len(topics)) // large enough for the pointers to stay valid
-	for _, t := range topics {
+	found := make([]*plans.Change, len(topics))
+	parallel.For(len(topics), func(i int) {
+		t := topics[i]
 		validate.WaitingPartitions(c, t)
-		var change *plans.Change
 		switch {
 		case t.IsDeleted() && t.Live != nil:
-			change = deletionOf(c, t)
+			found[i] = deletionOf(c, t)
 		case t.Changeable():
-			change = changeOf(c, t)
+			found[i] = changeOf(c, t)
 		}
+	})
+	out := make([]plans.Change, 0, len(topics)) // large enough for the pointers to stay valid
+	for i, t := range topics {
+		change := found[i]
 		if change == nil {
 			t.Configs = c.Configs.After(t, nil)
 			continue

@@ -24,6 +24,7 @@ func planHosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, o Option
 		p.Bound = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
 		warnings.Hosted(c, topics, p, r)
+		addFindings(c, p, after, r)
 		judge(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)

@@ -61,7 +61,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		return finish(p, d, o, r)
 	}
 
-	// For a large plan, the simulation takes as long as the verification. Both only read the topics.
+	// For a large plan, the simulation takes as long as the verification and the findings.
+	// It reads only the assignments, which no longer change.
 	simulated := make(chan *estimate.Simulation, 1)
 	go func() { simulated <- estimate.Simulate(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
@@ -72,6 +73,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = loads.Table(c.Topology, s, after)
 	p.Takeover = loads.Takeover(d, c.Topology, s, after)
+	addFindings(c, p, after, r)
 	sim := <-simulated
 	estimate.AddTransfers(p.Brokers, sim)
 	p.Estimate = estimate.Duration(p, sim)
@@ -91,12 +93,11 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return finish(p, d, o, r)
 }
 
-// judge reports what a complete plan leaves out, what it makes worse, and the policies that it fails.
+// judge reports what a complete plan leaves out, and the policies that it fails.
 func judge(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.Snapshot, o Options, r *report.Report) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
-	addFindings(c, p, after, r)
 	policies.Check(c, topics, p, after, r)
 }
 

@@ -1,7 +1,9 @@
 package plans
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -10,6 +12,10 @@ import (
 	"io"
 	"reflect"
 	"slices"
+
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // MaxDocument is the largest plan document that Decode reads, in bytes.
@@ -98,13 +104,13 @@ func checkSeal(p *Plan) error {
 // writeUnsealed writes the document up to the value of its last field, and returns that value:
 // the checksum of what it wrote. It makes no copy of the document, which can have 100 MB.
 func writeUnsealed(w io.Writer, p *Plan) (checksum string, err error) {
-	const emptyEnd = `""}` + "\n"
+	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
 	hash := sha256.New()
-	enc := json.NewEncoder(&tailDropper{w: io.MultiWriter(w, hash), n: len(emptyEnd)})
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(&doc); err != nil {
+	out := bufio.NewWriterSize(&tailDropper{w: io.MultiWriter(w, hash), n: len(emptyEnd)}, 256<<10)
+	err = jsonv2.MarshalWrite(out, &doc, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+	if err := cmp.Or(err, out.Flush()); err != nil {
 		return "", err
 	}
 	return "sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
@@ -118,13 +124,10 @@ type tailDropper struct {
 }
 
 func (d *tailDropper) Write(p []byte) (int, error) {
-	text := p
-	if len(d.tail) > 0 {
-		text = append(d.tail, p...)
-	}
-	end := max(0, len(text)-d.n)
-	d.tail = slices.Clone(text[end:])
-	_, err := d.w.Write(text[:end])
+	d.tail = append(d.tail, p...)
+	end := max(0, len(d.tail)-d.n)
+	_, err := d.w.Write(d.tail[:end])
+	d.tail = slices.Delete(d.tail, 0, end)
 	return len(p), err
 }
 

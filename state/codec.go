@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	jsonv2 "github.com/go-json-experiment/json" // encoding/json/v2 from Go 1.27 on
 	"github.com/go-json-experiment/json/jsontext"
@@ -153,9 +154,15 @@ func (s *span) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return err
 }
 
+// topicDocuments keeps the memory of lists of partitions for the next topic.
+var topicDocuments = sync.Pool{New: func() any { return &topicDocument{} }}
+
 func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error) {
-	var doc topicDocument
-	if err := jsonv2.Unmarshal(text[at.start:at.end], &doc, options); err != nil {
+	doc := topicDocuments.Get().(*topicDocument)
+	defer topicDocuments.Put(doc)
+	clear(doc.Partitions)
+	*doc = topicDocument{Partitions: doc.Partitions[:0]}
+	if err := jsonv2.Unmarshal(text[at.start:at.end], doc, options); err != nil {
 		if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
 			invalid.ByteOffset += at.start
 			invalid.JSONPointer = "/topics" + invalid.JSONPointer

@@ -51,7 +51,7 @@ type topicDocument struct {
 	ID         string                 `json:"id,omitempty"`
 	Internal   bool                   `json:"internal"`
 	Remote     bool                   `json:"remote_log_dir,omitempty"`
-	Partitions []*partitionDocument   `json:"partitions"` // pointers, so that growing the list copies little
+	Partitions []partitionDocument    `json:"partitions"`
 	Config     map[string]ConfigValue `json:"config,omitzero"`
 }
 
@@ -121,8 +121,8 @@ func (t *Topic) document() topicDocument {
 	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Remote: t.RemoteLogDir, Partitions: partitions, Config: t.Config}
 }
 
-func (p *Partition) document() *partitionDocument {
-	return &partitionDocument{
+func (p *Partition) document() partitionDocument {
+	return partitionDocument{
 		ID:          &p.ID,
 		Replicas:    p.Replicas,
 		ISR:         NotNil(p.ISR),
@@ -194,12 +194,12 @@ func (d *logDirDocument) logDir() LogDir {
 }
 
 func (t *topicDocument) topic() (Topic, error) {
-	for i, p := range t.Partitions {
-		if p == nil || p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; p.ID == nil || p.Replicas == nil || p.ISR == nil || p.Leader == nil {
 			return Topic{}, fmt.Errorf(`topic %q, partitions[%d]: "id", "replicas", "isr" or "leader" is missing`, t.Name, i)
 		}
 	}
-	partitions := convertAll(t.Partitions, func(p **partitionDocument) Partition { return (*p).partition() })
+	partitions := convertAll(t.Partitions, (*partitionDocument).partition)
 	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config}, nil
 }
 

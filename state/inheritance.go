@@ -3,31 +3,28 @@ package state
 import (
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 )
 
 // Inheritance finds the config values that topics get from the brokers. A snapshot has
 // only effective values, so the value below an override must come from the brokers'
-// configs, or from topics without that override. It is not safe for concurrent use.
+// configs, or from topics without that override. It is safe for concurrent use.
 type Inheritance struct {
 	snapshot  *Snapshot
-	inherited map[string]*ConfigValue  // by key; nil: unknown
-	brokers   map[string][]ConfigValue // by key; see brokerValues
+	inherited sync.Map // *ConfigValue by key; nil: unknown
+	brokers   sync.Map // []ConfigValue by key; see brokerValues
 }
 
 // NewInheritance returns the inheritance of a snapshot, which must not change afterwards.
 func NewInheritance(s *Snapshot) *Inheritance {
-	return &Inheritance{snapshot: s, inherited: map[string]*ConfigValue{}, brokers: map[string][]ConfigValue{}}
+	return &Inheritance{snapshot: s}
 }
 
 // Inherited returns the value of a topic config for topics without an override. It is
 // unknown if the snapshot does not show it, or if it is not the same on all live brokers.
 func (in *Inheritance) Inherited(key string) (value ConfigValue, known bool) {
-	v, cached := in.inherited[key]
-	if !cached {
-		v = in.find(key)
-		in.inherited[key] = v
-	}
+	v := cached(&in.inherited, key, in.find)
 	if v == nil {
 		return ConfigValue{}, false
 	}
@@ -49,6 +46,15 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 		return "", false
 	}
 	return v.Value, true
+}
+
+// cached returns what a cache has for a key, and computes that first if need be.
+func cached[T any](cache *sync.Map, key string, compute func(key string) T) T {
+	value, found := cache.Load(key)
+	if !found {
+		value, _ = cache.LoadOrStore(key, compute(key))
+	}
+	return value.(T)
 }
 
 func (in *Inheritance) find(key string) *ConfigValue {
@@ -75,19 +81,18 @@ func (in *Inheritance) find(key string) *ConfigValue {
 // brokerValues returns each live broker's default for a topic config: the zero value for a
 // broker that does not show it, and no values if none does.
 func (in *Inheritance) brokerValues(key string) []ConfigValue {
-	values, cached := in.brokers[key]
-	if cached {
-		return values
-	}
+	return cached(&in.brokers, key, in.findBrokerValues)
+}
+
+func (in *Inheritance) findBrokerValues(key string) (values []ConfigValue) {
 	for i := range in.snapshot.Brokers {
 		if b := &in.snapshot.Brokers[i]; b.Alive {
 			values = append(values, b.TopicDefault(key))
 		}
 	}
 	if !slices.ContainsFunc(values, func(v ConfigValue) bool { return v.Source != "" }) {
-		values = nil
+		return nil
 	}
-	in.brokers[key] = values
 	return values
 }
 

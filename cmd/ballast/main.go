@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"syscall"
@@ -16,9 +17,21 @@ import (
 
 func main() {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(55) // plans for large clusters are made in small containers
+		tuneGarbageCollection()
 	}
 	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
+}
+
+// tuneGarbageCollection lets the heap grow to 128 MB at once, and from there only by little: plans
+// for large clusters are made in small containers.
+func tuneGarbageCollection() {
+	const atFirst, later = 3200, 55 // percent; the first collection is at 4 MB times that
+	debug.SetGCPercent(atFirst)
+	runtime.AddCleanup(new(*int), func(percent int) {
+		if present := debug.SetGCPercent(percent); present != atFirst {
+			debug.SetGCPercent(present) // a command has chosen its own
+		}
+	}, later)
 }
 
 // commands returns all commands, grouped as in the help text.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"time"
@@ -185,11 +184,6 @@ func explain(c *cli.Context, m *flow.Planning) error {
 
 // writePlan writes the document of a plan.
 func writePlan(w io.Writer, p *plans.Plan) error {
-	// The encoder's buffer would come on top of the planner's garbage, at the peak of memory.
-	const manyCopies = 100_000
-	if p.Optimality.ReplicaCopies.Planned > manyCopies {
-		debug.FreeOSMemory()
-	}
 	return plans.Encode(render.Visible(w), p)
 }
 

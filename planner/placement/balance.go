@@ -1,6 +1,9 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // maxPasses bounds how often balance plans again on its own result.
 const maxPasses = 5
@@ -10,13 +13,19 @@ const maxPasses = 5
 // The search is a heuristic, so a second run could find more, and its moves can let a topic
 // spread its leaders better. So balance plans again on its result, as the user's next plan
 // would, and adds what that finds until it finds nothing.
-func (m *model) balance() *BalanceReport {
+//
+// It also returns the result of orderFollowers.
+func (m *model) balance() (report *BalanceReport, lists []int16) {
 	if absent := m.awaitedBrokers(); len(absent) > 0 || len(m.usable) == 0 {
-		return &BalanceReport{PausedFor: absent}
+		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
 	}
 	b := newBalancer(m)
 	overBudget := b.run(m.Balance.MaxCopy)
 	b.redirectForFailures()
+	// The passes seldom find more, so the followers are ordered meanwhile.
+	var ordering sync.WaitGroup
+	ordering.Go(func() { lists = m.orderFollowers() })
+	foundMore := false
 	for pass := 1; pass <= maxPasses && b.changesAnyList(); pass++ {
 		budget := m.Balance.MaxCopy - m.balanceBytes()
 		next := m.afterPlan()
@@ -28,10 +37,16 @@ func (m *model) balance() *BalanceReport {
 		if !next.copiesAtMost(budget) {
 			break // released disk space lets a rule copy more than the budget has left
 		}
+		ordering.Wait()
+		foundMore = foundMore || next.changesAnyList()
 		m.adopt(next)
 		b = again
 	}
-	return b.report(m, overBudget)
+	ordering.Wait()
+	if foundMore {
+		lists = m.orderFollowers()
+	}
+	return b.report(m, overBudget), lists
 }
 
 // awaitedBrokers returns the brokers that keep replicas, and are down or refilling. Other brokers do

@@ -9,10 +9,12 @@ func Solve(in *Problem) *Solution {
 	m := newModel(in)
 	m.followRules()
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
+	var lists []int16
 	if in.Balance != nil {
-		out.Balance = m.balance()
+		out.Balance, lists = m.balance()
+	} else {
+		lists = m.orderFollowers()
 	}
-	lists := m.orderFollowers()
 	for i := range m.topics {
 		t := &m.topics[i]
 		out.Topics[i] = TopicSolution{

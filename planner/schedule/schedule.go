@@ -38,14 +38,25 @@ func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
 
 // Compare orders moves as they start. Urgent ones come first, those with the fewest live replicas
 // before others. Then the largest come first, so that no long copy is left for the end.
-func Compare(a, b *Move) int {
-	priority := func(m *Move) int {
-		if m.Urgent {
-			return m.Live
-		}
-		return math.MaxInt
+func Compare(a, b *Move) int { return a.Rank().Compare(b.Rank()) }
+
+// Rank is all that [Compare] needs of a move.
+type Rank struct {
+	priority int
+	bytes    int64
+}
+
+// Rank returns the move's place in the order of [Compare].
+func (m *Move) Rank() Rank {
+	if m.Urgent {
+		return Rank{priority: m.Live, bytes: m.Bytes}
 	}
-	return cmp.Or(cmp.Compare(priority(a), priority(b)), cmp.Compare(b.Bytes, a.Bytes))
+	return Rank{priority: math.MaxInt, bytes: m.Bytes}
+}
+
+// Compare is negative if a move of this rank starts before the other one.
+func (r Rank) Compare(other Rank) int {
+	return cmp.Or(cmp.Compare(r.priority, other.priority), cmp.Compare(other.bytes, r.bytes))
 }
 
 // Limits says how much can be in flight at the same time. A small copy ends within a round, so

@@ -9,6 +9,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -22,7 +23,6 @@ import (
 // move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
-	position   int // in the plan
 	topic      *model.Topic
 	assignment *plans.Assignment
 }
@@ -52,25 +52,34 @@ func Simulate(c *model.Cluster, topics []*model.Topic) *Simulation {
 // scheduledMoves returns the moves of a plan in the order in which they start: partitions that
 // lack replicas first, then the largest.
 func scheduledMoves(topo *topology.Topology, topics []*model.Topic) []*move {
-	var out []*move
+	// A large plan sorts faster if the keys are next to each other, and without a stable sort.
+	type key struct {
+		rank     schedule.Rank
+		position int
+		move     *move
+	}
+	var keys []key
 	for _, t := range topics {
-		for i := range t.Assignments() {
-			a := &t.Change.Assignments[i]
-			if len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
-				m := newMove(topo, t, a)
-				m.position = len(out)
-				out = append(out, m)
-			}
+		moves := movesOf(topo, t)
+		for i := range moves {
+			keys = append(keys, key{moves[i].Rank(), len(keys), &moves[i]})
 		}
 	}
-	// A stable sort gives the same order, but is slower for a large plan.
-	slices.SortFunc(out, func(a, b *move) int {
-		return cmp.Or(schedule.Compare(&a.Move, &b.Move), cmp.Compare(a.position, b.position))
-	})
+	slices.SortFunc(keys, func(a, b key) int { return cmp.Or(a.rank.Compare(b.rank), a.position-b.position) })
+	return lists.Map(keys, func(k key) *move { return k.move })
+}
+
+func movesOf(topo *topology.Topology, t *model.Topic) []move {
+	out := make([]move, 0, len(t.Assignments()))
+	for i := range t.Assignments() {
+		if a := &t.Change.Assignments[i]; len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
+			out = append(out, newMove(topo, t, a))
+		}
+	}
 	return out
 }
 
-func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move {
+func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) move {
 	p := &t.Live.Partitions[a.Partition]
 	m := schedule.Move{
 		Bytes:     -1,
@@ -97,7 +106,7 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) *move
 			m.Successor = int32(topo.Broker(next).Index)
 		}
 	}
-	return &move{Move: m, topic: t, assignment: a}
+	return move{Move: m, topic: t, assignment: a}
 }
 
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
