@@ -28,6 +28,7 @@ type balancer struct {
 	underloaded  [][]int16 // by rack: brokers below a band at the start of the round
 	lowestSlopes loads     // of any of them
 	scratch      []float64 // memory for stepFinder
+	prefetched   int       // keeps the compiler from dropping the reads of prefetch
 }
 
 // item is a partition that the search can change.
