@@ -28,6 +28,9 @@ ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 # The timeout includes the wait for other packages: one cluster runs at a time.
 RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
 
+# Tests that try a fault at every point, draw random runs or exhaust a limit. Only make check leaves them out.
+SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|ShortFilesCannot|FilesThatCouldExhaust)
+
 PREFIX      ?= /usr/local
 TIME        := 1m
 HISTORIES   := 2000
@@ -52,8 +55,9 @@ release:
 demo: build
 	@examples/demo/demo.sh bin/ballast
 
+# Many tests wait, so more packages run at once than there are processors.
 check: build lint
-	$(GO) test -vet=off -short ./...
+	$(GO) test -vet=off -short -p 4 -skip '$(SWEEPS)' ./...
 
 lint:
 	$(GO) run $(GOLANGCI) run --allow-serial-runners

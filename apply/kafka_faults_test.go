@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -201,6 +202,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, doomed(at))
 		os.Exit(1)
 	}
+	debug.SetGCPercent(400) // saves a tenth of the time
 	os.Exit(realkafka.Main(m))
 }
 

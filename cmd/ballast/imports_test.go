@@ -56,6 +56,7 @@ var layers = map[string]string{
 	"internal/checker/harness":    "internal/checker apply apply/event plans state",
 	"internal/busytest":           "",
 	"internal/runtests":           "",
+	"internal/parallel":           "",
 	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
@@ -85,7 +86,7 @@ var layers = map[string]string{
 }
 
 // everywhere lists the packages that all others may import.
-const everywhere = "internal/phrase internal/lists internal/wildcard internal/diskspace config/diag config/units config/topicconfig config/specialtopics"
+const everywhere = "internal/phrase internal/lists internal/parallel internal/wildcard internal/diskspace config/diag config/units config/topicconfig config/specialtopics"
 
 // libraries lists packages and modules that only a few packages may import. A name that
 // ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -16,9 +17,6 @@ import (
 	"ballast/state/sandbox"
 )
 
-// childGOGC spares the hundreds of short processes of these tests their garbage collections.
-const childGOGC = "400"
-
 func TestMain(m *testing.M) {
 	const isBallast = "BALLAST_TEST_IS_MAIN" // processes that tests start are ballast itself
 	isFuzzWorker := slices.Contains(os.Args, "-test.fuzzworker")
@@ -27,7 +25,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Setenv(isBallast, "1")
-	os.Setenv("GOGC", childGOGC)
+	debug.SetGCPercent(400)         // saves a tenth of the time
 	flag.Set("test.parallel", "12") // more than there are processors, since most tests wait
 	testscript.Main(withCheckers{m}, map[string]func(){"ballast": checkedMain})
 }
@@ -47,7 +45,6 @@ func TestStories(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Values["test"] = e.T()
 			e.Setenv(checkersVariable, string(checkers()))
-			e.Setenv("GOGC", childGOGC)
 			e.Setenv("NO_COLOR", "1")
 			e.Setenv("EXAMPLES", absolute(t, "../../examples"))
 			return nil

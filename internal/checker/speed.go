@@ -63,7 +63,10 @@ func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []s
 // hasAdded reports whether a run has added a replica to a throttle list of its topic.
 func (t temporarySettings) hasAdded(list string, r replica) bool {
 	entry := fmt.Sprintf("%d:%d", r.Partition, r.broker)
-	has := func(value string) bool { return value == "*" || slices.Contains(strings.Split(value, ","), entry) }
+	has := func(value string) bool {
+		atEnds := value == entry || strings.HasPrefix(value, entry+",") || strings.HasSuffix(value, ","+entry)
+		return value == "*" || atEnds || strings.Contains(value, ","+entry+",") // splitting long lists is slow
+	}
 	value := t[setting{resource: state.ConfigResource{Type: state.TopicResource, Name: r.Topic}, key: list}]
 	return has(value.ours) && !has(value.prior)
 }
