@@ -2,42 +2,34 @@ package main
 
 import (
 	"bytes"
-	"os"
+	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/google/jsonschema-go/jsonschema"
 
 	"ballast/state"
 )
 
-func schemaOf(t *testing.T, name string) *jsonschema.Schema {
+func schemaOf(t *testing.T, name string) *jsonschema.Resolved {
 	t.Helper()
-	file, err := os.Open("../../docs/" + name + ".schema.json")
+	var s jsonschema.Schema
+	if err := json.Unmarshal([]byte(read("../../docs/"+name+".schema.json")), &s); err != nil {
+		t.Fatal(name, err)
+	}
+	resolved, err := s.Resolve(nil)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatal(name, err)
 	}
-	defer file.Close()
-	doc, err := jsonschema.UnmarshalJSON(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := jsonschema.NewCompiler()
-	if err := c.AddResource(name, doc); err != nil {
-		t.Fatal(err)
-	}
-	s, err := c.Compile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return resolved
 }
 
 // checkSchema checks that a document matches its schema.
-func checkSchema(t *testing.T, s *jsonschema.Schema, what, document string) {
+func checkSchema(t *testing.T, s *jsonschema.Resolved, what, document string) {
 	t.Helper()
-	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(document))
+	var doc any
+	err := json.Unmarshal([]byte(document), &doc)
 	if err == nil {
 		err = s.Validate(doc)
 	}
@@ -113,8 +105,8 @@ func TestSchemasRefuseOtherDocuments(t *testing.T) {
 		"snapshot":  `{"format":"ballast-snapshot","version":1,"brokers":[{"id":-1,"alive":true}],"topics":[]}`,
 		"consumers": `{"format":"ballast-consumers","version":1,"groups":[{"group":1}]}`,
 	} {
-		doc, err := jsonschema.UnmarshalJSON(strings.NewReader(document))
-		if err != nil {
+		var doc any
+		if err := json.Unmarshal([]byte(document), &doc); err != nil {
 			t.Fatal(err)
 		}
 		if schemaOf(t, name).Validate(doc) == nil {
