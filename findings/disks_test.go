@@ -23,6 +23,8 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 	}
 	leaving := growing("a", 600, ids{1, 2})
 	leaving.Partitions[0].Removing = ids{1}
+	partlyMeasured := growing("a", 600, ids{1}, ids{2})
+	partlyMeasured.Partitions[0].WriteRate = state.Rate{}
 	unreadable := growing("a", 600, ids{1})
 	unreadable.Config = nil
 	for name, test := range map[string]struct {
@@ -37,6 +39,7 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 		"the soonest counts": {s: lab(growing("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
 		"a broker is down":   {s: down(lab(growing("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
 		"a replica leaves":   {s: lab(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"one unknown rate":   {s: lab(partlyMeasured), want: "broker 2 fill up in 5 days, and lack 100 GB"},
 		"unknown retention":  {s: lab(unreadable)},
 		"unknown disk":       {s: unreported(lab(growing("a", 600, ids{1})))},
 		"declared disk":      {unreported(lab(growing("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},

@@ -116,7 +116,7 @@ func forecast(c *cluster) (all []topicGrowth) {
 		}
 		was, _ := c.retentionOf(live)
 		g := topicGrowth{topic: t, isChanged: was != now || len(t.Partitions) != len(live.Partitions)}
-		if !g.isChanged && !live.Partitions[0].WriteRate.Known {
+		if !g.isChanged && !hasWriteRate(live) {
 			continue
 		}
 		for j := range t.Partitions {
@@ -129,4 +129,14 @@ func forecast(c *cluster) (all []topicGrowth) {
 		all = append(all, g)
 	}
 	return all
+}
+
+// hasWriteRate reports whether the rate of some partition was measured.
+func hasWriteRate(t *state.Topic) bool {
+	for i := range t.Partitions {
+		if t.Partitions[i].WriteRate.Known {
+			return true
+		}
+	}
+	return false
 }

@@ -16,7 +16,7 @@ import (
 type Users struct {
 	Writes, Reads state.Rate // unknown if that of a partition is
 	// Groups are the consumer groups with committed offsets, the furthest behind first. It is nil
-	// if they are unknown.
+	// if none is listed and some are unknown.
 	Groups []Group
 }
 

@@ -25,13 +25,19 @@ func main() {
 // tuneGarbageCollection lets the heap grow to 128 MB at once, and from there only by little: plans
 // for large clusters are made in small containers.
 func tuneGarbageCollection() {
-	const atFirst, later = 3200, 55 // percent; the first collection is at 4 MB times that
-	debug.SetGCPercent(atFirst)
-	runtime.AddCleanup(new(*int), func(percent int) {
-		if present := debug.SetGCPercent(percent); present != atFirst {
+	const percent, off = 55, -1
+	if os.Getenv("GOMEMLIMIT") != "" {
+		debug.SetGCPercent(percent)
+		return
+	}
+	debug.SetGCPercent(off)
+	noLimit := debug.SetMemoryLimit(128 << 20)
+	runtime.AddCleanup(new(*int), func(limit int64) { // runs after the first collection
+		if present := debug.SetGCPercent(percent); present != off {
 			debug.SetGCPercent(present) // a command has chosen its own
 		}
-	}, later)
+		debug.SetMemoryLimit(limit)
+	}, noLimit)
 }
 
 // commands returns all commands, grouped as in the help text.
