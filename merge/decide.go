@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ type Merge struct {
 	Now    time.Time
 	// ConfigurationAt returns what a commit declares, or an error that can wrap ErrUnusableCommit.
 	ConfigurationAt func(commit string) (*config.Desired, error)
+	// AsRead is the head without anything that a Recall has added. nil means that it has no errors.
+	AsRead *config.Desired
 
 	declared map[string]*declarations // by commit
 }
@@ -47,10 +50,13 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	head := m.declared[m.Head]
 	judge(changes, head, m.Live)
-	a := &admission{makePlan: makePlan, desired: desiredFor(changes, head.Desired), live: m.Live}
-	p := a.admitAll(unitsOf(changes, head, m.Live))
-	if p.Errored {
-		return &Decision{Plan: p}, nil
+	holdUnreadable(changes, head.Desired, cmp.Or(m.AsRead, head.Desired))
+	var p *plans.Plan
+	for holdRevocations(changes) || p == nil {
+		a := &admission{makePlan: makePlan, desired: desiredFor(changes, head.Desired), live: m.Live}
+		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
+			return &Decision{Plan: p}, nil
+		}
 	}
 	d := &Decision{Plan: p, Cursor: journal.Cursor{Commit: m.Head}}
 	for _, key := range unconfirmed {

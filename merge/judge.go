@@ -76,6 +76,8 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	case t == nil:
 	case c.Field == plans.FieldPartitions:
 		c.compare(strconv.Itoa(len(t.Partitions)), c.target.text)
+	case c.Field == plans.FieldReplicationFactor && live.NotOffered.Replicas:
+		c.wait("the cluster does not show the replication factor")
 	case c.Field == plans.FieldReplicationFactor:
 		c.judgeFactor(t, head.Topic(name))
 	case c.Field == plans.FieldConfig && t.Config == nil:

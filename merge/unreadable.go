@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/state"
 )
 
 // This file has the rule for a team's folder, a topic or a principal with errors: it counts as it was when it
@@ -118,6 +119,14 @@ func (r *Recall) From(earlier *config.Desired) {
 // cannotRead reports whether a configuration's declaration of a topic is unknown.
 func cannotRead(d *config.Desired, topic string) bool {
 	return slices.Contains(d.Broken, topic) || (d.IsOfBrokenTeam(topic) && !d.Declares(topic))
+}
+
+// cannotReadAccess reports whether it is unknown if a configuration declares an ACL.
+func cannotReadAccess(d *config.Desired, acl state.ACL) bool {
+	team := d.GranteeOf(acl).Team
+	return d.IsBrokenTeam(team) || slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Broken && p.Name == acl.Principal && (p.Folder == "" || p.Folder == team)
+	})
 }
 
 // takeTopic copies the declaration of a topic. One that was undeclared stays broken, so that

@@ -10,6 +10,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/policyvars"
 	"ballast/planner"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -65,6 +66,26 @@ policy "small" {
 	}
 	p = planner.Make(d, cluster(4, 2, topic("low", on(2)), topic("raised", on(1, 2), on(2, 1))), planner.Options{Targets: []string{"topic.raised"}})
 	noErrors(t, p)
+}
+
+func TestAMergeIsJudgedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
+	d := loaded(t, `
+cluster { place_replicas = false }
+topic "a" {
+  partitions         = 2
+  replication_factor = 3
+}
+policy "three copies" {
+  condition     = topic.replication_factor == 3
+  error_message = "It has ${topic.replication_factor}"
+}
+`)
+	s := cluster(4, 2, topic("a", on(1)))
+	s.NotOffered.Replicas = true
+	scope := plans.OnlyKeys([]plans.Key{plans.TopicKey("a", plans.FieldPartitions, "")}, "topic.a")
+	if p := planner.Make(d, s, planner.Options{Scope: scope}); p.Errored || len(p.Changes) != 1 {
+		t.Errorf("%+v", p.Diagnostics)
+	}
 }
 
 func TestAPlanFileIsJudgedByItsChanges(t *testing.T) {

@@ -82,6 +82,11 @@ func (r Resource) Covers(other Resource) bool {
 	return r == other || (isPrefix && r.Kind == other.Kind && strings.HasPrefix(otherPrefix, prefix))
 }
 
+// Overlaps reports whether a rule applies to the principal of another one, on some of its resources.
+func (a ACL) Overlaps(other ACL) bool {
+	return (a.Principal == other.Principal || a.Principal == AnyUser) && (a.Covers(other.Resource) || other.Covers(a.Resource))
+}
+
 // Glob returns the name, followed by * if it is a prefix.
 func (r Resource) Glob() string {
 	if r.Prefixed {

@@ -510,6 +510,19 @@ func TestAnUnreadableTeamCountsAsItWas(t *testing.T) {
 	b.checkConfig("a", segment, "60000")
 }
 
+func TestARevertBesideAnErrorStillStopsADeletion(t *testing.T) {
+	const team = `team "one" { topics = ["a*"] }` + "\n"
+	const folder = "teams/one/main.hcl"
+	b := newBranch(t, team)
+	b.write(folder, `absent_topic "a" { max_bytes = "1TB" }`)
+	b.commit(team) // no job runs for this commit
+	b.write(folder, topicA+"{")
+	b.merge(exitPartWay, `Stays open: topic "a"`, team)
+	b.write(folder, topicA)
+	b.merge(exitDone, "Nothing to do", team)
+	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")
+}
+
 func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	const team = `team "one" { topics = ["a*"] }` + "\n"
 	b := newBranch(t, team+topicB)

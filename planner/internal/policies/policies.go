@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -126,7 +127,7 @@ func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) policyvar
 		ReplicasPerRack:   map[string]int{},
 	}
 	if c.Snapshot.NotOffered.Replicas && t.Want != nil {
-		out.ReplicationFactor = t.Want.ReplicationFactor
+		out.ReplicationFactor = cmp.Or(c.Declared.Topic(t.Name), t.Want).ReplicationFactor // Want has only the keys of a merge
 	}
 	for i := range after.Partitions {
 		for _, b := range after.Partitions[i].Target() {

@@ -125,9 +125,13 @@ func balanceScope(base, head *config.Desired, open []journal.OpenKey) plans.Scop
 	return plans.Only()
 }
 
-func (m *Merge) decide(ctx context.Context) (err error) {
+func (m *Merge) decide(ctx context.Context) error {
+	head, err := m.history.Load(ctx, m.history.Head)
+	if err != nil {
+		return err
+	}
 	at := func(commit string) (*config.Desired, error) { return m.history.ConfigurationAt(ctx, commit) }
-	run := &merge.Merge{Head: m.history.Head, Cursor: m.cursor, Live: m.Snapshot, Now: time.Now(), ConfigurationAt: at}
+	run := &merge.Merge{Head: m.history.Head, Cursor: m.cursor, Live: m.Snapshot, Now: time.Now(), ConfigurationAt: at, AsRead: head.Desired}
 	m.decision, err = run.Decide(func(declared *config.Desired, scope plans.Scope) *plans.Plan {
 		d := *declared
 		d.Cluster = m.Loaded.Desired.Cluster // git's is evaluated without secrets
@@ -143,10 +147,6 @@ func (m *Merge) decide(ctx context.Context) (err error) {
 		return nil
 	}
 	base, err := m.history.Load(ctx, m.cursor.Commit)
-	if err != nil {
-		return err
-	}
-	head, err := m.history.Load(ctx, m.history.Head)
 	if err != nil {
 		return err
 	}

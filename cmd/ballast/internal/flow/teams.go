@@ -177,8 +177,7 @@ func (s *separation) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 		}
 		comesFirst := map[bool][]state.ACL{false: a.Missing(), true: a.Surplus()} // by whether a DENY is revoked
 		for _, revoked := range revocations {
-			isCovered := func(acl state.ACL) bool { return revoked.Covers(acl.Resource) || acl.Covers(revoked.Resource) }
-			if (revoked.Principal == a.Principal || revoked.Principal == state.AnyUser) && slices.ContainsFunc(comesFirst[revoked.Deny], isCovered) {
+			if slices.ContainsFunc(comesFirst[revoked.Deny], revoked.Overlaps) {
 				errs = append(errs, failure.Diagnostic(failure.New(
 					fmt.Sprintf("Cannot revoke %s from %q while team %q has errors", revoked, revoked.Principal, a.Team),
 					"The team's ACLs must change first. Correct its errors, or select other changes with -target."), "revocation_waits"))

@@ -1,0 +1,115 @@
+package merge
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// decideOver runs one merge over some commits, the oldest first. The cluster has the topic t1 and the
+// ACLs of the first one. It returns the keys that are written, and those that wait.
+func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, waiting string) {
+	t.Helper()
+	head, base := commits[len(commits)-1], commits[0]
+	live := cluster("")
+	live.Topics[0].Name = "t1"
+	for _, p := range loadWithErrors(t, base).Desired.Principals {
+		live.Access.ACLs = state.SortedACLs(live.Access.ACLs, p.ACLs)
+	}
+	m := &Merge{Head: head, Cursor: journal.Cursor{Commit: base}, Live: live, AsRead: loadWithErrors(t, head).Desired}
+	m.ConfigurationAt = func(commit string) (*config.Desired, error) {
+		r := NewRecall(loadWithErrors(t, commit).Desired)
+		if commit == head {
+			r.From(loadWithErrors(t, commits[len(commits)-2]).Desired)
+		}
+		return r.Desired, nil
+	}
+	d, err := m.Decide(makePlan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var keys []plans.Key
+	for _, note := range d.Waiting {
+		keys = append(keys, note.Key)
+	}
+	short := strings.NewReplacer("principal.User:", "", "acl ", "", " on topic", "", `"`, "")
+	return short.Replace(words(d.Plan.Scope.Keys)), short.Replace(words(keys))
+}
+
+func TestWhatWasRecalledDestroysNothing(t *testing.T) {
+	const (
+		folder     = "---\n" // begins the folder of team t
+		unreadable = folder + `topic "t1" {`
+		t1         = `topic "t1" {}` + "\n"
+		reads      = `principal "User:app" { reads = ["t1"] }` + "\n"
+		readsAll   = `principal "User:app" { reads = ["*"] }` + "\n"
+	)
+	with := func(config string) string { return folder + `topic "t1" { config = { ` + config + ` } }` }
+	for name, test := range map[string]struct {
+		commits          []string
+		written, waiting string
+	}{
+		"a deletion":              {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "topic.t1 exists"},
+		"one that can be read":    {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "topic.t1 exists", ""},
+		"a retention":             {[]string{folder + t1, with(`"retention.ms" = 1`), unreadable}, "", "topic.t1 config retention.ms"},
+		"only its topic is wrong": {[]string{folder + t1, with(`"retention.ms" = 1`), with(`"retention.ms" = "x"`)}, "", "topic.t1 config retention.ms"},
+		"another config":          {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "topic.t1 config segment.ms", ""},
+		"a grant":                 {[]string{folder + t1, folder + t1 + reads, unreadable}, "app Read t1", ""},
+		"a revocation":            {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
+		"only its block is wrong": {[]string{folder + reads, folder, folder + `principal "User:app" { reads = 1 }`}, "", "app Read t1"},
+		"a block that moves":      {[]string{reads + folder + t1, unreadable}, "", "app Read t1"},
+		"a team has no veto":      {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
+		"it was never readable":   {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
+		"what that grant narrows": {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
+	} {
+		written, waiting := decideOver(t, planOf, test.commits...)
+		expectEqual(t, name+": written", written, test.written)
+		expectEqual(t, name+": waiting", waiting, test.waiting)
+	}
+}
+
+func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
+	reads := func(principal, topic string) string {
+		return `principal "User:` + principal + `" { reads = ["` + topic + `"] }` + "\n"
+	}
+	denied := func(principal string) string {
+		return `principal "User:` + principal + `" {` + "\n deny {\n resources = [\"topic:a\"]\n operations = [\"Read\"]\n }\n}\n"
+	}
+	refusesGuest := func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		if scope.Has("principal.User:guest") {
+			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{errorAt("principal.User:guest", "No")}}
+		}
+		return &plans.Plan{Scope: scope}
+	}
+	for name, test := range map[string]struct {
+		base, head string
+		goes       bool // the ACL of the base's first block
+	}{
+		"everybody's grant is replaced":  {reads("*", "a"), reads("guest", "a"), false},
+		"by one on a part of its topics": {reads("*", "a*"), reads("guest", "a1"), false},
+		"by one on another topic":        {reads("*", "a"), reads("guest", "b"), true},
+		"another principal's grant":      {reads("app", "a"), reads("guest", "a"), true},
+		"a grant, by a DENY":             {reads("*", "a"), denied("guest"), true},
+		"everybody's DENY is replaced":   {denied("*"), denied("guest"), false},
+		"a DENY, by a grant":             {denied("*"), reads("guest", "a"), true},
+		"a DENY that hides a grant":      {denied("*") + reads("guest", "a"), "", false},
+		"a grant beside another one":     {reads("*", "a") + reads("guest", "a"), "", true},
+	} {
+		written, waiting := decideOver(t, refusesGuest, test.base, test.head)
+		if (written != "") != test.goes || !strings.Contains(waiting, "guest") {
+			t.Errorf("%s: %q is written, and %q waits", name, written, waiting)
+		}
+	}
+}
+
+func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
+	live := cluster("")
+	live.NotOffered.Replicas = true
+	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, planOf)
+	expectEqual(t, "notes", d.Lines(), []string{`Stays open: topic "a": replication_factor: the cluster does not show the replication factor.`})
+}
