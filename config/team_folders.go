@@ -174,8 +174,9 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 }
 
 // WithTeamFrom returns a copy of the configuration in which the folder of a Broken team declares
-// what it did in an older one. It leaves out what the team no longer owns, and topics that the
-// top folder now declares.
+// what it did in an older one. It stays Broken if it was so then. Topics count by their names, since
+// a block can have moved into the folder. It leaves out what the team no longer owns, and topics
+// that are declared already.
 func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
 	out := *d
 	out.Teams = slices.Clone(d.Teams)
@@ -183,14 +184,14 @@ func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
 	if err != nil || !team.Broken {
 		return d
 	}
-	team.Broken = false
+	team.Broken = older.IsBrokenTeam(name)
 	keeps := func(topic string) bool { return team.OwnsTopic(topic) && !d.Declares(topic) }
-	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return team.declares(t.Source) && keeps(t.Name) }))
-	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return team.declares(t.Source) && keeps(t.Name) }))
+	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return keeps(t.Name) }))
+	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return keeps(t.Name) }))
 	out.Broken = slices.Concat(d.Broken, filter(older.Broken, keeps))
 	out.sortTopics()
 	out.Principals = slices.Clone(d.Principals)
-	for _, p := range filter(older.Principals, func(p Principal) bool { return p.Folder == name }) {
+	for _, p := range filter(older.Principals, func(p Principal) bool { return p.Folder == name && !team.Broken }) {
 		p.ACLs = filter(p.ACLs, func(acl state.ACL) bool { return team.owns(acl.Resource) })
 		p.InRules = min(p.InRules, len(p.ACLs))
 		out.Principals = append(out.Principals, p)

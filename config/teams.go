@@ -33,9 +33,6 @@ type Team struct {
 // Address returns "team.NAME", the address of diagnostics about the team's folder as a whole.
 func (t *Team) Address() string { return "team." + t.Name }
 
-// declares reports whether a line is in the team's folder.
-func (t *Team) declares(at Source) bool { return strings.HasPrefix(at.File, t.Folder()) }
-
 // OwnsTopic reports whether a name matches the team's globs, and is not that of a journal.
 func (t *Team) OwnsTopic(name string) bool {
 	return wildcard.MatchAny(t.Topics, name) && !slices.Contains(t.journals, name)

@@ -35,12 +35,6 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		key         plans.Key
 		since, team string
 	}
-	spansTeams := map[plans.Address]bool{} // principals with a change of an ACL that belongs to no team
-	for _, c := range changes {
-		if c.verdict == writes && c.Field == plans.FieldACL && head.GranteeOf(c.acl()).Team == "" {
-			spansTeams[c.Address] = true
-		}
-	}
 	var units []*unit
 	groups := map[group]*unit{}
 	for _, c := range changes {
@@ -55,7 +49,7 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 			// A revocation must not go without the grant that replaces it.
 			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
 		}
-		if c.Field == plans.FieldACL && !spansTeams[c.Address] {
+		if c.Field == plans.FieldACL {
 			g.team = head.GranteeOf(c.acl()).Team
 		}
 		if groups[g] == nil {

@@ -78,13 +78,13 @@ func TestARetentionDoesNotWaitForThatOfAnotherMerge(t *testing.T) {
 	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "topic.a config retention.bytes")
 }
 
-func TestAnACLOfNoTeamBindsThoseOfAllTeams(t *testing.T) {
+func TestARefusedGrantOfATeamStopsNoOtherRevocation(t *testing.T) {
 	const team = "team \"one\" { topics = [\"one*\"] }\n"
-	d := decide(t, team, team+`principal "User:app" { reads = ["one", "shared"] }`, cluster(""), refusing("", "shared"))
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "")
+	d := decide(t, team+`principal "User:app" { reads = ["a"] }`, team+`principal "User:app" { reads = ["one"] }`, clusterAllowing(t, "Read"), refusing("", "one"))
+	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
 }
 
-func TestAnACLOfNoTeamThatIsDoneBindsNothing(t *testing.T) {
+func TestTheACLsOfEachTeamWaitAlone(t *testing.T) {
 	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
 	d := decide(t, teams, teams+`principal "User:app" { reads = ["a", "one", "two"] }`, clusterAllowing(t, "Read"), refusing("", "one"))
 	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "two"`)

@@ -50,7 +50,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	head := m.declared[m.Head]
 	judge(changes, head, m.Live)
-	holdUnreadable(changes, head.Desired, cmp.Or(m.AsRead, head.Desired))
+	holdUnreadable(changes, head.Desired, cmp.Or(m.AsRead, head.Desired), m.Live)
 	var p *plans.Plan
 	for holdRevocations(changes) || p == nil {
 		a := &admission{makePlan: makePlan, desired: desiredFor(changes, head.Desired), live: m.Live}

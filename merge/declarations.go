@@ -15,9 +15,10 @@ import (
 
 // value is what a configuration declares for a key. The zero value is undeclared.
 type value struct {
-	text    string     // in the form of a live value; that of a config is quoted, or plans.Absent
-	context string     // other declarations that decide what the value does
-	acl     *state.ACL // of an ACL's key
+	text    string         // in the form of a live value; that of a config is quoted, or plans.Absent
+	context string         // other declarations that decide what the value does
+	acl     *state.ACL     // of an ACL's key
+	block   config.Grantee // the same: its principal, and the folder that declares it
 }
 
 func (v value) isDeclared() bool { return v.text != "" }
@@ -52,7 +53,7 @@ func declare(d *config.Desired, live *state.Snapshot) *declarations {
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
 			if !p.Broken {
-				all.values[plans.ACLKey(acl)] = value{text: plans.Present, acl: &acl}
+				all.values[plans.ACLKey(acl)] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
 	}

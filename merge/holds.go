@@ -6,6 +6,7 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/plans"
+	"ballast/state"
 )
 
 // This file lets keys wait that could be written, because something else must come first.
@@ -13,16 +14,17 @@ import (
 // holdUnreadable lets the keys wait that depend on a declaration with errors. What was recalled for
 // it can be out of date, so that never deletes records or revokes access. asRead is the head before
 // anything was recalled.
-func holdUnreadable(changes []*change, head, asRead *config.Desired) {
+func holdUnreadable(changes []*change, head, asRead *config.Desired, live *state.Snapshot) {
 	for _, c := range changes {
 		var isUnknown bool
 		switch {
 		case c.verdict != writes:
 		case c.revokes():
-			isUnknown = cannotReadAccess(asRead, c.acl())
+			isUnknown = cannotReadAccess(asRead, asRead.GranteeOf(c.acl())) || cannotReadAccess(asRead, c.was.block)
 		case c.Field == plans.FieldACL:
-			isUnknown = cannotReadAccess(head, c.acl())
-		case c.Field == plans.FieldExists && c.target.text == plans.Absent, c.Field == plans.FieldConfig && governsRetention(c.Item):
+			isUnknown = cannotReadAccess(head, head.GranteeOf(c.acl()))
+		case live.Topic(topicOf(c.Key)) == nil: // it has no records
+		case c.Field == plans.FieldExists, c.Field == plans.FieldConfig && (governsRetention(c.Item) || plans.CanDeleteRecords(c.Item)):
 			isUnknown = cannotRead(asRead, topicOf(c.Key))
 		}
 		if isUnknown {
@@ -31,12 +33,13 @@ func holdUnreadable(changes []*change, head, asRead *config.Desired) {
 	}
 }
 
-// holdRevocations lets a revocation wait for the waiting ACLs of the same merge that must change first:
-// one that replaces it, or an ALLOW that it hides. It reports whether it has held any.
+// holdRevocations lets a revocation wait for the waiting ACLs that must change first: one that
+// replaces it, or an ALLOW that it hides. A new revocation waits only for those of its own merge, so
+// that nobody can block it in advance. It reports whether it has held any.
 func holdRevocations(changes []*change) (held bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
-		if c.verdict != writes || !c.revokes() {
+		if !c.revokes() || !(c.verdict == writes || (c.verdict == closes && c.isImplied)) {
 			continue
 		}
 		revoked := c.acl()
@@ -44,7 +47,7 @@ func holdRevocations(changes []*change) (held bool) {
 			acl := other.acl()
 			replaces := !other.revokes() && acl.Deny == revoked.Deny
 			isHidden := other.revokes() && revoked.Deny && !acl.Deny
-			return other.Since == c.Since && (replaces || isHidden) && revoked.Overlaps(acl)
+			return (other.Since == c.Since || !c.fresh) && (replaces || isHidden) && revoked.Overlaps(acl)
 		})
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())

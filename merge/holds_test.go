@@ -63,6 +63,8 @@ func TestWhatWasRecalledDestroysNothing(t *testing.T) {
 		"a revocation":            {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
 		"only its block is wrong": {[]string{folder + reads, folder, folder + `principal "User:app" { reads = 1 }`}, "", "app Read t1"},
 		"a block that moves":      {[]string{reads + folder + t1, unreadable}, "", "app Read t1"},
+		"a topic that is new":     {[]string{folder, folder + `topic "t2" { config = { "retention.ms" = 1 } }`, unreadable}, "topic.t2 config retention.ms, topic.t2 exists, topic.t2 leaders, topic.t2 replicas", ""},
+		"an unclean election":     {[]string{folder + t1, with(`"unclean.leader.election.enable" = true`), unreadable}, "", "topic.t1 config unclean.leader.election.enable"},
 		"a team has no veto":      {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
 		"it was never readable":   {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
 		"what that grant narrows": {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
@@ -73,6 +75,38 @@ func TestWhatWasRecalledDestroysNothing(t *testing.T) {
 	}
 }
 
+// refusingUser returns a planner that refuses all changes of a user's ACLs.
+func refusingUser(user string) Planner {
+	return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		for _, a := range scope.Addresses {
+			if strings.HasSuffix(string(a), "principal.User:"+user) {
+				return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{errorAt(string(a), "No")}}
+			}
+		}
+		return &plans.Plan{Scope: scope}
+	}
+}
+
+func TestOnlyARevocationThatHasWaitedWaitsForOtherMerges(t *testing.T) {
+	const all, guest, wider = `principal "User:*" { reads = ["a"] }` + "\n", `principal "User:guest" { reads = ["a"] }`, `principal "User:guest" { reads = ["a*"] }`
+	live := cluster("")
+	live.Access.ACLs = load(t, all).Principals[0].ACLs
+	held := decide(t, all, guest, live, refusingUser("guest"))
+	expectEqual(t, "after a correction that fails", words(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Open...).Plan.Scope.Keys), "")
+
+	planted := decide(t, all, all+guest, live, refusingUser("guest"))
+	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Open...).Plan.Scope.Keys), 1)
+}
+
+func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
+	const reads, owns = `principal "User:app" { reads = ["a"] }`, `principal "User:app" { owns = ["a"] }`
+	live := cluster("")
+	live.Access.ACLs = load(t, reads).Principals[0].ACLs
+	refused := decide(t, reads, owns, live, refusingUser("app"))
+	expectEqual(t, "written", words(decide(t, owns, "", live, planOf, refused.Cursor.Open...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, planOf).Waiting), 0)
+}
+
 func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 	reads := func(principal, topic string) string {
 		return `principal "User:` + principal + `" { reads = ["` + topic + `"] }` + "\n"
@@ -80,28 +114,29 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 	denied := func(principal string) string {
 		return `principal "User:` + principal + `" {` + "\n deny {\n resources = [\"topic:a\"]\n operations = [\"Read\"]\n }\n}\n"
 	}
-	refusesGuest := func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-		if scope.Has("principal.User:guest") {
-			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{errorAt("principal.User:guest", "No")}}
-		}
-		return &plans.Plan{Scope: scope}
-	}
 	for name, test := range map[string]struct {
 		base, head string
 		goes       bool // the ACL of the base's first block
 	}{
-		"everybody's grant is replaced":  {reads("*", "a"), reads("guest", "a"), false},
-		"by one on a part of its topics": {reads("*", "a*"), reads("guest", "a1"), false},
-		"by one on another topic":        {reads("*", "a"), reads("guest", "b"), true},
-		"another principal's grant":      {reads("app", "a"), reads("guest", "a"), true},
-		"a grant, by a DENY":             {reads("*", "a"), denied("guest"), true},
-		"everybody's DENY is replaced":   {denied("*"), denied("guest"), false},
-		"a DENY, by a grant":             {denied("*"), reads("guest", "a"), true},
-		"a DENY that hides a grant":      {denied("*") + reads("guest", "a"), "", false},
-		"a grant beside another one":     {reads("*", "a") + reads("guest", "a"), "", true},
+		"everybody's grant is replaced":   {reads("*", "a"), reads("guest", "a"), false},
+		"by one on a part of its topics":  {reads("*", "a*"), reads("guest", "a1"), false},
+		"by one on another topic":         {reads("*", "a"), reads("guest", "b"), true},
+		"another principal's grant":       {reads("app", "a"), reads("guest", "a"), true},
+		"a grant, by a DENY":              {reads("*", "a"), denied("guest"), true},
+		"everybody's DENY is replaced":    {denied("*"), denied("guest"), false},
+		"a DENY, by a grant":              {denied("*"), reads("guest", "a"), true},
+		"a DENY that hides a grant":       {denied("*") + reads("guest", "a"), "", false},
+		"a DENY, by one for everybody":    {denied("app"), denied("*"), false},
+		"a grant, by another operation":   {reads("*", "a"), `principal "User:guest" { writes = ["a"] }`, true},
+		"a grant, by one that implies it": {reads("guest", "a"), `principal "User:guest" { owns = ["a"] }`, false},
+		"a grant beside another one":      {reads("*", "a") + reads("guest", "a"), "", true},
 	} {
-		written, waiting := decideOver(t, refusesGuest, test.base, test.head)
-		if (written != "") != test.goes || !strings.Contains(waiting, "guest") {
+		refused := "guest"
+		if !strings.Contains(test.base+test.head, refused) {
+			refused = "*"
+		}
+		written, waiting := decideOver(t, refusingUser(refused), test.base, test.head)
+		if (written != "") != test.goes || (!test.goes && !strings.Contains(waiting, ", ")) {
 			t.Errorf("%s: %q is written, and %q waits", name, written, waiting)
 		}
 	}

@@ -199,6 +199,8 @@ func (c *change) judgeACL(head *declarations, access *state.Access) {
 		c.verdict = writes // what it implied is left
 	case !head.implies(c.acl()):
 		c.compare(live, plans.Absent)
+	default:
+		c.isImplied = live == plans.Present
 	}
 }
 

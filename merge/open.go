@@ -22,6 +22,7 @@ type change struct {
 	verdict    verdict
 	conflict   string  // how the cluster differs from what is expected; "" if it does not
 	inDoubt    bool    // the conflict is about a doubtful request
+	isImplied  bool    // the ACL is live, and stays only because the head implies it
 	partitions []int32 // of a replication factor: those to change
 }
 

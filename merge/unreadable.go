@@ -8,7 +8,6 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/state"
 )
 
 // This file has the rule for a team's folder, a topic or a principal with errors: it counts as it was when it
@@ -93,10 +92,9 @@ func (r *Recall) OtherTeams() []config.Team {
 // From takes what is missing from the next earlier version, as far as that can read it.
 func (r *Recall) From(earlier *config.Desired) {
 	for _, team := range slices.Sorted(maps.Keys(r.teams)) {
-		if earlier.IsBrokenTeam(team) {
-			continue
+		if !earlier.IsBrokenTeam(team) {
+			delete(r.teams, team)
 		}
-		delete(r.teams, team)
 		r.Desired = r.Desired.WithTeamFrom(team, earlier)
 		r.noteBrokenPrincipals()
 		for _, name := range earlier.Broken {
@@ -121,11 +119,10 @@ func cannotRead(d *config.Desired, topic string) bool {
 	return slices.Contains(d.Broken, topic) || (d.IsOfBrokenTeam(topic) && !d.Declares(topic))
 }
 
-// cannotReadAccess reports whether it is unknown if a configuration declares an ACL.
-func cannotReadAccess(d *config.Desired, acl state.ACL) bool {
-	team := d.GranteeOf(acl).Team
-	return d.IsBrokenTeam(team) || slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
-		return p.Broken && p.Name == acl.Principal && (p.Folder == "" || p.Folder == team)
+// cannotReadAccess reports whether it is unknown what a configuration declares for a grantee.
+func cannotReadAccess(d *config.Desired, g config.Grantee) bool {
+	return d.IsBrokenTeam(g.Team) || slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Broken && p.Name == g.Principal && (p.Folder == "" || p.Folder == g.Team)
 	})
 }
 

@@ -34,7 +34,6 @@ func version(text string) *config.Desired {
 	d := &config.Desired{Teams: []config.Team{{Name: "t", Topics: []string{"t*"}}, {Name: "u", Topics: []string{"u*"}}}}
 	for word := range strings.FieldsSeq(text) {
 		name, partitions, _ := strings.Cut(strings.TrimLeft(word, "!-"), "=")
-		source := config.Source{File: "teams/" + name[:1] + "/main.hcl"}
 		switch {
 		case word == "!t/":
 			d.Teams[0].Broken = true
@@ -43,9 +42,9 @@ func version(text string) *config.Desired {
 		case word[0] == '!':
 			d.Broken = append(d.Broken, name)
 		case word[0] == '-':
-			d.Absent = append(d.Absent, config.AbsentTopic{Name: name, Source: source})
+			d.Absent = append(d.Absent, config.AbsentTopic{Name: name})
 		default:
-			d.Topics = append(d.Topics, config.Topic{Name: name, Partitions: int(partitions[0] - '0'), Source: source})
+			d.Topics = append(d.Topics, config.Topic{Name: name, Partitions: int(partitions[0] - '0')})
 		}
 	}
 	return d
@@ -86,6 +85,7 @@ func TestWhatHasErrorsCountsAsItWasLastRead(t *testing.T) {
 		"a topic in an unreadable folder":  {[]string{"!t1", "!t/", "t1=1"}, "t1=1"},
 		"a topic beside that folder":       {[]string{"!t1", "!t/ t1=2"}, "t1=2"},
 		"a folder":                         {[]string{"!t/ u1=2", "!t/", "t1=1 u1=1 User:app"}, "t1=1 u1=2 User:app"},
+		"a topic that has moved into it":   {[]string{"!t/", "!t/ t1=2 -t2", "t1=1 t3=1"}, "t1=2 t3=1 -t2"},
 		"a broken topic of a folder":       {[]string{"!t/", "t1=2 !t2 !u1", "t1=1 t2=1 !u1"}, "t1=2 t2=1"},
 		"one that is declared elsewhere":   {[]string{"!t/ t1=2", "!t1"}, "t1=2"},
 		"a broken principal of a folder":   {[]string{"!t/", "!User:app", "User:app"}, "User:app"},

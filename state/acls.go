@@ -82,9 +82,14 @@ func (r Resource) Covers(other Resource) bool {
 	return r == other || (isPrefix && r.Kind == other.Kind && strings.HasPrefix(otherPrefix, prefix))
 }
 
-// Overlaps reports whether a rule applies to the principal of another one, on some of its resources.
-func (a ACL) Overlaps(other ACL) bool {
-	return (a.Principal == other.Principal || a.Principal == AnyUser) && (a.Covers(other.Resource) || other.Covers(a.Resource))
+// Overlaps reports whether two rules can apply to the same request.
+func (a ACL) Overlaps(b ACL) bool {
+	includes := func(x, y ACL) bool {
+		x.Deny = false
+		return x.Allows(y.Operation, x.Resource)
+	}
+	samePrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
+	return samePrincipal && (a.Covers(b.Resource) || b.Covers(a.Resource)) && (includes(a, b) || includes(b, a))
 }
 
 // Glob returns the name, followed by * if it is a prefix.

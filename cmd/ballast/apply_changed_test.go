@@ -523,6 +523,26 @@ func TestARevertBesideAnErrorStillStopsADeletion(t *testing.T) {
 	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")
 }
 
+func TestNarrowerGlobsRevokeNothingThatAFolderStillDeclares(t *testing.T) {
+	const wide, narrow = `team "one" { topics = ["a*", "b*"] }`, `team "one" { topics = ["a*"] }`
+	b := newBranch(t, wide)
+	b.write("teams/one/main.hcl", topicB+`principal "User:app" { reads = ["b"] }`)
+	b.merge(exitDone, "Granted", wide)
+	b.merge(exitPartWay, "Cannot be read", narrow)
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "b"]`)
+}
+
+func TestAnOldCommitThatCannotBeCheckedOutStopsNobody(t *testing.T) {
+	const team = `team "one" { topics = ["a*"] }` + "\n"
+	b := newBranch(t, team+topicB)
+	long := "prod/teams/one/" + strings.Repeat("x", 300) + ".hcl"
+	b.git("update-index", "--add", "--cacheinfo", "100644,"+b.git("rev-parse", "HEAD:prod/main.hcl")+","+long)
+	b.git("commit", "--quiet", "--message=long")
+	b.git("update-index", "--force-remove", long)
+	b.write("teams/one/main.hcl", "{")
+	b.merge(exitPartWay, "1 config changed", team+topicWith("b", segmentOf("1h")))
+}
+
 func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	const team = `team "one" { topics = ["a*"] }` + "\n"
 	b := newBranch(t, team+topicB)

@@ -2,12 +2,14 @@ package git
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"ballast/config"
 	"ballast/internal/phrase"
@@ -90,7 +92,9 @@ func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*
 	}
 	for earlier := range strings.FieldsSeq(out) {
 		loaded, err := h.loadWithout(ctx, earlier, others)
-		if err != nil {
+		if errors.Is(err, syscall.ENAMETOOLONG) {
+			continue // no job can have checked it out
+		} else if err != nil {
 			return nil, err
 		}
 		if len(merge.SharedErrors(loaded)) == 0 {
