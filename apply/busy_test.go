@@ -1,9 +1,11 @@
 package apply_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"ballast/config"
 	"ballast/config/topicconfig"
 	"ballast/state"
+	"ballast/state/kafka"
 	"ballast/state/sandbox"
 )
 
@@ -162,6 +165,30 @@ func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 	if warnings := l.messages(event.Warning); len(warnings) == 0 || !strings.Contains(warnings[0], "puts it back every time") {
 		t.Errorf("%q", warnings)
 	}
+}
+
+// listRemover removes a throttle list once, between its write and the first look at it.
+type listRemover struct {
+	*kafka.Client
+	remove func()
+}
+
+func (r listRemover) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
+	errs, err := r.Client.AlterConfigs(ctx, alters)
+	if slices.ContainsFunc(alters, func(a state.AlterConfigs) bool { return a.Resource.Type == state.TopicResource }) {
+		r.remove()
+	}
+	return errs, err
+}
+
+func TestAListThatIsRemovedOnceBeforeItShowsWasNotDropped(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 50*mb, 0, 5*mb)
+	remove := sync.OnceFunc(func() {
+		l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, state.FollowerList, nil))
+	})
+	l.run = func(o *apply.Options) { o.Cluster = listRemover{Client: l.client, remove: remove} }
+	l.mustApply(d)
 }
 
 func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {

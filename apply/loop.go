@@ -175,11 +175,7 @@ func (l *loop) updateStatus(t *step.Task, f step.Finding) {
 		t.WaitFor(f.Hold, now)
 	case step.StageUnknown:
 		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", f.Why), now)
-	case step.StageAltered:
-		if t.MismatchLasts(now) {
-			l.fail(t, f.Why)
-		}
-	case step.StageConflict:
+	case step.StageAltered, step.StageConflict:
 		if t.MismatchLasts(now) {
 			l.failOutdated(t, f.Why)
 		}
@@ -221,7 +217,7 @@ func (l *loop) fail(t *step.Task, why string) {
 	}
 }
 
-// failOutdated gives up on a task because somebody else has changed the cluster.
+// failOutdated gives up on a task because the cluster is not as the plan assumes. Resuming would not help.
 func (l *loop) failOutdated(t *step.Task, why string) {
 	t.Outdated = true
 	l.fail(t, why)

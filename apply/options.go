@@ -73,7 +73,7 @@ type Result struct {
 	CanResume   bool                        `json:"can_resume,omitempty"`    // `apply -resume` continues
 	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` undoes what is in flight
 
-	Outdated    bool `json:"-"` // a part has failed because somebody else has changed the cluster
+	Outdated    bool `json:"-"` // a part has failed because the cluster is not as the plan assumes
 	JournalLost bool `json:"-"` // the journal or its lock was lost, so another run can be at work
 }
 

@@ -88,8 +88,8 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 			topic := wanted(name, 1, 2)
 			topic.Config[state.MinISRConfig] = "2"
 			l.events = nil
-			if res := l.stopped(l.plan(limited(0, topic))); res.Outdated {
-				l.Error("somebody else is blamed")
+			if res := l.stopped(l.plan(limited(0, topic))); !res.Outdated {
+				l.Error("the advice is to resume, which fails again")
 			}
 			l.expectMessage("the cluster has dropped it")
 		}

@@ -14,7 +14,7 @@ func large() *Snapshot {
 		s.Brokers = append(s.Brokers, Broker{ID: BrokerID(i), Rack: fmt.Sprintf("r%d", i%3), Host: "h", Port: 9092, Alive: true})
 	}
 	for i := range 2000 {
-		t := Topic{Name: fmt.Sprintf("topic-%04d", i), Config: map[string]ConfigValue{MinISRConfig: {"2", SourceTopic}, "retention.ms": {"604800000", SourceDefault}}}
+		t := Topic{Name: fmt.Sprintf("topic-%04d", i), Config: map[string]ConfigValue{MinISRConfig: {Value: "2", Source: SourceTopic}, "retention.ms": {Value: "604800000", Source: SourceDefault}}}
 		for j := range 100 {
 			a := (i*100 + j) % 98 * 3
 			ids := []BrokerID{BrokerID(a), BrokerID(a + 1), BrokerID(a + 2)}

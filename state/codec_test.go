@@ -43,7 +43,7 @@ func TestDecode(t *testing.T) {
 		Brokers: []Broker{
 			{ID: 1, Rack: "r1", Host: "h", Port: 9092, Alive: true,
 				LogDirs: []LogDir{{Path: "/d", Total: KnownSize(10), Usable: KnownSize(5)}},
-				Config:  map[string]ConfigValue{"x": {"1", SourceBroker}}},
+				Config:  map[string]ConfigValue{"x": {Value: "1", Source: SourceBroker}}},
 			{ID: 2},
 		},
 		Topics: []Topic{{Name: "t", Config: map[string]ConfigValue{}, Partitions: []Partition{

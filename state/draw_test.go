@@ -57,7 +57,7 @@ func drawConfig(t *rapid.T) map[string]ConfigValue {
 	}
 	sources := []ConfigSource{SourceTopic, SourceBroker, SourceCluster, SourceStatic, SourceDefault}
 	return rapid.MapOfN(rapid.String(), rapid.Custom(func(t *rapid.T) ConfigValue {
-		return ConfigValue{rapid.String().Draw(t, "value"), rapid.SampledFrom(sources).Draw(t, "source")}
+		return ConfigValue{Value: rapid.String().Draw(t, "value"), Source: rapid.SampledFrom(sources).Draw(t, "source")}
 	}), 0, 3).Draw(t, "config")
 }
 

@@ -61,7 +61,8 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	ofBrokers := in.brokerValues(key)
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
-		if v, ok := in.snapshot.Topics[i].Config[key]; ok && v.Source != SourceTopic {
+		// A fixed override hints at what new topics get, but must not prove that no records are deleted.
+		if v, ok := in.snapshot.Topics[i].Config[key]; ok && v.Source != SourceTopic && (!v.Fixed || !IsRetentionKey(key)) {
 			seen = append(seen, v)
 			if len(ofBrokers) > 0 {
 				break // more topics would only repeat what the brokers show

@@ -155,6 +155,8 @@ func KnownSize(n int64) Size { return Size{Bytes: n, Known: true} }
 type ConfigValue struct {
 	Value  string       `json:"value"`
 	Source ConfigSource `json:"source"`
+	// Fixed marks an override that a hosted cluster has set, and that nobody can remove. Its Source is static.
+	Fixed bool `json:"fixed,omitempty"`
 }
 
 // ConfigSource is the place where a config value is set.

@@ -13,9 +13,9 @@ func TestMinISRIsTheEffectiveValue(t *testing.T) {
 	}{
 		{nil, 0, false},
 		{map[string]ConfigValue{}, 0, false},
-		{map[string]ConfigValue{MinISRConfig: {"2", SourceTopic}}, 2, true},
-		{map[string]ConfigValue{MinISRConfig: {"3", SourceCluster}}, 3, true},
-		{map[string]ConfigValue{MinISRConfig: {"many", SourceTopic}}, 0, false},
+		{map[string]ConfigValue{MinISRConfig: {Value: "2", Source: SourceTopic}}, 2, true},
+		{map[string]ConfigValue{MinISRConfig: {Value: "3", Source: SourceCluster}}, 3, true},
+		{map[string]ConfigValue{MinISRConfig: {Value: "many", Source: SourceTopic}}, 0, false},
 	} {
 		topic := Topic{Config: c.config}
 		if got, ok := topic.MinISR(); got != c.want || ok != c.ok {

@@ -40,7 +40,7 @@ func TestTrafficFollowsFromOffsets(t *testing.T) {
 
 func TestTheRateOfACompactedTopicIsApproximate(t *testing.T) {
 	now := logAt(60, 0, 1_000_600, 160_000, nil)
-	now.Topics[0].Config = map[string]ConfigValue{"cleanup.policy": {"compact", SourceTopic}}
+	now.Topics[0].Config = map[string]ConfigValue{"cleanup.policy": {Value: "compact", Source: SourceTopic}}
 	if err := now.MeasureTraffic(logAt(0, 0, 1_000_000, 100_000, nil)); err != nil {
 		t.Fatal(err)
 	}

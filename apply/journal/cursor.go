@@ -98,7 +98,8 @@ func (s *State) addCursors(r Record) {
 }
 
 // requestsIn returns the requests that a record sends, and for those that it shows to be over,
-// whether they have succeeded. A move that was accepted is over only when it has ended.
+// whether they have succeeded. A move that was accepted is over only when it has ended,
+// and a request without an answer is not over.
 func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	sent, succeeded = map[Request]bool{}, map[Request]bool{}
 	switch w := s.Last.Write; {
@@ -108,8 +109,8 @@ func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 		}
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
-			if accepted := r.Answer.of(i) == Accepted; !accepted || w.Op != opReassign {
-				succeeded[Request{w.Op, item}] = accepted
+			if outcome := r.Answer.of(i); outcome == Refused || (outcome == Accepted && w.Op != opReassign) {
+				succeeded[Request{w.Op, item}] = outcome == Accepted
 			}
 		}
 	case r.Kind == KindEnded, r.Kind == KindLost:

@@ -52,7 +52,8 @@ type setting struct {
 	shownBy  []state.BrokerID // brokers that have confirmed the value
 	since    time.Time        // when it was last confirmed or changed
 	resendAt time.Time        // if it does not show by then; zero before the first write
-	accepted time.Time        // when Kafka first accepted it; zero once a broker has shown it
+	accepted time.Time        // when Kafka accepted it, see noteAccepted; zero once a broker has shown it
+	resent   bool             // accepted is the time of a second write
 	missing  time.Time        // when brokers last agreed that it is not set
 	announce bool             // it was written, and no event has said so yet
 	blocker  *event.Hold      // why it cannot be written now
@@ -299,8 +300,8 @@ func (s *Settings) set(decisions []decision) error {
 		v.announce = !value.IsMinISR()
 		s.Written = s.session.Clock.Now()
 		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
-		if errs[i] == nil && v.accepted.IsZero() && !v.lost {
-			v.accepted = s.Written
+		if errs[i] == nil && !v.lost {
+			v.noteAccepted(value.Key, s.Written, s.session.Poll.Every(droppedAfter, 8))
 		}
 		if v.lost { // copies run without it, and it can be removed again before it shows
 			v.resendAt = s.Written.Add(releaseEvery)
@@ -314,6 +315,20 @@ func (s *Settings) set(decisions []decision) error {
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
 	}
 	return yielded
+}
+
+// noteAccepted starts the time after which a value counts as dropped. A throttle gets a second
+// write first, since another tool can have removed it before it showed.
+func (v *setting) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
+	switch {
+	case v.accepted.IsZero():
+		v.accepted, v.resent = now, false
+		if !key.IsMinISR() {
+			v.resendAt = now.Add(patience / 2)
+		}
+	case !v.resent:
+		v.accepted, v.resent = now, true
+	}
 }
 
 // noteCorrection prepares to write a throttle again that somebody has changed or removed.

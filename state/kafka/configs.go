@@ -138,7 +138,11 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 	out := make(map[string]state.ConfigValue, len(list))
 	for i := range list {
 		if v := list[i].Value; v != nil {
-			out[unique.Make(list[i].Name).Value()] = state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(&list[i])}
+			value := state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(&list[i])}
+			if value.Source == state.SourceTopic && list[i].ReadOnly {
+				value.Source, value.Fixed = state.SourceStatic, true
+			}
+			out[unique.Make(list[i].Name).Value()] = value
 		}
 	}
 	return out
@@ -147,9 +151,6 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 func sourceOf(config *kmsg.DescribeConfigsResponseResourceConfig) state.ConfigSource {
 	switch config.Source {
 	case kmsg.ConfigSourceDynamicTopicConfig:
-		if config.ReadOnly { // a hosted cluster has set it, and nobody can remove it
-			return state.SourceStatic
-		}
 		return state.SourceTopic
 	case kmsg.ConfigSourceDynamicBrokerConfig:
 		return state.SourceBroker
