@@ -1,7 +1,7 @@
 # make check    build, lint and quick tests: run it while you work
 # make test     all tests but the long ones, with real Kafka if Java 17 and Maven are installed
 # make race     quick tests with the race detector, which needs a C compiler
-# make test-stories   make test, and the long stories on real Kafka
+# make test-stories   make test, the long stories on real Kafka, the other systems' builds and the workflows
 # make test-versions  the most important ones on each older version that is supported
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
 # make fuzz     each fuzzer for TIME
@@ -39,7 +39,7 @@ SEED        := $(shell date +%s)000
 .PHONY: build install release demo check lint test test-stories test-versions race soak histories fuzz vulncheck bench bench-kafka clean
 
 build:
-	$(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
+	$(GO) build -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
 
 install: build
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/share/bash-completion/completions \
@@ -63,11 +63,11 @@ lint:
 	$(GO) run $(GOLANGCI) run --allow-serial-runners
 
 test: build lint
-	for os in darwin windows; do GOOS=$$os $(GO) build -o /dev/null ./cmd/ballast || exit 1; done
-	$(GO) run $(ACTIONLINT) -ignore 'label "kafka" is unknown' examples/repository/.github/workflows/*.yml .github/workflows/*.yml
 	$(RUNTESTS) ./...
 
 test-stories:
+	for os in darwin windows; do GOOS=$$os $(GO) build -o /dev/null ./cmd/ballast || exit 1; done
+	$(GO) run $(ACTIONLINT) -ignore 'label "kafka" is unknown' examples/repository/.github/workflows/*.yml .github/workflows/*.yml
 	BALLAST_TEST_STORIES=all $(MAKE) test
 
 # The other targets use the newest version.

@@ -219,8 +219,8 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 				Code:    "leaders_away",
 				Kind:    Risky,
 				Address: plans.BrokerAddress(b.ID),
-				Summary: fmt.Sprintf("Broker %d leads no partitions", b.ID),
-				Detail: "No replica there is a preferred leader, so `ballast elect` does not change that. " +
+				Summary: fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
+				Detail: "`ballast elect` does not change that. " +
 					"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.",
 				subject: fmt.Sprint(b.ID),
 			})

@@ -282,7 +282,7 @@ func TestADrainingBrokerCanBeDownOnlyOnceItIsEmpty(t *testing.T) {
 
 func TestABrokerLeadsNothingOnlyIfThatIsDeclared(t *testing.T) {
 	s := lab(topic("a", "", slices.Repeat([]ids{{1, 4}, {2, 4}, {3, 4}}, 3)...))
-	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 leads no partitions")
+	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 is the preferred leader of no partition")
 	expect(t, diagnosed(&config.Desired{Brokers: []config.Broker{{ID: 4, NoLeaders: true}}}, s, "leaders_away"))
 }
 

@@ -260,7 +260,7 @@ func immovableAdvice(c *model.Cluster, topics []*model.Topic) string {
 	advice := "Balance does not move partitions that are pinned, out of sync or already moving."
 	var names []string
 	for _, t := range topics {
-		if !balanceCanMove(c, t) && !c.Config.Mentions(t.Name) {
+		if !balanceCanMove(c, t) && !c.Config.Mentions(t.Name) && len(t.Errors) == 0 {
 			names = append(names, t.Name)
 		}
 	}

@@ -103,7 +103,7 @@ func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(2, 1), on(2, 3), on(3, 1), on(3, 2), on(2, 1), on(3, 1)))
 	p := planOf(desired(want("t", 6, 2)), s)
 	unchanged(t, p, "t")
-	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 leads no partitions" {
+	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is the preferred leader of no partition" {
 		t.Errorf("%+v", f)
 	}
 	balanced := want("t", 6, 2)

@@ -40,7 +40,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	}
 	r.List = append(r.List, unknownTargets...)
 	if o.WhatIf {
-		checkWhatIf(p.WhatIf, r)
+		checkWhatIf(c, p.WhatIf, r)
 	}
 	validate.All(c, topics, o.Refused, r)
 	access.Plan(d, s, p, r)

@@ -70,7 +70,7 @@ policy "small" {
 
 func TestAMergeIsJudgedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
 	d := loaded(t, `
-cluster { place_replicas = false }
+cluster "lab" { place_replicas = false }
 topic "a" {
   partitions         = 2
   replication_factor = 3

@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
 	"ballast/planner/internal/topology"
 	"ballast/state"
@@ -27,12 +28,18 @@ func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, [
 }
 
 // checkWhatIf says which brokers a plan with Options.WhatIf assumes. That there are none is an error.
-func checkWhatIf(assumed []state.BrokerID, r *report.Report) {
+func checkWhatIf(c *model.Cluster, assumed []state.BrokerID, r *report.Report) {
 	if len(assumed) == 0 {
 		r.Fail("what_if_no_brokers", "", config.Source{}, "-what-if has no new brokers to assume",
 			`Declare each broker that you plan to add, for instance: broker "13" { rack = "r1" }`)
 		return
 	}
-	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)),
-		"It cannot be saved or applied. Plan again without -what-if once the brokers run.")
+	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers run."
+	if c.Config.Balance == nil {
+		detail += " To see them take over data, add: balance {}."
+	}
+	if rackless := c.Rackless(c.Indexes(assumed)); len(rackless) > 0 && len(c.UsedRacks()) > 0 {
+		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.UsedRacks()[0])
+	}
+	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
 }

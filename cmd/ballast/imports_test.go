@@ -14,7 +14,7 @@ import (
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
 	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer config/hclfile config/habits plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status merge merge/git",
-	"cmd/ballast/internal":        "cmd/ballast/internal config config/hclfile findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
+	"cmd/ballast/internal":        "cmd/ballast/internal config config/hclfile findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/placement planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
 	"config":                      "config/hclfile config/internal config/internal/budget config/habits config/policyvars state",
 	"config/importer":             "config config/hclfile state",
 	"planner":                     "planner/internal planner/internal/replay planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/logdirs planner/placement config state",

@@ -3,6 +3,7 @@ package allocation
 import (
 	"slices"
 
+	"ballast/planner/placement"
 	"ballast/state"
 )
 
@@ -106,10 +107,9 @@ func unevenRacks(brokers []Broker, lists replicas) *int {
 		for _, b := range list {
 			held[rackOf[b]]++
 		}
-		least := len(list) / len(racks)
-		most := (len(list) + len(racks) - 1) / len(racks)
+		bound := placement.EvenBound(int16(len(list)), int16(len(racks)))
 		for r := range racks {
-			if held[r] < least || held[r] > most {
+			if !bound.Allows(int16(held[r])) {
 				n++
 				break
 			}

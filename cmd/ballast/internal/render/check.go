@@ -29,6 +29,8 @@ func Check(w io.Writer, r *check.Report, o Options) error {
 				t.blank()
 			}
 			t.paragraph(green, "Safe to stop "+phrase.Brokers(r.Without)+".")
+		case r.OK && slices.ContainsFunc(r.Warnings, func(f check.Finding) bool { return f.Code == check.Accepted }):
+			t.paragraph(green, "Healthy, except for the accepted partitions.")
 		case r.OK:
 			t.paragraph(green, "Healthy: every partition has a leader and takes acks=all writes.")
 		case stops:

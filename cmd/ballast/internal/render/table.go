@@ -91,7 +91,7 @@ func (t *text) table(indent string, x table) {
 		t.line("%s%s", indent, raw(line(row)))
 	}
 	if len(hidden) > 0 {
-		t.line("%s%s", indent, t.paint(dim, "hidden columns: "+strings.Join(hidden, ", ")+"; -full shows all"))
+		t.line("%s%s", indent, t.paint(dim, "hidden columns: "+strings.Join(slices.Compact(hidden), ", ")+"; -full shows all"))
 	}
 }
 
