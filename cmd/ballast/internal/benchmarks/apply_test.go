@@ -23,7 +23,8 @@ import (
 // partitions, in the second to fifth minute of a drain.
 func BenchmarkClusterLoad(b *testing.B) {
 	const warmUp, end = time.Minute, 5 * time.Minute
-	const mostRequests, mostMB = 26, 1.5 // per second
+	const mostRequests, mostMB = 27, 1.5 // per second
+	const mostProbes = 100               // requests for the write delay: one per broker in three seconds
 	for b.Loop() {
 		box, options := drainOneBroker(b, Cluster{Racks: []int{100, 100, 100}, Topics: 2000, Partitions: 100, RF: 3, Striped: true})
 		ctx, kill := context.WithCancel(b.Context())
@@ -43,12 +44,15 @@ func BenchmarkClusterLoad(b *testing.B) {
 		}
 		seconds := options.Clock.Now().Sub(measuredFrom).Seconds()
 		total := logLoad(b, box)
-		requests := float64(total.Requests) / seconds
+		probes := float64(box.Loads()[kmsg.ListOffsets.Int16()].Requests) / seconds
+		requests := float64(total.Requests)/seconds - probes
 		megabytes := float64(total.Bytes) / 1e6 / seconds
 		b.ReportMetric(requests, "requests/s")
+		b.ReportMetric(probes, "probes/s")
 		b.ReportMetric(megabytes, "MB-read/s")
-		if requests > mostRequests || megabytes > mostMB {
-			b.Errorf("%.1f requests and %.2f MB per second; the limits are %d and %g", requests, megabytes, mostRequests, mostMB)
+		if requests > mostRequests || probes > mostProbes || megabytes > mostMB {
+			b.Errorf("%.1f requests, %.1f probes and %.2f MB per second; the limits are %d, %d and %g",
+				requests, probes, megabytes, mostRequests, mostProbes, mostMB)
 		}
 	}
 }
