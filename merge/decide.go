@@ -52,7 +52,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	judge(changes, head, m.Live)
 	holdUnreadable(changes, head.Desired, cmp.Or(m.AsRead, head.Desired), m.Live)
 	var p *plans.Plan
-	for holdRevocations(changes) || p == nil {
+	for holdACLs(changes) || p == nil {
 		a := &admission{makePlan: makePlan, desired: desiredFor(changes, head.Desired), live: m.Live}
 		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
 			return &Decision{Plan: p}, nil

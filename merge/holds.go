@@ -33,28 +33,33 @@ func holdUnreadable(changes []*change, head, asRead *config.Desired, live *state
 	}
 }
 
-// holdRevocations lets a revocation wait for the waiting ACLs that must change first: one that
-// replaces it, or an ALLOW that it hides. A new revocation waits only for those of its own merge, so
-// that nobody can block it in advance. It reports whether it has held any.
-func holdRevocations(changes []*change) (held bool) {
+// holdACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits
+// only for those of its own merge, so that nobody can block it in advance. It reports whether it has
+// held any.
+func holdACLs(changes []*change) (held bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
-		if !c.revokes() || !(c.verdict == writes || (c.verdict == closes && c.isImplied)) {
+		isDue := c.verdict == writes || (c.verdict == closes && c.isImplied)
+		if c.Field != plans.FieldACL || !isDue {
 			continue
 		}
-		revoked := c.acl()
-		first := slices.IndexFunc(waiting, func(other *change) bool {
-			acl := other.acl()
-			replaces := !other.revokes() && acl.Deny == revoked.Deny
-			isHidden := other.revokes() && revoked.Deny && !acl.Deny
-			return (other.Since == c.Since || !c.fresh) && (replaces || isHidden) && revoked.Overlaps(acl)
-		})
+		first := slices.IndexFunc(waiting, func(other *change) bool { return (other.Since == c.Since || !c.fresh) && c.needs(other) })
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())
 			held = true
 		}
 	}
 	return held
+}
+
+// needs reports whether the change of an ACL must wait for another one. A revocation needs the rule that
+// replaces it. A DENY stays until the ALLOW that it hides is gone, and a new ALLOW needs the DENY that limits it.
+func (c *change) needs(other *change) bool {
+	acl, first := c.acl(), other.acl()
+	isReplaced := c.revokes() && !other.revokes() && acl.Deny == first.Deny
+	uncovers := c.revokes() && acl.Deny && other.revokes() && !first.Deny
+	lacksDenial := !c.revokes() && !acl.Deny && !other.revokes() && first.Deny
+	return (isReplaced || uncovers || lacksDenial) && acl.Overlaps(first)
 }
 
 func (c *change) revokes() bool { return c.Field == plans.FieldACL && !c.target.isDeclared() }

@@ -142,6 +142,19 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 	}
 }
 
+func TestAGrantWaitsForTheDenialThatLimitsIt(t *testing.T) {
+	const team = "team \"one\" { topics = [\"one*\"] }\n"
+	const head = team + `principal "User:app" {
+  reads = ["one*"]
+  deny {
+    resources  = ["topic:one.secret"]
+    operations = ["All"]
+  }
+}`
+	expectEqual(t, "without the DENY", words(decide(t, team, head, cluster(""), refusing("", "secret")).Plan.Scope.Keys), "")
+	expectEqual(t, "with it", len(decide(t, team, head, cluster(""), planOf).Plan.Scope.Keys), 2)
+}
+
 func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 	live := cluster("")
 	live.NotOffered.Replicas = true

@@ -22,7 +22,7 @@ import (
 // producers with acks=all. Only one of the topics is declared, and the journal is in the
 // cluster itself.
 func TestBrokersInMaintenanceOnRealKafka(t *testing.T) {
-	realkafka.Require(t)
+	realkafka.RequireAll(t)
 	s := newStoryOn(t, realkafka.Options{
 		Brokers: 4,
 		Racks:   4,
