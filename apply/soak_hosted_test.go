@@ -57,6 +57,8 @@ func (s *soak) declareWhatIsOffered() {
 		delete(want.Config, state.MinISRConfig)
 		if keepsMinISR {
 			want.Config[state.MinISRConfig] = "1"
+		} else if t := live.Topic(want.Name); t != nil && t.Config[state.MinISRConfig].Source == state.SourceTopic {
+			want.IgnoreConfig = []string{state.MinISRConfig} // the default can be too high for it
 		}
 	}
 }

@@ -461,3 +461,26 @@ func TestPerRackWithAnEmptyNameDoesNotPanic(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOverrideStaysIfTheInheritedMinISRIsTooHigh(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas []state.BrokerID
+		hidden   bool
+		block    string
+		refused  bool
+	}{
+		"one replica":          {on(1), false, "", true},
+		"two replicas":         {on(1, 2), false, "", false},
+		"hidden":               {on(1), true, "", true},
+		"hidden, and declared": {on(1), true, "replication_factor = 2", false},
+	} {
+		s := cluster(4, 2, topic("a", test.replicas), topic("b", on(1, 2)))
+		s.Topic("a").Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceTopic}
+		s.Topic("b").Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceStatic}
+		s.NotOffered.Replicas = test.hidden
+		p := planOf(loaded(t, `cluster "lab" { place_replicas = false }`+"\n"+`topic "a" { `+test.block+` }`), s)
+		if p.Errored != test.refused || (p.Errored && p.Diagnostics[0].Code != "rf_below_min_isr") {
+			t.Errorf("%s: %+v", name, p.Diagnostics)
+		}
+	}
+}

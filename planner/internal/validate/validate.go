@@ -218,14 +218,24 @@ func checkConfigsReadable(c *model.Cluster, t *model.Topic, r *report.Report) {
 // with acks=all fail. Kafka itself accepts that.
 func checkMinISR(c *model.Cluster, t *model.Topic) {
 	rf := t.Factor()
-	if !t.Planned() || !t.HasSettings() || rf == 0 || (c.Snapshot.NotOffered.Replicas && t.Want.ReplicationFactor == 0) {
+	if !t.Planned() || !t.HasSettings() || rf == 0 {
 		return
 	}
 	minimum := c.Configs.DeclaredMinISR(t)
 	attribute := "replication_factor"
-	if _, declares := t.Want.Config[state.MinISRConfig]; declares {
+	_, declares := t.Want.Config[state.MinISRConfig]
+	inheritsMore := !declares && t.Live != nil && minimum > c.Configs.MinISR(t.Live.Config) // its override goes
+	switch {
+	case c.Snapshot.NotOffered.Replicas && t.Want.ReplicationFactor == 0:
+		if inheritsMore && cmp.Or(c.Declared.Topic(t.Name), t.Want).ReplicationFactor < minimum {
+			t.Reject("rf_below_min_isr", t.Source(attribute),
+				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas", t.Name, minimum),
+				"The cluster does not list them. Declare the topic's replication_factor, or keep its min_insync_replicas.")
+		}
+		return
+	case declares:
 		attribute = "config." + state.MinISRConfig
-	} else if t.Want.ReplicationFactor == 0 || rf >= model.OrEmpty(t.Live).ReplicationFactor() {
+	case !inheritsMore && (t.Want.ReplicationFactor == 0 || rf >= model.OrEmpty(t.Live).ReplicationFactor()):
 		return // nothing in the declaration makes it worse
 	}
 	if minimum > rf {
