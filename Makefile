@@ -28,8 +28,10 @@ ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 # The timeout includes the wait for other packages: one cluster runs at a time.
 RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
 
-# Tests that try a fault at every point, draw random runs or exhaust a limit. Only make check leaves them out.
-SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|ShortFilesCannot|FilesThatCouldExhaust)
+# Slow tests that make check leaves out: sweeps try a fault at every point or draw random runs, and
+# the others exhaust the limits of one goroutine. make test runs them all.
+SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever)
+EXHAUSTING  := ^Test(ShortFilesCannot|FilesThatCouldExhaust)
 
 PREFIX      ?= /usr/local
 TIME        := 1m
@@ -57,7 +59,7 @@ demo: build
 
 # Many tests wait, so more packages run at once than there are processors.
 check: build lint
-	$(GO) test -vet=off -short -p 4 -skip '$(SWEEPS)' ./...
+	$(GO) test -vet=off -short -p 4 -skip '$(SWEEPS)|$(EXHAUSTING)' ./...
 
 lint:
 	$(GO) run $(GOLANGCI) run --allow-serial-runners
@@ -81,7 +83,7 @@ test-versions:
 	BALLAST_TEST_STORIES=all BALLAST_TEST_KAFKA=3.9.1 $(RUNTESTS) -run ProducersKeepWriting ./apply
 
 race:
-	$(GO) test -vet=off -race -short -timeout 30m ./...
+	$(GO) test -vet=off -race -short -skip '$(EXHAUSTING)' -timeout 30m ./...
 
 soak:
 	cd apply && $(GO) test -timeout 0 -run '^TestSoak$$' -soak.time $(TIME) -soak.seed $(SEED)
