@@ -116,7 +116,7 @@ func forecast(c *cluster) (all []topicGrowth) {
 		}
 		was, _ := c.retentionOf(live)
 		g := topicGrowth{topic: t, isChanged: was != now || len(t.Partitions) != len(live.Partitions)}
-		if !g.isChanged && !hasWriteRate(live) {
+		if !g.isChanged && !live.HasRates() {
 			continue
 		}
 		for j := range t.Partitions {
@@ -129,14 +129,4 @@ func forecast(c *cluster) (all []topicGrowth) {
 		all = append(all, g)
 	}
 	return all
-}
-
-// hasWriteRate reports whether the rate of some partition was measured.
-func hasWriteRate(t *state.Topic) bool {
-	for i := range t.Partitions {
-		if t.Partitions[i].WriteRate.Known {
-			return true
-		}
-	}
-	return false
 }

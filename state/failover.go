@@ -81,7 +81,7 @@ type stream struct {
 
 // newTraffic returns nil if the traffic of a partition with a leader is unknown.
 func newTraffic(measured, layout *Snapshot) *traffic {
-	if !slices.ContainsFunc(measured.Topics, hasRates) {
+	if !slices.ContainsFunc(measured.Topics, Topic.HasRates) {
 		return nil
 	}
 	t := &traffic{indexOf: map[BrokerID]int{}}

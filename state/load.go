@@ -103,7 +103,7 @@ func (b *Broker) reportedDiskUse() (used, capacity int64) {
 // A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
 // result is nil.
 func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
-	if !slices.ContainsFunc(s.Topics, hasRates) {
+	if !slices.ContainsFunc(s.Topics, Topic.HasRates) {
 		return nil
 	}
 	sums := networkSums{}
@@ -130,7 +130,8 @@ func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
 	return usage
 }
 
-func hasRates(t Topic) bool {
+// HasRates reports whether the write rate of some partition was measured.
+func (t Topic) HasRates() bool {
 	return slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.WriteRate.Known })
 }
 

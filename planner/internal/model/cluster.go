@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -94,6 +95,12 @@ func (c *Cluster) Obstacle(want *config.Topic, b *topology.Broker) Obstacle {
 // Eligible returns the indexes of the brokers that a topic can have new replicas on.
 func (c *Cluster) Eligible(want *config.Topic) []int16 {
 	return c.Where(func(b *topology.Broker) bool { return c.Obstacle(want, b) == Usable })
+}
+
+// DeclaredFactor returns the replication factor in a topic's declaration, or 0. Want has it only if
+// the scope has that key.
+func (c *Cluster) DeclaredFactor(t *Topic) int {
+	return cmp.Or(c.Declared.Topic(t.Name), t.Want).ReplicationFactor
 }
 
 // ClassOf returns the broker class that a topic names, or nil.

@@ -1,7 +1,6 @@
 package policies
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -127,7 +126,7 @@ func policyTopic(c *model.Cluster, t *model.Topic, after *state.Topic) policyvar
 		ReplicasPerRack:   map[string]int{},
 	}
 	if c.Snapshot.NotOffered.Replicas && t.Want != nil {
-		out.ReplicationFactor = cmp.Or(c.Declared.Topic(t.Name), t.Want).ReplicationFactor // Want has only the keys of a merge
+		out.ReplicationFactor = c.DeclaredFactor(t)
 	}
 	for i := range after.Partitions {
 		for _, b := range after.Partitions[i].Target() {

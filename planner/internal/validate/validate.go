@@ -227,7 +227,7 @@ func checkMinISR(c *model.Cluster, t *model.Topic) {
 	inheritsMore := !declares && t.Live != nil && minimum > c.Configs.MinISR(t.Live.Config) // its override goes
 	switch {
 	case c.Snapshot.NotOffered.Replicas && t.Want.ReplicationFactor == 0:
-		if inheritsMore && cmp.Or(c.Declared.Topic(t.Name), t.Want).ReplicationFactor < minimum {
+		if inheritsMore && c.DeclaredFactor(t) < minimum {
 			t.Reject("rf_below_min_isr", t.Source(attribute),
 				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas", t.Name, minimum),
 				"The cluster does not list them. Declare the topic's replication_factor, or keep its min_insync_replicas.")
