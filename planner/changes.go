@@ -132,8 +132,8 @@ func newAssignment(c *model.Cluster, t *model.Topic, p *state.Partition, after [
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
 		return a, needsElection(c.Topology, t, p)
 	}
-	if added := state.Without(after, before); p.Size.Known && len(added) > 0 {
-		a.Bytes = new(p.CopySize().Bytes * int64(len(added)))
+	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {
+		a.Bytes = new(p.CopySize().Bytes * int64(added))
 	}
 	a.Reasons = reasonsFor(c, t, p, before, after)
 	return a, true

@@ -22,12 +22,12 @@ func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
 	for i := range t.LivePartitions() {
 		p := &t.Live.Partitions[i]
 		was := p.Target()
-		if alive := topo.Online(p, was); len(alive) > 0 && len(topo.Online(p, t.After[i])) == 0 {
+		if topo.CountOnline(p, t.After[i]) == 0 && topo.CountOnline(p, was) > 0 {
 			t.Reject("no_live_replica", t.Source("replication_factor"),
 				fmt.Sprintf("The rules would leave %s without a live replica", model.PartitionName(t.Name, int32(i))),
 				fmt.Sprintf("It is on brokers %v now. Of these, %v are alive but must not keep it, and no other broker is eligible. "+
 					"Nothing is planned for this topic. Add brokers, drain later, or drain those that are down, too.",
-					was, alive))
+					was, topo.Online(p, was)))
 			return false
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"sync"
 
 	jsonv2 "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -107,28 +108,40 @@ func writeUnsealed(w io.Writer, p *Plan) (checksum string, err error) {
 	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
+	r, pipe := io.Pipe() // one processor encodes, while another hashes and writes
+	var encoding sync.WaitGroup
+	encoding.Go(func() {
+		out := bufio.NewWriterSize(pipe, chunk)
+		err := jsonv2.MarshalWrite(out, &doc, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+		pipe.CloseWithError(cmp.Or(err, out.Flush()))
+	})
+	defer encoding.Wait()
+	defer r.Close()
 	hash := sha256.New()
-	out := bufio.NewWriterSize(&tailDropper{w: io.MultiWriter(w, hash), n: len(emptyEnd)}, 256<<10)
-	err = jsonv2.MarshalWrite(out, &doc, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
-	if err := cmp.Or(err, out.Flush()); err != nil {
+	if err := copyAllBut(io.MultiWriter(w, hash), r, len(emptyEnd)); err != nil {
 		return "", err
 	}
 	return "sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// tailDropper passes on all but the last n bytes of a stream.
-type tailDropper struct {
-	w    io.Writer
-	n    int
-	tail []byte
-}
+// chunk is how many bytes of a document are written at once.
+const chunk = 256 << 10
 
-func (d *tailDropper) Write(p []byte) (int, error) {
-	d.tail = append(d.tail, p...)
-	end := max(0, len(d.tail)-d.n)
-	_, err := d.w.Write(d.tail[:end])
-	d.tail = slices.Delete(d.tail, 0, end)
-	return len(p), err
+// copyAllBut copies all but the last n bytes of a stream.
+func copyAllBut(w io.Writer, r io.Reader, n int) error {
+	in := bufio.NewReaderSize(r, chunk+n)
+	for {
+		if _, err := in.Peek(n + 1); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		text, _ := in.Peek(in.Buffered() - n) // cannot fail for buffered bytes, and neither can Discard
+		if _, err := w.Write(text); err != nil {
+			return err
+		}
+		_, _ = in.Discard(len(text))
+	}
 }
 
 // Digest returns "sha256:…" over the cluster id, the settings of apply, the journal and the

@@ -19,6 +19,7 @@ func (m *model) keep() {
 	}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
+			k.chosen = k.chosen[:0]
 			m.assignAll(p, k.choose(p).brokers)
 		}
 	}
@@ -30,6 +31,7 @@ type keeper struct {
 	present []int32          // by broker: replicas before the plan
 	inRack  []int16          // by rack: replicas of the partition
 	graded  []presentReplica // memory for bestFirst
+	chosen  []int16          // memory for the selections of the partition
 }
 
 // selection is a choice of replicas that stay.
@@ -142,13 +144,15 @@ func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int1
 	if reservedRack != none {
 		k.inRack[reservedRack]++
 	}
+	first := len(k.chosen)
 	for _, r := range replicas {
 		rack := k.rackOf[r.broker]
 		if has(out.brokers, r.broker) || !p.fitsInRack(k.inRack, rack) {
 			continue
 		}
 		k.inRack[rack]++
-		out.brokers = append(out.brokers, r.broker)
+		k.chosen = append(k.chosen, r.broker)
+		out.brokers = k.chosen[first:]
 		if r.health <= inSync {
 			out.inSync++
 		}

@@ -39,7 +39,11 @@ func (s *spreader) spread(t *topic) bool {
 		return false
 	}
 	s.prepare(t)
+	isSimple := len(s.displaced) == 0 && t.hasOneReplicaPerRack()
 	byMoves := s.moveGreedily()
+	if isSimple && !t.lackedRoom {
+		return byMoves // any broker of a rack can take any of its replicas, so no path gains more
+	}
 	s.returnBudget = 0
 	byPaths := s.flow.Optimize(s)
 	s.returnBudget = maxReturnTests
@@ -74,6 +78,17 @@ func (t *topic) hasReplicasToSpread() bool {
 		}
 	}
 	return false
+}
+
+// hasOneReplicaPerRack reports whether the rules tie each replica to a rack of its own, and to nothing else.
+func (t *topic) hasOneReplicaPerRack() bool {
+	isLoose := func(b Bound) bool { return b.Lo != b.Hi || b.Hi > 1 }
+	for i := range t.partitions {
+		if p := &t.partitions[i]; len(p.Lost) > 0 || slices.ContainsFunc(p.bounds, isLoose) {
+			return false
+		}
+	}
+	return t.ranks == nil
 }
 
 // prepare sets up the costs and the queues for a topic.

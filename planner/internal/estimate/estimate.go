@@ -58,7 +58,11 @@ func scheduledMoves(topo *topology.Topology, topics []*model.Topic) []*move {
 		position int
 		move     *move
 	}
-	var keys []key
+	assignments := 0
+	for _, t := range topics {
+		assignments += len(t.Assignments())
+	}
+	keys := make([]key, 0, assignments)
 	for _, t := range topics {
 		moves := movesOf(topo, t)
 		for i := range moves {
@@ -86,16 +90,21 @@ func newMove(topo *topology.Topology, t *model.Topic, a *plans.Assignment) move 
 		Source:    schedule.None,
 		Successor: schedule.None,
 		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
-		Live:      len(topo.Online(p, a.Before)),
+		Live:      topo.CountOnline(p, a.Before),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
-	for _, id := range state.Without(a.After, a.Before) {
-		m.To = append(m.To, int32(topo.Broker(id).Index))
+	brokers := make([]int32, 0, max(len(a.Before), len(a.After)))
+	without := func(list, other []state.BrokerID) []int32 {
+		first := len(brokers)
+		for _, id := range list {
+			if !slices.Contains(other, id) {
+				brokers = append(brokers, int32(topo.Broker(id).Index))
+			}
+		}
+		return slices.Clip(brokers[first:])
 	}
-	for _, id := range state.Without(a.Before, a.After) {
-		m.From = append(m.From, int32(topo.Broker(id).Index))
-	}
-	m.Urgent = len(topo.Online(p, a.After)) > m.Live
+	m.To, m.From = without(a.After, a.Before), without(a.Before, a.After)
+	m.Urgent = topo.CountOnline(p, a.After) > m.Live
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes

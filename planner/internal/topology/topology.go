@@ -171,6 +171,16 @@ func (t *Topology) Online(p *state.Partition, list []state.BrokerID) []state.Bro
 	return slices.DeleteFunc(slices.Clone(list), func(id state.BrokerID) bool { return !t.Broker(id).ReplicaState(p).Online() })
 }
 
+// CountOnline returns the length of what [Topology.Online] returns.
+func (t *Topology) CountOnline(p *state.Partition, list []state.BrokerID) (n int) {
+	for _, id := range list {
+		if t.Broker(id).ReplicaState(p).Online() {
+			n++
+		}
+	}
+	return n
+}
+
 // ByRack counts brokers for a message: `rack "r1": 2, rack "r2": 0`.
 func (t *Topology) ByRack(indexes []int16) string {
 	var parts []string

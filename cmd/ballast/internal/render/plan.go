@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -70,7 +71,7 @@ func groupChanges(sorted []plans.Change) [][]plans.Change {
 func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	for _, c := range changes {
 		if slices.ContainsFunc(c.Assignments, isReordering) {
-			c.Assignments = slices.DeleteFunc(slices.Clone(c.Assignments), isReordering)
+			c.Assignments = lists.Filter(c.Assignments, func(a plans.Assignment) bool { return !isReordering(a) })
 			if len(c.Assignments)+len(c.Config) == 0 {
 				continue
 			}

@@ -100,58 +100,50 @@ func (f *Loads) failureOf(b int16, kind int) int {
 
 // hits reports whether a failure takes a broker down.
 func (f *Loads) hits(failure int, b int16) bool {
-	return failure == int(b) || (failure != none && failure == f.failureOf(b, rackFails))
+	return failure == int(b) || failure == f.failureOf(b, rackFails)
 }
 
 func (f *Loads) inOneRack(a, b int16) bool {
 	return f.brokers[a].Rack == f.brokers[b].Rack && f.brokers[a].Rack != none
 }
 
-// leaderAfter returns who leads a list after a failure, or with none before any, and with how
-// much load. Replicas that lag are expected to catch up. The leader is none if no replica is left.
-func (f *Loads) leaderAfter(failure int, p *Partition, list []int16) (leader int16, load float64) {
-	leader = none
-	left := 0
-	for _, b := range list {
-		if f.brokers[b].Alive && !f.hits(failure, b) && !slices.Contains(p.Offline, b) {
-			if left++; left == 1 {
-				leader = b
-			}
-		}
-	}
-	return leader, p.load(left)
+// isOnline reports whether a replica works before any failure. Replicas that lag are expected to catch up.
+func (f *Loads) isOnline(p *Partition, b int16) bool {
+	return f.brokers[b].Alive && !slices.Contains(p.Offline, b)
 }
 
 // add adds the load of a partition, or with a sign of -1 removes it.
 func (f *Loads) add(p *Partition, sign float64) {
-	list := p.List
-	leader, load := f.leaderAfter(none, p, list)
-	if leader == none {
+	online := make([]int16, 0, 8)
+	for _, b := range p.List {
+		if f.isOnline(p, b) {
+			online = append(online, b)
+		}
+	}
+	if len(online) == 0 {
 		return
 	}
+	leader := online[0]
+	load := p.load(len(online))
 	f.usual[leader] += sign * load
-	for i, b := range list {
-		for kind := range 2 {
-			failure := f.failureOf(b, kind)
-			if failure == none || f.hitsAny(failure, list[:i]) {
-				continue
-			}
-			added := f.failures[failure].added
-			added[leader] -= sign * load
-			if heir, load := f.leaderAfter(failure, p, list); heir != none {
-				added[heir] += sign * load
+	heirs := f.heirsOf(p, online)
+	for kind, heir := range heirs.brokers {
+		if failure := f.failureOf(leader, kind); failure != none {
+			f.failures[failure].added[leader] -= sign * load
+			if heir != none {
+				f.failures[failure].added[heir] += sign * heirs.loads[kind]
 			}
 		}
 	}
-}
-
-func (f *Loads) hitsAny(failure int, list []int16) bool {
-	for _, b := range list {
-		if f.hits(failure, b) {
-			return true
+	if p.Write == 0 {
+		return
+	}
+	for _, b := range online[1:] { // the leader sends less without a follower
+		f.failures[b].added[leader] -= sign * p.Write
+		if rack := f.failureOf(b, rackFails); rack != none && !f.inOneRack(leader, b) {
+			f.failures[rack].added[leader] -= sign * p.Write
 		}
 	}
-	return false
 }
 
 // heirs are the brokers that take a partition over from its preferred leader, by kind of failure.
@@ -162,11 +154,20 @@ type heirs struct {
 
 func (f *Loads) heirsOf(p *Partition, list []int16) heirs {
 	h := heirs{brokers: [2]int16{none, none}}
-	for kind := range h.brokers {
-		if failure := f.failureOf(list[0], kind); failure != none {
-			h.brokers[kind], h.loads[kind] = f.leaderAfter(failure, p, list)
+	rack := f.brokers[list[0]].Rack
+	var left [2]int
+	for _, b := range slices.Backward(list[1:]) {
+		if !f.isOnline(p, b) {
+			continue
+		}
+		h.brokers[brokerFails] = b
+		left[brokerFails]++
+		if rack != none && f.brokers[b].Rack != rack {
+			h.brokers[rackFails] = b
+			left[rackFails]++
 		}
 	}
+	h.loads = [2]float64{p.load(left[brokerFails]), p.load(left[rackFails])}
 	return h
 }
 
