@@ -59,10 +59,6 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 	return !slices.ContainsFunc(list, func(m placement.Measure) bool { return !known[m] })
 }
 
-// maxUnmeasuredPercent is how many partitions can lack a measure that is still balanced. A topic
-// that is newer than the traffic measurement must not switch balance off.
-const maxUnmeasuredPercent = 5
-
 // balanceGoal returns what the balance block asks of placement, or nil without one. It leaves out
 // measures that are unknown, and warns of them.
 func balanceGoal(c *model.Cluster, r *report.Report) *placement.Balance {
@@ -80,7 +76,7 @@ func balanceGoal(c *model.Cluster, r *report.Report) *placement.Balance {
 			continue
 		}
 		unmeasured, all := unmeasuredPartitions(c.Snapshot, m.Measure)
-		usable := len(unmeasured)*100 <= all*maxUnmeasuredPercent
+		usable := len(unmeasured)*100 <= all*state.MaxUnmeasuredPercent
 		if usable {
 			goal.Measures = append(goal.Measures, m.Measure)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
 	"ballast/planner/internal/report"
@@ -16,8 +17,8 @@ import (
 	"ballast/state"
 )
 
-// checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
-// replicas only on brokers that are down. It reports whether the placement is acceptable.
+// checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would keep
+// only replicas that are down or lag. It reports whether the placement is acceptable.
 func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
 	for i := range t.LivePartitions() {
 		p := &t.Live.Partitions[i]
@@ -30,8 +31,25 @@ func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
 					was, topo.Online(p, was)))
 			return false
 		}
+		if awaited := laggingLeaders(topo, p, t.After[i]); len(awaited) > 0 {
+			t.Reject("no_live_replica", t.Source("replication_factor"),
+				fmt.Sprintf("The rules would leave %s without a replica in sync", model.PartitionName(t.Name, int32(i))),
+				fmt.Sprintf("It would go from brokers %v to %v. Nothing is planned for this topic. "+
+					"Wait until it is in sync on %s, and plan again.", was, t.After[i], phrase.Brokers(awaited)))
+			return false
+		}
 	}
 	return t.Live == nil || checkNewPartitions(topo, t)
+}
+
+// laggingLeaders returns the online replicas of a new list if none of them can lead, although the
+// present list has one that can.
+func laggingLeaders(topo *topology.Topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
+	canLead := func(id state.BrokerID) bool { return topo.Broker(id).ReplicaState(p).CanLead() }
+	if slices.ContainsFunc(list, canLead) || !slices.ContainsFunc(p.Target(), canLead) {
+		return nil
+	}
+	return topo.Online(p, list)
 }
 
 // checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
@@ -110,7 +128,7 @@ const spreadLess = "declare rack_spread = \"none\", change replication_factor, o
 
 // rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
 // can use. It says which brokers to wait for, or else how to relax the rule.
-func rejectInfeasible(c *model.Cluster, t *model.Topic, in *placement.Infeasible, awaited []state.BrokerID) {
+func rejectInfeasible(c *model.Cluster, problem *placement.Problem, t *model.Topic, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
 	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.Eligible(nil)) >= in.Need
 	if limits := limitsOf(t.Want); fitsWithoutLimits && len(limits) > 0 {
@@ -134,9 +152,13 @@ func rejectInfeasible(c *model.Cluster, t *model.Topic, in *placement.Infeasible
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
-	if len(awaited) > 0 {
+	restarts := func(b *topology.Broker) bool { return b.IsRestarting() && (b.HasUnknownRack() || c.Allows(t.Want, b)) }
+	isCordoned := func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Obstacle(t.Want, b) == model.Cordoned }
+	if awaited := brokersThatHelp(c, problem, t, c.Where(restarts)); len(awaited) > 0 {
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = report.WaitAdvice(awaited)
+	} else if cordoned := brokersThatHelp(c, problem, t, c.Where(isCordoned)); len(cordoned) > 0 {
+		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(cordoned), rule.fix)
 	}
 	t.Reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
@@ -145,27 +167,38 @@ func rejectInfeasible(c *model.Cluster, t *model.Topic, in *placement.Infeasible
 			phrase.Count(len(eligible), "broker"), c.ByRack(eligible), unusable, advice))
 }
 
-// brokersToWaitFor returns the restarting brokers that a topic can use, if it could be placed with
-// them. One whose rack is unknown may be in any rack that the topic needs.
-func brokersToWaitFor(c *model.Cluster, problem *placement.Problem, t *model.Topic) []state.BrokerID {
-	restarting := c.Where(func(b *topology.Broker) bool { return b.IsRestarting() && (b.HasUnknownRack() || c.Allows(t.Want, b)) })
-	if len(restarting) == 0 {
+// brokersThatHelp returns those of some ineligible brokers with which a topic could be placed, or nil.
+// It leaves out racks that the topic can do without.
+func brokersThatHelp(c *model.Cluster, problem *placement.Problem, t *model.Topic, candidates []int16) []state.BrokerID {
+	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil
 	}
+	for _, rack := range slices.Backward(c.Racks) {
+		others := lists.Filter(candidates, func(at int16) bool { return c.Brokers[at].Rack != rack })
+		if len(others) < len(candidates) && isFeasibleWith(c, problem, t, others) {
+			candidates = others
+		}
+	}
+	return c.IDs(candidates)
+}
+
+// isFeasibleWith reports whether a topic could be placed if some more brokers were eligible. One
+// whose rack is unknown may be in any rack that the topic needs.
+func isFeasibleWith(c *model.Cluster, problem *placement.Problem, t *model.Topic, more []int16) bool {
+	if len(more) == 0 {
+		return false
+	}
 	brokers := slices.Clone(problem.Brokers)
-	for _, at := range restarting {
+	for _, at := range more {
 		brokers[at].Alive = true
 	}
 	rules := *t.Rules
-	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, restarting)))
-	if len(c.Rackless(restarting)) > 0 {
+	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, more)))
+	if len(c.Rackless(more)) > 0 {
 		rules.Spread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}
-	if !placement.Feasible(brokers, problem.Racks, &rules) {
-		return nil
-	}
-	return c.IDs(restarting)
+	return placement.Feasible(brokers, problem.Racks, &rules)
 }
 
 // limitsOf returns the attributes that keep a topic off brokers.

@@ -72,7 +72,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = loads.Table(c.Topology, s, after)
-	p.Takeover = loads.Takeover(d, c.Topology, s, after)
+	p.Takeover = loads.Takeover(d, s, after)
 	addFindings(c, p, after, r)
 	sim := <-simulated
 	estimate.AddTransfers(p.Brokers, sim)

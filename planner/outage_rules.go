@@ -52,5 +52,5 @@ func awaitsFailedDisk(topo *topology.Topology, p *state.Partition) bool {
 	if len(topo.Alive(p.Offline)) == 0 {
 		return false
 	}
-	return !topo.Broker(p.Leader).Alive || len(topo.Online(p, p.Target())) == 0
+	return !topo.Broker(p.Leader).Alive || topo.CountOnline(p, p.Target()) == 0
 }

@@ -72,7 +72,7 @@ func acceptPlacement(c *model.Cluster, problem *placement.Problem, t *model.Topi
 	t.Balanced = s.Balanced
 	t.NoRoom = s.NoRoom
 	if t.Planned() && s.Infeasible != nil {
-		rejectInfeasible(c, t, s.Infeasible, brokersToWaitFor(c, problem, t))
+		rejectInfeasible(c, problem, t, s.Infeasible)
 	}
 	if !t.Planned() {
 		t.After = unmovedReplicas(c.Topology, t)

@@ -173,6 +173,11 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 			p.Lost = append(p.Lost, at)
 		}
 	}
+	for _, id := range state.Without(live.Offline, replicas) { // it would be the same replica, on the same disk
+		if slices.Contains(live.Target(), id) {
+			p.Lost = append(p.Lost, c.Broker(id).Index)
+		}
+	}
 	blocked := !pinned && slices.ContainsFunc(p.Replicas, in.blocksChanges)
 	if !in.topic.ChoosesOrder() && !in.topic.ChoosesBrokers(live.ID) {
 		p.Frozen = !slices.ContainsFunc(replicas, func(id state.BrokerID) bool { return in.mustLeave(live, id) })

@@ -72,6 +72,9 @@ func drawUnwell(t *rapid.T) (*config.Desired, *state.Snapshot) {
 			total := int64(100*load.Replicas) + rapid.Int64Range(1, 2000).Draw(t, "spare")
 			free := total - load.Bytes
 			b.LogDirs = []state.LogDir{{Path: "/d", Total: state.KnownSize(total), Usable: state.KnownSize(free), Cordoned: b.Cordoned}}
+			if hasOfflineReplicas(s, b.ID) && rapid.Bool().Draw(t, "reports its failed log dir") {
+				b.LogDirs = append(b.LogDirs, state.LogDir{Path: "/failed", Offline: true})
+			}
 		}
 	}
 	for i := range d.Topics {
@@ -82,6 +85,15 @@ func drawUnwell(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	}
 	logInput(t, d, s)
 	return d, s
+}
+
+func hasOfflineReplicas(s *state.Snapshot, id state.BrokerID) bool {
+	for _, p := range s.Partitions {
+		if slices.Contains(p.Offline, id) {
+			return true
+		}
+	}
+	return false
 }
 
 func TestUnwellBrokersGetNothingThatTheyCannotTake(t *testing.T) {
@@ -119,7 +131,7 @@ func overtaxes(s *state.Snapshot, topic string, a plans.Assignment) string {
 	if live := s.Partition(state.TopicPartition{Topic: topic, Partition: a.Partition}); live != nil {
 		inSync = append(inSync, live.ISR...)
 	}
-	if !slices.Contains(inSync, a.LeaderAfter) && len(state.Without(a.After, inSync)) < len(a.After) {
+	if len(inSync) > 0 && !slices.Contains(inSync, a.LeaderAfter) {
 		return fmt.Sprintf("leader %d is out of sync", a.LeaderAfter)
 	}
 	return ""
@@ -164,6 +176,36 @@ func TestARestartingBrokerIsWhatToWaitFor(t *testing.T) {
 	takeDown(s, 3)
 	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 3)), s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
 	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 4)), s), "infeasible_enough_brokers"), "lower replication_factor")
+}
+
+func TestAdviceNamesOnlyBrokersThatHelp(t *testing.T) {
+	s := cluster(6, 3)
+	for _, id := range on(1, 3, 6) {
+		takeDown(s, id)
+	}
+	spread := want("t", 1, 3)
+	spread.Replicas.RackSpread = config.SpreadDistinct
+	mentions(t, diagnostic(t, planOf(desired(spread), s), "infeasible_rack_spread_distinct"), "Wait for brokers 3, 6 ")
+
+	s = cluster(3, 3)
+	troubles["cordoned"](s, 3)
+	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 3)), s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
+}
+
+func TestFewerReplicasNeverMeansTheOneOnAFailedDisk(t *testing.T) {
+	s := cluster(4, 3, topic("t", on(1, 4, 2))) // 1 and 4 share a rack
+	troubles["failed disk"](s, 2)
+	if after := change(t, planOf(desired(want("t", 1, 2)), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 3)) {
+		t.Errorf("t-0 ends on %v", after)
+	}
+}
+
+func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1, 2)))
+	fallBehind(s, 2)
+	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
+	unchanged(t, p, "t")
+	mentions(t, diagnostic(t, p, "no_live_replica"), "t-0", "in sync on broker 2")
 }
 
 func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
@@ -227,4 +269,12 @@ func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
 	if _, err := plans.Decode(&saved, "p"); err == nil || !strings.Contains(err.Error(), "-what-if") {
 		t.Errorf("reading it back: %v", err)
 	}
+}
+
+func TestWhatIfSaysWhyItsBrokersMayStayEmpty(t *testing.T) {
+	s := cluster(3, 3, topic("t", on(1, 2, 3)))
+	d := balanced(desired(want("t", 1, 3)))
+	setBlock(d, config.Broker{ID: 13, Rack: "typo"})
+	p := planner.Make(d, s, planner.Options{WhatIf: true, Targets: []string{"broker.13"}})
+	mentions(t, diagnostic(t, p, "what_if"), "-target balance", `No existing broker is in rack "typo"`)
 }

@@ -103,7 +103,7 @@ func unfitBroker(topo *topology.Topology, t *model.Topic, a *plans.Assignment) s
 	canLead := func(id state.BrokerID) bool {
 		return topo.Broker(id).ReplicaState(&t.Live.Partitions[a.Partition]).CanLead()
 	}
-	if !canLead(a.LeaderAfter) && slices.ContainsFunc(a.After, canLead) {
+	if !canLead(a.LeaderAfter) && (slices.ContainsFunc(a.After, canLead) || slices.ContainsFunc(a.Before, canLead)) {
 		return "led by a replica that is out of sync"
 	}
 	return ""

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/planner/internal/model"
@@ -35,11 +37,23 @@ func checkWhatIf(c *model.Cluster, assumed []state.BrokerID, r *report.Report) {
 		return
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers run."
-	if c.Config.Balance == nil {
+	if c.Declared.Balance == nil {
 		detail += " To see them take over data, add: balance {}."
+	} else if c.Config.Balance == nil {
+		detail += " To see them take over data, add -target balance."
+	}
+	if racks := newRacks(c, assumed); len(racks) > 0 {
+		detail += fmt.Sprintf(" No existing broker is in %s %s.", english.PluralWord(len(racks), "rack", ""), phrase.List("%q", racks))
 	}
 	if rackless := c.Rackless(c.Indexes(assumed)); len(rackless) > 0 && len(c.UsedRacks()) > 0 {
 		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.UsedRacks()[0])
 	}
 	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
+}
+
+// newRacks returns the racks that have only assumed brokers. A typo there would change the forecast.
+func newRacks(c *model.Cluster, assumed []state.BrokerID) []string {
+	return slices.DeleteFunc(c.UsedRacks(), func(rack string) bool {
+		return slices.ContainsFunc(c.Brokers, func(b topology.Broker) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) })
+	})
 }

@@ -1,6 +1,10 @@
 package state
 
-import "slices"
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
 
 // Failover is the busiest broker after the worst failure of each kind.
 type Failover struct {
@@ -16,11 +20,29 @@ type Peak struct {
 	NetworkOut int64      `json:"network_out_bytes_per_second"` // to consumers and followers
 }
 
+// MaxUnmeasuredPercent is how many partitions can lack a measure that is still used. They count as
+// idle: a topic that is newer than the measurement must not make it worthless.
+const MaxUnmeasuredPercent = 5
+
+// hasEnoughRates reports whether the traffic of nearly all partitions with a leader is known.
+func (s *Snapshot) hasEnoughRates() bool {
+	unmeasured, all := 0, 0
+	for _, p := range s.Partitions {
+		if all++; p.Leader != NoLeader && !(p.WriteRate.Known && p.ReadRate.Known) {
+			unmeasured++
+		}
+	}
+	return slices.ContainsFunc(s.Topics, Topic.HasRates) && unmeasured*100 <= all*MaxUnmeasuredPercent
+}
+
 // Failover returns the worst failures if the partitions of s are placed as in layout, which can
-// be s itself. It returns nil if a rate is unknown, or fewer than two brokers are alive.
+// be s itself. It returns nil if too many rates are unknown, or fewer than two brokers are alive.
 func (s *Snapshot) Failover(layout *Snapshot) *Failover {
+	if !s.hasEnoughRates() {
+		return nil
+	}
 	t := newTraffic(s, layout)
-	if t == nil || len(t.brokers) < 2 {
+	if len(t.brokers) < 2 {
 		return nil
 	}
 	out := &Failover{}
@@ -41,6 +63,32 @@ func (s *Snapshot) Failover(layout *Snapshot) *Failover {
 	return out
 }
 
+// MostLeaders is like Failover, but counts partitions. It returns the most that a broker leads after
+// the failure of one other, and that one. It returns 0 and NoLeader if fewer than two brokers are alive.
+func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
+	live := newLiveBrokers(s)
+	leads := make([]int, len(live.brokers))
+	heirs := make([][]int32, len(live.brokers)) // by leader
+	for stream := range live.streams(s, layout) {
+		leader := stream.replicas[0]
+		leads[leader]++
+		if stream.electable > 1 {
+			heirs[leader] = append(heirs[leader], stream.replicas[1])
+		}
+	}
+	most, failed = -1, NoLeader
+	for at, b := range live.brokers {
+		after := slices.Clone(leads)
+		for _, heir := range heirs[at] {
+			after[heir]++
+		}
+		if after[at] = -1; slices.Max(after) > most {
+			most, failed = slices.Max(after), b.ID
+		}
+	}
+	return max(0, most), failed
+}
+
 func higher(a, b *Peak) *Peak {
 	if a == nil || b.NetworkOut > a.NetworkOut {
 		return b
@@ -49,12 +97,12 @@ func higher(a, b *Peak) *Peak {
 }
 
 // NetworkOutWithout returns the bytes per second that each live broker sends once some others have
-// failed. It returns nil if a rate is unknown.
+// failed. It returns nil if too many rates are unknown.
 func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
-	t := newTraffic(s, s)
-	if t == nil {
+	if !s.hasEnoughRates() {
 		return nil
 	}
+	t := newTraffic(s, s)
 	out := map[BrokerID]int64{}
 	for at, rate := range t.without(failed) {
 		if id := t.brokers[at].ID; !slices.Contains(failed, id) {
@@ -64,73 +112,93 @@ func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
 	return out
 }
 
-// traffic is what the live brokers send. They are known by their index in brokers.
-type traffic struct {
-	brokers []*Broker
-	indexOf map[BrokerID]int
-	sends   []int64     // by broker
-	streams [][]*stream // by broker: those of its replicas
+// liveBrokers knows brokers by their index.
+type liveBrokers struct {
+	brokers  []*Broker
+	numberOf ByBroker[int32] // the index, from 1
+}
+
+func newLiveBrokers(s *Snapshot) *liveBrokers {
+	live := &liveBrokers{}
+	for i := range s.Brokers {
+		if b := &s.Brokers[i]; b.Alive {
+			live.brokers = append(live.brokers, b)
+			live.numberOf.Set(b.ID, int32(len(live.brokers)))
+		}
+	}
+	return live
 }
 
 // stream is the traffic of one partition.
 type stream struct {
 	write, read int64
-	replicas    []int // the live ones: the leader, then those that Kafka can elect in its order, then the rest
-	electable   int   // how many of them can lead
+	replicas    []int32 // the live ones: the leader, then those that Kafka can elect in its order, then the rest
+	electable   int     // how many of them can lead
 }
 
-// newTraffic returns nil if the traffic of a partition with a leader is unknown.
-func newTraffic(measured, layout *Snapshot) *traffic {
-	if !slices.ContainsFunc(measured.Topics, Topic.HasRates) {
-		return nil
-	}
-	t := &traffic{indexOf: map[BrokerID]int{}}
-	for i := range measured.Brokers {
-		if b := &measured.Brokers[i]; b.Alive {
-			t.indexOf[b.ID] = len(t.brokers)
-			t.brokers = append(t.brokers, b)
+// streams yields the partitions of layout that have a leader, with the rates in measured. It
+// reuses the memory of their replicas.
+func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
+	return func(yield func(stream) bool) {
+		var s stream
+		unmeasured := &Partition{}
+		for _, topic := range layout.Topics {
+			existing := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
+			for i := range topic.Partitions {
+				was, p := unmeasured, &topic.Partitions[i]
+				if i < len(existing) {
+					was = &existing[i]
+				}
+				s = stream{write: was.WriteRate.BytesPerSecond, read: was.ReadRate.BytesPerSecond, replicas: s.replicas[:0]}
+				live.addReplicas(&s, was, p)
+				if p.Leader != NoLeader && s.electable > 0 && !yield(s) {
+					return
+				}
+			}
 		}
 	}
-	t.sends = make([]int64, len(t.brokers))
-	t.streams = make([][]*stream, len(t.brokers))
-	for _, topic := range measured.Topics {
-		placed := layout.Topic(topic.Name)
-		for i := 0; placed != nil && i < min(len(topic.Partitions), len(placed.Partitions)); i++ {
-			rates, p := &topic.Partitions[i], &placed.Partitions[i]
-			switch {
-			case p.Leader == NoLeader:
-			case !rates.WriteRate.Known || !rates.ReadRate.Known:
-				return nil
-			default:
-				t.add(&stream{write: rates.WriteRate.BytesPerSecond, read: rates.ReadRate.BytesPerSecond}, p)
-			}
+}
+
+// addReplicas gives a stream the replicas of p, once a move in flight has ended. A follower that lagged
+// when it was measured still does: a plan must not claim the gain of its catching up.
+func (live *liveBrokers) addReplicas(s *stream, was, p *Partition) {
+	for _, id := range p.Target() {
+		at := live.numberOf.Get(id) - 1
+		if at < 0 {
+			continue
+		}
+		b := live.brokers[at]
+		switch state := b.ReplicaState(p); {
+		case state.CanLead() && id == p.Leader:
+			s.replicas = slices.Insert(s.replicas, 0, at)
+			s.electable++
+		case state.CanLead() && (was == p || b.ReplicaState(was) != Lagging):
+			s.replicas = slices.Insert(s.replicas, s.electable, at)
+			s.electable++
+		case state.Online():
+			s.replicas = append(s.replicas, at)
+		}
+	}
+}
+
+// traffic is what the live brokers send.
+type traffic struct {
+	*liveBrokers
+	sends   []int64     // by broker
+	carries [][]*stream // by broker: the streams of its replicas
+}
+
+func newTraffic(measured, layout *Snapshot) *traffic {
+	live := newLiveBrokers(measured)
+	t := &traffic{liveBrokers: live, sends: make([]int64, len(live.brokers)), carries: make([][]*stream, len(live.brokers))}
+	for s := range live.streams(measured, layout) {
+		s.replicas = slices.Clone(s.replicas)
+		t.sends[s.replicas[0]] += s.rate(len(s.replicas))
+		for _, at := range s.replicas {
+			t.carries[at] = append(t.carries[at], &s)
 		}
 	}
 	return t
-}
-
-// add adds a stream with the replicas of a partition, once a move in flight has ended.
-func (t *traffic) add(s *stream, p *Partition) {
-	s.replicas = make([]int, 0, len(p.Replicas))
-	for _, id := range p.Target() {
-		at, alive := t.indexOf[id]
-		if !alive || !t.brokers[at].ReplicaState(p).Online() {
-			continue
-		}
-		place := len(s.replicas)
-		if t.brokers[at].ReplicaState(p).CanLead() {
-			place = s.electable
-			s.electable++
-			if id == p.Leader {
-				place = 0
-			}
-		}
-		s.replicas = slices.Insert(s.replicas, place, at)
-		t.streams[at] = append(t.streams[at], s)
-	}
-	if s.electable > 0 {
-		t.sends[s.replicas[0]] += s.rate(len(s.replicas))
-	}
 }
 
 // rate returns what the leader sends with so many live replicas.
@@ -142,15 +210,15 @@ func (t *traffic) without(failed []BrokerID) []int64 {
 	sends := slices.Clone(t.sends)
 	down := make([]bool, len(t.brokers))
 	for _, id := range failed {
-		at, alive := t.indexOf[id]
-		if !alive || down[at] {
+		at := t.numberOf.Get(id) - 1
+		if at < 0 || down[at] {
 			continue
 		}
-		for _, s := range t.streams[at] {
+		for _, s := range t.carries[at] {
 			s.addTo(sends, down, -1)
 		}
 		down[at] = true
-		for _, s := range t.streams[at] {
+		for _, s := range t.carries[at] {
 			s.addTo(sends, down, 1)
 		}
 	}
@@ -159,7 +227,7 @@ func (t *traffic) without(failed []BrokerID) []int64 {
 
 // addTo adds the stream to what its leader sends while some brokers are down, or with -1 subtracts it.
 func (s *stream) addTo(sends []int64, down []bool, sign int64) {
-	leader, left := -1, 0
+	leader, left := int32(-1), 0
 	for i, at := range s.replicas {
 		if down[at] {
 			continue

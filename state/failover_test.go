@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"ballast/state"
@@ -45,5 +46,34 @@ func TestOnlyAReplicaInSyncTakesOverTraffic(t *testing.T) {
 	}
 	if got := s.NetworkOutWithout([]state.BrokerID{1, 3}); got[2] != 0 {
 		t.Errorf("an offline partition has traffic: %v", got)
+	}
+}
+
+func TestANewTopicDoesNotHideTheTrafficAfterAFailure(t *testing.T) {
+	s := busy(slices.Repeat([][]state.BrokerID{{1, 2}}, 20)...)
+	s.Topics[0].Partitions[0].ReadRate, s.Topics[0].Partitions[0].WriteRate = state.Rate{}, state.Rate{}
+	if f := s.Failover(s); f == nil || f.Broker.NetworkOut != 19*110 {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestAPlanDoesNotMakeALaggingFollowerAnHeir(t *testing.T) {
+	measured := busy([]state.BrokerID{1, 2, 3, 4}, []state.BrokerID{3, 4})
+	measured.Topics[0].Partitions[0].ISR = []state.BrokerID{1, 3, 4}
+	layout := busy([]state.BrokerID{1, 2, 3}, []state.BrokerID{3, 4})
+	if p := measured.Failover(layout).Broker; p.Broker != 3 || p.NetworkOut != 110+110 {
+		t.Errorf("%+v", p)
+	}
+	if most, failed := measured.MostLeaders(layout); most != 2 || failed != 1 {
+		t.Errorf("%d leaders without broker %d", most, failed)
+	}
+}
+
+func TestAReplicaOnAFailedDiskHasNoTraffic(t *testing.T) {
+	s := busy([]state.BrokerID{1, 2, 3})
+	p := &s.Topics[0].Partitions[0]
+	p.ISR, p.Offline = []state.BrokerID{1, 2}, []state.BrokerID{3}
+	if usage := s.NetworkUsage(s); *usage[3].NetworkIn != 0 || *usage[1].NetworkOut != s.NetworkOutWithout(nil)[1] {
+		t.Errorf("broker 3 receives %d, broker 1 sends %d", *usage[3].NetworkIn, *usage[1].NetworkOut)
 	}
 }

@@ -142,7 +142,9 @@ type networkSum struct{ in, out rateSum }
 
 // add adds the rates of measured to the brokers of placed.
 func (sums networkSums) add(measured, placed *Partition) {
-	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool { return sums[id] == nil })
+	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
+		return sums[id] == nil || slices.Contains(placed.Offline, id)
+	})
 	if placed.Leader == NoLeader || len(live) == 0 {
 		return // an offline partition has no traffic
 	}

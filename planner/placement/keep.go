@@ -179,7 +179,7 @@ func (k *keeper) takeWithRank(p *partition, replicas []presentReplica, rank int1
 		}
 	}
 	for _, g := range p.topic.groups {
-		hasFreeBroker := slices.ContainsFunc(g.brokers, func(b int16) bool { return !p.wasOn(b) })
+		hasFreeBroker := slices.ContainsFunc(g.brokers, func(b int16) bool { return !p.wasOn(b) && p.allows(b) })
 		if g.rank <= rank && hasFreeBroker && rackAdmits(g.rack) {
 			consider(k.take(p, replicas, g.rack))
 		}

@@ -84,7 +84,7 @@ type Partition struct {
 	Replicas  []int16 // in order; nil for a new partition. Moves in flight count as done
 	OutOfISR  []int16 // those of Replicas that are out of sync or offline; they lead only if no other can
 	Offline   []int16 // those of Replicas that cannot become the leader, because their disk failed
-	Lost      []int16 // those of Replicas that must be rebuilt on another broker
+	Lost      []int16 // brokers whose replica is lost: they neither keep it nor get a new one
 	Stays     []int16 // those of Replicas that can stay, although their broker is not eligible
 	Pin       []int16 // exactly this list; nil if not pinned
 	Bounds    []Bound // by rack, instead of what Topic.Spread says; nil for most

@@ -10,7 +10,7 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Check writes why a check fails, or who takes over the leaders, and then the verdict.
+// Check writes why a check fails, and who takes over the leaders, and then the verdict.
 func Check(w io.Writer, r *check.Report, o Options) error {
 	return write(w, o, func(t *text) {
 		t.briefNotices(r.Findings)
@@ -21,13 +21,13 @@ func Check(w io.Writer, r *check.Report, o Options) error {
 			t.finding(yellow, "Warning: ", f)
 		}
 		reasons := phrase.Count(len(r.Reasons), "reason")
+		t.leaderChanges(r.Leaders)
+		if p := r.Busiest; p != nil {
+			t.wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
+			t.blank()
+		}
 		switch stops := len(r.Without) > 0; {
 		case r.OK && stops:
-			t.leaderChanges(r.Leaders)
-			if p := r.Busiest; p != nil {
-				t.wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
-				t.blank()
-			}
 			t.paragraph(green, "Safe to stop "+phrase.Brokers(r.Without)+".")
 		case r.OK && slices.ContainsFunc(r.Warnings, func(f check.Finding) bool { return f.Code == check.Accepted }):
 			t.paragraph(green, "Healthy, except for the accepted partitions.")
