@@ -62,7 +62,7 @@ func TestACordonKeepsTheLogDirsThatOthersHaveCordoned(t *testing.T) {
 }
 
 func TestTheStagesOfAMissingTopic(t *testing.T) {
-	for kind, want := range map[plans.Kind]step.Finding{
+	for kind, want := range map[plans.Kind]step.Observation{
 		plans.CreateTopic:   step.NotStarted,
 		plans.DeleteTopic:   step.Completed,
 		plans.SetConfig:     step.TopicMissing,

@@ -150,7 +150,7 @@ func (l *loop) finish() error {
 }
 
 // check is the kind's check, with the rules for deleted topics that all kinds share.
-func (l *loop) check(t *step.Task) step.Finding {
+func (l *loop) check(t *step.Task) step.Observation {
 	if l.session.View.Unconfirmed[t.Topic] {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
 	}
@@ -162,7 +162,7 @@ func (l *loop) check(t *step.Task) step.Finding {
 }
 
 // updateStatus changes the state of a task according to what the cluster shows.
-func (l *loop) updateStatus(t *step.Task, f step.Finding) {
+func (l *loop) updateStatus(t *step.Task, f step.Observation) {
 	now := l.session.View.At
 	t.AsAssumed = f.Stage == step.StageNotStarted
 	switch f.Stage {
@@ -343,7 +343,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
 			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down. If it was unregistered, declare dead = true for it",
 				err, l.downBrokers(t)[0]))
-		case len(t.Step.Moves) > 0 && (state.IsDenial(err.Error()) || errors.Is(err, kerr.InvalidReplicaAssignment)):
+		case len(t.Step.Moves) > 0 && (state.IsDenial(err) || errors.Is(err, kerr.InvalidReplicaAssignment)):
 			l.fail(t, strings.TrimSuffix(err.Error(), ".")+". "+plans.HostedAdvice)
 		default:
 			l.fail(t, err.Error())

@@ -139,24 +139,24 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 	Expect(t, "writes", f.Stub.Writes, 1)
 }
 
-// The findings of a case are one grace period apart.
+// The observations of a case are one grace period apart.
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	for name, c := range map[string]struct {
-		findings []step.Finding
-		want     step.Status
-		gate     string
+		observations []step.Observation
+		want         step.Status
+		gate         string
 	}{
-		"one stale answer":    {[]step.Finding{moving, step.NotStarted}, step.Submitted, "open"},
-		"undone":              {[]step.Finding{moving, step.NotStarted, step.NotStarted}, step.Failed, "open"},
-		"stale twice":         {[]step.Finding{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
-		"two brief conflicts": {[]step.Finding{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
-		"unreadable":          {[]step.Finding{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
-		"held up":             {[]step.Finding{step.InProgress(&event.Hold{Gate: "leader"})}, step.Submitted, "leader"},
+		"one stale answer":    {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
+		"undone":              {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Failed, "open"},
+		"stale twice":         {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
+		"two brief conflicts": {[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
+		"unreadable":          {[]step.Observation{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
+		"held up":             {[]step.Observation{step.InProgress(&event.Hold{Gate: "leader"})}, step.Submitted, "leader"},
 	} {
 		f := NewFixture(t, "1,2")
 		l := loopOf(f, StepOf(plans.ElectLeaders))
-		for _, found := range c.findings {
+		for _, found := range c.observations {
 			l.updateStatus(l.tasks[0], found)
 			f.Advance(session.MetadataGracePeriod)
 		}

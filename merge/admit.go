@@ -45,7 +45,7 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		switch topic := topicOf(c.Key); {
 		case topic != "" && live.Topic(topic) == nil:
 			g = group{key: plans.Key{Address: c.Address}}
-		case c.Field == plans.FieldACL, c.Field == plans.FieldConfig && governsRetention(c.Item):
+		case c.Field == plans.FieldACL, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
 			// A revocation must not go without the grant that replaces it.
 			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
 		}
@@ -86,12 +86,6 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 			u.keys = append(u.keys, plans.ACLKey(acl))
 		}
 	}
-}
-
-// governsRetention reports whether a config has a part in which records a topic keeps.
-func governsRetention(name string) bool {
-	return name == state.CleanupPolicy || name == state.RemoteStorage ||
-		strings.Contains(name, "retention") || strings.Contains(name, "compaction.lag")
 }
 
 // scopeOf returns the scope of some units.
@@ -284,7 +278,7 @@ func (a *admission) objectionToLoss(c *plans.Change) string {
 			continue
 		}
 		key, live := plans.TopicKey(c.Topic, plans.FieldConfig, name), liveConfig(t, name)
-		if governsRetention(name) && c.Changed(name) == nil && !same(key, live, declared) {
+		if state.IsRetentionKey(name) && c.Changed(name) == nil && !same(key, live, declared) {
 			return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, show(key, live))
 		}
 	}

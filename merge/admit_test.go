@@ -54,9 +54,9 @@ func blaming(_ *config.Desired, scope plans.Scope) *plans.Plan {
 func TestWhichConfigsGovernRetention(t *testing.T) {
 	for name, want := range map[string]bool{
 		"cleanup.policy": true, "remote.storage.enable": true, "retention.ms": true, "local.retention.bytes": true,
-		"min.compaction.lag.ms": true, "segment.ms": false,
+		"min.compaction.lag.ms": true, "remote.log.delete.on.disable": true, "retention.local.target.ms": true, "segment.ms": false,
 	} {
-		expectEqual(t, name, governsRetention(name), want)
+		expectEqual(t, name, state.IsRetentionKey(name), want)
 	}
 }
 

@@ -16,21 +16,30 @@ import (
 // anything was recalled.
 func holdUnreadable(changes []*change, head, asRead *config.Desired, live *state.Snapshot) {
 	for _, c := range changes {
-		var isUnknown bool
-		switch {
-		case c.verdict != writes:
-		case c.revokes():
-			isUnknown = cannotReadAccess(asRead, asRead.GranteeOf(c.acl())) || cannotReadAccess(asRead, c.was.block)
-		case c.Field == plans.FieldACL:
-			isUnknown = cannotReadAccess(head, head.GranteeOf(c.acl()))
-		case live.Topic(topicOf(c.Key)) == nil: // it has no records
-		case c.Field == plans.FieldExists, c.Field == plans.FieldConfig && (governsRetention(c.Item) || plans.CanDeleteRecords(c.Item)):
-			isUnknown = cannotRead(asRead, topicOf(c.Key))
-		}
-		if isUnknown {
+		if c.verdict == writes && restsOnUnreadable(c, head, asRead, live) {
 			c.wait("its declaration, or the folder of its team, has errors")
 		}
 	}
+}
+
+// restsOnUnreadable reports whether a change could do harm that cannot be undone, and its declaration has errors.
+func restsOnUnreadable(c *change, head, asRead *config.Desired, live *state.Snapshot) bool {
+	topic := topicOf(c.Key)
+	canDelete := false
+	switch c.Field {
+	case plans.FieldACL:
+		if c.revokes() {
+			return cannotReadAccess(asRead, asRead.GranteeOf(c.acl())) || cannotReadAccess(asRead, c.was.block)
+		}
+		return cannotReadAccess(head, head.GranteeOf(c.acl()))
+	case plans.FieldExists:
+		canDelete = true
+	case plans.FieldConfig:
+		canDelete = state.IsRetentionKey(c.Item) || plans.CanDeleteRecords(c.Item)
+	case plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldCordon,
+		plans.FieldLogDir, plans.FieldDrain, plans.FieldDead, plans.FieldBalance, plans.FieldThrottle:
+	}
+	return canDelete && live.Topic(topic) != nil && cannotRead(asRead, topic)
 }
 
 // holdACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits

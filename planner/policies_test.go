@@ -107,7 +107,7 @@ policy "everything" {
 `)
 	s := cluster(4, 2, topic("low", on(2)), topic("raised", on(1, 2)))
 	p := planOf(d, s)
-	got := planner.Judge(d, p, s)
+	got := planner.CheckPolicies(d, p, s)
 	if len(got) != 1 || got[0].Detail != "raised 2 3 true 1000 6 update 100 1" || got[0].Severity != diag.SeverityError || got[0].Line == 0 {
 		t.Errorf("%+v", got)
 	}
@@ -254,12 +254,12 @@ func TestASavedPlanPassesThePoliciesThatItWasMadeWith(t *testing.T) {
 	s := cluster(3, 0, topic("undeclared", on(1)))
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := planner.Judge(d, p, s); len(got) > 0 {
+	if got := planner.CheckPolicies(d, p, s); len(got) > 0 {
 		t.Errorf("with its own configuration: %+v", got)
 	}
 	other := loaded(t, policy)
 	p.Config.Digest = other.Digest // forged
-	if len(planner.Judge(other, p, s)) == 0 {
+	if len(planner.CheckPolicies(other, p, s)) == 0 {
 		t.Error("it passes a configuration that does not ask for it")
 	}
 }
@@ -279,7 +279,7 @@ func TestAPolicyCanRefuseAGrant(t *testing.T) {
 team "shop" { topics = ["shop.*"] }
 principal "`+principal+`" { reads = ["shop.*"] }`)
 		p := planOf(d, s)
-		if p.Errored != refused || diag.HasErrors(planner.Judge(d, p, s)) != refused {
+		if p.Errored != refused || diag.HasErrors(planner.CheckPolicies(d, p, s)) != refused {
 			t.Errorf("%s: %+v", principal, p.Diagnostics)
 		}
 	}

@@ -37,7 +37,7 @@ func IsRetentionKey(key string) bool {
 		RemoteStorage, RemoteCopyDisable, RemoteCopyLagMs, RemoteCopyLagBytes, RemoteDelete:
 		return true
 	}
-	return false
+	return strings.Contains(key, "retention") // vendors have their own, such as retention.local.target.ms
 }
 
 // ConfigLookup returns the effective value of a topic's config, or false if it is unknown.

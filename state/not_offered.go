@@ -1,8 +1,11 @@
 package state
 
 import (
+	"errors"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // NotOffered is what a cluster never has, unlike what could not be read. Asking again does not
@@ -53,14 +56,23 @@ func (s *Snapshot) Withhold(api API) {
 	}
 }
 
-// ConnectionClosed is the reason for a request that brokers answer only by closing the connection.
-const ConnectionClosed = "CONNECTION_CLOSED"
+// ErrAlwaysClosed is the error of a request that brokers answer only by closing the connection.
+var ErrAlwaysClosed = errors.New(connectionClosed + ": the brokers close the connection at this request, but answer others")
 
-// IsDenial reports whether the text of an error or of Unread.Reason says that the cluster denies a
-// request as a whole. Hosted clusters use each of these codes for that.
-func IsDenial(reason string) bool {
-	codes := []string{"CLUSTER_AUTHORIZATION_FAILED", "UNSUPPORTED_VERSION", "POLICY_VIOLATION", "INVALID_REQUEST", ConnectionClosed}
-	return slices.ContainsFunc(codes, func(code string) bool { return strings.HasPrefix(reason, code) })
+const connectionClosed = "CONNECTION_CLOSED"
+
+// denials are the errors by which hosted clusters deny a request as a whole.
+var denials = []*kerr.Error{kerr.ClusterAuthorizationFailed, kerr.UnsupportedVersion, kerr.PolicyViolation, kerr.InvalidRequest}
+
+// IsDenial reports whether an error says that the cluster denies a request as a whole.
+func IsDenial(err error) bool {
+	return errors.Is(err, ErrAlwaysClosed) || slices.ContainsFunc(denials, func(denial *kerr.Error) bool { return errors.Is(err, denial) })
+}
+
+// IsDenied is [IsDenial] for a snapshot, whose reasons begin with the name of the error's code.
+func (u Unread) IsDenied() bool {
+	hasCode := func(denial *kerr.Error) bool { return strings.HasPrefix(u.Reason, denial.Message) }
+	return strings.HasPrefix(u.Reason, connectionClosed) || slices.ContainsFunc(denials, hasCode)
 }
 
 // Hosted returns the snapshot of a cluster that places replicas itself. There, denied
@@ -71,7 +83,7 @@ func (s *Snapshot) Hosted() *Snapshot {
 	out.Unread = nil
 	hasLogDirs := slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.LogDirs != nil })
 	for _, u := range s.Unread {
-		switch denied := IsDenial(u.Reason); {
+		switch denied := u.IsDenied(); {
 		case denied && u.What == "reassignments":
 			out.Withhold(ListReassignmentsAPI)
 		case denied && u.What == "log_dirs" && !hasLogDirs:

@@ -91,7 +91,7 @@ func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	return cmp.Or(readers.Wait(), k.session.StopReason())
 }
 
-func (k *ChangeACLs) Check(t *step.Task) step.Finding {
+func (k *ChangeACLs) Check(t *step.Task) step.Observation {
 	answers := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
 	behind := lists.Filter(answers, func(b brokerACLs) bool { return !k.isDone(t.Step, b.acls) })
 	switch {

@@ -87,12 +87,12 @@ func sameValue(key string, a, b *string) bool {
 	return topicconfig.SameValue(key, *a, *b)
 }
 
-func configsUnknown(topic string) step.Finding {
+func configsUnknown(topic string) step.Observation {
 	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
 }
 
-// dropped returns the finding of a config that the cluster has accepted, and does not show.
-func dropped(c plans.StepConfig, own *string) step.Finding {
+// dropped returns the observation of a config that the cluster has accepted, and does not show.
+func dropped(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
 			"Unless somebody has set it again, the cluster keeps it: add it to ignore_config", c.Name, state.QuoteValue(own))
@@ -107,7 +107,7 @@ func (k *SetConfig) wasRead(t *step.Task) bool {
 	return asked
 }
 
-func (k *SetConfig) Check(t *step.Task) step.Finding {
+func (k *SetConfig) Check(t *step.Task) step.Observation {
 	if k.session.View.Topic(t.Topic) == nil {
 		return step.TopicMissing
 	}
@@ -144,7 +144,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Hold {
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
 	after := k.minISRAfter(t.Topic, change)
-	isDenied := func(u state.Unread) bool { return u.What == "broker_config" && state.IsDenial(u.Reason) }
+	isDenied := func(u state.Unread) bool { return u.What == "broker_config" && u.IsDenied() }
 	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
 		return health.MinISRUnknown(t.Topic).LastingIf(true)
 	}

@@ -101,7 +101,7 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-func (k *Cordon) Check(t *step.Task) step.Finding {
+func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)
 	switch {

@@ -56,7 +56,7 @@ func (k *CreateTopic) Read(tasks []*step.Task) (err error) {
 }
 
 // Check also compares the configs, since a client can create the topic first.
-func (k *CreateTopic) Check(t *step.Task) step.Finding {
+func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	if topic == nil {
 		return step.NotStarted
@@ -127,7 +127,7 @@ func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice st
 }
 
 // awaitLeaders completes the creation of partitions once all of them have leaders.
-func awaitLeaders(t *state.Topic, s *plans.Step) step.Finding {
+func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
 	for _, p := range t.Partitions {
 		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}

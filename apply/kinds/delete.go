@@ -42,7 +42,7 @@ func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
 	return []state.Right{{Operation: state.OpDelete, Topic: s.Topic}}
 }
 
-func (k *DeleteTopic) Check(t *step.Task) step.Finding {
+func (k *DeleteTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	if topic == nil || (t.Ours && k.job.IsRecreated(topic)) { // a client can create it again at once
 		return step.Completed

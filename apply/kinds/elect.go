@@ -48,7 +48,7 @@ func (*ElectLeaders) Rights(*plans.Step) []state.Right {
 	return []state.Right{{Operation: state.OpAlter}}
 }
 
-func (k *ElectLeaders) Check(t *step.Task) step.Finding {
+func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 	p := k.session.View.Partition(t.Partition())
 	switch {
 	case p == nil:

@@ -43,7 +43,7 @@ func (*AddPartitions) Rights(s *plans.Step) []state.Right {
 	return []state.Right{{Operation: state.OpAlter, Topic: s.Topic}}
 }
 
-func (k *AddPartitions) Check(t *step.Task) step.Finding {
+func (k *AddPartitions) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	if topic == nil || len(topic.Partitions) == 0 {
 		return step.TopicMissing

@@ -179,7 +179,7 @@ func (k *MoveLogDir) measure(m *dirMove) {
 	}
 }
 
-func (k *MoveLogDir) Check(t *step.Task) step.Finding {
+func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	id := m.replica.Broker
 	p := k.session.View.Partition(t.Partition())

@@ -145,7 +145,7 @@ func (k *Reassign) Read([]*step.Task) error {
 	return k.writes.refresh()
 }
 
-func (k *Reassign) Check(t *step.Task) step.Finding {
+func (k *Reassign) Check(t *step.Task) step.Observation {
 	p := k.session.View.Partition(t.Partition())
 	switch {
 	case p == nil:

@@ -54,7 +54,7 @@ func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	return steps
 }
 
-// Recreated is the finding for a topic that IsRecreated.
+// Recreated is the observation for a topic that IsRecreated.
 var Recreated = Conflict("it was deleted and created again")
 
 // IsRecreated reports whether a topic is another one than in the plan or at the start, by its

@@ -28,7 +28,7 @@ type Kind interface {
 	// Read reads what the unfinished tasks depend on and metadata does not show.
 	Read(unfinished []*Task) error
 	// Check compares a task with the cluster: with what it assumes, and what it leads to.
-	Check(t *Task) Finding
+	Check(t *Task) Observation
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
 	// Gate returns what a task has to wait for before its request, or nil.

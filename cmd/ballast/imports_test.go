@@ -40,6 +40,7 @@ var layers = map[string]string{
 	"apply/event":                 "apply/throttle plans state",
 	"internal/wildcard":           "",
 	"internal/diskspace":          "",
+	"internal/rackspread":         "",
 	"internal/lists":              "",
 	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"merge":                       "apply/journal config plans state",
@@ -86,7 +87,7 @@ var layers = map[string]string{
 }
 
 // everywhere lists the packages that all others may import.
-const everywhere = "internal/phrase internal/lists internal/parallel internal/wildcard internal/diskspace config/diag config/units config/topicconfig config/specialtopics"
+const everywhere = "internal/phrase internal/lists internal/parallel internal/wildcard internal/diskspace internal/rackspread config/diag config/units config/topicconfig config/specialtopics"
 
 // libraries lists packages and modules that only a few packages may import. A name that
 // ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.

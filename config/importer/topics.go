@@ -13,7 +13,9 @@ import (
 
 	"ballast/config"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/internal/rackspread"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -66,7 +68,7 @@ func (t *topic) readReplicas(live *state.Topic, racks racks) int {
 		t.factor = 0
 	}
 	switch uneven := racks.uneven(live); {
-	case racks.count == 0:
+	case len(racks.live) == 0:
 	case racks.missing:
 		t.spread = config.SpreadKeep
 	case len(uneven) > 0:
@@ -100,7 +102,7 @@ func (t *topic) readConfig(overrides map[string]string, replicas int) {
 // racks describes the racks of a cluster.
 type racks struct {
 	of      map[state.BrokerID]string // "": none
-	count   int                       // racks with a live broker
+	live    map[string]bool           // racks with a live broker
 	missing bool                      // a live broker has no rack
 }
 
@@ -115,30 +117,18 @@ func racksOf(s *state.Snapshot) racks {
 	}
 	r.missing = live[""]
 	delete(live, "")
-	r.count = len(live)
+	r.live = live
 	return r
 }
 
-// uneven returns the partitions that rack_spread = "even" would move: each rack
-// must have floor or ceil of its share of the replicas.
+// uneven returns the partitions that rack_spread = "even" would move.
 func (r racks) uneven(t *state.Topic) []int32 {
-	if r.count == 0 {
+	if len(r.live) == 0 {
 		return nil
 	}
 	var out []int32
 	for i := range t.Partitions {
-		replicas := t.Partitions[i].Target()
-		counts := map[string]int{}
-		for _, id := range replicas {
-			counts[r.of[id]]++
-		}
-		low := len(replicas) / r.count
-		high := (len(replicas) + r.count - 1) / r.count
-		even := counts[""] == 0 && (low == 0 || len(counts) == r.count)
-		for _, n := range counts {
-			even = even && n >= low && n <= high
-		}
-		if !even {
+		if !rackspread.IsEven(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live) {
 			out = append(out, t.Partitions[i].ID)
 		}
 	}

@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/internal/rackspread"
 )
 
 // anyRank is a leader rank that every broker meets.
@@ -104,7 +106,8 @@ func (m *model) hasOwnRules(p *Partition) bool {
 
 // EvenBound returns how many of rf replicas each of some racks holds in an even spread.
 func EvenBound(rf, racks int16) Bound {
-	return Bound{Lo: rf / racks, Hi: rf/racks + min(rf%racks, 1)}
+	least, most := rackspread.Even(int(rf), int(racks))
+	return Bound{Lo: int16(least), Hi: int16(most)}
 }
 
 // Allows reports whether a rack can hold a number of replicas.

@@ -47,7 +47,7 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 		return acls, err
 	}
 	named, err := describeACLsOf(ctx, from, new(namedUsers))
-	if err != nil && !state.IsDenial(err.Error()) {
+	if err != nil && !state.IsDenial(err) {
 		return nil, err
 	}
 	return withNames(acls, named), nil

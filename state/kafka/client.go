@@ -40,7 +40,7 @@ type Client struct {
 	opts Options
 	kgo  *kgo.Client
 
-	alwaysClosed sync.Map // has the API keys whose last request ended with errAlwaysClosed
+	alwaysClosed sync.Map // has the API keys whose last request ended with state.ErrAlwaysClosed
 }
 
 // clusterInfo is what the first broker that answers reports about its cluster.

@@ -36,9 +36,6 @@ func missingConfigs(s *state.Snapshot) []string {
 	return missing
 }
 
-// errAlwaysClosed is how some clusters deny a request that they claim to know.
-var errAlwaysClosed = errors.New(state.ConnectionClosed + ": the brokers close the connection at this request, but answer others")
-
 // readOptional is readFromAny for a request that a cluster can deny by closing the connection.
 // franz-go retries that for ten seconds, so later calls only try once.
 func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -46,19 +43,19 @@ func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Respo
 		once, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
 		defer cancel()
 		if _, err := c.kgo.SeedBrokers()[0].Request(once, req); errors.Is(explainFailure(once, err), errClosed) {
-			return nil, errAlwaysClosed
+			return nil, state.ErrAlwaysClosed
 		}
 		c.alwaysClosed.Delete(req.Key())
 	}
 	resp, err := c.readFromAnyUntil(errClosed)(ctx, req)
 	if err == errClosed { // a wrapped one means that all requests fail
 		c.alwaysClosed.Store(req.Key(), true)
-		return nil, errAlwaysClosed
+		return nil, state.ErrAlwaysClosed
 	}
 	return resp, err
 }
 
-// markIfAllClose replaces the errors of a request to each broker by errAlwaysClosed, if all live
+// markIfAllClose replaces the errors of a request to each broker by state.ErrAlwaysClosed, if all live
 // brokers have closed the connection. One alone may have died.
 func markIfAllClose(s *state.Snapshot, errs []error) {
 	for i := range s.Brokers {
@@ -68,7 +65,7 @@ func markIfAllClose(s *state.Snapshot, errs []error) {
 	}
 	for i := range errs {
 		if s.Brokers[i].Alive {
-			errs[i] = errAlwaysClosed
+			errs[i] = state.ErrAlwaysClosed
 		}
 	}
 }
@@ -121,7 +118,7 @@ func (c *Client) DeniesReassignments(ctx context.Context) bool {
 	if errors.Is(err, errClosed) { // once can be chance
 		err = ask()
 	}
-	return err != nil && (errors.Is(err, errClosed) || state.IsDenial(err.Error()))
+	return errors.Is(err, errClosed) || state.IsDenial(err)
 }
 
 // AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are

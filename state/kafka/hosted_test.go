@@ -57,7 +57,7 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 				if view := snap.Hosted(); len(view.Unread) > 0 || !view.Lacks(state.DescribeLogDirsAPI) || !view.Lacks(state.ListReassignmentsAPI) {
 					t.Errorf("unread: %v; not offered: %v", view.Unread, view.NotOffered)
 				}
-				if _, err := client.Voters(t.Context()); err != nil && !state.IsDenial(err.Error()) {
+				if _, err := client.Voters(t.Context()); err != nil && !state.IsDenial(err) {
 					t.Error(err)
 				}
 				if !client.DeniesReassignments(t.Context()) || time.Since(began) > 30*time.Second {

@@ -47,7 +47,7 @@ func (c *Client) movesIfAllowed(ctx context.Context) ([]state.OngoingReassignmen
 		return nil, nil, nil
 	}
 	moves, err := c.Reassignments(ctx)
-	if errors.As(err, new(*state.Error)) || errors.Is(err, errAlwaysClosed) {
+	if errors.As(err, new(*state.Error)) || errors.Is(err, state.ErrAlwaysClosed) {
 		return nil, []state.Unread{{What: "reassignments", Reason: unreadReason(err, "Describe on the cluster")}}, nil
 	}
 	return moves, nil, err

@@ -49,6 +49,7 @@ type isrSizes struct {
 	minISR      int
 }
 
+// meetsMinISR is stricter than Snapshot.RequiredISR: a step must not pass by lowering Kafka's cap.
 func (s isrSizes) meetsMinISR(partition int) bool {
 	return partition < len(s.byPartition) && s.byPartition[partition] >= s.minISR
 }

@@ -94,7 +94,7 @@ func warnUnread(c *model.Cluster, _ []*model.Topic, _ *plans.Plan, r *report.Rep
 		case "topic":
 			title = "No permission to describe some topics: " + phrase.List("%q", names[what])
 		case "reassignments":
-			if state.IsDenial(why[what]) {
+			if c.Snapshot.DeniesMoves() {
 				why[what] += ". " + plans.HostedAdvice
 			}
 		case "metadata":

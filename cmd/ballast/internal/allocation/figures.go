@@ -3,7 +3,7 @@ package allocation
 import (
 	"slices"
 
-	"ballast/planner/placement"
+	"ballast/internal/rackspread"
 	"ballast/state"
 )
 
@@ -103,16 +103,12 @@ func unevenRacks(brokers []Broker, lists replicas) *int {
 	}
 	n := 0
 	for _, list := range lists {
-		held := map[string]int{}
+		var ofReplicas []string
 		for _, b := range list {
-			held[rackOf[b]]++
+			ofReplicas = append(ofReplicas, rackOf[b])
 		}
-		bound := placement.EvenBound(int16(len(list)), int16(len(racks)))
-		for r := range racks {
-			if !bound.Allows(int16(held[r])) {
-				n++
-				break
-			}
+		if !rackspread.IsEven(ofReplicas, racks) {
+			n++
 		}
 	}
 	return &n

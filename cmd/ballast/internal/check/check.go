@@ -37,7 +37,7 @@ type Observation struct {
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
 	seen.Snapshot = d.Cluster.View(seen.Snapshot)
-	if d.Cluster.Hosted && seen.VotersErr != nil && state.IsDenial(seen.VotersErr.Error()) {
+	if d.Cluster.Hosted && state.IsDenial(seen.VotersErr) {
 		seen.Snapshot.Withhold(state.DescribeQuorumAPI) // in the view, which is a copy
 		seen.VotersErr = nil
 	}

@@ -98,7 +98,7 @@ func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 	if len(r.Loaded.Desired.Policies) == 0 || r.Plan.Empty() {
 		return nil
 	}
-	diags := planner.Judge(r.Loaded.Desired, r.Plan, snap)
+	diags := planner.CheckPolicies(r.Loaded.Desired, r.Plan, snap)
 	r.View.PolicyFailures(r.Loaded, diags)
 	if diag.HasErrors(diags) {
 		return failure.New("This plan fails policies and cannot be applied",

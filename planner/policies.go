@@ -10,9 +10,9 @@ import (
 	"ballast/state"
 )
 
-// Judge evaluates a configuration's policies on a saved plan, which may have been made
+// CheckPolicies evaluates a configuration's policies on a saved plan, which may have been made
 // with another configuration. Make already evaluates them for its own plan.
-func Judge(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
+func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := model.NewCluster(d, s)
 	replayed := replay.New(c.Snapshot, c.Topology)
 	for i := range p.Steps {

@@ -1,0 +1,25 @@
+// Package rackspread defines rack_spread = "even", for all that place, import or judge replicas.
+package rackspread
+
+// Even returns the fewest and the most of a partition's replicas that each of some racks holds.
+func Even(replicas, racks int) (least, most int) {
+	return replicas / racks, (replicas + racks - 1) / racks
+}
+
+// IsEven reports whether a partition is spread evenly over some racks and those of its own replicas.
+// It takes the rack of each replica. A replica without one is never spread evenly.
+func IsEven(ofReplicas []string, racks map[string]bool) bool {
+	held := map[string]int{}
+	for rack := range racks {
+		held[rack] = 0
+	}
+	for _, rack := range ofReplicas {
+		held[rack]++
+	}
+	for rack, n := range held {
+		if least, most := Even(len(ofReplicas), len(held)); rack == "" || n < least || n > most {
+			return false
+		}
+	}
+	return true
+}
