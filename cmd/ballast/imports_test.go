@@ -50,8 +50,9 @@ var layers = map[string]string{
 	"apply/delay":                 "state",
 	"apply/temporary":             "state",
 	"state":                       "",
-	"state/kafka":                 "state",
-	"state/kafka/credentials":     "state/kafka",
+	"state/kafka":                 "state/kafka/connection state",
+	"state/kafka/credentials":     "state/kafka state/kafka/connection",
+	"state/kafka/connection":      "state",
 	"state/sandbox":               "state",
 	"internal/checker":            "state state/sandbox",
 	"internal/checker/harness":    "internal/checker apply apply/event plans state",
@@ -83,7 +84,7 @@ var layers = map[string]string{
 
 	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
 	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox merge merge/git",
-	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/credentials",
+	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/connection state/kafka/credentials",
 }
 
 // everywhere lists the packages that all others may import.
@@ -92,8 +93,8 @@ const everywhere = "internal/phrase internal/lists internal/parallel internal/wi
 // libraries lists packages and modules that only a few packages may import. A name that
 // ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.
 var libraries = map[string]string{
-	"github.com/segmentio/kafka-go": "state/kafka",
-	"github.com/twmb/franz-go":      "state/kafka state/sandbox state/clustertest/realkafka internal/checker",
+	"github.com/segmentio/kafka-go": "state/kafka state/kafka/connection",
+	"github.com/twmb/franz-go":      "state/kafka state/kafka/connection state/sandbox state/clustertest/realkafka internal/checker",
 	"github.com/hashicorp/hcl/v2":   "config config/",
 	"github.com/zclconf/go-cty":     "config config/",
 	"github.com/urfave/cli/v2":      "cmd/ballast",

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // Access reads all ACLs, which needs Describe on the cluster. If that fails, the result
@@ -211,9 +212,9 @@ func encodeACL(acl state.ACL) kmsg.CreateACLsRequestCreation {
 func (c *Client) Principals(ctx context.Context) []string {
 	var names []string
 	switch s := c.opts.SASL; {
-	case s != nil && s.Mechanism == OAuthBearer:
+	case s != nil && s.Mechanism == connection.OAuthBearer:
 		token, _ := s.Token(ctx) // without a token, the name is unknown
-		names = []string{claimsOf(token).Subject}
+		names = []string{connection.Subject(token)}
 	case s != nil:
 		names = []string{s.Username}
 	case c.opts.TLS != nil && len(c.opts.TLS.Certificates) > 0:

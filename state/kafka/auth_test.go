@@ -20,6 +20,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // secure runs a server that requires TLS and a password.
@@ -51,9 +52,9 @@ func certify(t *testing.T) (tls.Certificate, *x509.CertPool) {
 }
 
 func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
-	for _, mechanism := range []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512} {
+	for _, mechanism := range []string{connection.Plain, connection.ScramSHA256, connection.ScramSHA512} {
 		addrs, config := secure(t, mechanism)
-		who := &kafka.SASL{Mechanism: mechanism, Username: "me", Password: "s3cret"}
+		who := &connection.SASL{Mechanism: mechanism, Username: "me", Password: "s3cret"}
 		c := dial(t, kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		if s, err := c.Snapshot(t.Context()); err != nil || len(s.Brokers) != 2 {
 			t.Errorf("%s: %v", mechanism, err)
@@ -68,9 +69,9 @@ func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
 }
 
 func TestWrongCredentialsAreReportedButNotPrinted(t *testing.T) {
-	for _, mechanism := range []string{kafka.Plain, kafka.ScramSHA512} {
+	for _, mechanism := range []string{connection.Plain, connection.ScramSHA512} {
 		addrs, config := secure(t, mechanism)
-		who := &kafka.SASL{Mechanism: mechanism, Username: "me", Password: "wr0ng"}
+		who := &connection.SASL{Mechanism: mechanism, Username: "me", Password: "wr0ng"}
 		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		var unreachable *kafka.UnreachableError
 		if !errors.As(err, &unreachable) || !unreachable.Denied || !strings.Contains(err.Error(), addrs[0]+": authentication failed: it refuses user \"me\"") || strings.Contains(err.Error(), "wr0ng") {
@@ -83,7 +84,7 @@ func TestWrongCredentialsAreReportedButNotPrinted(t *testing.T) {
 }
 
 func TestAnUntrustedCertificateIsRefused(t *testing.T) {
-	addrs, _ := secure(t, kafka.Plain)
+	addrs, _ := secure(t, connection.Plain)
 	_, other := certify(t)
 	for name, config := range map[string]*tls.Config{"another authority": {RootCAs: other}, "none": nil} {
 		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, Timeout: time.Second})
@@ -99,8 +100,8 @@ func TestAListenerWithAnotherProtocolIsExplained(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "remove the tls block") {
 		t.Error(err)
 	}
-	addrs, config := secure(t, kafka.Plain)
-	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, SASL: &kafka.SASL{Mechanism: "SCRAM-SHA-999", Username: "me"}})
+	addrs, config := secure(t, connection.Plain)
+	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, SASL: &connection.SASL{Mechanism: "SCRAM-SHA-999", Username: "me"}})
 	if err == nil {
 		t.Error("no such mechanism")
 	}
@@ -109,7 +110,7 @@ func TestAListenerWithAnotherProtocolIsExplained(t *testing.T) {
 func TestASilentServerDoesNotHoldUpAuthentication(t *testing.T) {
 	silent := serve(t, func(c net.Conn) { c.Read(make([]byte, 1000)) })
 	began := time.Now()
-	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{silent}, SASL: &kafka.SASL{Mechanism: kafka.Plain, Username: "me"}, Timeout: time.Second})
+	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{silent}, SASL: &connection.SASL{Mechanism: connection.Plain, Username: "me"}, Timeout: time.Second})
 	if err == nil || time.Since(began) > time.Minute {
 		t.Errorf("after %v: %v", time.Since(began), err)
 	}
@@ -117,8 +118,8 @@ func TestASilentServerDoesNotHoldUpAuthentication(t *testing.T) {
 
 func TestCredentialsThatCannotBeUsedAreRefused(t *testing.T) {
 	token := func(context.Context) (string, error) { return "t", nil }
-	for _, bad := range []*kafka.SASL{
-		{}, {Mechanism: "GSSAPI", Username: "me"}, {Mechanism: kafka.Plain}, {Mechanism: kafka.OAuthBearer}, {Mechanism: "oauthbearer", Token: token},
+	for _, bad := range []*connection.SASL{
+		{}, {Mechanism: "GSSAPI", Username: "me"}, {Mechanism: connection.Plain}, {Mechanism: connection.OAuthBearer}, {Mechanism: "oauthbearer", Token: token},
 	} {
 		if _, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{"127.0.0.1:1"}, SASL: bad}); err == nil || strings.Contains(err.Error(), "127.0.0.1") {
 			t.Errorf("%+v: %v", bad, err)

@@ -13,23 +13,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"ballast/state/kafka/connection"
 )
 
 // Options say how to reach a cluster.
 type Options struct {
-	Bootstrap []string      // HOST:PORT; every one is tried
-	ClusterID string        // refuse any other cluster; "" accepts the one that answers
-	Timeout   time.Duration // for Dial, and for one broker's answer to a read; 0 is 30 s
-	TLS       *tls.Config   // nil: no encryption; without a ServerName, the address's host is used
-	SASL      *SASL         // nil: no authentication
-	Proxy     DialFunc      // nil: connect directly
+	Bootstrap []string            // HOST:PORT; every one is tried
+	ClusterID string              // refuse any other cluster; "" accepts the one that answers
+	Timeout   time.Duration       // for Dial, and for one broker's answer to a read; 0 is 30 s
+	TLS       *tls.Config         // nil: no encryption; without a ServerName, the address's host is used
+	SASL      *connection.SASL    // nil: no authentication
+	Proxy     connection.DialFunc // nil: connect directly
 }
 
 // DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 30 * time.Second
-
-// clientName is the client id in the brokers' logs and metrics.
-const clientName = "ballast"
 
 // maxResponseBytes is twice the size of the metadata of a million partitions.
 const maxResponseBytes = 200 << 20
@@ -37,8 +36,9 @@ const maxResponseBytes = 200 << 20
 // Client reads and changes one cluster. Several goroutines can use it at once.
 type Client struct {
 	clusterInfo
-	opts Options
-	kgo  *kgo.Client
+	opts   Options
+	dialer *connection.Dialer
+	kgo    *kgo.Client
 
 	alwaysClosed sync.Map // has the API keys whose last request ended with state.ErrAlwaysClosed
 }
@@ -66,7 +66,8 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if len(o.Bootstrap) == 0 {
 		return nil, errors.New("no bootstrap address to connect to")
 	}
-	if _, err := o.SASL.mechanism(); err != nil {
+	dialer := &connection.Dialer{Timeout: o.Timeout, TLS: o.TLS, SASL: o.SASL, Proxy: o.Proxy}
+	if err := dialer.Check(); err != nil {
 		return nil, err
 	}
 	// With these versions, Kafka delays a request that exceeds a quota. Later ones fail (KIP-599).
@@ -74,12 +75,12 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	versions.SetMaxKeyVersion(kmsg.CreateTopics.Int16(), 5)
 	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 4)
 	versions.SetMaxKeyVersion(kmsg.CreatePartitions.Int16(), 2)
-	c := &Client{opts: o}
+	c := &Client{opts: o, dialer: dialer}
 	var err error
 	c.kgo, err = kgo.NewClient(
 		kgo.SeedBrokers(o.Bootstrap...),
-		kgo.ClientID(clientName),
-		kgo.Dialer(c.dial),
+		kgo.ClientID(connection.ClientID),
+		kgo.Dialer(dialer.Dial),
 		kgo.BrokerMaxReadBytes(maxResponseBytes),
 		kgo.MaxVersions(versions),
 		kgo.DisableClientMetrics(),
@@ -97,6 +98,8 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	}
 	return c, nil
 }
+
+var errControllerPort = errors.New("this is the port of a KRaft controller; use a broker's")
 
 // findCluster sets clusterInfo from the first bootstrap address that responds.
 func (c *Client) findCluster(ctx context.Context) error {
@@ -127,7 +130,7 @@ func (c *Client) findCluster(ctx context.Context) error {
 		if mismatch, ok := errors.AsType[*OtherClusterError](a.err); ok {
 			other = mismatch
 		}
-		failed.Denied = failed.Denied && errors.As(a.err, new(*deniedError))
+		failed.Denied = failed.Denied && errors.As(a.err, new(*connection.DeniedError))
 		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", c.opts.Bootstrap[a.index], a.err)
 	}
 	if other != nil {
@@ -153,14 +156,14 @@ func (c *Client) keepVerifiedSeeds(answered string) error {
 // Options.ClusterID.
 func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker) (clusterInfo, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName = clientName
+	req.ClientSoftwareName = connection.ClientID
 	req.ClientSoftwareVersion = "1"
 	versions, err := req.RequestWith(ctx, seed)
 	if err == nil {
 		err = kafkaError(versions.ErrorCode, nil)
 	}
 	if err != nil {
-		return clusterInfo{}, c.explainHandshake(ctx, err)
+		return clusterInfo{}, c.dialer.ExplainHandshake(ctx, err)
 	}
 	info := clusterInfo{apis: map[int16]bool{}}
 	for _, k := range versions.ApiKeys {
@@ -174,7 +177,7 @@ func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker) (cluster
 	}
 	m, err := metadataRequest([]string{}).RequestWith(ctx, seed)
 	if err != nil {
-		return clusterInfo{}, c.explainHandshake(ctx, err)
+		return clusterInfo{}, c.dialer.ExplainHandshake(ctx, err)
 	}
 	info.clusterID = orEmpty(m.ClusterID)
 	for _, b := range m.Brokers {

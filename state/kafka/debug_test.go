@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 	"ballast/state/sandbox"
 )
 
@@ -63,12 +64,12 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 
 func TestTheDebugLogHasNoCredentials(t *testing.T) {
 	read := debugLog(t)
-	addresses, config := secure(t, kafka.Plain)
+	addresses, config := secure(t, connection.Plain)
 	token := func(context.Context) (string, error) { return "s3cret", nil }
-	for _, credentials := range []*kafka.SASL{
-		{Mechanism: kafka.Plain, Username: "me", Password: "s3cret"},
-		{Mechanism: kafka.Plain, Username: "me", Password: "wrong s3cret"},
-		{Mechanism: kafka.OAuthBearer, Token: token},
+	for _, credentials := range []*connection.SASL{
+		{Mechanism: connection.Plain, Username: "me", Password: "s3cret"},
+		{Mechanism: connection.Plain, Username: "me", Password: "wrong s3cret"},
+		{Mechanism: connection.OAuthBearer, Token: token},
 	} {
 		if c, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addresses, TLS: config, SASL: credentials}); err == nil {
 			c.Close()

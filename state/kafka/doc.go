@@ -1,8 +1,8 @@
 // Package kafka reads and changes a real cluster. Client implements apply.Cluster, and Log
 // keeps a journal in a topic.
 //
-// It uses two libraries. kafka-go authenticates every connection, and carries the journal's
-// records and lock. franz-go sends all other requests. Its admin package kadm is used only for
+// It uses two libraries. kafka-go authenticates every connection (package connection), and carries the
+// journal's records and lock. franz-go sends all other requests. Its admin package kadm is used only for
 // offsets: other calls fail as a whole if one topic or group is not authorized.
 //
 // Reads are retried. A write is retried only if it is known to have changed nothing.

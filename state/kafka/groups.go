@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // ListGroups lists the groups of all brokers, sorted by name. Without Describe on the cluster,
@@ -37,7 +38,7 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 			unread = append(unread, state.Unread{
 				What:   "groups",
 				Name:   strconv.Itoa(int(shard.Meta.NodeID)),
-				Reason: explainFailure(ctx, err).Error(),
+				Reason: connection.ExplainFailure(ctx, err).Error(),
 			})
 		}
 	}
@@ -138,7 +139,7 @@ func (c *Client) askCoordinators(ctx context.Context, names []string, req kmsg.R
 	failed := errors.New("the coordinator's answer does not mention this group")
 	for _, shard := range c.kgo.RequestSharded(ctx, req) {
 		if shard.Err != nil {
-			failed = explainFailure(ctx, shard.Err)
+			failed = connection.ExplainFailure(ctx, shard.Err)
 		}
 		switch r := shard.Resp.(type) {
 		case *kmsg.DescribeGroupsResponse:

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // This file finds out what a cluster does not offer. It asks the cluster, and knows no vendor.
@@ -42,13 +43,13 @@ func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	if _, wasClosed := c.alwaysClosed.Load(req.Key()); wasClosed {
 		once, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
 		defer cancel()
-		if _, err := c.kgo.SeedBrokers()[0].Request(once, req); errors.Is(explainFailure(once, err), errClosed) {
+		if _, err := c.kgo.SeedBrokers()[0].Request(once, req); errors.Is(connection.ExplainFailure(once, err), connection.ErrClosed) {
 			return nil, state.ErrAlwaysClosed
 		}
 		c.alwaysClosed.Delete(req.Key())
 	}
-	resp, err := c.readFromAnyUntil(errClosed)(ctx, req)
-	if err == errClosed { // a wrapped one means that all requests fail
+	resp, err := c.readFromAnyUntil(connection.ErrClosed)(ctx, req)
+	if err == connection.ErrClosed { // a wrapped one means that all requests fail
 		c.alwaysClosed.Store(req.Key(), true)
 		return nil, state.ErrAlwaysClosed
 	}
@@ -59,7 +60,7 @@ func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Respo
 // brokers have closed the connection. One alone may have died.
 func markIfAllClose(s *state.Snapshot, errs []error) {
 	for i := range s.Brokers {
-		if s.Brokers[i].Alive && !errors.Is(errs[i], errClosed) {
+		if s.Brokers[i].Alive && !errors.Is(errs[i], connection.ErrClosed) {
 			return
 		}
 	}
@@ -115,10 +116,10 @@ func (c *Client) DeniesReassignments(ctx context.Context) bool {
 		})
 	}
 	err := ask()
-	if errors.Is(err, errClosed) { // once can be chance
+	if errors.Is(err, connection.ErrClosed) { // once can be chance
 		err = ask()
 	}
-	return errors.Is(err, errClosed) || state.IsDenial(err)
+	return errors.Is(err, connection.ErrClosed) || state.IsDenial(err)
 }
 
 // AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are

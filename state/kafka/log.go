@@ -9,6 +9,7 @@ import (
 	"github.com/segmentio/kafka-go"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // Log keeps a journal in a compacted topic with one partition, so that any machine can resume
@@ -80,8 +81,8 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 		o.Session = DefaultSession
 	}
 	transport := &kafka.Transport{
-		ClientID:       clientName,
-		Dial:           c.dialResponsive(answerTimeout(o.Session)),
+		ClientID:       connection.ClientID,
+		Dial:           c.dialer.DialResponsive(answerTimeout(o.Session)),
 		DialTimeout:    c.opts.Timeout,
 		MetadataTTL:    time.Second,
 		MetadataTopics: []string{o.Topic},

@@ -11,6 +11,8 @@ import (
 
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/state/kafka/connection"
 )
 
 // groupLock is a lock made of a consumer group: the member that is assigned the topic's only
@@ -53,7 +55,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	defer cancel()
 	r, err := l.topicClient.DescribeGroups(ctx, &kafka.DescribeGroupsRequest{GroupIDs: []string{l.opts.Topic}})
 	if err != nil {
-		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", explainFailure(ctx, err)))
+		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", connection.ExplainFailure(ctx, err)))
 	}
 	for _, g := range r.Groups {
 		err := fromKafkaGo(g.Error)
@@ -91,7 +93,7 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, 
 		ID:                l.opts.Topic,
 		Topics:            []string{l.opts.Topic},
 		Brokers:           l.client.addresses,
-		Dialer:            &kafka.Dialer{ClientID: clientName, DialFunc: l.client.dialResponsive(answerTimeout(l.opts.Session))},
+		Dialer:            &kafka.Dialer{ClientID: connection.ClientID, DialFunc: l.client.dialer.DialResponsive(answerTimeout(l.opts.Session))},
 		GroupBalancers:    []kafka.GroupBalancer{lock},
 		SessionTimeout:    l.opts.Session,
 		RebalanceTimeout:  l.opts.Session,

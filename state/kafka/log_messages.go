@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/segmentio/kafka-go"
+
+	"ballast/state/kafka/connection"
 )
 
 // message is one message of the topic. A nil value is a tombstone.
@@ -162,7 +164,7 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 			return readErr
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
-			return l.unavailable(explainFailure(ctx, err))
+			return l.unavailable(connection.ExplainFailure(ctx, err))
 		}
 	}
 }

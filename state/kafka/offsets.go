@@ -15,6 +15,7 @@ import (
 
 	"ballast/internal/lists"
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // The timestamps with which ListOffsets asks for the ends of a log.
@@ -268,11 +269,11 @@ func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Off
 	admin := kadm.NewClient(c.kgo)
 	earliest, err := admin.ListStartOffsets(ctx, topic)
 	if err = cmp.Or(err, earliest.Error()); err != nil {
-		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, explainFailure(ctx, err))
+		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, connection.ExplainFailure(ctx, err))
 	}
 	latest, err := admin.ListEndOffsets(ctx, topic)
 	if err = cmp.Or(err, latest.Error()); err != nil {
-		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, explainFailure(ctx, err))
+		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, connection.ExplainFailure(ctx, err))
 	}
 	out := map[int32]state.Offsets{}
 	for id, last := range latest[topic] {

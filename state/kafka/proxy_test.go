@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // socks5 serves one connection as `ssh -D` does (RFC 1928). All hosts are this machine.
@@ -39,15 +40,15 @@ func socks5(client net.Conn, reached *sync.Map) {
 }
 
 func TestEveryBrokerIsReachedThroughTheProxy(t *testing.T) {
-	addrs, config := secure(t, kafka.Plain)
+	addrs, config := secure(t, connection.Plain)
 	config.ServerName = "127.0.0.1"
 	var reached sync.Map
 	t.Setenv("NO_PROXY", "other.invalid")
 	t.Setenv("ALL_PROXY", "socks5://"+serve(t, func(c net.Conn) { socks5(c, &reached) }))
-	proxy, err := kafka.ProxyFromEnvironment()
+	proxy, err := connection.ProxyFromEnvironment()
 	must(t, err)
 	behindProxy := strings.Replace(addrs[0], "127.0.0.1", "kafka.invalid", 1)
-	who := &kafka.SASL{Mechanism: kafka.Plain, Username: "me", Password: "s3cret"}
+	who := &connection.SASL{Mechanism: connection.Plain, Username: "me", Password: "s3cret"}
 	_, err = dial(t, kafka.Options{Bootstrap: []string{behindProxy}, TLS: config, SASL: who, Proxy: proxy}).Snapshot(t.Context())
 	must(t, err)
 	for _, address := range addrs {
@@ -57,7 +58,7 @@ func TestEveryBrokerIsReachedThroughTheProxy(t *testing.T) {
 	}
 
 	t.Setenv("ALL_PROXY", "socks5://me:s3cret@a b")
-	if _, err := kafka.ProxyFromEnvironment(); err == nil || strings.Contains(err.Error(), "s3cret") {
+	if _, err := connection.ProxyFromEnvironment(); err == nil || strings.Contains(err.Error(), "s3cret") {
 		t.Error(err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"ballast/internal/lists"
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
@@ -41,7 +42,7 @@ func (c *Client) readFromAnyUntil(final error) requester {
 			if err == nil {
 				return resp, nil
 			}
-			retriable := errors.Is(err, errNoAnswer) || errors.Is(err, errClosed) || errors.As(err, new(*dialError))
+			retriable := errors.Is(err, connection.ErrNoAnswer) || errors.Is(err, connection.ErrClosed) || errors.As(err, new(*connection.DialError))
 			if !retriable || sleep(ctx, 50*time.Millisecond) != nil {
 				return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 			}
@@ -49,7 +50,7 @@ func (c *Client) readFromAnyUntil(final error) requester {
 			case m == nil:
 			case errors.Is(err, final):
 				return nil, final
-			case errors.Is(err, errNoAnswer):
+			case errors.Is(err, connection.ErrNoAnswer):
 				c.bootstrapFrom(m)
 			}
 		}
@@ -95,7 +96,7 @@ func (c *Client) readOnce(ctx context.Context, req kmsg.Request) (kmsg.Response,
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	resp, err := c.kgo.Request(ctx, req)
-	return resp, explainFailure(ctx, err)
+	return resp, connection.ExplainFailure(ctx, err)
 }
 
 // readFrom returns a requester for reads from one broker. It retries once, since the broker
@@ -109,7 +110,7 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		defer cancel()
 		broker := c.kgo.Broker(int(id))
 		resp, err := broker.Request(limited, req)
-		if err != nil && limited.Err() == nil && !errors.As(err, new(*dialError)) {
+		if err != nil && limited.Err() == nil && !errors.As(err, new(*connection.DialError)) {
 			resp, err = broker.Request(limited, req)
 		}
 		if err == nil {
@@ -118,7 +119,7 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if live, _, liveErr := c.liveBrokers(ctx); liveErr == nil && !slices.Contains(live, id) {
 			return nil, notAlive(id)
 		}
-		return nil, fmt.Errorf("broker %d: %w", id, explainFailure(limited, err))
+		return nil, fmt.Errorf("broker %d: %w", id, connection.ExplainFailure(limited, err))
 	}
 }
 

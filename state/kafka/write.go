@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // minWriteTimeout is how long a write waits at least: Kafka 4.3 takes 25 s to
@@ -47,14 +48,14 @@ func (c *Client) write(ctx context.Context, name string, broker state.BrokerID, 
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, new(*dialError)), errors.Is(err, kerr.NotController): // safe to retry
+		case errors.As(err, new(*connection.DialError)), errors.Is(err, kerr.NotController): // safe to retry
 		case errors.As(err, new(*state.Error)):
 			return err
 		default:
-			return &UncertainError{Request: name, Err: explainFailure(ctx, err)}
+			return &UncertainError{Request: name, Err: connection.ExplainFailure(ctx, err)}
 		}
 		if time.Since(began) >= resendTimeout || sleep(ctx, backoff) != nil {
-			return fmt.Errorf("%s was not sent: %w", name, explainFailure(ctx, err))
+			return fmt.Errorf("%s was not sent: %w", name, connection.ExplainFailure(ctx, err))
 		}
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 func must[T any](value T, err error) T {
@@ -226,7 +227,7 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 	defer server.Close()
 	s := newStores(t)
 	s.put("endpoint.pem", asPEM("CERTIFICATE", server.Certificate().Raw))
-	login := func(secret string) *kafka.SASL {
+	login := func(secret string) *connection.SASL {
 		options := `clientId="me" scope=kafka extension_pool="p" ssl.truststore.location="endpoint.pem" clientSecret="` + secret + `";`
 		return must(s.read(oauthEndpoint+"="+server.URL, oauth+options)).SASL
 	}
@@ -250,7 +251,7 @@ func TestAnAWSRoleOrProfileIsRead(t *testing.T) {
 	const iam = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required "
 	s := newStores(t)
 	got := must(s.read(iam + `awsRoleArn="arn:aws:iam::1:role/a" awsRoleSessionName="ci" awsStsRegion="eu-west-1";`)).SASL.AWS
-	if got != (kafka.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}) {
+	if got != (connection.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}) {
 		t.Errorf("%+v", got)
 	}
 	if got := must(s.read(iam + `awsProfileName="prod";`)).SASL.AWS; got.Profile != "prod" {

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // The properties of OAuth (KIP-768 and KIP-1139).
@@ -71,7 +71,7 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 // tokenSource prepares the connections to the endpoint, with the ssl.* options of a login module.
 func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	c.transport.Proxy = http.ProxyFromEnvironment
-	if c.transport.DialContext, err = kafka.ProxyFromEnvironment(); err != nil {
+	if c.transport.DialContext, err = connection.ProxyFromEnvironment(); err != nil {
 		return nil, err
 	}
 	if c.transport.TLSClientConfig, err = login.tls(); err != nil {

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // supportedSASL is like supportedTLS. Of Java classes, it has those that ballast implements.
 var supportedSASL = map[string][]string{
-	"sasl.mechanism": {kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512, kafka.OAuthBearer, kafka.AWSMSKIAM},
+	"sasl.mechanism": {connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.AWSMSKIAM},
 	jaasConfig:       nil,
 	loginHandler: {
 		oauthClasses + "OAuthBearerLoginCallbackHandler",
@@ -50,8 +50,8 @@ func (p *settings) extensionPrefix() string {
 }
 
 // awsIdentity reads the options of Amazon's IAMLoginModule.
-func awsIdentity(login *settings) (kafka.AWSIdentity, error) {
-	id := kafka.AWSIdentity{
+func awsIdentity(login *settings) (connection.AWSIdentity, error) {
+	id := connection.AWSIdentity{
 		Profile:     login.values["awsProfileName"],
 		RoleARN:     login.values["awsRoleArn"],
 		SessionName: login.values["awsRoleSessionName"],
@@ -63,22 +63,22 @@ func awsIdentity(login *settings) (kafka.AWSIdentity, error) {
 	return id, nil
 }
 
-func (p *settings) sasl() (*kafka.SASL, error) {
-	s := &kafka.SASL{Mechanism: strings.ToUpper(p.values["sasl.mechanism"])}
+func (p *settings) sasl() (*connection.SASL, error) {
+	s := &connection.SASL{Mechanism: strings.ToUpper(p.values["sasl.mechanism"])}
 	if s.Mechanism == "" {
 		return nil, invalid("sasl.mechanism", "is not set, which means GSSAPI. ballast does not support Kerberos. Set another mechanism")
 	}
-	if s.Mechanism == kafka.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
-		s.Mechanism = kafka.AWSMSKIAM
+	if s.Mechanism == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
+		s.Mechanism = connection.AWSMSKIAM
 	}
 	login, err := p.loginOptions(s.Mechanism)
 	if err != nil {
 		return nil, err
 	}
 	switch s.Mechanism {
-	case kafka.AWSMSKIAM:
+	case connection.AWSMSKIAM:
 		s.AWS, err = awsIdentity(login)
-	case kafka.OAuthBearer:
+	case connection.OAuthBearer:
 		s.Extensions = map[string]string{}
 		for option, value := range login.values {
 			if name, ok := strings.CutPrefix(option, p.extensionPrefix()); ok {
@@ -125,7 +125,7 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 		login.values[option[1]] = unquote(option[2])
 	}
 	isExtension := func(name string) bool {
-		return mechanism == kafka.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
+		return mechanism == connection.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
 	}
 	if err := login.check(p.supportedOptions(mechanism), isExtension); err != nil {
 		return nil, invalid(jaasConfig, "option %v", err)
@@ -136,11 +136,11 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 // supportedOptions is like supportedTLS, for the options of a login module.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
 	switch {
-	case mechanism == kafka.AWSMSKIAM: // any region of STS gives the same credentials
+	case mechanism == connection.AWSMSKIAM: // any region of STS gives the same credentials
 		return map[string][]string{
 			"awsProfileName": nil, "awsRoleArn": nil, "awsRoleSessionName": nil, "awsRoleExternalId": nil, "awsStsRegion": nil,
 		}
-	case mechanism != kafka.OAuthBearer:
+	case mechanism != connection.OAuthBearer:
 		return map[string][]string{"username": nil, "password": nil, "serviceName": nil}
 	case p.usesStrimzi():
 		return supportedStrimzi()

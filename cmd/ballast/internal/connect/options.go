@@ -14,6 +14,7 @@ import (
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 	"ballast/state/kafka/credentials"
 )
 
@@ -61,7 +62,7 @@ func connectionOptions(f Flags, block config.Cluster) (o kafka.Options, err erro
 		if o, err = securityOptions(f, block); err != nil {
 			return o, err
 		}
-		if o.Proxy, err = kafka.ProxyFromEnvironment(); err != nil {
+		if o.Proxy, err = connection.ProxyFromEnvironment(); err != nil {
 			return o, failure.New("Cannot use the proxy", "%v.", err)
 		}
 	}
@@ -85,10 +86,10 @@ func connectionOptions(f Flags, block config.Cluster) (o kafka.Options, err erro
 
 // findRegion fills in the region that AWS_MSK_IAM needs.
 func findRegion(o *kafka.Options, block config.Cluster) error {
-	if o.SASL == nil || o.SASL.Mechanism != kafka.AWSMSKIAM {
+	if o.SASL == nil || o.SASL.Mechanism != connection.AWSMSKIAM {
 		return nil
 	}
-	fromAddresses := kafka.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
+	fromAddresses := connection.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
 	o.SASL.Region = cmp.Or(o.SASL.Region, fromAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	if o.SASL.Region != "" {
 		return nil
@@ -144,11 +145,11 @@ func tlsOf(t *config.TLS) (*tls.Config, error) {
 	}.Config()
 }
 
-func saslOf(s *config.SASL) *kafka.SASL {
+func saslOf(s *config.SASL) *connection.SASL {
 	if s == nil {
 		return nil
 	}
-	out := &kafka.SASL{Mechanism: s.Mechanism, Username: s.Username, Password: s.Password.Reveal(), Region: s.Region}
+	out := &connection.SASL{Mechanism: s.Mechanism, Username: s.Username, Password: s.Password.Reveal(), Region: s.Region}
 	if s.TokenFile != "" {
 		out.Token = credentials.TokenFile("token_file", s.TokenFile)
 	} else if s.Mechanism == config.SASLOAuthBearer {

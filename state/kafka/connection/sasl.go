@@ -1,4 +1,4 @@
-package kafka
+package connection
 
 import (
 	"context"
@@ -126,9 +126,9 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (bool, []byte, 
 		return true, nil, nil
 	}
 	if expiry := time.Unix(int64(claimsOf(s.token).Expires), 0); expiry.Unix() > 0 && expiry.Before(time.Now()) {
-		return false, nil, &deniedError{"our token expired at " + expiry.UTC().Format(time.RFC3339) + ": get a new one"}
+		return false, nil, &DeniedError{"our token expired at " + expiry.UTC().Format(time.RFC3339) + ": get a new one"}
 	}
-	return false, nil, &deniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}
+	return false, nil, &DeniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}
 }
 
 // claims is what a JSON Web Token says about itself. Other tokens have none.
@@ -136,6 +136,9 @@ type claims struct {
 	Subject string  `json:"sub"`
 	Expires float64 `json:"exp"` // Unix time
 }
+
+// Subject returns whom a token is for, or "" if it does not say.
+func Subject(token string) string { return claimsOf(token).Subject }
 
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {

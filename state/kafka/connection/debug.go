@@ -1,4 +1,4 @@
-package kafka
+package connection
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-package kafka
+package connection
 
 import (
 	"context"
@@ -17,46 +17,63 @@ import (
 // another broker.
 const maxDialTime = 15 * time.Second
 
-// dial opens an encrypted and authenticated connection. Every connection of
+// ClientID is the client id in the brokers' logs and metrics.
+const ClientID = "ballast"
+
+// Dialer opens connections to brokers.
+type Dialer struct {
+	Timeout time.Duration // for one connection
+	TLS     *tls.Config   // nil: no encryption; without a ServerName, the address's host is used
+	SASL    *SASL         // nil: no authentication
+	Proxy   DialFunc      // nil: connect directly
+}
+
+// Check reports what is wrong with the credentials, without connecting.
+func (d *Dialer) Check() error {
+	_, err := d.SASL.mechanism()
+	return err
+}
+
+// Dial opens an encrypted and authenticated connection. Every connection of
 // both libraries is opened here.
-func (c *Client) dial(ctx context.Context, _, addr string) (_ net.Conn, err error) {
+func (d *Dialer) Dial(ctx context.Context, _, addr string) (_ net.Conn, err error) {
 	began := time.Now()
 	defer func() { logDebug("connect", began, err, "address", addr) }()
-	ctx, cancel := context.WithTimeout(ctx, min(c.opts.Timeout, maxDialTime))
+	ctx, cancel := context.WithTimeout(ctx, min(d.Timeout, maxDialTime))
 	defer cancel()
-	connect := c.opts.Proxy
+	connect := d.Proxy
 	if connect == nil {
 		connect = direct.DialContext
 	}
 	socket, err := connect(ctx, "tcp", addr)
 	if err != nil {
-		return nil, &dialError{explanation: explainConnect(ctx, err), cause: err}
+		return nil, &DialError{explanation: explainConnect(ctx, err), cause: err}
 	}
-	conn, err := c.encrypt(ctx, socket, addr)
+	conn, err := d.encrypt(ctx, socket, addr)
 	if err != nil {
 		socket.Close()
-		return nil, &dialError{explanation: explainTLS(ctx, err), cause: err}
+		return nil, &DialError{explanation: explainTLS(ctx, err), cause: err}
 	}
 	if slog.Default().Enabled(ctx, slog.LevelDebug) {
 		conn = &loggedConn{Conn: conn, address: addr}
 	}
-	if err := c.authenticate(ctx, conn, addr); err != nil {
+	if err := d.authenticate(ctx, conn, addr); err != nil {
 		conn.Close()
-		return nil, &dialError{explanation: c.explainSASL(ctx, err), cause: err}
+		return nil, &DialError{explanation: d.explainSASL(ctx, err), cause: err}
 	}
 	return conn, nil
 }
 
-// dialResponsive returns a dial function that also fails if the broker does not answer a request
+// DialResponsive returns a dial function that also fails if the broker does not answer a request
 // in time. A broker that hangs still accepts connections, and kafka-go would keep choosing it.
-func (c *Client) dialResponsive(timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
+func (d *Dialer) DialResponsive(timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := c.dial(ctx, network, addr)
+		conn, err := d.Dial(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
 		_ = conn.SetDeadline(time.Now().Add(timeout))
-		if _, err := protocol.RoundTrip(conn, 0, 0, clientName, &apiversions.Request{}); err != nil {
+		if _, err := protocol.RoundTrip(conn, 0, 0, ClientID, &apiversions.Request{}); err != nil {
 			conn.Close()
 			return nil, fmt.Errorf("%s does not answer: %w", addr, err)
 		}
@@ -65,11 +82,11 @@ func (c *Client) dialResponsive(timeout time.Duration) func(context.Context, str
 }
 
 // encrypt starts TLS on a connection, if the options ask for it.
-func (c *Client) encrypt(ctx context.Context, socket net.Conn, addr string) (net.Conn, error) {
-	if c.opts.TLS == nil {
+func (d *Dialer) encrypt(ctx context.Context, socket net.Conn, addr string) (net.Conn, error) {
+	if d.TLS == nil {
 		return socket, nil
 	}
-	config := c.opts.TLS.Clone()
+	config := d.TLS.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(addr)
 	}
@@ -79,14 +96,14 @@ func (c *Client) encrypt(ctx context.Context, socket net.Conn, addr string) (net
 
 // authenticate runs the SASL exchange on an open connection. kafka-go offers it only as a part
 // of dialing.
-func (c *Client) authenticate(ctx context.Context, conn net.Conn, addr string) error {
-	mechanism, err := c.opts.SASL.mechanism()
+func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, addr string) error {
+	mechanism, err := d.SASL.mechanism()
 	if err != nil || mechanism == nil {
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // kafka-go waits without a limit
 	dialer := kafka.Dialer{
-		ClientID:      clientName,
+		ClientID:      ClientID,
 		SASLMechanism: mechanism,
 		DialFunc:      func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 	}

@@ -1,4 +1,4 @@
-package kafka
+package connection
 
 import (
 	"context"
@@ -11,34 +11,33 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
 )
 
-// dialError says that a connection could not be opened: no request was sent.
-type dialError struct {
+// DialError says that a connection could not be opened: no request was sent.
+type DialError struct {
 	explanation error // for the user
 	cause       error // franz-go decides by it whether to try another broker
 }
 
-func (e *dialError) Error() string   { return e.explanation.Error() }
-func (e *dialError) Unwrap() []error { return []error{e.explanation, e.cause} }
+func (e *DialError) Error() string   { return e.explanation.Error() }
+func (e *DialError) Unwrap() []error { return []error{e.explanation, e.cause} }
 
-// deniedError says that a broker refuses our credentials.
-type deniedError struct{ why string }
+// DeniedError says that a broker refuses our credentials.
+type DeniedError struct{ why string }
 
-func (e *deniedError) Error() string { return e.why }
-
-var errControllerPort = errors.New("this is the port of a KRaft controller; use a broker's")
+func (e *DeniedError) Error() string { return e.why }
 
 // explainConnect returns why a TCP connection could not be opened.
 func explainConnect(ctx context.Context, err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok && strings.HasPrefix(op.Op, "socks") {
 		return fmt.Errorf("no connection through the proxy in ALL_PROXY: %w", op.Err)
 	}
-	return explainFailure(ctx, err)
+	return ExplainFailure(ctx, err)
 }
 
 // explainTLS returns why a TLS handshake failed, and what to do.
@@ -46,7 +45,7 @@ func explainTLS(ctx context.Context, err error) error {
 	var otherName x509.HostnameError
 	switch {
 	case ctx.Err() != nil:
-		return explainFailure(ctx, err)
+		return ExplainFailure(ctx, err)
 	case errors.As(err, &otherName):
 		return fmt.Errorf("its certificate is for another name (%w): use that address, or set server_name in the tls block", otherName)
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
@@ -58,30 +57,29 @@ func explainTLS(ctx context.Context, err error) error {
 }
 
 // explainSASL returns why authentication failed, and what to do.
-func (c *Client) explainSASL(ctx context.Context, err error) error {
-	refusal := fromKafkaGo(err)
-	authFailed := errors.Is(refusal, kerr.SaslAuthenticationFailed)
-	var denied *deniedError
-	s := c.opts.SASL
+func (d *Dialer) explainSASL(ctx context.Context, err error) error {
+	authFailed := errors.Is(err, kafka.SASLAuthenticationFailed)
+	var denied *DeniedError
+	s := d.SASL
 	switch {
 	case errors.As(err, &denied):
 		return denied
-	case c.needsCertificate(err):
+	case d.needsCertificate(err):
 		return errNoCertificate
-	case c.opts.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
+	case d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
 		return errors.New("this listener probably needs TLS: add a tls block")
-	case !errors.As(refusal, new(*state.Error)):
-		return explainFailure(ctx, err)
-	case errors.Is(refusal, kerr.IllegalSaslState):
+	case !errors.As(err, new(kafka.Error)):
+		return ExplainFailure(ctx, err)
+	case errors.Is(err, kafka.IllegalSASLState):
 		return errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
 	case authFailed && s.Mechanism == OAuthBearer:
-		return &deniedError{"it refuses our token (SASL OAUTHBEARER)"}
+		return &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
 	case authFailed && s.Mechanism == AWSMSKIAM:
-		return &deniedError{"it refuses the IAM signature for region " + s.Region + " (does the policy allow kafka-cluster:Connect?)"}
+		return &DeniedError{"it refuses the IAM signature for region " + s.Region + " (does the policy allow kafka-cluster:Connect?)"}
 	case authFailed:
-		return &deniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)", s.Username, s.Mechanism)}
-	case errors.Is(refusal, kerr.UnsupportedSaslMechanism):
-		return &deniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
+		return &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)", s.Username, s.Mechanism)}
+	case errors.Is(err, kafka.UnsupportedSASLMechanism):
+		return &DeniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
 	}
 	return err
 }
@@ -90,37 +88,37 @@ var errNoCertificate = errors.New("this listener asks for a client certificate: 
 
 // needsCertificate reports whether the broker aborted TLS while we have no client certificate.
 // With TLS 1.3, that shows only after the handshake.
-func (c *Client) needsCertificate(err error) bool {
+func (d *Dialer) needsCertificate(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	isTLSAlert := ok && op.Op == "remote error"
-	return isTLSAlert && c.opts.TLS != nil && len(c.opts.TLS.Certificates) == 0
+	return isTLSAlert && d.TLS != nil && len(d.TLS.Certificates) == 0
 }
 
-// explainHandshake returns why the first requests to a bootstrap address failed.
-func (c *Client) explainHandshake(ctx context.Context, err error) error {
-	var dial *dialError
+// ExplainHandshake returns why the first requests to a bootstrap address failed.
+func (d *Dialer) ExplainHandshake(ctx context.Context, err error) error {
+	var dial *DialError
 	switch {
 	case errors.As(err, &dial):
 		return dial.explanation
-	case c.needsCertificate(err):
+	case d.needsCertificate(err):
 		return errNoCertificate
 	case strings.Contains(err.Error(), "tls alert"): // kgo has no type for this error
 		return errors.New("this listener needs TLS: add a tls block")
-	case c.opts.SASL == nil && errors.As(err, new(*kgo.ErrFirstReadEOF)):
+	case d.SASL == nil && errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return errors.New("it closes the connection: this listener probably needs SASL, so add a sasl block")
 	}
-	return explainFailure(ctx, err)
+	return ExplainFailure(ctx, err)
 }
 
-// errNoAnswer says that a time limit of ours ended a read.
-var errNoAnswer = errors.New("no answer in time")
+// ErrNoAnswer says that a time limit of ours ended a read.
+var ErrNoAnswer = errors.New("no answer in time")
 
-// errClosed says that a connection ended before the answer.
-var errClosed = errors.New("the broker closed the connection")
+// ErrClosed says that a connection ended before the answer.
+var ErrClosed = errors.New("the broker closed the connection")
 
-// explainFailure turns the error of a request into a short one for the user. Nil stays nil.
-func explainFailure(ctx context.Context, err error) error {
-	var dial *dialError
+// ExplainFailure turns the error of a request into a short one for the user. Nil stays nil.
+func ExplainFailure(ctx context.Context, err error) error {
+	var dial *DialError
 	var timeout net.Error
 	var code *kerr.Error
 	switch {
@@ -129,13 +127,13 @@ func explainFailure(ctx context.Context, err error) error {
 	case errors.As(err, &dial):
 		return dial
 	case errors.As(err, &code):
-		return kafkaError(code.Code, nil)
+		return &state.Error{Code: code.Code, Name: code.Message}
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
 	case ctx.Err() != nil, errors.As(err, &timeout) && timeout.Timeout():
-		return errNoAnswer
+		return ErrNoAnswer
 	case kgo.IsRetryableBrokerErr(err), errors.Is(err, io.EOF):
-		return errClosed
+		return ErrClosed
 	case errors.Is(err, kgo.ErrClientClosed):
 		return errors.New("the connection to the cluster was closed by ballast itself")
 	}
