@@ -11,6 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 )
 
 // applyChanged is `ballast apply -changed`.
@@ -48,7 +49,7 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	holder.Commit = commit
 	memory, err := apply.Lock(ctx, apply.Env{
 		Journal:     r.Journal,
-		Events:      render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
+		Events:      runs.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
 		Holder:      holder,
 		LockTimeout: apply.LockTimeoutWithin(r.c.Duration("lock-timeout"), r.c.Duration("max-duration")),
 	})

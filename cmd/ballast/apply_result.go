@@ -8,7 +8,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 )
 
 // This file reports how an apply has ended.
@@ -38,11 +38,11 @@ func (r *applyRun) endRefused(reason error) error {
 // printResult prints how the run ended.
 func (r *applyRun) printResult(result apply.Result) error {
 	c := r.c
-	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
+	if err := runs.Result(c.App.Writer, result, textOptions(c)); err != nil {
 		return err
 	}
 	if r.IsRehearsal() {
-		fmt.Fprintln(c.App.Writer, render.RehearsalSummary(result))
+		fmt.Fprintln(c.App.Writer, runs.RehearsalSummary(result))
 	}
 	return nil
 }
@@ -50,6 +50,6 @@ func (r *applyRun) printResult(result apply.Result) error {
 // writeReport writes the file of -report.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
-		return render.Report(w, r.Plan, result, failed, textOptions(r.c))
+		return runs.Report(w, r.Plan, result, failed, textOptions(r.c))
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -48,7 +50,7 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
+	printed := runs.CancelResult(c.App.Writer, result, textOptions(c))
 	closed, err := ws.CloseStartedKeys(context.WithoutCancel(c.Context))
 	return afterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
 }
@@ -82,14 +84,14 @@ func confirmCancel(c *cli.Context, ws *flow.Workspace) error {
 		if memory.HasMove(m.Topic, m.Partition) || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(memory.HasMove(m.Topic, m.Partition)))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", wording.MoveWords(m), wording.Initiator(memory.HasMove(m.Topic, m.Partition)))
 	}
 	for _, m := range dirMoves {
 		ours := memory.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), wording.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?",

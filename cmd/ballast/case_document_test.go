@@ -186,7 +186,7 @@ func (j *caseRun) checkBrokers() {
 			}
 		}
 	}
-	before, after := replicasOn(layout(j.before)), replicasOn(layout(j.after))
+	before, after := replicasOn(layoutOf(j.before)), replicasOn(layoutOf(j.after))
 	for _, b := range j.plan.Brokers {
 		if b.Before.Replicas != before[b.ID] || b.After.Replicas != after[b.ID] {
 			j.Errorf("broker %d: %d -> %d replicas, the changes make %d -> %d",

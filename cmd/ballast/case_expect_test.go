@@ -142,7 +142,7 @@ func (j *caseRun) checkNumbers() {
 }
 
 func (j *caseRun) checkWantedAssignments() {
-	final := layout(j.after)
+	final := layoutOf(j.after)
 	for topic, rows := range j.want.Assignments {
 		for id, w := range rows {
 			n, _ := strconv.Atoi(id)
@@ -257,7 +257,7 @@ func (j *caseRun) stepIndexes(w wantedStep) (out []int) {
 // countPerBroker counts the replicas or the preferred leaders of each broker. Topic "*" means all topics.
 func (j *caseRun) countPerBroker(topic string, leadersOnly bool) map[state.BrokerID]int {
 	n := map[state.BrokerID]int{}
-	for tp, list := range layout(j.after) {
+	for tp, list := range layoutOf(j.after) {
 		if topic != "*" && tp.Topic != topic {
 			continue
 		}
@@ -329,8 +329,8 @@ func (j *caseRun) checkLeaderRacks() {
 
 func (j *caseRun) checkPlaces() {
 	w := j.want.After
-	before := layout(j.before)
-	for tp, list := range layout(j.after) {
+	before := layoutOf(j.before)
+	for tp, list := range layoutOf(j.after) {
 		for _, b := range w.NoReplicaOn {
 			if slices.Contains(list, b) {
 				j.Errorf("broker %d still holds %s", b, show(tp))

@@ -11,8 +11,8 @@ import (
 
 type brokers = []state.BrokerID
 
-// layout is where each partition's replicas are, as if moves in progress were done.
-func layout(s *state.Snapshot) map[state.TopicPartition]brokers {
+// layoutOf returns where each partition's replicas are, as if moves in progress were done.
+func layoutOf(s *state.Snapshot) map[state.TopicPartition]brokers {
 	out := map[state.TopicPartition]brokers{}
 	for _, t := range s.Topics {
 		for i := range t.Partitions {
@@ -142,7 +142,7 @@ type stepReplay struct {
 func (j *caseRun) checkSteps() {
 	s := &stepReplay{
 		caseRun: j,
-		layout:  layout(j.before),
+		layout:  layoutOf(j.before),
 		leaders: map[state.TopicPartition]state.BrokerID{},
 		inSync:  map[state.TopicPartition]int{},
 		minISR:  map[string]int{},
@@ -248,7 +248,7 @@ func (s *stepReplay) setMinISR(step plans.Step) {
 // none, unless it was so before or is declared to be so.
 func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, minimum int) {
 	had := s.inSync[tp]
-	declared := len(liveBrokers(s.before, layout(s.after)[tp])) < minISR(s.after, tp.Topic)
+	declared := len(liveBrokers(s.before, layoutOf(s.after)[tp])) < minISR(s.after, tp.Topic)
 	switch {
 	case had > 0 && sync == 0:
 		s.Errorf("step %d: %s has no living replica left", step.ID, show(tp))
@@ -258,7 +258,7 @@ func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, m
 }
 
 func (s *stepReplay) checkResult() {
-	want := layout(s.after)
+	want := layoutOf(s.after)
 	for tp := range s.layout {
 		if !slices.Equal(s.layout[tp], want[tp]) {
 			s.Errorf("the steps end with %s on %v, the changes with %v", show(tp), s.layout[tp], want[tp])

@@ -52,7 +52,7 @@ func (j *caseRun) eligible(topic string) (out brokers) {
 
 // checkRules compares the final state with what is declared.
 func (j *caseRun) checkRules() {
-	before := layout(j.before)
+	before := layoutOf(j.before)
 	for name, rule := range j.want.Rules.Topics {
 		t := j.after.Topic(name)
 		if t == nil {

@@ -9,7 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/consumers"
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/calculators"
 	"ballast/planner/consumer"
 )
 
@@ -65,9 +65,9 @@ func runConsumers(c *cli.Context) error {
 	}
 	d := consumers.Make(r)
 	if formatOf(c) == formatMarkdown {
-		err = render.ConsumersMarkdown(c.App.Writer, d)
+		err = calculators.ConsumersMarkdown(c.App.Writer, d)
 	} else {
-		err = printDocument(c, d, render.Consumers)
+		err = printDocument(c, d, calculators.Consumers)
 	}
 	if err != nil {
 		return err

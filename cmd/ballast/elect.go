@@ -11,7 +11,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/elections"
 	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -58,7 +58,7 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
+	return afterWrites(c, result.Exit, runs.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
 // confirmElections shows the partitions that other replicas lead and asks for

@@ -4,7 +4,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 	"ballast/state"
 )
 
@@ -38,7 +38,7 @@ func runHistory(c *cli.Context) error {
 		return err
 	}
 	defer ws.Close()
-	runs, err := ws.Journal.History(c.Context)
+	past, err := ws.Journal.History(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -49,8 +49,8 @@ func runHistory(c *cli.Context) error {
 			Tool:      toolName(),
 			ClusterID: ws.Client.ClusterID(),
 			Journal:   ws.Journal.Name(),
-			Runs:      state.NotNil(runs),
+			Runs:      state.NotNil(past),
 		})
 	}
-	return render.History(c.App.Writer, ws.Journal.Name(), runs, textOptions(c))
+	return runs.History(c.App.Writer, ws.Journal.Name(), past, textOptions(c))
 }

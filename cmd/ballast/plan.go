@@ -14,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
 	"ballast/config/diag"
@@ -184,11 +185,11 @@ func explain(c *cli.Context, m *flow.Planning) error {
 
 // writePlan writes the document of a plan.
 func writePlan(w io.Writer, p *plans.Plan) error {
-	return plans.Encode(render.Visible(w), p)
+	return plans.Encode(layout.Visible(w), p)
 }
 
 // printPlan prints a plan on standard output. The options are for the text format.
-func printPlan(c *cli.Context, p *plans.Plan, o render.Options) error {
+func printPlan(c *cli.Context, p *plans.Plan, o layout.Options) error {
 	switch formatOf(c) {
 	case formatJSON:
 		return writePlan(c.App.Writer, p)

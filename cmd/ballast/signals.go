@@ -14,15 +14,15 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/failure"
 	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 )
 
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
 func runInterruptibly[T any](
-	c *cli.Context, ws *flow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+	c *cli.Context, ws *flow.Workspace, o runs.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {
-	events := render.NewEvents(c.App.ErrWriter, o)
+	events := runs.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
 		Cluster:     ws.Client,
 		Journal:     ws.Journal,

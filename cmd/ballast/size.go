@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/allocation"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/calculators"
 	"ballast/cmd/ballast/internal/topicsize"
 	"ballast/config/units"
 	"ballast/planner/sizing"
@@ -67,7 +67,7 @@ func runSize(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := printDocument(c, r, render.Size); err != nil {
+	if err := printDocument(c, r, calculators.Size); err != nil {
 		return err
 	}
 	if !c.IsSet("producer-rate") || !c.IsSet("consumer-rate") {
@@ -75,7 +75,7 @@ func runSize(c *cli.Context) error {
 			"Measure your clients, then set -producer-rate and -consumer-rate.")
 	}
 	if r.Broken > 0 {
-		return fail(english.Plural(r.Broken, "limit is exceeded", "limits are exceeded"), "%s", render.BrokenLimits(r))
+		return fail(english.Plural(r.Broken, "limit is exceeded", "limits are exceeded"), "%s", calculators.BrokenLimits(r))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -49,7 +50,7 @@ func runSnapshot(c *cli.Context) error {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", phrase.Safe(why))
 	}
 	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
-		return state.Encode(render.Visible(w), snap)
+		return state.Encode(layout.Visible(w), snap)
 	}); err != nil {
 		return err
 	}

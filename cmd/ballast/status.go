@@ -10,6 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/cmd/ballast/internal/terminal"
 	"ballast/internal/phrase"
 	"ballast/status"
@@ -139,7 +140,7 @@ func printStatus(c *cli.Context, r *status.Report) error {
 	}
 	d := statusDocument{Format: "ballast-status", Version: 1, Tool: toolName(), Report: r}
 	if c.Bool("watch") {
-		return json.NewEncoder(render.Visible(c.App.Writer)).Encode(d)
+		return json.NewEncoder(layout.Visible(c.App.Writer)).Encode(d)
 	}
 	return printJSON(c, d)
 }

@@ -9,17 +9,18 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/runs"
 	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config/hclfile"
 	"ballast/internal/phrase"
 )
 
 // textOptions returns the options for documents on standard output.
-func textOptions(c *cli.Context) render.Options { return streamOptions(c, c.App.Writer) }
+func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.Writer) }
 
-func streamOptions(c *cli.Context, stream io.Writer) render.Options {
-	return render.Options{
+func streamOptions(c *cli.Context, stream io.Writer) layout.Options {
+	return layout.Options{
 		Width:            terminal.Width(stream),
 		Color:            terminal.UsesColor(stream),
 		Full:             c.Bool("full"),
@@ -31,13 +32,13 @@ func streamOptions(c *cli.Context, stream io.Writer) render.Options {
 // diagnosticOptions returns the options for diagnostics on standard error.
 func diagnosticOptions(c *cli.Context) hclfile.PrintOptions {
 	o := streamOptions(c, c.App.ErrWriter)
-	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, render.DefaultWidth)}
+	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, layout.DefaultWidth)}
 }
 
 // eventOptions returns the options for a run's events on standard error.
-func eventOptions(c *cli.Context) render.EventOptions {
+func eventOptions(c *cli.Context) runs.EventOptions {
 	isJSON := c.String("log-format") == formatJSON
-	return render.EventOptions{
+	return runs.EventOptions{
 		Options: streamOptions(c, c.App.ErrWriter),
 		Bar:     terminal.Is(c.App.ErrWriter) && !isJSON,
 		JSON:    isJSON,
@@ -80,7 +81,7 @@ func ask(c *cli.Context, question string) (bool, error) {
 }
 
 // printDocument prints a document as text, or as JSON if the flags ask for that.
-func printDocument[T any](c *cli.Context, document T, text func(io.Writer, T, render.Options) error) error {
+func printDocument[T any](c *cli.Context, document T, text func(io.Writer, T, layout.Options) error) error {
 	if formatOf(c) == formatJSON {
 		return printJSON(c, document)
 	}
@@ -89,7 +90,7 @@ func printDocument[T any](c *cli.Context, document T, text func(io.Writer, T, re
 
 // printJSON prints a document on standard output.
 func printJSON(c *cli.Context, document any) error {
-	e := json.NewEncoder(render.Visible(c.App.Writer))
+	e := json.NewEncoder(layout.Visible(c.App.Writer))
 	e.SetIndent("", "  ")
 	return e.Encode(document)
 }

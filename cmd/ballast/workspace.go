@@ -11,6 +11,7 @@ import (
 	"ballast/cmd/ballast/internal/connect"
 	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/runs"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
@@ -86,5 +87,5 @@ func (v view) Resuming(p *plans.Plan) {
 }
 
 func (v view) Wait(ctx context.Context, why string, length time.Duration) error {
-	return render.Wait(ctx, v.c.App.ErrWriter, why, length, eventOptions(v.c))
+	return runs.Wait(ctx, v.c.App.ErrWriter, why, length, eventOptions(v.c))
 }

@@ -38,3 +38,19 @@ func Set[T comparable](list []T) map[T]bool {
 func SortedUnique(names []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
+
+// GroupBy puts items with the same key together, in the order of the first of each.
+func GroupBy[T any, K comparable](list []T, key func(T) K) (groups [][]T) {
+	index := map[K]int{}
+	for _, item := range list {
+		k := key(item)
+		i, known := index[k]
+		if !known {
+			i = len(groups)
+			index[k] = i
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], item)
+	}
+	return groups
+}

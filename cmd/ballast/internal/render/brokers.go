@@ -10,6 +10,8 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -24,34 +26,34 @@ func movesSomething(p *plans.Plan) bool {
 	return p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0
 }
 
-// brokers writes the brokers that a plan changes. If there are many, it writes those that
+// writeBrokers writes the brokers that a plan changes. If there are many, it writes those that
 // change most, and the highest values of all.
-func (t *text) brokers(p *plans.Plan) {
+func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	list := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
 	if !movesSomething(p) || len(list) == 0 {
 		return
 	}
-	shown := highest(list, t.shownCount(len(list), foldBrokers), func(b plans.Broker) float64 {
+	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), func(b plans.Broker) float64 {
 		bytes := float64(b.After.Bytes - b.Before.Bytes)
 		leaders := float64(b.After.Leaders - b.Before.Leaders) // these matter only if no data moves
 		return math.Abs(bytes) + math.Abs(leaders)
 	})
-	t.line("Brokers:")
-	t.table("  ", brokerTable(shown))
-	t.foldedBrokers(len(list)-len(shown), "with smaller changes")
+	t.Line("Brokers:")
+	t.Table("  ", brokerTable(shown))
+	writeFoldedBrokers(t, len(list)-len(shown), "with smaller changes")
 	if n := len(p.Brokers) - len(list); n > 0 {
-		t.line("  %s not affected", english.Plural(n, "broker is", "brokers are"))
+		t.Line("  %s not affected", english.Plural(n, "broker is", "brokers are"))
 	}
 	if len(shown) < len(list) {
-		t.highestUsage(p.Brokers)
+		writeHighestUsage(t, p.Brokers)
 	}
-	t.blank()
+	t.Blank()
 }
 
-// foldedBrokers writes how many brokers were left out, and what they have in common.
-func (t *text) foldedBrokers(n int, which string) {
+// writeFoldedBrokers writes how many brokers were left out, and what they have in common.
+func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
-		t.line("  … %s %s; -full shows all", more(n, "broker"), which)
+		t.Line("  … %s %s; -full shows all", wording.More(n, "broker"), which)
 	}
 }
 
@@ -74,18 +76,18 @@ func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 	return out
 }
 
-// highestUsage writes the highest known value of each measure, before and after a plan.
-func (t *text) highestUsage(all []plans.Broker) {
+// writeHighestUsage writes the highest known value of each measure, before and after a plan.
+func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 	var parts []string
 	for _, m := range measures {
 		before := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.Before.Usage, b.Before.Usage) }).Before
 		after := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.After.Usage, b.After.Usage) }).After
 		if m.value(before.Usage) != nil {
-			parts = append(parts, m.head+" "+arrow(m.text(before.Usage), m.text(after.Usage)))
+			parts = append(parts, m.head+" "+wording.Arrow(m.text(before.Usage), m.text(after.Usage)))
 		}
 	}
 	if len(parts) > 0 {
-		t.wrapped("  ", "Highest of all brokers: "+strings.Join(parts, ", "))
+		t.Wrapped("  ", "Highest of all brokers: "+strings.Join(parts, ", "))
 	}
 }
 
@@ -146,27 +148,27 @@ func valueOr[T any](v *T, otherwise T) T {
 }
 
 // brokerTable returns the table of a plan's brokers, without the columns that say nothing.
-func brokerTable(list []plans.Broker) (t table) {
+func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
-	add := func(c column, cell func(row) any) { addColumn(&t, list, c, cell) }
+	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
-	add(right("broker"), func(b row) any { return int32(b.ID) })
-	add(left("rack").optional(1), func(b row) any { return quoteIfNeeded(b.Rack) })
-	add(left("replicas"), func(b row) any { return arrowInt(b.Before.Replicas, b.After.Replicas) })
+	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
+	add(layout.Left("rack").Optional(1), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
+	add(layout.Left("replicas"), func(b row) any { return wording.ArrowInt(b.Before.Replicas, b.After.Replicas) })
 	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
-		add(right("peak").optional(5), func(b row) any { return b.Peak.Replicas })
+		add(layout.Right("peak").Optional(5), func(b row) any { return b.Peak.Replicas })
 	}
-	add(left("leaders"), func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
+	add(layout.Left("leaders"), func(b row) any { return wording.ArrowInt(b.Before.Leaders, b.After.Leaders) })
 	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(left("data").optional(2), func(b row) any { return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
+		add(layout.Left("data").Optional(2), func(b row) any { return wording.Arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
 	}
 	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
-		add(right("peak").optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
+		add(layout.Right("peak").Optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
 	}
 	for _, m := range measures {
 		if anyRow(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
-			add(left(m.head), func(b row) any { return arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
+			add(layout.Left(m.head), func(b row) any { return wording.Arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
 		}
 	}
 	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
@@ -179,28 +181,28 @@ func brokerTable(list []plans.Broker) (t table) {
 
 // transferColumns returns the columns for the bytes of copies. The one with the highest value shows
 // the bottleneck, so it is never hidden.
-func transferColumns(list []plans.Broker) (receives, sends column) {
+func transferColumns(list []plans.Broker) (receives, sends layout.Column) {
 	var in, out int64
 	for i := range list {
 		in = max(in, list[i].BytesIn)
 		out = max(out, list[i].BytesOut)
 	}
 	if out > in {
-		return right("receives").optional(3), right("sends")
+		return layout.Right("receives").Optional(3), layout.Right("sends")
 	}
-	return right("receives"), right("sends").optional(6)
+	return layout.Right("receives"), layout.Right("sends").Optional(6)
 }
 
-// statusBrokers writes the brokers of a live cluster. If there are many, it writes those that
+// writeStatusBrokers writes the brokers of a live cluster. If there are many, it writes those that
 // are down or far from the average, such as a full, a new or a draining one.
-func (t *text) statusBrokers(all []status.Broker) {
+func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
 	var average [4]float64
 	for _, b := range all {
 		for i, v := range loadFigures(b) {
 			average[i] += v / float64(len(all))
 		}
 	}
-	shown := highest(all, t.shownCount(len(all), foldBrokers), func(b status.Broker) (deviation float64) {
+	shown := highest(all, t.ShownCount(len(all), layout.FoldBrokers), func(b status.Broker) (deviation float64) {
 		if !b.Alive {
 			return math.Inf(1)
 		}
@@ -209,13 +211,13 @@ func (t *text) statusBrokers(all []status.Broker) {
 		}
 		return deviation
 	})
-	t.line("Brokers:")
-	t.table("  ", statusBrokerTable(shown))
-	t.foldedBrokers(len(all)-len(shown), "closer to the average")
+	t.Line("Brokers:")
+	t.Table("  ", statusBrokerTable(shown))
+	writeFoldedBrokers(t, len(all)-len(shown), "closer to the average")
 	if !slices.ContainsFunc(all, func(b status.Broker) bool { return b.NetworkIn != nil }) {
-		t.line("  %s", t.paint(dim, "traffic is unknown; -traffic 60s measures it"))
+		t.Line("  %s", t.Paint(layout.Dim, "traffic is unknown; -traffic 60s measures it"))
 	}
-	t.blank()
+	t.Blank()
 }
 
 // loadFigures returns the figures by which a broker can stand out.
@@ -229,25 +231,25 @@ func loadFigures(b status.Broker) [4]float64 {
 }
 
 // statusBrokerTable returns the table of a live cluster's brokers.
-func statusBrokerTable(list []status.Broker) (t table) {
+func statusBrokerTable(list []status.Broker) (t layout.Table) {
 	type row = status.Broker
-	add := func(c column, cell func(row) any) { addColumn(&t, list, c, cell) }
+	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
-	add(right("broker"), func(b row) any { return int32(b.ID) })
-	add(left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
-	add(left("state"), func(b row) any {
+	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
+	add(layout.Left("rack"), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
+	add(layout.Left("state"), func(b row) any {
 		if b.Alive {
 			return "alive"
 		}
 		return "DOWN"
 	})
-	add(right("replicas"), func(b row) any { return b.Replicas })
-	add(right("leaders"), func(b row) any { return b.Leaders })
-	add(right("data").optional(1), func(b row) any { return sizeWords(b.Bytes) })
-	add(right("free").optional(2), func(b row) any { return sizeWords(freeBytes(b.LogDirs)) })
+	add(layout.Right("replicas"), func(b row) any { return b.Replicas })
+	add(layout.Right("leaders"), func(b row) any { return b.Leaders })
+	add(layout.Right("data").Optional(1), func(b row) any { return sizeWords(b.Bytes) })
+	add(layout.Right("free").Optional(2), func(b row) any { return sizeWords(freeBytes(b.LogDirs)) })
 	for _, m := range measures {
 		if slices.ContainsFunc(list, func(b row) bool { return m.value(b.Usage) != nil }) {
-			add(right(m.head), func(b row) any { return m.text(b.Usage) })
+			add(layout.Right(m.head), func(b row) any { return m.text(b.Usage) })
 		}
 	}
 	return t

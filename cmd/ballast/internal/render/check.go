@@ -7,68 +7,71 @@ import (
 	"slices"
 
 	"ballast/cmd/ballast/internal/check"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 )
 
 // Check writes why a check fails, and who takes over the leaders, and then the verdict.
-func Check(w io.Writer, r *check.Report, o Options) error {
-	return write(w, o, func(t *text) {
-		t.briefNotices(r.Findings)
+func Check(w io.Writer, r *check.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		writeBriefNotices(t, r.Findings)
 		for _, f := range r.Reasons {
-			t.finding(red, "", f)
+			writeFinding(t, layout.Red, "", f)
 		}
 		for _, f := range r.Warnings {
-			t.finding(yellow, "Warning: ", f)
+			writeFinding(t, layout.Yellow, "Warning: ", f)
 		}
 		reasons := phrase.Count(len(r.Reasons), "reason")
-		t.leaderChanges(r.Leaders)
+		writeLeaderChanges(t, r.Leaders)
 		if p := r.Busiest; p != nil {
-			t.wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
-			t.blank()
+			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, wording.PerSecond(p.NetworkOut)))
+			t.Blank()
 		}
 		switch stops := len(r.Without) > 0; {
 		case r.OK && stops:
-			t.paragraph(green, "Safe to stop "+phrase.Brokers(r.Without)+".")
+			t.Paragraph(layout.Green, "Safe to stop "+phrase.Brokers(r.Without)+".")
 		case r.OK && slices.ContainsFunc(r.Warnings, func(f check.Finding) bool { return f.Code == check.Accepted }):
-			t.paragraph(green, "Healthy, except for the accepted partitions.")
+			t.Paragraph(layout.Green, "Healthy, except for the accepted partitions.")
 		case r.OK:
-			t.paragraph(green, "Healthy: every partition has a leader and takes acks=all writes.")
+			t.Paragraph(layout.Green, "Healthy: every partition has a leader and takes acks=all writes.")
 		case stops:
-			t.paragraph(boldRed, "Not safe to stop "+phrase.Brokers(r.Without)+": "+reasons+".")
+			t.Paragraph(layout.BoldRed, "Not safe to stop "+phrase.Brokers(r.Without)+": "+reasons+".")
 		default:
-			t.paragraph(boldRed, "Not healthy: "+reasons+".")
+			t.Paragraph(layout.BoldRed, "Not healthy: "+reasons+".")
 		}
 	})
 }
 
-func (t *text) finding(colour style, prefix string, f check.Finding) {
-	t.painted(colour, "", "  ", prefix+f.Summary)
+func writeFinding(t *layout.Writer, colour layout.Style, prefix string, f check.Finding) {
+	t.Painted(colour, "", "  ", prefix+f.Summary)
 	if len(f.Partitions) > 0 {
-		t.wrapped("  ", t.list(partitionNames(f.Partitions)))
+		t.Wrapped("  ", t.List(wording.PartitionNames(f.Partitions)))
 	}
 	if f.Detail != "" {
-		t.wrapped("  ", f.Detail)
+		t.Wrapped("  ", f.Detail)
 	}
-	t.blank()
+	t.Blank()
 }
 
-// leaderChanges writes the brokers that take over partitions, the busiest first.
-func (t *text) leaderChanges(changes []check.LeaderChange) {
+// writeLeaderChanges writes the brokers that take over partitions, the busiest first.
+func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	if len(changes) == 0 {
 		return
 	}
 	busiest := slices.SortedStableFunc(slices.Values(changes), func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) })
-	n := t.shownCount(len(busiest), foldItems)
+	n := t.ShownCount(len(busiest), layout.FoldItems)
 	type row = check.LeaderChange
-	var rows table
-	addColumn(&rows, busiest[:n], right("broker"), func(b row) any { return int32(b.Broker) })
-	addColumn(&rows, busiest[:n], left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
-	addColumn(&rows, busiest[:n], left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
+	var rows layout.Table
+	layout.AddColumn(&rows, busiest[:n], layout.Right("broker"), func(b row) any { return int32(b.Broker) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return wording.ArrowInt(b.Before, b.After) })
 	if busiest[0].OutAfter != nil {
-		addColumn(&rows, busiest[:n], left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
+		layout.AddColumn(&rows, busiest[:n],
+			layout.Left("sends"), func(b row) any { return wording.Arrow(wording.PerSecond(*b.OutBefore), wording.PerSecond(*b.OutAfter)) })
 	}
-	t.line("These brokers would take over:")
-	t.table("  ", rows)
-	t.folded("  ", len(busiest)-n, "broker")
-	t.blank()
+	t.Line("These brokers would take over:")
+	t.Table("  ", rows)
+	t.Folded("  ", len(busiest)-n, "broker")
+	t.Blank()
 }

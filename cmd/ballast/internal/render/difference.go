@@ -5,26 +5,28 @@ import (
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"ballast/cmd/ballast/internal/render/layout"
 )
 
 // UnifiedDiff writes the differences between two versions of a file like diff -u.
-func UnifiedDiff(w io.Writer, name, before, after string, o Options) error {
-	return write(w, o, func(t *text) {
+func UnifiedDiff(w io.Writer, name, before, after string, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
 		for line := range strings.Lines(string(diff.Diff(name, []byte(before), name, []byte(after)))) {
-			colour := plain
+			colour := layout.Plain
 			switch {
 			case strings.HasPrefix(line, "diff "):
 				continue
 			case strings.HasPrefix(line, "--- "), strings.HasPrefix(line, "+++ "):
-				colour = bold
+				colour = layout.Bold
 			case line[0] == '@':
-				colour = dim
+				colour = layout.Dim
 			case line[0] == '+':
-				colour = green
+				colour = layout.Green
 			case line[0] == '-':
-				colour = red
+				colour = layout.Red
 			}
-			t.verbatim("%s", t.paint(colour, strings.TrimSuffix(line, "\n")))
+			t.Verbatim("%s", t.Paint(colour, strings.TrimSuffix(line, "\n")))
 		}
 	})
 }

@@ -8,49 +8,52 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/drift"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 // Drift writes a drift report: lasting differences first, then temporary ones.
-func Drift(w io.Writer, r *drift.Report, o Options) error {
-	return write(w, o, func(t *text) {
-		t.line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
-		t.blank()
-		t.briefNotices(r.Warnings)
-		t.differences("Lasting differences", r.Durable, yellow)
-		t.pending(r.Pending)
-		for _, same := range groupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
-			t.differences(leftoverTitles[same[0].Kind], same, yellow)
+func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), wording.Timestamp(r.Cluster.TakenAt))
+		t.Blank()
+		writeBriefNotices(t, r.Warnings)
+		writeDifferences(t, "Lasting differences", r.Durable, layout.Yellow)
+		writePending(t, r.Pending)
+		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
+			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
 		}
-		t.differences("Temporary differences", drift.SumUp(r.Transient, t.shownCount(len(r.Transient), foldItems)), dim)
-		t.undeclared(r.Undeclared)
-		t.undeclaredPrincipals(r.Principals)
-		t.paragraph(bold, driftSummary(r))
+		writeDifferences(t, "Temporary differences", drift.SumUp(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems)), layout.Dim)
+		writeUndeclared(t, r.Undeclared)
+		writeUndeclaredPrincipals(t, r.Principals)
+		t.Paragraph(layout.Bold, driftSummary(r))
 	})
 }
 
-func (t *text) differences(title string, items []drift.Item, colour style) {
+func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour layout.Style) {
 	if len(items) == 0 {
 		return
 	}
-	t.line("%s:", t.complete(title))
-	n := t.shownCount(len(items), foldTopics)
+	t.Line("%s:", t.Complete(title))
+	n := t.ShownCount(len(items), layout.FoldTopics)
 	for _, item := range items[:n] {
-		name := raw("")
+		name := layout.Raw("")
 		if item.Principal != "" {
-			name = t.paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
+			name = t.Paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
 		}
 		if item.Topic != "" {
-			name = t.paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
+			name = t.Paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
-		t.line("  %s%s", name, t.complete(item.Detail))
+		t.Line("  %s%s", name, t.Complete(item.Detail))
 		if item.Fix != "" {
-			t.advice("    ", "To finish: "+item.Fix)
+			t.Advice("    ", "To finish: "+item.Fix)
 		}
 	}
-	t.folded("  ", len(items)-n, "item")
-	t.blank()
+	t.Folded("  ", len(items)-n, "item")
+	t.Blank()
 }
 
 var leftoverTitles = map[drift.Kind]string{
@@ -59,37 +62,37 @@ var leftoverTitles = map[drift.Kind]string{
 	drift.LowMinISR: "Undeclared topics with a low min ISR (declare them, or delete the config with kafka-configs)",
 }
 
-func (t *text) undeclared(topics []drift.UndeclaredTopic) {
+func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 	if len(topics) == 0 {
 		return
 	}
-	t.line("Undeclared topics (import them, or add them to unmanaged.expected):")
-	n := t.shownCount(len(topics), foldTopics)
+	t.Line("Undeclared topics (import them, or add them to unmanaged.expected):")
+	n := t.ShownCount(len(topics), layout.FoldTopics)
 	for _, u := range topics[:n] {
-		t.line("  topic %s%s", strconv.Quote(u.Topic), teamWords(u.Team))
+		t.Line("  topic %s%s", strconv.Quote(u.Topic), teamWords(u.Team))
 	}
-	t.folded("  ", len(topics)-n, "topic")
-	t.blank()
+	t.Folded("  ", len(topics)-n, "topic")
+	t.Blank()
 }
 
-// undeclaredPrincipals writes those with the widest access first.
-func (t *text) undeclaredPrincipals(list []drift.UndeclaredPrincipal) {
+// writeUndeclaredPrincipals writes those with the widest access first.
+func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
 	if len(list) == 0 {
 		return
 	}
-	t.line("Undeclared principals (import them, or revoke their ACLs with an empty block):")
+	t.Line("Undeclared principals (import them, or revoke their ACLs with an empty block):")
 	list = slices.Clone(list)
 	for i := range list {
 		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)
 	}
 	slices.SortStableFunc(list, func(a, b drift.UndeclaredPrincipal) int { return widestFirst(a.ACLs[0], b.ACLs[0]) })
-	n := t.shownCount(len(list), foldTopics)
+	n := t.ShownCount(len(list), layout.FoldTopics)
 	for _, p := range list[:n] {
-		acls := phrase.Fold(p.ACLs, t.shownCount(len(p.ACLs), foldSimilar), state.ACL.String)
-		t.line("  principal %s%s: %s", strconv.Quote(p.Principal), teamWords(p.Team), acls)
+		acls := phrase.Fold(p.ACLs, t.ShownCount(len(p.ACLs), layout.FoldSimilar), state.ACL.String)
+		t.Line("  principal %s%s: %s", strconv.Quote(p.Principal), teamWords(p.Team), acls)
 	}
-	t.folded("  ", len(list)-n, "principal")
-	t.blank()
+	t.Folded("  ", len(list)-n, "principal")
+	t.Blank()
 }
 
 // widestFirst puts rules for the cluster or for all names before the others.
@@ -111,17 +114,17 @@ func teamWords(team string) string {
 	return " (team " + team + ")"
 }
 
-func (t *text) pending(keys []drift.Pending) {
+func writePending(t *layout.Writer, keys []drift.Pending) {
 	if len(keys) == 0 {
 		return
 	}
-	t.line("%s:", t.complete("Merged, but pending (`ballast apply -changed` continues)"))
-	n := t.shownCount(len(keys), foldTopics)
+	t.Line("%s:", t.Complete("Merged, but pending (`ballast apply -changed` continues)"))
+	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
-		t.line("  %s, open for %s: %s", t.paint(yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), oneLine(key.Reason))
+		t.Line("  %s, open for %s: %s", t.Paint(layout.Yellow, key.Words()), wording.Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
 	}
-	t.folded("  ", len(keys)-n, "key")
-	t.blank()
+	t.Folded("  ", len(keys)-n, "key")
+	t.Blank()
 }
 
 func driftSummary(r *drift.Report) string {
@@ -145,7 +148,7 @@ func driftSummary(r *drift.Report) string {
 		line += ", " + phrase.Count(n, "leftover")
 	}
 	line += ". " + english.Plural(r.Unmanaged, "topic is", "topics are") + " not declared."
-	names := groupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
+	names := lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
 	if len(names) > 0 {
 		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
 	}

@@ -5,12 +5,14 @@ import (
 	"io"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/planner"
 )
 
 // Explanation writes why a plan places the replicas of a partition as it does.
-func Explanation(w io.Writer, e *planner.Explanation, o Options) error {
-	return write(w, o, func(t *text) {
+func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
 		reasons := make([]string, len(e.Reasons))
 		for i, r := range e.Reasons {
 			reasons[i] = reasonWord(r)
@@ -19,47 +21,48 @@ func Explanation(w io.Writer, e *planner.Explanation, o Options) error {
 		if len(reasons) > 0 {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
-		t.line("%s: %s -> %s%s",
-			partitionName(e.Topic, e.Partition), t.replicas(e.Before, e.After, "-", red), t.replicas(e.After, e.Before, "+", green), why)
-		t.blank()
+		t.Line("%s: %s -> %s%s",
+			wording.PartitionName(e.Topic, e.Partition), replicas(t, e.Before, e.After, "-",
+				layout.Red), replicas(t, e.After, e.Before, "+", layout.Green), why)
+		t.Blank()
 		if e.Serves != "" {
-			t.line("This change serves the balance of %s.", e.Serves.Words())
-			t.blank()
+			t.Line("This change serves the balance of %s.", e.Serves.Words())
+			t.Blank()
 		}
 		for _, d := range e.Failed {
-			t.notice(d)
+			writeNotice(t, d)
 		}
 		if len(e.Rules) > 0 {
-			t.line("Rules:")
+			t.Line("Rules:")
 			for _, r := range e.Rules {
-				t.wrapped("  - ", r)
+				t.Wrapped("  - ", r)
 			}
-			t.blank()
+			t.Blank()
 		}
 		for _, r := range e.Replicas {
-			t.explained(r)
+			writeExplained(t, r)
 		}
 	})
 }
 
-func (t *text) explained(r planner.ExplainedReplica) {
+func writeExplained(t *layout.Writer, r planner.ExplainedReplica) {
 	kept := "new"
 	if r.Kept {
 		kept = "kept"
 	}
-	t.line("%s", t.paint(bold, fmt.Sprintf("Broker %d%s, %s", r.Broker, inRack(r.Rack), kept)))
-	t.wrapped("  ", r.Why)
-	n := t.shownCount(len(r.Others), foldItems)
+	t.Line("%s", t.Paint(layout.Bold, fmt.Sprintf("Broker %d%s, %s", r.Broker, inRack(r.Rack), kept)))
+	t.Wrapped("  ", r.Why)
+	n := t.ShownCount(len(r.Others), layout.FoldItems)
 	for _, a := range r.Others[:n] {
-		t.wrapped(fmt.Sprintf("  broker %d%s instead: ", a.Broker, inRack(a.Rack)), a.Verdict)
+		t.Wrapped(fmt.Sprintf("  broker %d%s instead: ", a.Broker, inRack(a.Rack)), a.Verdict)
 	}
-	t.folded("  ", len(r.Others)-n, "broker")
-	t.blank()
+	t.Folded("  ", len(r.Others)-n, "broker")
+	t.Blank()
 }
 
 func inRack(rack string) string {
 	if rack == "" {
 		return ""
 	}
-	return " in " + quoteIfNeeded(rack)
+	return " in " + wording.QuoteIfNeeded(rack)
 }

@@ -3,6 +3,8 @@ package render
 import (
 	"fmt"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -23,9 +25,9 @@ func failoverWords(t *plans.Takeover) string {
 	}
 	changes := false
 	change := func(before, after *state.Peak) string {
-		was, is := perSecond(before.NetworkOut), perSecond(after.NetworkOut)
+		was, is := wording.PerSecond(before.NetworkOut), wording.PerSecond(after.NetworkOut)
 		changes = changes || was != is
-		return arrow(was, is)
+		return wording.Arrow(was, is)
 	}
 	words := "The busiest broker sends " + change(before.Broker, after.Broker) + " if a broker fails"
 	if before.Rack != nil && after.Rack != nil {
@@ -38,14 +40,14 @@ func failoverWords(t *plans.Takeover) string {
 }
 
 // failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown.
-func failoverTable(f *state.Failover) []titledTable {
+func failoverTable(f *state.Failover) []layout.TitledTable {
 	if f == nil {
 		return nil
 	}
-	rows := newTable(left("fails"), right("busiest broker"), right("sends"))
-	rows.add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
+	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))
+	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), wording.PerSecond(f.Broker.NetworkOut))
 	if p := f.Rack; p != nil {
-		rows.add("rack "+quoteIfNeeded(p.FailedRack), int32(p.Broker), perSecond(p.NetworkOut))
+		rows.Add("rack "+wording.QuoteIfNeeded(p.FailedRack), int32(p.Broker), wording.PerSecond(p.NetworkOut))
 	}
-	return []titledTable{{Title: "After the worst failure", Table: rows}}
+	return []layout.TitledTable{{Title: "After the worst failure", Table: rows}}
 }

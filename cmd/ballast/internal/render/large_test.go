@@ -5,6 +5,7 @@ import (
 	"io"
 	"testing"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -33,8 +34,8 @@ func large() *plans.Plan {
 func BenchmarkLargePlans(b *testing.B) {
 	p := large()
 	for name, draw := range map[string]func() error{
-		"text":      func() error { return Text(io.Discard, p, Options{}) },
-		"full text": func() error { return Text(io.Discard, p, Options{Full: true, Color: true}) },
+		"text":      func() error { return Text(io.Discard, p, layout.Options{}) },
+		"full text": func() error { return Text(io.Discard, p, layout.Options{Full: true, Color: true}) },
 		"markdown":  func() error { return Markdown(io.Discard, p, noon) },
 		"html":      func() error { return HTML(io.Discard, p) },
 	} {

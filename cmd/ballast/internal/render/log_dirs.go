@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -13,14 +15,14 @@ import (
 
 // This file has the log dirs of brokers that have several, for plans and for status.
 
-func logDirMoveColumns(more ...column) []column {
-	return append([]column{right("broker"), left("partition"), left("log dir")}, more...)
+func logDirMoveColumns(more ...layout.Column) []layout.Column {
+	return append([]layout.Column{layout.Right("broker"), layout.Left("partition"), layout.Left("log dir")}, more...)
 }
 
 // planLogDirs returns a plan's moves between log dirs, and the log dirs of the brokers whose
 // data it changes.
-func planLogDirs(p *plans.Plan) []titledTable {
-	moves := table{Columns: logDirMoveColumns(right("copies"), left("reason").optional(1))}
+func planLogDirs(p *plans.Plan) []layout.TitledTable {
+	moves := layout.Table{Columns: logDirMoveColumns(layout.Right("copies"), layout.Left("reason").Optional(1))}
 	for _, m := range p.LogDirMoves {
 		reason := "drain"
 		if m.InFlight {
@@ -28,23 +30,23 @@ func planLogDirs(p *plans.Plan) []titledTable {
 		} else if m.Cause == plans.BalanceAddress {
 			reason = "balance"
 		}
-		moves.add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), sizeWords(m.Bytes), reason)
+		moves.Add(int32(m.Broker), wording.PartitionName(m.Topic, m.Partition), wording.Arrow(m.From, m.To), sizeWords(m.Bytes), reason)
 	}
-	dirs := newTable(right("broker"), left("log dir"), left("used"), left("disk"))
+	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Left("used"), layout.Left("disk"))
 	for _, b := range p.Brokers {
 		if !slices.ContainsFunc(b.LogDirs, func(d plans.LogDir) bool { return d.UsedBefore != d.UsedAfter }) {
 			continue
 		}
 		for _, d := range b.LogDirs {
 			if d.Offline {
-				dirs.add(int32(b.ID), d.Path, "failed", "")
+				dirs.Add(int32(b.ID), d.Path, "failed", "")
 				continue
 			}
-			used := arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
-			dirs.add(int32(b.ID), d.Path, used, arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
+			used := wording.Arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
+			dirs.Add(int32(b.ID), d.Path, used, wording.Arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
 		}
 	}
-	return withRows(titledTable{Title: "Moves between log dirs", Table: moves}, titledTable{Title: "Log dirs", Table: dirs})
+	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: "Log dirs", Table: dirs})
 }
 
 func percentUsed(used, total int64) string {
@@ -111,30 +113,31 @@ func severalLogDirs(r *status.Report) (dirs []brokerDir) {
 
 // statusLogDirs returns the moves between log dirs in progress, and the log dirs. If they are too
 // many to show, the fullest come first.
-func statusLogDirs(r *status.Report, o Options) []titledTable {
-	moves := table{Columns: logDirMoveColumns(left("copied"), left("started by").optional(1))}
+func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
+	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
-		moves.add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), progress, Initiator(m.Ours))
+		moves.Add(int32(m.Broker), wording.PartitionName(m.Topic, m.Partition), wording.Arrow(m.From, m.To), progress, wording.Initiator(m.Ours))
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)
-	if o.shownCount(len(list), foldBrokers) < len(list) {
+	if o.ShownCount(len(list), layout.FoldBrokers) < len(list) {
 		title = "Fullest log dirs"
 		slices.SortStableFunc(list, func(a, b brokerDir) int { return cmp.Compare(b.fullness(), a.fullness()) })
 	}
-	dirs := newTable(right("broker"), left("log dir"), right("replicas").optional(1), right("free"), right("disk"), left("state"))
+	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Right("replicas").Optional(1),
+		layout.Right("free"), layout.Right("disk"), layout.Left("state"))
 	for _, d := range list {
 		if d.Replicas == nil {
-			dirs.add(int32(d.broker), d.Path, "", "", "", d.state())
+			dirs.Add(int32(d.broker), d.Path, "", "", "", d.state())
 		} else {
-			dirs.add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())
+			dirs.Add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())
 		}
 	}
-	return withRows(titledTable{Title: "Moves between log dirs", Table: moves}, titledTable{Title: title, Table: dirs})
+	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: title, Table: dirs})
 }
 
 // LogDirMoveWords describes a move between log dirs.
 func LogDirMoveWords(m plans.LogDirMove) string {
-	return fmt.Sprintf("%s on broker %d to %q", partitionName(m.Topic, m.Partition), m.Broker, m.To)
+	return fmt.Sprintf("%s on broker %d to %q", wording.PartitionName(m.Topic, m.Partition), m.Broker, m.To)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
 )
@@ -28,7 +29,7 @@ func TestACommentFitsWhateverAValueHolds(t *testing.T) {
 		p.Changes = []plans.Change{{Topic: "t", Action: plans.Update, Config: []plans.ConfigChange{{Name: "x", After: &value}}}}
 		p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Policy", Detail: value}}
 		var b strings.Builder
-		if err := Markdown(&b, p, time.Time{}); err != nil || b.Len() > MarkdownLimit {
+		if err := Markdown(&b, p, time.Time{}); err != nil || b.Len() > layout.MarkdownLimit {
 			t.Errorf("%q: %d bytes, %v", piece, b.Len(), err)
 		}
 	}

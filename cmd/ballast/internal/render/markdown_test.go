@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
 )
@@ -75,14 +76,14 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	for i := range 40 {
 		long := strings.Repeat("<\u202e|", markdownWords)
 		if i == 0 {
-			long = strings.Repeat("<\u202e|", MarkdownLimit/2) // longer than a whole comment
+			long = strings.Repeat("<\u202e|", layout.MarkdownLimit/2) // longer than a whole comment
 		}
 		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
 	}
 	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Code: "bad", Summary: "This is wrong"})
 	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update, Risks: []plans.Risk{{Code: "unclean_leader_election", Severity: diag.SeverityWarning, Message: "Records can be lost."}}})
 	got := comment(t, p)
-	if len(got) > MarkdownLimit {
+	if len(got) > layout.MarkdownLimit {
 		t.Errorf("%d characters", len(got))
 	}
 	inOrder(t, got, "**Error:** This is wrong", "**Deletes data:**", "**Warning:** Topic &#34;zebra&#34;", "more warnings in the details", "<details>", "… cut for length. The whole plan: ballast show PLAN_FILE", "</details>")

@@ -6,54 +6,56 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/merge"
 	"ballast/plans"
 )
 
 // MergeNotes writes what `apply -changed` does not apply. It folds nothing: a conflict is
 // reported only once.
-func MergeNotes(w io.Writer, notes merge.Notes, o Options) error {
-	return write(w, o, func(t *text) {
+func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
 		lines := notes.Lines()
 		for _, line := range lines {
-			t.line("%s", oneLine(line))
+			t.Line("%s", layout.OneLine(line))
 		}
 		if len(lines) > 0 {
-			t.blank()
+			t.Blank()
 		}
 	})
 }
 
 // ClosedKeys writes the merged changes that `cancel` has stopped.
-func ClosedKeys(w io.Writer, keys []plans.Key, o Options) error {
+func ClosedKeys(w io.Writer, keys []plans.Key, o layout.Options) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	return write(w, o, func(t *text) {
-		t.line("These merged changes are drift now. No merge starts them again:")
-		n := t.shownCount(len(keys), foldTopics)
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("These merged changes are drift now. No merge starts them again:")
+		n := t.ShownCount(len(keys), layout.FoldTopics)
 		for _, key := range keys[:n] {
-			t.line("  %s", key.Words())
+			t.Line("  %s", key.Words())
 		}
-		t.folded("  ", len(keys)-n, "key")
+		t.Folded("  ", len(keys)-n, "key")
 	})
 }
 
 // keyLines returns a line for each key of a pull request. Each begins with "+", "-", "~" or "!".
 // It folds those that neither revoke, delete nor conflict.
-func (o Options) keyLines(keys []plans.KeyChange) []string {
+func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {
-		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= foldTopics && !o.Full {
-			return append(lines, "  … and "+more(len(keys)-i, "key"))
+		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= layout.FoldTopics && !o.Full {
+			return append(lines, "  … and "+wording.More(len(keys)-i, "key"))
 		}
 		line := keyLine(&k)
 		if k.Loss != "" {
 			line = "-" + line[1:] + "; deletes " + k.Loss
 		}
-		lines = append(lines, shorten(oneLine(line), maxDiffLine))
+		lines = append(lines, shorten(layout.OneLine(line), maxDiffLine))
 		if k.Conflict != "" {
-			lines = append(lines, shorten(oneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine))
+			lines = append(lines, shorten(layout.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine))
 		}
 	}
 	return lines
@@ -86,34 +88,35 @@ func shownKeys(p *plans.Plan) []plans.KeyChange {
 	})
 }
 
-func (t *text) reviewedKeys(p *plans.Plan) {
+func writeReviewedKeys(t *layout.Writer, p *plans.Plan) {
 	keys := shownKeys(p)
 	if len(keys) == 0 {
 		return
 	}
-	t.line("%s", t.paint(bold, "This merge changes:"))
-	t.blank()
-	for _, line := range t.keyLines(keys) {
-		t.line("  %s", t.paint(map[byte]style{'+': green, '-': red, '!': yellow, '~': plain, ' ': dim}[line[0]], line))
+	t.Line("%s", t.Paint(layout.Bold, "This merge changes:"))
+	t.Blank()
+	for _, line := range keyLines(t.Options, keys) {
+		t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, '!': layout.Yellow, '~': layout.Plain,
+			' ': layout.Dim}[line[0]], line))
 	}
-	t.blank()
+	t.Blank()
 }
 
 func (b *markdown) reviewedKeys(p *plans.Plan) {
 	if keys := shownKeys(p); len(keys) > 0 {
 		b.line("**This merge changes:**\n")
-		b.WriteString(fenced("diff", strings.Join(Options{}.keyLines(keys), "\n"), markdownDiffBytes/2) + "\n")
+		b.WriteString(layout.Fenced("diff", strings.Join(keyLines(layout.Options{}, keys), "\n"), markdownDiffBytes/2) + "\n")
 	}
 }
 
 // keyTable returns the keys of a pull request for a page, if there are any.
-func keyTable(p *plans.Plan) []titledTable {
-	rows := newTable(left("key"))
-	for _, line := range (Options{Full: true}).keyLines(shownKeys(p)) {
-		rows.add(line)
+func keyTable(p *plans.Plan) []layout.TitledTable {
+	rows := layout.NewTable(layout.Left("key"))
+	for _, line := range keyLines(layout.Options{Full: true}, shownKeys(p)) {
+		rows.Add(line)
 	}
 	if len(rows.Rows) == 0 {
 		return nil
 	}
-	return []titledTable{{Title: "This merge changes", Table: rows}}
+	return []layout.TitledTable{{Title: "This merge changes", Table: rows}}
 }

@@ -8,7 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/plans"
 )
 
@@ -103,7 +106,7 @@ var digits = regexp.MustCompile(`[0-9]+`)
 // MergeSimilar merges diagnostics that say the same about several topics. The first
 // stays and names the other topics.
 func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
-	for _, same := range groupBy(all, mergeKey) {
+	for _, same := range lists.GroupBy(all, mergeKey) {
 		first := same[0].Topic
 		var others []string
 		for _, d := range same {
@@ -119,7 +122,7 @@ func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 		}
 		for _, d := range same {
 			if d.Topic == first {
-				also := "The same applies to " + more(len(others), "topic") + ": " + otherTopicNames(d, others)
+				also := "The same applies to " + wording.More(len(others), "topic") + ": " + otherTopicNames(d, others)
 				d.Detail = strings.TrimSpace(d.Detail + "\n" + also)
 				out = append(out, d)
 			}
@@ -146,20 +149,20 @@ func mergeKey(d diag.Diagnostic) string {
 
 // otherTopicNames names the other topics of a notice. Those that lose data are never left out.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	return Options{Full: tone(d) == "loss"}.list(collapseSequences(topics))
+	return layout.Options{Full: tone(d) == "loss"}.List(wording.CollapseSequences(topics))
 }
 
-// notice writes an error or a warning with its place and what to do.
-func (t *text) notice(d diag.Diagnostic) {
-	colour := yellow
+// writeNotice writes an error or a warning with its place and what to do.
+func writeNotice(t *layout.Writer, d diag.Diagnostic) {
+	colour := layout.Yellow
 	if d.Severity == diag.SeverityError {
-		colour = red
+		colour = layout.Red
 	}
-	t.painted(plain, t.paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
+	t.Painted(layout.Plain, t.Paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
 	if d.Detail != "" {
-		t.wrapped("  ", t.complete(d.Detail))
+		t.Wrapped("  ", t.Complete(d.Detail))
 	}
-	t.blank()
+	t.Blank()
 }
 
 // sourceSuffix returns a place in the configuration, to follow what it is about.
@@ -170,24 +173,24 @@ func sourceSuffix(file string, line int) string {
 	return fmt.Sprintf(" (%s:%d)", file, line)
 }
 
-// briefNotices writes a line for each warning, or for several that are alike. Reports that are read
+// writeBriefNotices writes a line for each warning, or for several that are alike. Reports that are read
 // every day use it: they have the advice only with Full.
-func (t *text) briefNotices(list []diag.Diagnostic) {
+func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 	if t.Full {
 		for _, d := range list {
-			t.notice(d)
+			writeNotice(t, d)
 		}
 		return
 	}
-	for _, same := range groupBy(list, mergeKey) {
+	for _, same := range lists.GroupBy(list, mergeKey) {
 		line := same[0].Summary + sourceSuffix(same[0].File, same[0].Line)
 		if len(same) > 1 {
 			line += fmt.Sprintf("; %d more like it", len(same)-1)
 		}
-		t.painted(plain, t.paint(yellow, "Warning: "), "  ", line)
+		t.Painted(layout.Plain, t.Paint(layout.Yellow, "Warning: "), "  ", line)
 	}
 	if len(list) > 0 {
-		t.line("  %s", t.paint(dim, "-full explains them"))
-		t.blank()
+		t.Line("  %s", t.Paint(layout.Dim, "-full explains them"))
+		t.Blank()
 	}
 }

@@ -1,7 +1,11 @@
 package render
 
 import (
+	"bufio"
 	"cmp"
+
+	"ballast/cmd/ballast/internal/render/layout"
+
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -40,14 +44,14 @@ type page struct {
 	Verdict  string
 	Tone     string // the CSS class of the verdict
 	Summary  string
-	Heading  string // of the picture
-	Tiles    []fact // at the top
-	Facts    []fact // at the end
+	Heading  string        // of the picture
+	Tiles    []layout.Fact // at the top
+	Facts    []layout.Fact // at the end
 	Footer   string
 	Notices  []diag.Diagnostic
-	Access   table // changed ACLs
-	Brokers  table // without rows, the page has no picture
-	Tables   []titledTable
+	Access   layout.Table // changed ACLs
+	Brokers  layout.Table // without rows, the page has no picture
+	Tables   []layout.TitledTable
 	Progress *status.Progress
 
 	Style        template.CSS
@@ -64,7 +68,7 @@ func (p page) write(w io.Writer, d *pageData) error {
 	p.Style = pageStyle
 	p.Script = pageScript
 	p.Data = template.JS(data)
-	b := newWriter(Visible(w))
+	b := bufio.NewWriter(layout.Visible(w))
 	return errors.Join(pageTemplate.Execute(b, p), b.Flush())
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
@@ -198,7 +199,7 @@ func TestAPlanWithoutMovesShowsNoBrokers(t *testing.T) {
 	p := sample()
 	p.Summary = plans.Summary{TopicsCreate: 1}
 	var b strings.Builder
-	if err := Text(&b, p, Options{}); err != nil || strings.Contains(b.String(), "Brokers:") {
+	if err := Text(&b, p, layout.Options{}); err != nil || strings.Contains(b.String(), "Brokers:") {
 		t.Errorf("%v\n%s", err, &b)
 	}
 	if strings.Contains(pageOf(t, p), `id="picture"`) {
@@ -223,11 +224,11 @@ func drainStatus() *status.Report {
 
 func TestTheStatusOfALargeClusterFitsATerminal(t *testing.T) {
 	var b strings.Builder
-	if err := Status(&b, drainStatus(), Options{Width: 100}); err != nil {
+	if err := Status(&b, drainStatus(), layout.Options{Width: 100}); err != nil {
 		t.Fatal(err)
 	}
 	lines := strings.Split(b.String(), "\n")
-	if len(lines) > 60 || slices.ContainsFunc(lines, func(line string) bool { return width(line) > 100 }) {
+	if len(lines) > 60 || slices.ContainsFunc(lines, func(line string) bool { return layout.Width(line) > 100 }) {
 		t.Errorf("too long or too wide:\n%s", &b)
 	}
 }

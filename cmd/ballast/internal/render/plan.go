@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -57,7 +59,7 @@ const largestTopics = 5
 // groupChanges puts sorted changes of the same kind together, except for the largest ones.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
 	single := 0
-	return groupBy(sorted, func(c plans.Change) string {
+	return lists.GroupBy(sorted, func(c plans.Change) string {
 		if single < largestTopics && copiedBytes(c.Assignments) > 0 {
 			single++
 			return strconv.Itoa(single)
@@ -115,12 +117,12 @@ func changeRank(c plans.Change) int {
 // symbols mark actions as Terraform does.
 var symbols = map[plans.Action]struct {
 	sign   string
-	colour style
+	colour layout.Style
 	verb   string
 }{
-	plans.Create: {sign: "+", colour: green, verb: "will be created"},
-	plans.Update: {sign: "~", colour: yellow, verb: "will be changed"},
-	plans.Delete: {sign: "-", colour: red, verb: "will be deleted"},
+	plans.Create: {sign: "+", colour: layout.Green, verb: "will be created"},
+	plans.Update: {sign: "~", colour: layout.Yellow, verb: "will be changed"},
+	plans.Delete: {sign: "-", colour: layout.Red, verb: "will be deleted"},
 }
 
 // kindOf is equal for changes that are shown as one, such as topics that get the same
@@ -142,14 +144,14 @@ func namesWithSizes(alike []plans.Change, mark func(name string) string) []strin
 		names[i] = c.Topic
 	}
 	if len(alike) == 1 || copiedBytes(alike[0].Assignments) == 0 {
-		names = collapseSequences(names)
+		names = wording.CollapseSequences(names)
 		for i := range names {
 			names[i] = mark(names[i])
 		}
 		return names
 	}
 	for i, c := range alike {
-		names[i] = mark(quoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
+		names[i] = mark(wording.QuoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
 	}
 	return names
 }
@@ -160,7 +162,7 @@ func moreTopics(changes []plans.Change) string {
 	for i := range changes {
 		bytes += copiedBytes(changes[i].Assignments)
 	}
-	return more(len(changes), "topic") + sizeSuffix(bytes)
+	return wording.More(len(changes), "topic") + sizeSuffix(bytes)
 }
 
 // changeWords describes a change, or several of the same kind, in one line without the
@@ -194,7 +196,7 @@ func settings(c plans.Change) (out [][2]string) {
 		add("replication factor", numberChange(c.Action, c.ReplicationFactor))
 	}
 	for _, k := range c.Config {
-		add(quoteIfNeeded(k.Name), configWords(k))
+		add(wording.QuoteIfNeeded(k.Name), configWords(k))
 	}
 	return out
 }
@@ -207,7 +209,7 @@ func numberChange(action plans.Action, n *plans.BeforeAfter) string {
 	case plans.Delete:
 		return strconv.Itoa(n.Before)
 	default:
-		return arrowInt(n.Before, n.After)
+		return wording.ArrowInt(n.Before, n.After)
 	}
 }
 
@@ -227,7 +229,7 @@ var reasonWords = map[plans.Reason]string{
 }
 
 func reasonWord(r plans.Reason) string {
-	return cmp.Or(reasonWords[r], quoteIfNeeded(string(r)))
+	return cmp.Or(reasonWords[r], wording.QuoteIfNeeded(string(r)))
 }
 
 // assignmentWords returns what a partition copies, its leader if that changes, and
@@ -238,7 +240,7 @@ func assignmentWords(c plans.Change, a plans.Assignment) string {
 		parts = append(parts, "copies "+phrase.Bytes(*a.Bytes))
 	}
 	if len(a.Before) > 0 && a.LeaderBefore != a.LeaderAfter {
-		parts = append(parts, "leader "+arrow(leaderName(a.LeaderBefore), leaderName(a.LeaderAfter)))
+		parts = append(parts, "leader "+wording.Arrow(wording.LeaderName(a.LeaderBefore), wording.LeaderName(a.LeaderAfter)))
 	}
 	for _, r := range a.Reasons {
 		shownByTopic := r == plans.ReasonReplicationFactor && c.ReplicationFactor != nil

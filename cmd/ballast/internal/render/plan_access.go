@@ -1,6 +1,8 @@
 package render
 
 import (
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -41,8 +43,8 @@ func accessWork(p *plans.Plan) []string {
 	grants, revocations := plans.ChangedACLs(p.Access)
 	lost, undenied := plans.SplitDenials(revocations)
 	granted, denied := plans.SplitDenials(grants)
-	return nonEmpty(countIfAny("revokes %s", len(lost), "ACL"), countIfAny("adds %s", len(denied), "DENY rule"),
-		countIfAny("grants %s", len(granted), "ACL"), countIfAny("removes %s", len(undenied), "DENY rule"))
+	return wording.NonEmpty(wording.CountIfAny("revokes %s", len(lost), "ACL"), wording.CountIfAny("adds %s", len(denied), "DENY rule"),
+		wording.CountIfAny("grants %s", len(granted), "ACL"), wording.CountIfAny("removes %s", len(undenied), "DENY rule"))
 }
 
 func revokesAccess(p *plans.Plan) bool {
@@ -50,27 +52,27 @@ func revokesAccess(p *plans.Plan) bool {
 	return len(revocations) > 0
 }
 
-func (t *text) revocations(p *plans.Plan) {
+func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	if revocations, _ := accessLists(p); len(revocations) > 0 {
-		t.line("%s", t.paint(boldRed, "This plan revokes access:"))
-		t.blank()
-		t.access(revocations, t.paint(red, "-"))
+		t.Line("%s", t.Paint(layout.BoldRed, "This plan revokes access:"))
+		t.Blank()
+		writeAccess(t, revocations, t.Paint(layout.Red, "-"))
 	}
 }
 
-func (t *text) grants(p *plans.Plan) {
+func writeGrants(t *layout.Writer, p *plans.Plan) {
 	_, grants := accessLists(p)
-	t.access(grants, t.paint(green, "+"))
+	writeAccess(t, grants, t.Paint(layout.Green, "+"))
 }
 
-// access never folds: one ACL can open or close the whole cluster.
-func (t *text) access(lists []accessList, sign raw) {
+// writeAccess never folds: one ACL can open or close the whole cluster.
+func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 	for _, list := range lists {
-		t.line("  %s %s %s%s", sign, t.paint(bold, list.who), list.verb, t.paint(dim, list.place))
+		t.Line("  %s %s %s%s", sign, t.Paint(layout.Bold, list.who), list.verb, t.Paint(layout.Dim, list.place))
 		for _, acl := range list.acls {
-			t.line("      %s", acl.String())
+			t.Line("      %s", acl.String())
 		}
-		t.blank()
+		t.Blank()
 	}
 }
 
@@ -81,7 +83,7 @@ func (b *markdown) access(verb string, lists []accessList) {
 	}
 	for i, list := range lists {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal"))
+			b.line("- **%s** %s in the details", verb, wording.More(len(lists)-i, "principal"))
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))
@@ -95,14 +97,14 @@ func (b *markdown) access(verb string, lists []accessList) {
 }
 
 // accessTable has one row for each changed ACL.
-func accessTable(p *plans.Plan) table {
-	rows := newTable(left("change"), left("principal"), left("access"))
+func accessTable(p *plans.Plan) layout.Table {
+	rows := layout.NewTable(layout.Left("change"), layout.Left("principal"), layout.Left("access"))
 	grants, revocations := plans.ChangedACLs(p.Access)
 	for _, acl := range revocations {
-		rows.add(map[bool]string{false: "revoke", true: "widen: remove"}[acl.Deny], acl.Principal, acl.String())
+		rows.Add(map[bool]string{false: "revoke", true: "widen: remove"}[acl.Deny], acl.Principal, acl.String())
 	}
 	for _, acl := range grants {
-		rows.add(map[bool]string{false: "grant", true: "restrict: add"}[acl.Deny], acl.Principal, acl.String())
+		rows.Add(map[bool]string{false: "grant", true: "restrict: add"}[acl.Deny], acl.Principal, acl.String())
 	}
 	return rows
 }

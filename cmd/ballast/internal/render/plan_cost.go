@@ -8,7 +8,10 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/schedule"
 	"ballast/plans"
@@ -16,18 +19,15 @@ import (
 
 // This file has what a plan costs.
 
-// fact is a figure of a plan with its label.
-type fact struct{ Label, Text string }
-
 // facts returns the lines below a plan: its steps, its cost, and its effect on failover.
-func facts(p *plans.Plan) (out []fact) {
+func facts(p *plans.Plan) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
 		if len(negligibleMeasures(p.Balance)) > 0 {
-			return []fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
+			return []layout.Fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
 		}
 		return nil
 	}
-	add := func(label, text string) { out = append(out, fact{Label: label, Text: text}) }
+	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
 	if len(p.Steps) > 1 || movesSomething(p) || p.Empty() { // the diff has all of a single step
 		add("Steps", stepsWords(p.Steps))
 	}
@@ -69,7 +69,7 @@ func lowerBoundWords(a plans.BoundedCount) string {
 // stepsWords counts what the steps do, in the order in which they begin.
 func stepsWords(steps []plans.Step) string {
 	var parts []string
-	for _, list := range groupBy(steps, func(s plans.Step) plans.Kind { return s.Kind }) {
+	for _, list := range lists.GroupBy(steps, func(s plans.Step) plans.Kind { return s.Kind }) {
 		var partitions int
 		var noun string
 		names := map[string]bool{}
@@ -86,7 +86,7 @@ func stepsWords(steps []plans.Step) string {
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
 		}
-		verb := stepVerbs[list[0].Kind]
+		verb := StepVerbs[list[0].Kind]
 		if list[0].Kind == plans.Reassign && !slices.ContainsFunc(list, startsMove) {
 			verb = "finish moving"
 		}
@@ -121,27 +121,27 @@ func toCopy(p *plans.Plan) string {
 }
 
 func timeWords(e plans.Estimate, a config.Apply) string {
-	s := "about " + Seconds(e.Seconds)
+	s := "about " + wording.Seconds(e.Seconds)
 	switch {
 	case e.UnknownSizes > 0 && e.Bytes == 0:
 		return "unknown, since the sizes of partitions are not known"
 	case e.UnknownSizes > 0:
-		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
+		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", wording.Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
 	case a.BytesPerSecond > 0:
-		s += " at " + perSecond(a.BytesPerSecond) + " per broker"
+		s += " at " + wording.PerSecond(a.BytesPerSecond) + " per broker"
 	default:
-		s += " without a throttle, if each broker copies " + perSecond(schedule.Unthrottled)
+		s += " without a throttle, if each broker copies " + wording.PerSecond(schedule.Unthrottled)
 	}
 	if e.BottleneckBroker != nil {
 		s += fmt.Sprintf("; broker %d is the busiest", *e.BottleneckBroker)
 	}
 	if e.WriteRate > 0 {
-		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", perSecond(e.WriteRate))
+		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", wording.PerSecond(e.WriteRate))
 	}
 	if e.RestoredSeconds > 0 {
-		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", Seconds(e.RestoredSeconds))
+		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", wording.Seconds(e.RestoredSeconds))
 	}
 	return s
 }
@@ -164,7 +164,7 @@ func copiesWords(p *plans.Plan) string {
 func balanceWords(b *plans.Balance) string {
 	var parts []string
 	for _, m := range b.Measures {
-		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
+		change := wording.Arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
 	words := fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
@@ -186,4 +186,18 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 		}
 	}
 	return names
+}
+
+// StepVerbs say what a step does.
+var StepVerbs = map[plans.Kind]string{
+	plans.Cordon:        "change the cordon of",
+	plans.Grant:         "grant access to",
+	plans.Revoke:        "revoke access of",
+	plans.CreateTopic:   "create",
+	plans.SetConfig:     "set configs of",
+	plans.MoveLogDir:    "change the log dir of",
+	plans.Reassign:      "move",
+	plans.AddPartitions: "add partitions to",
+	plans.ElectLeaders:  "elect leaders of",
+	plans.DeleteTopic:   "delete",
 }

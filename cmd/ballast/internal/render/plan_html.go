@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"io"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -15,8 +17,8 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Verdict: heading(p),
 		Summary: Summary(p),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
-		Taken:   timestamp(p.Cluster.TakenAt),
-		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + quoteIfNeeded(p.Cluster.ID),
+		Taken:   wording.Timestamp(p.Cluster.TakenAt),
+		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + wording.QuoteIfNeeded(p.Cluster.ID),
 		Facts:   facts(p),
 		Notices: notices(p),
 		Access:  accessTable(p),
@@ -36,10 +38,10 @@ func HTML(w io.Writer, p *plans.Plan) error {
 }
 
 // planTiles returns the figures at the top of the page, without those that are 0.
-func planTiles(p *plans.Plan) (tiles []fact) {
+func planTiles(p *plans.Plan) (tiles []layout.Fact) {
 	add := func(shown bool, label, text string) {
 		if shown {
-			tiles = append(tiles, fact{Label: label, Text: text})
+			tiles = append(tiles, layout.Fact{Label: label, Text: text})
 		}
 	}
 	s := p.Summary
@@ -47,7 +49,7 @@ func planTiles(p *plans.Plan) (tiles []fact) {
 	add(s.TopicsUpdate > 0, "to change", phrase.Count(s.TopicsUpdate, "topic"))
 	add(s.TopicsDelete > 0, "to delete", phrase.Count(s.TopicsDelete, "topic"))
 	add(s.BytesToCopy > 0 || p.Estimate.UnknownSizes > 0, "to copy", toCopy(p))
-	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+Seconds(p.Estimate.Seconds))
+	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+wording.Seconds(p.Estimate.Seconds))
 	return tiles
 }
 
@@ -66,7 +68,7 @@ func planData(p *plans.Plan) *pageData {
 	}
 	d := newPageData("before", "after", list)
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
-		t := pageTopic{Name: oneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
+		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
 		for _, r := range c.Risks {
 			t.Notices = append(t.Notices, topicNotice{Loss: isLossCode(r.Code), Text: r.Message})
 		}

@@ -4,20 +4,17 @@ import (
 	"bytes"
 	"cmp"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/plans"
 )
-
-// MarkdownLimit is how long a comment on GitHub can be, in characters. Comments are
-// measured in bytes, which is stricter.
-const MarkdownLimit = 65_536
 
 // How much a comment has before its details, which is about one screen.
 const (
@@ -39,7 +36,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
 	b.review(p)
 	b.line("%s. Cluster %s as of %s.\n",
-		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), timestamp(p.Cluster.TakenAt))
+		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), wording.Timestamp(p.Cluster.TakenAt))
 	revocations, grants := accessLists(p)
 	b.access("Revokes from", revocations)
 	list := notices(p)
@@ -49,11 +46,11 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	if words := outsideWords(p); words != "" {
 		b.line("%s\n", words)
 	}
-	foot := formatEscaped(escapeMarkdown, "<sub>%s, plan %s, configuration %s of %s</sub>\n", []any{
+	foot := layout.FormatEscaped(layout.EscapeMarkdown, "<sub>%s, plan %s, configuration %s of %s</sub>\n", []any{
 		p.Tool,
-		code(p.Digest),
-		code(p.Config.Digest),
-		truncateMessage(Options{}.list(p.Config.Files)),
+		layout.Code(p.Digest),
+		layout.Code(p.Config.Digest),
+		truncateMessage(layout.Options{}.List(p.Config.Files)),
 	})
 	foot += age(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.folded {
@@ -61,11 +58,11 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		rest.Review = nil
 		rest.Outside = plans.Outside{}
 		var details bytes.Buffer
-		if err := Text(&details, &rest, Options{Width: 120}); err != nil {
+		if err := Text(&details, &rest, layout.Options{Width: 120}); err != nil {
 			return err
 		}
 		b.WriteString("<details><summary>Details</summary>\n\n")
-		b.WriteString(fenced("text", details.String(), MarkdownLimit-b.Len()-len(foot)-100))
+		b.WriteString(layout.Fenced("text", details.String(), layout.MarkdownLimit-b.Len()-len(foot)-100))
 		b.WriteString("\n</details>\n\n")
 	}
 	_, err := io.WriteString(w, b.String()+foot)
@@ -79,15 +76,15 @@ type markdown struct {
 }
 
 // line writes a line, and escapes its arguments.
-func (b *markdown) line(layout string, args ...any) {
-	b.WriteString(formatEscaped(escapeMarkdown, layout+"\n", args))
+func (b *markdown) line(format string, args ...any) {
+	b.WriteString(layout.FormatEscaped(layout.EscapeMarkdown, format+"\n", args))
 }
 
 // review writes what a pull request changes besides the cluster.
 func (b *markdown) review(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		b.line("**This changes how ballast works:**\n")
-		b.WriteString(fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
+		b.WriteString(layout.Fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
 	}
 	b.reviewedKeys(p)
 }
@@ -95,7 +92,7 @@ func (b *markdown) review(p *plans.Plan) {
 func (b *markdown) notices(list []diag.Diagnostic) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
-			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")
+			b.line("- **%s**", wording.More(len(list)-i, "warning")+" in the details")
 			b.folded = true
 			break
 		}
@@ -111,15 +108,15 @@ func (b *markdown) overview(groups [][]plans.Change) {
 	if len(groups) == 0 {
 		return
 	}
-	verbs := map[plans.Action]raw{plans.Create: "create", plans.Update: "change", plans.Delete: "**delete**"}
+	verbs := map[plans.Action]layout.Raw{plans.Create: "create", plans.Update: "change", plans.Delete: "**delete**"}
 	b.line("| | topics | change |\n|---|---|---|")
 	for i, g := range groups {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
 			b.line("|  | %s | in the details |", moreTopics(slices.Concat(groups[i:]...)))
 			break
 		}
-		names := namesWithSizes(g, func(name string) string { return string(code(shorten(name, 100))) })
-		b.line("| %s | %s | %s |", verbs[g[0].Action], raw(Options{}.list(names)), truncateMessage(changeWords(g...)))
+		names := namesWithSizes(g, func(name string) string { return string(layout.Code(shorten(name, 100))) })
+		b.line("| %s | %s | %s |", verbs[g[0].Action], layout.Raw(layout.Options{}.List(names)), truncateMessage(changeWords(g...)))
 	}
 	b.line("")
 }
@@ -132,25 +129,6 @@ func truncateMessage(message string) string {
 		return string(text[:markdownWords-2]) + " …"
 	}
 	return string(text)
-}
-
-var manyBackticks = regexp.MustCompile("`{20,}")
-
-// fenced returns text as a code block of about maxBytes at most. The fence is longer
-// than any in the text.
-func fenced(language, text string, maxBytes int) string {
-	text = manyBackticks.ReplaceAllString(text, "``…") // or the fences alone could exceed the limit
-	fence := "```"
-	for strings.Contains(text, fence) {
-		fence += "`"
-	}
-	text = strings.TrimRight(text, "\n") + "\n"
-	if available := maxBytes - 2*len(fence); len(text) > available {
-		const cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
-		text = text[:max(0, available-len(cut))]
-		text = text[:strings.LastIndexByte(text, '\n')+1] + cut
-	}
-	return fence + language + "\n" + text + fence + "\n"
 }
 
 // AgeLine begins the line of a comment that has the age of the cluster's state.

@@ -8,7 +8,10 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/sergi/go-diff/diffmatchpatch"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -59,7 +62,7 @@ func blockDiff(blocks []config.BlockChange) []string {
 		before, after, lines := differ.DiffLinesToRunes(b.Before, b.After)
 		for _, part := range differ.DiffCharsToLines(differ.DiffMainRunes(before, after, false), lines) {
 			for line := range strings.Lines(part.Text) {
-				line = oneLine(strings.TrimSuffix(line, "\n"))
+				line = layout.OneLine(strings.TrimSuffix(line, "\n"))
 				out = append(out, signs[part.Type]+runewidth.Truncate(line, maxDiffLine, " … (cut for length)"))
 			}
 		}
@@ -69,24 +72,24 @@ func blockDiff(blocks []config.BlockChange) []string {
 
 // outsideWords says in one line what is outside the scope of a plan, or returns "".
 func outsideWords(p *plans.Plan) string {
-	found := nonEmpty(countIfAny("%s", p.Outside.Drifted, "difference"), countIfAny("%s", p.Outside.Errors, "error"))
+	found := wording.NonEmpty(wording.CountIfAny("%s", p.Outside.Drifted, "difference"), wording.CountIfAny("%s", p.Outside.Errors, "error"))
 	if len(found) == 0 {
 		return ""
 	}
 	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: ballast drift"
 }
 
-// review writes what comes before the changes of a pull request.
-func (t *text) review(p *plans.Plan) {
+// writeReview writes what comes before the changes of a pull request.
+func writeReview(t *layout.Writer, p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
-		t.line("%s", t.paint(bold, "This changes how ballast works:"))
-		t.blank()
+		t.Line("%s", t.Paint(layout.Bold, "This changes how ballast works:"))
+		t.Blank()
 		for _, line := range blockDiff(blocks) {
-			t.line("  %s", t.paint(map[byte]style{'+': green, '-': red, ' ': plain}[line[0]], line))
+			t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, ' ': layout.Plain}[line[0]], line))
 		}
-		t.blank()
+		t.Blank()
 	}
-	t.reviewedKeys(p)
+	writeReviewedKeys(t, p)
 }
 
 // title names the causes of a plan and what they cost: "drain broker 12, 1.5 TB, about 3h35m".
@@ -107,7 +110,7 @@ func title(p *plans.Plan) string {
 	}
 	parts = append(parts, causeWords(p)...)
 	if p.Estimate.Bytes > 0 {
-		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+Seconds(p.Estimate.Seconds))
+		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+wording.Seconds(p.Estimate.Seconds))
 	}
 	if len(parts) > 0 {
 		return strings.Join(parts, ", ")
@@ -151,7 +154,7 @@ func causeWords(p *plans.Plan) []string {
 		}
 	}
 	var groups []string
-	for _, alike := range groupBy(causes, func(c cause) string { return c.verb + c.noun }) {
+	for _, alike := range lists.GroupBy(causes, func(c cause) string { return c.verb + c.noun }) {
 		objects := phrase.Count(len(alike), alike[0].noun)
 		if len(alike) == 1 {
 			objects = alike[0].noun + " " + shorten(alike[0].name, 40)

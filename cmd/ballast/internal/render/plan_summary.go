@@ -7,6 +7,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -16,14 +18,14 @@ import (
 // clusterWords names a cluster by its name, if it has one, and its id.
 func clusterWords(c plans.Cluster) string {
 	if c.Name == "" {
-		return quoteIfNeeded(c.ID)
+		return wording.QuoteIfNeeded(c.ID)
 	}
-	return quoteIfNeeded(c.Name) + " (" + quoteIfNeeded(c.ID) + ")"
+	return wording.QuoteIfNeeded(c.Name) + " (" + wording.QuoteIfNeeded(c.ID) + ")"
 }
 
 // heading returns the title of a plan as a heading.
 func heading(p *plans.Plan) string {
-	words := oneLine(title(p))
+	words := layout.OneLine(title(p))
 	return strings.ToUpper(words[:1]) + words[1:] // it begins with a word of ours
 }
 
@@ -70,8 +72,8 @@ func Changes(p *plans.Plan) string {
 			lost++
 		}
 	}
-	does := append(nonEmpty(countIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
-	does = append(does, nonEmpty(countIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
+	does := append(wording.NonEmpty(wording.CountIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does = append(does, wording.NonEmpty(wording.CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {
 		if b.Cordons != nil && *b.Cordons {
@@ -89,12 +91,12 @@ func Changes(p *plans.Plan) string {
 
 // workWords says what is done to existing topics. The size is that of all copies, or "".
 func workWords(s plans.Summary, size string) []string {
-	return nonEmpty(
-		countIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
-		countIfAny("removes %s", s.ReplicasRemoved, "replica"),
-		countIfAny("adds %s", s.PartitionsAdded, "partition"),
-		countIfAny("moves %s", s.LeadersMoved, "leader"),
-		countIfAny("changes %s", s.ConfigsChanged, "config"),
+	return wording.NonEmpty(
+		wording.CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
+		wording.CountIfAny("removes %s", s.ReplicasRemoved, "replica"),
+		wording.CountIfAny("adds %s", s.PartitionsAdded, "partition"),
+		wording.CountIfAny("moves %s", s.LeadersMoved, "leader"),
+		wording.CountIfAny("changes %s", s.ConfigsChanged, "config"),
 	)
 }
 

@@ -2,10 +2,14 @@ package render
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/plans"
@@ -14,7 +18,7 @@ import (
 
 func ptr[T any](v T) *T { return &v }
 
-func draw(t *testing.T, p *plans.Plan, o Options) string {
+func draw(t *testing.T, p *plans.Plan, o layout.Options) string {
 	t.Helper()
 	var b strings.Builder
 	if err := Text(&b, p, o); err != nil {
@@ -118,25 +122,25 @@ Plan: 1 to create, 2 to change, 1 to delete. It deletes data of 2 topics, copies
 `
 
 func TestPlanShowsDataLossThenWarningsThenChanges(t *testing.T) {
-	if got := draw(t, sample(), Options{}); got != sampleText {
+	if got := draw(t, sample(), layout.Options{}); got != sampleText {
 		t.Errorf("got:\n%s\nwant:\n%s", got, sampleText)
 	}
 }
 
 func TestColourAddsNothingElse(t *testing.T) {
-	coloured := draw(t, sample(), Options{Color: true})
+	coloured := draw(t, sample(), layout.Options{Color: true})
 	for _, want := range []string{"\x1b[32m+5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). No way back.\x1b[0m"} {
 		if !strings.Contains(coloured, want) {
 			t.Errorf("%q is missing", want)
 		}
 	}
-	if got := uncoloured.Replace(coloured); got != sampleText {
+	if got := layout.Uncoloured(coloured); got != sampleText {
 		t.Errorf("without colours it is:\n%s", got)
 	}
 }
 
 func TestQuietShowsWarningsAndSummary(t *testing.T) {
-	got := draw(t, sample(), Options{Quiet: true})
+	got := draw(t, sample(), layout.Options{Quiet: true})
 	if !strings.Contains(got, "No way back.") || !strings.Contains(got, "Warning: Broker 4") || strings.Contains(got, "audit") || strings.Contains(got, "Brokers:") {
 		t.Errorf("got:\n%s", got)
 	}
@@ -174,7 +178,7 @@ func attacked() *plans.Plan {
 }
 
 func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
-	got := draw(t, attacked(), Options{Full: true})
+	got := draw(t, attacked(), layout.Options{Full: true})
 	for _, r := range got {
 		if r != '\n' && (r < ' ' || r == '\u202e') {
 			t.Fatalf("%U is written", r)
@@ -203,7 +207,7 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	p := grown(1500)
 	p.Changes[700].Risks[0].Severity = diag.SeverityError
 	p.Changes[900] = plans.Change{Topic: "topic-0900", Action: plans.Delete}
-	got := strings.Join(strings.Fields(draw(t, p, Options{})), " ")
+	got := strings.Join(strings.Fields(draw(t, p, layout.Options{})), " ")
 	for _, want := range []string{
 		`topic "topic-0900" will be deleted`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
 		"The same applies to 1,497 more topics: topic-0001 … topic-0699 (699), topic-0701 … topic-0899 (199), topic-0901 … topic-1499 (599)",
@@ -213,7 +217,7 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 			t.Errorf("%q is missing:\n%s", want, got)
 		}
 	}
-	if full := draw(t, p, Options{Full: true}); strings.Count(full, "new [1 2 3]") != 1499*40 || strings.Count(full, "Keys of") != 1499 {
+	if full := draw(t, p, layout.Options{Full: true}); strings.Count(full, "new [1 2 3]") != 1499*40 || strings.Count(full, "Keys of") != 1499 {
 		t.Error("-full leaves something out")
 	}
 }
@@ -224,7 +228,7 @@ func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 	for i := range 30 {
 		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("new-%02d", i), Action: plans.Create, Partitions: &plans.BeforeAfter{After: 6}})
 	}
-	got := draw(t, p, Options{})
+	got := draw(t, p, layout.Options{})
 	if !strings.Contains(got, "+ 30 topics will be created\n      partitions 6\n      new-00 … new-29 (30)\n") || !strings.Contains(got, "cleanup.policy  compact") {
 		t.Errorf("got:\n%s", got)
 	}
@@ -248,13 +252,13 @@ func TestLongValuesShowWhatDiffers(t *testing.T) {
 	list := func(mid string) *string { return ptr(strings.Repeat("0:1,", 20) + mid + strings.Repeat("9:9,", 20)) }
 	p := sample()
 	p.Changes[1].Config = []plans.ConfigChange{{Name: "k", Before: list("5:1,"), BeforeSource: state.SourceTopic, After: list("7:2,"), AfterSource: state.SourceTopic}}
-	if got := draw(t, p, Options{}); !strings.Contains(got, "[-5:1-]{+7:2+}") {
+	if got := draw(t, p, layout.Options{}); !strings.Contains(got, "[-5:1-]{+7:2+}") {
 		t.Errorf("no difference shown:\n%s", got)
 	}
 }
 
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
-	got := draw(t, sample(), Options{Width: 60})
+	got := draw(t, sample(), layout.Options{Width: 60})
 	if !strings.Contains(got, "hidden columns: peak, sends") || strings.Contains(got, "hidden columns: data") {
 		t.Errorf("got:\n%s", got)
 	}
@@ -262,7 +266,7 @@ func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 
 func TestDurationsHaveTwoUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0s", 59: "59s", 60: "1m", 90: "1m30s", 3600: "1h", 19200: "5h20m", 360000: "4d4h"} {
-		if got := Seconds(n); got != want {
+		if got := wording.Seconds(n); got != want {
 			t.Errorf("Seconds(%d) = %q, want %q", n, got, want)
 		}
 	}
@@ -275,7 +279,7 @@ func TestUnknownSizesAreNotCalledZeroBytes(t *testing.T) {
 	} {
 		p := sample()
 		p.Summary.BytesToCopy, p.Estimate = bytes, plans.Estimate{Bytes: bytes, Seconds: bytes / 20_000_000, UnknownSizes: 2}
-		got := draw(t, p, Options{Width: 200})
+		got := draw(t, p, layout.Options{Width: 200})
 		for _, w := range want {
 			if !strings.Contains(got, w) {
 				t.Errorf("%q is missing:\n%s", w, got)
@@ -300,8 +304,24 @@ func TestAPlanWithoutChangesSaysWhy(t *testing.T) {
 		"No changes beyond the moves in progress": moving,
 	} {
 		var b strings.Builder
-		if err := Text(&b, p, Options{Width: 200}); err != nil || !strings.Contains(b.String(), want) {
+		if err := Text(&b, p, layout.Options{Width: 200}); err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
 		}
+	}
+}
+
+func TestEveryKindOfStepHasAVerb(t *testing.T) {
+	source, err := os.ReadFile("../../../../plans/step.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds := regexp.MustCompile(`Kind = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
+	for _, kind := range kinds {
+		if StepVerbs[plans.Kind(kind[1])] == "" {
+			t.Errorf("StepVerbs lacks %s", kind[1])
+		}
+	}
+	if len(kinds) != len(StepVerbs) {
+		t.Errorf("plans/step.go has %d kinds, and StepVerbs has %d", len(kinds), len(StepVerbs))
 	}
 }

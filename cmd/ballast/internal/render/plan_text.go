@@ -1,34 +1,25 @@
 package render
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// How much of a long plan is shown, unless Options.Full is set.
-const (
-	foldTopics     = 25 // topics in detail
-	foldSimilar    = 3  // topics in detail that change alike, if there are more than foldTopics
-	foldKinds      = 50 // kinds of change of further topics
-	foldNames      = 10 // names in a sentence or a cell
-	foldPartitions = 12 // partitions of a topic
-	foldBrokers    = 20
-	foldItems      = 10 // lines of other lists
-)
-
 // Text writes a plan for a terminal: what deletes data, warnings, changes to
 // existing topics, new topics, brokers, cost, and the summary.
-func Text(w io.Writer, p *plans.Plan, o Options) error {
-	return write(w, o, func(t *text) {
-		t.review(p)
+func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		writeReview(t, p)
 		list := p.Changes
 		if !o.Full {
 			list = withoutReorderings(list)
@@ -39,39 +30,39 @@ func Text(w io.Writer, p *plans.Plan, o Options) error {
 			destructive++
 		}
 		if !o.Quiet && !p.Empty() {
-			t.line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
-			t.blank()
+			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), wording.Timestamp(p.Cluster.TakenAt))
+			t.Blank()
 		}
-		t.revocations(p)
+		writeRevocations(t, p)
 		if destructive > 0 {
-			t.line("%s", t.paint(boldRed, "This plan deletes data:"))
-			t.blank()
+			t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
+			t.Blank()
 		}
 		for _, c := range list[:destructive] {
-			t.change(c, false)
+			writeChange(t, c, false)
 		}
-		t.planNotices(p)
+		writePlanNotices(t, p)
 		if !o.Quiet {
-			t.grants(p)
-			t.changes(list[destructive:])
-			t.inFlight(p.InFlight)
-			t.brokers(p)
-			t.tables(planLogDirs(p))
-			t.facts(facts(p))
+			writeGrants(t, p)
+			writeChanges(t, list[destructive:])
+			writeInFlight(t, p.InFlight)
+			writeBrokers(t, p)
+			t.Tables(planLogDirs(p))
+			t.Facts(facts(p))
 		}
 		if words := outsideWords(p); words != "" {
-			t.advice("", words)
+			t.Advice("", words)
 		}
-		style := bold
+		style := layout.Bold
 		if p.Errored {
-			style = red
+			style = layout.Red
 		}
-		t.line("%s", t.paint(style, Summary(p)))
+		t.Line("%s", t.Paint(style, Summary(p)))
 	})
 }
 
-// planNotices writes the errors and warnings. A loss of data is shown with its change instead.
-func (t *text) planNotices(p *plans.Plan) {
+// writePlanNotices writes the errors and warnings. A loss of data is shown with its change instead.
+func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	list := allNotices(p)
 	if !t.Full {
 		list = MergeSimilar(list)
@@ -79,140 +70,131 @@ func (t *text) planNotices(p *plans.Plan) {
 	for _, d := range list {
 		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
 		if !isLossCode(d.Code) && !printedByCaller {
-			t.notice(d)
+			writeNotice(t, d)
 		}
 	}
 }
 
-// changes writes changes in detail until there are too many, and then one entry for each
+// writeChanges writes changes in detail until there are too many, and then one entry for each
 // kind. New topics are the first to be folded: they put nothing at risk.
-func (t *text) changes(list []plans.Change) {
+func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
 	alike := map[string]int{}
 	shown := 0
-	folds := len(list) > foldTopics
+	folds := len(list) > layout.FoldTopics
 	for _, c := range list {
 		kind := kindOf(c)
 		alike[kind]++
-		isExample := alike[kind] <= foldSimilar && shown < foldTopics
+		isExample := alike[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
 		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
 		if t.Full || (c.Action == plans.Update && (!folds || isExample || isLargest)) {
 			shown++
-			t.change(c, folds)
+			writeChange(t, c, folds)
 		} else {
 			rest = append(rest, c)
 		}
 	}
-	groups := groupBy(rest, kindOf)
+	groups := lists.GroupBy(rest, kindOf)
 	for i, g := range groups {
-		if i == foldKinds {
-			t.line("  … %s; -full shows all", moreTopics(slices.Concat(groups[i:]...)))
-			t.blank()
+		if i == layout.FoldKinds {
+			t.Line("  … %s; -full shows all", moreTopics(slices.Concat(groups[i:]...)))
+			t.Blank()
 			return
 		}
-		t.heading("", g...)
-		t.wrapped("      ", changeWords(g...))
+		writeHeading(t, "", g...)
+		t.Wrapped("      ", changeWords(g...))
 		if len(g) > 1 {
-			t.wrapped("      ", t.list(namesWithSizes(g, func(name string) string { return name })))
+			t.Wrapped("      ", t.List(namesWithSizes(g, func(name string) string { return name })))
 		}
-		t.blank()
+		t.Blank()
 	}
 }
 
-// heading says what happens to a topic, or to several that change alike.
-func (t *text) heading(place string, alike ...plans.Change) {
+// writeHeading says what happens to a topic, or to several that change alike.
+func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 	s := symbols[alike[0].Action]
 	topics := "topic " + strconv.Quote(alike[0].Topic)
 	if len(alike) > 1 {
 		topics = phrase.Count(len(alike), "topic")
 	}
-	t.line("  %s %s %s%s", t.paint(s.colour, s.sign), t.paint(bold, topics), s.verb, t.paint(dim, place))
+	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
 }
 
-// change writes all that changes of a topic. In a large plan, that includes the sum of its copies.
-func (t *text) change(c plans.Change, isLargePlan bool) {
+// writeChange writes all that changes of a topic. In a large plan, that includes the sum of its copies.
+func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
 	place := ""
 	if c.Source != nil {
 		place = sourceSuffix(c.Source.File, c.Source.Line)
 	}
-	t.heading(place, c)
+	writeHeading(t, place, c)
 	for _, r := range c.Risks {
 		if isLossCode(r.Code) {
 			first, rest, _ := strings.Cut(r.Message, ". ")
-			t.painted(boldRed, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
+			t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
 		}
 	}
 	if c.Action == plans.Delete {
-		t.wrapped("      ", changeWords(c))
-		t.blank()
+		t.Wrapped("      ", changeWords(c))
+		t.Blank()
 		return
 	}
-	values := newTable(left(""), left(""))
+	values := layout.NewTable(layout.Left(""), layout.Left(""))
 	for _, s := range settings(c) {
-		values.add(s[0], s[1])
+		values.Add(s[0], s[1])
 	}
-	t.table("      ", values)
-	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && (isLargePlan || len(c.Assignments) > foldPartitions) {
-		t.line("      copies %s in all", phrase.Bytes(bytes))
+	t.Table("      ", values)
+	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && (isLargePlan || len(c.Assignments) > layout.FoldPartitions) {
+		t.Line("      copies %s in all", phrase.Bytes(bytes))
 	}
-	t.assignments(c)
-	t.blank()
+	writeAssignments(t, c)
+	t.Blank()
 }
 
-func (t *text) assignments(c plans.Change) {
-	n := t.shownCount(len(c.Assignments), foldPartitions)
+func writeAssignments(t *layout.Writer, c plans.Change) {
+	n := t.ShownCount(len(c.Assignments), layout.FoldPartitions)
 	shown := highest(c.Assignments, n, func(a plans.Assignment) float64 { return float64(valueOr(a.Bytes, 0)) })
-	before := make([]raw, n)
+	before := make([]layout.Raw, n)
 	longest := 0
 	for i, a := range shown {
-		before[i] = t.replicas(a.Before, a.After, "-", red)
-		longest = max(longest, width(string(before[i])))
+		before[i] = replicas(t, a.Before, a.After, "-", layout.Red)
+		longest = max(longest, layout.Width(string(before[i])))
 	}
-	rows := newTable(right(""), left(""), left(""))
+	rows := layout.NewTable(layout.Right(""), layout.Left(""), layout.Left(""))
 	for i, a := range shown {
-		lists := "new " + t.replicas(a.After, nil, "", plain)
+		lists := "new " + replicas(t, a.After, nil, "", layout.Plain)
 		if len(a.Before) > 0 {
-			padding := strings.Repeat(" ", longest-width(string(before[i])))
-			lists = before[i] + raw(padding) + " -> " + t.replicas(a.After, a.Before, "+", green)
+			padding := strings.Repeat(" ", longest-layout.Width(string(before[i])))
+			lists = before[i] + layout.Raw(padding) + " -> " + replicas(t, a.After, a.Before, "+", layout.Green)
 		}
-		rows.add(a.Partition, lists, t.paint(dim, assignmentWords(c, a)))
+		rows.Add(a.Partition, lists, t.Paint(layout.Dim, assignmentWords(c, a)))
 	}
-	t.table("      ", rows)
+	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
-		t.line("      … %s%s; -full shows all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+		t.Line("      … %s%s; -full shows all", wording.More(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
 	}
 }
 
 // replicas writes a list with a sign before each broker that the other lacks.
-func (t *text) replicas(list, other []state.BrokerID, sign string, colour style) raw {
+func replicas(t *layout.Writer, list, other []state.BrokerID, sign string, colour layout.Style) layout.Raw {
 	parts := make([]string, len(list))
 	for i, id := range list {
 		parts[i] = strconv.Itoa(int(id))
 		if !slices.Contains(other, id) && len(other) > 0 {
-			parts[i] = string(t.paint(colour, sign+parts[i]))
+			parts[i] = string(t.Paint(colour, sign+parts[i]))
 		}
 	}
-	return raw("[" + strings.Join(parts, " ") + "]")
+	return layout.Raw("[" + strings.Join(parts, " ") + "]")
 }
 
-func (t *text) inFlight(moves []plans.InFlight) {
+func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	if len(moves) == 0 {
 		return
 	}
-	t.line("Moves already in progress:")
-	n := t.shownCount(len(moves), foldItems)
+	t.Line("Moves already in progress:")
+	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		t.line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), moveChange(m.Adding, m.Removing), Initiator(m.Ours))
+		t.Line("  %s: %s (started by %s)", wording.PartitionName(m.Topic, m.Partition), wording.MoveChange(m.Adding, m.Removing), wording.Initiator(m.Ours))
 	}
-	t.folded("  ", len(moves)-n, "move")
-	t.blank()
-}
-
-func (t *text) facts(list []fact) {
-	for _, f := range list {
-		t.wrapped(fmt.Sprintf("%-10s", f.Label+":"), f.Text)
-	}
-	if len(list) > 0 {
-		t.blank()
-	}
+	t.Folded("  ", len(moves)-n, "move")
+	t.Blank()
 }

@@ -9,41 +9,44 @@ import (
 	"strings"
 	"time"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/status"
 )
 
 // Status writes the state of a live cluster for a terminal: problems first.
-func Status(w io.Writer, d *status.Report, o Options) error {
-	return write(w, o, func(t *text) {
-		t.line("Cluster %s at %s", quoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
-		t.blank()
+func Status(w io.Writer, d *status.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("Cluster %s at %s", wording.QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
+		t.Blank()
 		for _, n := range statusNotices(d, o) {
-			t.notice(n)
+			writeNotice(t, n)
 		}
-		t.moves(d.Moves)
-		t.throttles(d.Throttles)
-		t.statusBrokers(d.Brokers)
-		t.tables(statusLogDirs(d, o))
-		t.tables(failoverTable(d.Failover))
-		t.tables(heavyPartitions(d))
+		writeMoves(t, d.Moves)
+		writeThrottles(t, d.Throttles)
+		writeStatusBrokers(t, d.Brokers)
+		t.Tables(statusLogDirs(d, o))
+		t.Tables(failoverTable(d.Failover))
+		t.Tables(heavyPartitions(d))
 		if words := applyWords(d); words != "" { // last, so that -watch keeps it on the screen
-			t.wrapped("", words)
-			t.blank()
+			t.Wrapped("", words)
+			t.Blank()
 		}
 		line := "Status:"
 		for _, f := range statusFacts(d) {
 			line += " " + f.Text + " " + f.Label + ","
 		}
-		t.line("%s", t.paint(bold, strings.TrimSuffix(line, ",")+"."))
+		t.Line("%s", t.Paint(layout.Bold, strings.TrimSuffix(line, ",")+"."))
 	})
 }
 
 // statusNotices returns what an operator should know first.
-func statusNotices(d *status.Report, o Options) []diag.Diagnostic {
+func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	var down []state.BrokerID
 	for _, b := range d.Brokers {
 		if !b.Alive {
@@ -63,16 +66,16 @@ func newNotice(severity diag.Severity, summary string, detail ...string) diag.Di
 }
 
 // backlogNotices returns a warning for the copies that fall behind.
-func backlogNotices(p *status.Progress, o Options) []diag.Diagnostic {
+func backlogNotices(p *status.Progress, o layout.Options) []diag.Diagnostic {
 	if p == nil || p.Pace == nil || len(p.Pace.Behind) == 0 {
 		return nil
 	}
 	summary := phrase.Count(len(p.Pace.Behind), "move") + " not catching up with the leader"
-	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.list(partitionNames(p.Pace.Behind)))}
+	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.List(wording.PartitionNames(p.Pace.Behind)))}
 }
 
 // findingNotices returns the findings. With Full, those about health name all their partitions.
-func findingNotices(d *status.Report, o Options) []diag.Diagnostic {
+func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	if !o.Full {
 		return MergeSimilar(d.Findings)
 	}
@@ -86,14 +89,14 @@ func findingNotices(d *status.Report, o Options) []diag.Diagnostic {
 	out := slices.Clone(d.Findings)
 	for i, f := range out {
 		if list := partitions[f.Code]; len(list) > 0 {
-			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.list(partitionNames(list)), 1)
+			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.List(wording.PartitionNames(list)), 1)
 		}
 	}
 	return out
 }
 
 // journalNotices warns of what an apply has left unfinished.
-func journalNotices(d *status.Report, o Options) (out []diag.Diagnostic) {
+func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) {
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
@@ -106,7 +109,7 @@ func journalNotices(d *status.Report, o Options) (out []diag.Diagnostic) {
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",
-			o.list(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")
+			o.List(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")
 	}
 	if d.JournalError != "" {
 		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)
@@ -116,13 +119,13 @@ func journalNotices(d *status.Report, o Options) (out []diag.Diagnostic) {
 
 // unreadNotices returns one warning for all that could not be read for the same reason. It
 // leaves out brokers that are down.
-func unreadNotices(all []status.Unread, down []state.BrokerID, o Options) (out []diag.Diagnostic) {
+func unreadNotices(all []status.Unread, down []state.BrokerID, o layout.Options) (out []diag.Diagnostic) {
 	unexpected := slices.DeleteFunc(slices.Clone(all), func(u status.Unread) bool {
 		id, err := strconv.Atoi(u.Name)
 		return err == nil && slices.Contains(down, state.BrokerID(id))
 	})
-	for _, same := range groupBy(unexpected, func(u status.Unread) string { return u.What + u.Reason }) {
-		parts := phrase.Fold(same, o.shownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
+	for _, same := range lists.GroupBy(unexpected, func(u status.Unread) string { return u.What + u.Reason }) {
+		parts := phrase.Fold(same, o.ShownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
 		out = append(out, diag.Diagnostic{Severity: diag.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
 	return out
@@ -151,83 +154,83 @@ func applyWords(d *status.Report) string {
 }
 
 // heavyPartitions returns the largest and the busiest partitions, if they are known.
-func heavyPartitions(d *status.Report) (out []titledTable) {
+func heavyPartitions(d *status.Report) (out []layout.TitledTable) {
 	if len(d.Largest) > 0 {
-		out = append(out, titledTable{Title: "Largest partitions", Table: partitionLoads(d.Largest)})
+		out = append(out, layout.TitledTable{Title: "Largest partitions", Table: partitionLoads(d.Largest)})
 	}
 	if len(d.Busiest) > 0 {
-		out = append(out, titledTable{Title: "Busiest partitions", Table: partitionLoads(d.Busiest)})
+		out = append(out, layout.TitledTable{Title: "Busiest partitions", Table: partitionLoads(d.Busiest)})
 	}
 	return out
 }
 
-func partitionLoads(list []status.PartitionLoad) (t table) {
+func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	type row = status.PartitionLoad
 	rateWords := func(p row, rate *int64) string {
 		if rate == nil {
 			return "unknown"
 		}
-		return approximately(p.Approximate) + perSecond(*rate)
+		return approximately(p.Approximate) + wording.PerSecond(*rate)
 	}
-	addColumn(&t, list, left("partition"), func(p row) any { return partitionName(p.Topic, p.Partition) })
-	addColumn(&t, list, right("size"), func(p row) any { return sizeWords(p.Bytes) })
+	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return wording.PartitionName(p.Topic, p.Partition) })
+	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
-		addColumn(&t, list, right("writes"), func(p row) any { return rateWords(p, p.WriteRate) })
-		addColumn(&t, list, right("reads"), func(p row) any { return rateWords(p, p.ReadRate) })
+		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateWords(p, p.WriteRate) })
+		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateWords(p, p.ReadRate) })
 	}
-	addColumn(&t, list, right("leader").optional(1), func(p row) any { return leaderName(p.Leader) })
+	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return wording.LeaderName(p.Leader) })
 	return t
 }
 
 // statusFacts returns the figures that sum a cluster up.
-func statusFacts(d *status.Report) []fact {
+func statusFacts(d *status.Report) []layout.Fact {
 	alive := 0
 	for _, b := range d.Brokers {
 		if b.Alive {
 			alive++
 		}
 	}
-	return []fact{
+	return []layout.Fact{
 		{Label: "alive", Text: phrase.Count(alive, "broker")},
 		{Label: "in progress", Text: phrase.Count(len(d.Moves)+len(d.LogDirMoves), "move")},
 		{Label: "set", Text: phrase.Count(len(d.Throttles), "throttle")},
 	}
 }
 
-// moves writes the moves in progress, with a row for each copy.
-func (t *text) moves(moves []status.Move) {
+// writeMoves writes the moves in progress, with a row for each copy.
+func writeMoves(t *layout.Writer, moves []status.Move) {
 	if len(moves) == 0 {
 		return
 	}
-	t.line("Moves in progress:")
-	rows := newTable(
-		left("partition"),
-		left("change").optional(3),
-		right("copied to"),
-		left("copied"),
-		right("rate").optional(2),
-		right("left"),
-		left("started by").optional(1),
+	t.Line("Moves in progress:")
+	rows := layout.NewTable(
+		layout.Left("partition"),
+		layout.Left("change").Optional(3),
+		layout.Right("copied to"),
+		layout.Left("copied"),
+		layout.Right("rate").Optional(2),
+		layout.Right("left"),
+		layout.Left("started by").Optional(1),
 	)
-	n := t.shownCount(len(moves), foldItems)
+	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		name := partitionName(m.Topic, m.Partition)
-		change := moveChange(m.Adding, m.Removing)
+		name := wording.PartitionName(m.Topic, m.Partition)
+		change := wording.MoveChange(m.Adding, m.Removing)
 		for _, c := range m.Copies {
-			rows.add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
+			rows.Add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), wording.Initiator(m.Ours))
 			name = ""
 			change = ""
 		}
 		if len(m.Copies) == 0 {
-			rows.add(name, change, "", "", "", "", Initiator(m.Ours))
+			rows.Add(name, change, "", "", "", "", wording.Initiator(m.Ours))
 		}
 	}
-	t.table("  ", rows)
-	t.folded("  ", len(moves)-n, "move")
+	t.Table("  ", rows)
+	t.Folded("  ", len(moves)-n, "move")
 	if slices.ContainsFunc(moves[:n], hasIdleCopy) {
-		t.wrapped("  ", "Throttled copies advance in bursts, so 0 B/s for some seconds is normal. To follow them, add -watch.")
+		t.Wrapped("  ", "Throttled copies advance in bursts, so 0 B/s for some seconds is normal. To follow them, add -watch.")
 	}
-	t.blank()
+	t.Blank()
 }
 
 // hasIdleCopy reports whether an unfinished copy to a live broker got no bytes between two readings.
@@ -253,14 +256,14 @@ func measuredRate(bytes *float64) string {
 	if bytes == nil {
 		return ""
 	}
-	return perSecond(int64(*bytes))
+	return wording.PerSecond(int64(*bytes))
 }
 
 func secondsLeft(seconds *float64) string {
 	if seconds == nil {
 		return ""
 	}
-	return Seconds(int64(*seconds))
+	return wording.Seconds(int64(*seconds))
 }
 
 // unreadWords name parts of a cluster that could not be read, before the topic or broker.
@@ -280,12 +283,12 @@ var unreadWords = map[string]string{
 
 // Unread names a part of a cluster that could not be read.
 func Unread(u state.Unread) string {
-	words := cmp.Or(unreadWords[u.What], quoteIfNeeded(u.What))
+	words := cmp.Or(unreadWords[u.What], wording.QuoteIfNeeded(u.What))
 	switch {
 	case u.Name == "":
 		return words
 	case u.What == "topic", u.What == "topic_config":
 		return words + " " + strconv.Quote(u.Name)
 	}
-	return words + " " + quoteIfNeeded(u.Name)
+	return words + " " + wording.QuoteIfNeeded(u.Name)
 }

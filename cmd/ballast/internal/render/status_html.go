@@ -6,6 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -22,11 +25,11 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Summary:  applyWords(d),
 		Progress: d.Progress,
 		Tiles:    statusFacts(d),
-		Notices:  statusNotices(d, Options{}),
+		Notices:  statusNotices(d, layout.Options{}),
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
-		Tables:   slices.Concat(statusLogDirs(d, Options{Full: true}), failoverTable(d.Failover), heavyPartitions(d)),
-		Footer:   tool + ", cluster " + quoteIfNeeded(d.ClusterID),
+		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), failoverTable(d.Failover), heavyPartitions(d)),
+		Footer:   tool + ", cluster " + wording.QuoteIfNeeded(d.ClusterID),
 	}
 	if len(d.Moves) > 0 {
 		v.Heading = "The cluster now, and after its moves"
@@ -36,7 +39,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		v.Tone = tone(v.Notices[0])
 	}
 	if len(d.Throttles) > 0 {
-		v.Tables = append(v.Tables, titledTable{Title: "Throttles", Table: Options{}.throttleTable(d.Throttles)})
+		v.Tables = append(v.Tables, layout.TitledTable{Title: "Throttles", Table: throttleTable(layout.Options{}, d.Throttles)})
 	}
 	return v.write(w, statusData(d))
 }
@@ -56,8 +59,8 @@ func statusData(r *status.Report) *pageData {
 		after = "after"
 	}
 	d := newPageData("now", after, list)
-	for _, moves := range groupBy(r.Moves, func(m status.Move) string { return m.Topic }) {
-		t := pageTopic{Name: oneLine(moves[0].Topic), Action: plans.Update}
+	for _, moves := range lists.GroupBy(r.Moves, func(m status.Move) string { return m.Topic }) {
+		t := pageTopic{Name: layout.OneLine(moves[0].Topic), Action: plans.Update}
 		var copies []status.Copy
 		for _, m := range moves {
 			t.Partitions = append(t.Partitions, d.addMove(m))
@@ -95,7 +98,7 @@ func (d *pageData) addMove(m status.Move) pagePartition {
 	if len(before) > 0 {
 		d.addAssignment(plans.Assignment{Partition: m.Partition, Before: before, After: m.Target, LeaderBefore: before[0], Bytes: &size})
 	}
-	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(Initiator(m.Ours), m.Copies))}
+	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(wording.Initiator(m.Ours), m.Copies))}
 }
 
 // progressOf returns the bytes that copies have done, their size, and the seconds left for the slowest.
@@ -118,7 +121,7 @@ func copyWords(first string, copies []status.Copy) string {
 		first += ", " + phrase.Bytes(done) + " of " + phrase.Bytes(size)
 	}
 	if left > 0 {
-		first += ", " + Seconds(left) + " left"
+		first += ", " + wording.Seconds(left) + " left"
 	}
 	return first
 }

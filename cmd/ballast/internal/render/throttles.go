@@ -5,34 +5,37 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/status"
 )
 
-func (t *text) throttles(list []status.Throttle) {
+func writeThrottles(t *layout.Writer, list []status.Throttle) {
 	if len(list) == 0 {
 		return
 	}
-	t.line("Throttles:")
-	rows := t.throttleTable(list)
-	t.table("  ", rows)
+	t.Line("Throttles:")
+	rows := throttleTable(t.Options, list)
+	t.Table("  ", rows)
 	if !t.Full && len(rows.Rows) < len(list) {
-		t.line("  %s", t.paint(dim, "-full shows all"))
+		t.Line("  %s", t.Paint(layout.Dim, "-full shows all"))
 	}
-	t.blank()
+	t.Blank()
 }
 
 // throttleTable has a row for each value of each kind of throttle. A kind with many values,
 // such as the replica lists of a drain, is summed up in one.
-func (o Options) throttleTable(list []status.Throttle) table {
-	out := newTable(left("throttle"), left("value"), left("set by"), left("on"))
+func throttleTable(o layout.Options, list []status.Throttle) layout.Table {
+	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	describe := func(value string, same []status.Throttle) {
-		out.add(quoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), o.throttledResources(same))
+		out.Add(wording.QuoteIfNeeded(same[0].Name), value, wording.Initiator(same[0].Ours), throttledResources(o, same))
 	}
-	for _, kind := range groupBy(list, func(t status.Throttle) string { return t.Name + Initiator(t.Ours) }) {
-		values := groupBy(kind, func(t status.Throttle) string { return t.Value })
-		if o.shownCount(len(values), foldSimilar) < len(values) {
+	for _, kind := range lists.GroupBy(list, func(t status.Throttle) string { return t.Name + wording.Initiator(t.Ours) }) {
+		values := lists.GroupBy(kind, func(t status.Throttle) string { return t.Value })
+		if o.ShownCount(len(values), layout.FoldSimilar) < len(values) {
 			describe(valueRange(kind), kind)
 			continue
 		}
@@ -44,9 +47,9 @@ func (o Options) throttleTable(list []status.Throttle) table {
 }
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
-func (o Options) throttledResources(same []status.Throttle) string {
+func throttledResources(o layout.Options, same []status.Throttle) string {
 	switch {
-	case o.shownCount(len(same), 1) == len(same):
+	case o.ShownCount(len(same), 1) == len(same):
 		return phrase.Fold(same, len(same), func(t status.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")
@@ -64,13 +67,13 @@ func valueRange(kind []status.Throttle) string {
 		}
 		rates = append(rates, rate)
 	}
-	return perSecond(slices.Min(rates)) + " to " + perSecond(slices.Max(rates))
+	return wording.PerSecond(slices.Min(rates)) + " to " + wording.PerSecond(slices.Max(rates))
 }
 
 // ThrottleValue returns the value of a throttle, with rates in readable units.
 func ThrottleValue(name, text string) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && !strings.HasSuffix(name, ".replicas") {
-		return perSecond(n) // 0 stops all copies
+		return wording.PerSecond(n) // 0 stops all copies
 	}
 	return configValue(&text)
 }
@@ -83,5 +86,5 @@ func Resource(r state.ConfigResource) string {
 	case r.Name == "":
 		return "all brokers"
 	}
-	return "broker " + quoteIfNeeded(r.Name)
+	return "broker " + wording.QuoteIfNeeded(r.Name)
 }

@@ -7,61 +7,63 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/inventory"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/findings"
 	"ballast/internal/phrase"
 )
 
 // Topics writes the topics of a cluster, or their sums by team.
-func Topics(w io.Writer, r *inventory.Report, o Options) error {
-	return write(w, o, func(t *text) {
-		rows, notes := o.topicTable(r.Topics)
+func Topics(w io.Writer, r *inventory.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		rows, notes := topicTable(o, r.Topics)
 		if r.Teams != nil {
 			rows, notes = teamTable(r.Teams), nil
 		}
 		if len(r.Topics) > 0 {
 			wide := *t
 			wide.Full = t.Full || t.Width <= 0 // a pipe gets all columns
-			wide.table("", rows)
-			t.blank()
+			wide.Table("", rows)
+			t.Blank()
 		}
 		sum := inventory.Sum(r.Topics)
 		if len(r.Topics) > 0 && !slices.ContainsFunc(r.Topics, func(t inventory.Topic) bool { return t.Writes != nil }) {
 			notes = append(notes, "Traffic is unknown; -traffic measures it.")
 		}
-		for _, note := range append(notes, nonEmpty(countIfAny("Left out: %s whose traffic is unknown.", r.Unmeasured, "topic"))...) {
-			t.wrapped("", note)
+		for _, note := range append(notes, wording.NonEmpty(wording.CountIfAny("Left out: %s whose traffic is unknown.", r.Unmeasured, "topic"))...) {
+			t.Wrapped("", note)
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
 		if sum.Bytes != nil {
 			line += ", " + sizeWords(sum.Bytes) + " (" + sizeWords(sum.StoredBytes) + " with all replicas)"
 		}
-		t.paragraph(bold, line+".")
+		t.Paragraph(layout.Bold, line+".")
 	})
 }
 
 // topicTable returns a row for each topic, without the columns that say nothing. Principals that can
 // use all of several topics are in the notes instead.
-func (o Options) topicTable(list []inventory.Topic) (t table, notes []string) {
+func topicTable(o layout.Options, list []inventory.Topic) (t layout.Table, notes []string) {
 	type row = inventory.Topic
-	add := func(c column, shown func(row) bool, cell func(row) any) {
+	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
 		if shown == nil || slices.ContainsFunc(list, shown) {
-			addColumn(&t, list, c, cell)
+			layout.AddColumn(&t, list, c, cell)
 		}
 	}
-	add(left("topic"), nil, func(r row) any { return quoteIfNeeded(r.Name) })
-	add(left("team").optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return quoteIfNeeded(r.Team) })
-	add(right("partitions").optional(2), nil, func(r row) any { return r.Partitions })
-	add(right("replicas").optional(3), nil, func(r row) any { return r.ReplicationFactor })
-	add(right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
-	add(right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes) })
-	add(right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads) })
-	add(left("groups").optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
+	add(layout.Left("topic"), nil, func(r row) any { return wording.QuoteIfNeeded(r.Name) })
+	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return wording.QuoteIfNeeded(r.Team) })
+	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
+	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
+	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
+	add(layout.Right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes) })
+	add(layout.Right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads) })
+	add(layout.Left("groups").Optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
 		return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name })
 	})
-	addPrincipals := func(c column, verb string, of func(row) []string) {
+	addPrincipals := func(c layout.Column, verb string, of func(row) []string) {
 		common := commonPrincipals(list, of)
 		if len(common) > 0 {
-			notes = append(notes, "These can "+verb+" all listed topics: "+o.list(common))
+			notes = append(notes, "These can "+verb+" all listed topics: "+o.List(common))
 		}
 		add(c, func(r row) bool { return of(r) != nil }, func(r row) any {
 			others := slices.DeleteFunc(slices.Clone(of(r)), func(p string) bool { return slices.Contains(common, p) })
@@ -71,8 +73,8 @@ func (o Options) topicTable(list []inventory.Topic) (t table, notes []string) {
 			return cellOf(o, others, func(p string) string { return strings.TrimPrefix(p, "User:") })
 		})
 	}
-	addPrincipals(left("writers").optional(5), "write", func(r row) []string { return r.Writers })
-	addPrincipals(left("readers").optional(6), "read", func(r row) []string { return r.Readers })
+	addPrincipals(layout.Left("writers").Optional(5), "write", func(r row) []string { return r.Writers })
+	addPrincipals(layout.Left("readers").Optional(6), "read", func(r row) []string { return r.Readers })
 	return t, notes
 }
 
@@ -86,30 +88,30 @@ func commonPrincipals(list []inventory.Topic, of func(inventory.Topic) []string)
 }
 
 // cellOf returns a list for a cell. A nil list is unknown.
-func cellOf[T any](o Options, list []T, name func(T) string) string {
+func cellOf[T any](o layout.Options, list []T, name func(T) string) string {
 	if list == nil {
 		return "unknown"
 	}
-	return cmp.Or(phrase.Fold(list, o.shownCount(len(list), 1), name), "-")
+	return cmp.Or(phrase.Fold(list, o.ShownCount(len(list), 1), name), "-")
 }
 
 func rateOrUnknown(bytes *int64) string {
 	if bytes == nil {
 		return "unknown"
 	}
-	return perSecond(*bytes)
+	return wording.PerSecond(*bytes)
 }
 
-func teamTable(list []inventory.Team) (t table) {
+func teamTable(list []inventory.Team) (t layout.Table) {
 	type row = inventory.Team
-	addColumn(&t, list, left("team"), func(r row) any { return quoteIfNeeded(r.Name) })
-	addColumn(&t, list, right("topics"), func(r row) any { return r.Topics })
-	addColumn(&t, list, right("partitions").optional(1), func(r row) any { return r.Partitions })
-	addColumn(&t, list, right("size"), func(r row) any { return sizeWords(r.Bytes) })
-	addColumn(&t, list, right("with replicas").optional(2), func(r row) any { return sizeWords(r.StoredBytes) })
+	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return wording.QuoteIfNeeded(r.Name) })
+	layout.AddColumn(&t, list, layout.Right("topics"), func(r row) any { return r.Topics })
+	layout.AddColumn(&t, list, layout.Right("partitions").Optional(1), func(r row) any { return r.Partitions })
+	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })
+	layout.AddColumn(&t, list, layout.Right("with replicas").Optional(2), func(r row) any { return sizeWords(r.StoredBytes) })
 	if slices.ContainsFunc(list, func(r row) bool { return r.Writes != nil }) {
-		addColumn(&t, list, right("writes"), func(r row) any { return rateOrUnknown(r.Writes) })
-		addColumn(&t, list, right("reads"), func(r row) any { return rateOrUnknown(r.Reads) })
+		layout.AddColumn(&t, list, layout.Right("writes"), func(r row) any { return rateOrUnknown(r.Writes) })
+		layout.AddColumn(&t, list, layout.Right("reads"), func(r row) any { return rateOrUnknown(r.Reads) })
 	}
 	return t
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/sergi/go-diff/diffmatchpatch"
 
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -40,7 +41,7 @@ func valueWithSource(name string, v *string, source state.ConfigSource) string {
 		}
 	}
 	if source != state.SourceTopic && source != "" {
-		notes = append(notes, quoteIfNeeded(string(source)))
+		notes = append(notes, wording.QuoteIfNeeded(string(source)))
 	}
 	if len(notes) == 0 {
 		return configValue(v)
@@ -57,7 +58,7 @@ func configValue(v *string) string {
 	case runewidth.StringWidth(*v) > 3*longValue:
 		return fmt.Sprintf("%s… (%d characters)", strconv.Quote(runewidth.Truncate(*v, 3*longValue, "")), len([]rune(*v)))
 	}
-	return quoteIfNeeded(*v)
+	return wording.QuoteIfNeeded(*v)
 }
 
 // inlineDiff shows two long values as one: [-removed-], {+added+}, and equal

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/term"
 
-	"ballast/cmd/ballast/internal/render"
+	"ballast/cmd/ballast/internal/render/layout"
 )
 
 // fileOf returns the file behind a stream, or nil.
@@ -30,7 +30,7 @@ func Width(stream any) int {
 	}
 	width, _, err := term.GetSize(int(fileOf(stream).Fd()))
 	if err != nil || width <= 0 {
-		return render.DefaultWidth
+		return layout.DefaultWidth
 	}
 	return width
 }

@@ -1,4 +1,4 @@
-package render
+package runs
 
 import (
 	"encoding/json"
@@ -13,12 +13,15 @@ import (
 	"github.com/schollz/progressbar/v3"
 
 	"ballast/apply/event"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
 // EventOptions say how the events of a run are shown.
 type EventOptions struct {
-	Options
+	layout.Options
 	Bar  bool // show progress as a bar, for terminals
 	JSON bool // write each event as a line of JSON
 }
@@ -77,7 +80,7 @@ func (v *Events) Event(e event.Event) {
 	case event.Progressed:
 		message = progressWords(e)
 	case event.Warning:
-		message = "Warning: " + v.complete(message)
+		message = "Warning: " + v.Complete(message)
 	case event.GateWaiting:
 		message, holds = v.waiting(e)
 	default:
@@ -87,11 +90,11 @@ func (v *Events) Event(e event.Event) {
 }
 
 // line writes a line with its time, above the bar.
-func (v *Events) line(at time.Time, colour style, message string) {
+func (v *Events) line(at time.Time, colour layout.Style, message string) {
 	v.clear()
 	v.written = true
-	_ = write(v.w, v.Options, func(t *text) {
-		t.line("%s  %s", t.paint(dim, at.UTC().Format(time.TimeOnly)), t.paint(colour, message))
+	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) {
+		t.Line("%s  %s", t.Paint(layout.Dim, at.UTC().Format(time.TimeOnly)), t.Paint(colour, message))
 	})
 }
 
@@ -129,7 +132,7 @@ func (v *Events) showsRoutine(at time.Time) bool {
 	case v.Bar:
 		return false
 	case v.routine == routineLines+1:
-		v.line(at, dim, "From here on, only progress and exceptions are shown; -full shows every move")
+		v.line(at, layout.Dim, "From here on, only progress and exceptions are shown; -full shows every move")
 	}
 	return v.routine <= routineLines
 }
@@ -137,24 +140,24 @@ func (v *Events) showsRoutine(at time.Time) bool {
 const interrupted event.Kind = "interrupted"
 
 // eventColours has the events that are shown with -quiet, too.
-var eventColours = map[event.Kind]style{
-	event.Failed:       red,
-	event.Stopped:      red,
-	event.Done:         green,
-	event.Drained:      bold,
-	interrupted:        yellow,
-	event.Warning:      yellow,
-	event.GateWaiting:  yellow,
-	event.Deferred:     yellow,
-	event.ThrottleLeft: yellow,
-	event.MinISRHeld:   yellow,
+var eventColours = map[event.Kind]layout.Style{
+	event.Failed:       layout.Red,
+	event.Stopped:      layout.Red,
+	event.Done:         layout.Green,
+	event.Drained:      layout.Bold,
+	interrupted:        layout.Yellow,
+	event.Warning:      layout.Yellow,
+	event.GateWaiting:  layout.Yellow,
+	event.Deferred:     layout.Yellow,
+	event.ThrottleLeft: layout.Yellow,
+	event.MinISRHeld:   layout.Yellow,
 }
 
 // waiting returns what the run waits for: everything if that is new, otherwise
 // only for how long.
 func (v *Events) waiting(e event.Event) (message, holds string) {
 	var b strings.Builder
-	_ = write(&b, v.Options, func(t *text) { t.holds("            ", e.Holds) })
+	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeHolds(t, "            ", e.Holds) })
 	message = "Waiting"
 	holds = b.String()
 	if holds == v.lastHolds {
@@ -163,35 +166,35 @@ func (v *Events) waiting(e event.Event) (message, holds string) {
 	} else {
 		v.lastHolds = holds
 	}
-	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), holds
+	return fmt.Sprintf("%s, %s of at most %s", message, wording.Seconds(int64(e.Waited)), wording.Seconds(int64(e.Timeout))), holds
 }
 
-// holds writes each reason to wait once, with the partitions that it concerns, and
+// writeHolds writes each reason to wait once, with the partitions that it concerns, and
 // what to do.
-func (t *text) holds(indent string, list []event.Hold) {
-	reasons := groupBy(list, func(h event.Hold) [2]string { return [2]string{h.Why, h.Do} })
-	n := t.shownCount(len(reasons), foldItems)
+func writeHolds(t *layout.Writer, indent string, list []event.Hold) {
+	reasons := lists.GroupBy(list, func(h event.Hold) [2]string { return [2]string{h.Why, h.Do} })
+	n := t.ShownCount(len(reasons), layout.FoldItems)
 	for i, holds := range reasons[:n] {
 		var names []string
 		for _, h := range holds {
 			if h.Topic != "" {
-				names = append(names, partitionName(h.Topic, h.Partition))
+				names = append(names, wording.PartitionName(h.Topic, h.Partition))
 			}
 		}
 		line := holds[0].Why
 		if len(names) > 0 {
-			line = t.list(names) + ": " + line
+			line = t.List(names) + ": " + line
 		}
-		t.wrapped(indent, line)
+		t.Wrapped(indent, line)
 		if i+1 == n || reasons[i+1][0].Do != holds[0].Do {
-			t.advice(indent+"  ", holds[0].Do)
+			t.Advice(indent+"  ", holds[0].Do)
 		}
 	}
-	t.folded(indent, len(reasons)-n, "reason")
+	t.Folded(indent, len(reasons)-n, "reason")
 }
 
 func (v *Events) encode(document any) {
-	_ = json.NewEncoder(Visible(v.w)).Encode(document)
+	_ = json.NewEncoder(layout.Visible(v.w)).Encode(document)
 }
 
 // Interrupted confirms the first interrupt.
@@ -245,7 +248,7 @@ func (v *Events) isProgressDue(e event.Event) bool {
 // progressWords adds the time that is left to the message of a progress event.
 func progressWords(e event.Event) string {
 	if p := e.Progress; p.Left >= 1 && p.MovesDone < p.Moves {
-		return e.Message + ", about " + Seconds(int64(p.Left)) + " left"
+		return e.Message + ", about " + wording.Seconds(int64(p.Left)) + " left"
 	}
 	return e.Message
 }
@@ -261,7 +264,7 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
-	barWidth := max(10, min(30, v.width()-90)) // the words come first
+	barWidth := max(10, min(30, v.LineWidth()-90)) // the words come first
 	if v.bar == nil || v.bar.GetMax64() != total {
 		v.clear()
 		v.bar = progressbar.NewOptions64(total,
@@ -276,6 +279,6 @@ func (v *Events) moveBar(e event.Event) {
 	}
 	// A line that wraps cannot be redrawn, and would scroll.
 	const aroundBar = len(" 100% ||    ")
-	v.bar.Describe(runewidth.Truncate(progressWords(e), v.width()-barWidth-aroundBar, "…"))
+	v.bar.Describe(runewidth.Truncate(progressWords(e), v.LineWidth()-barWidth-aroundBar, "…"))
 	_ = v.bar.Set64(min(done, total-1)) // a full bar would end itself
 }

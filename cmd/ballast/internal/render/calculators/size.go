@@ -1,4 +1,4 @@
-package render
+package calculators
 
 import (
 	"fmt"
@@ -8,49 +8,53 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/planner/sizing"
 )
 
 // Size writes how many partitions a throughput needs, why, and the limits.
-func Size(w io.Writer, r *sizing.Report, o Options) error {
-	return write(w, o, func(t *text) {
+func Size(w io.Writer, r *sizing.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
 		growth := ""
 		if r.Growth != 1 {
 			growth = ", grown by " + humanize.Ftoa(r.Growth)
 		}
-		t.line("Topic %s at %s/s%s, %s, on %s%s", strconv.Quote(r.Topic), phrase.Bytes(r.Demand), growth,
+		t.Line("Topic %s at %s/s%s, %s, on %s%s", strconv.Quote(r.Topic), phrase.Bytes(r.Demand), growth,
 			phrase.Count(r.RF, "replica"), phrase.Count(r.Brokers, "broker"), inRacks(r.Racks))
-		t.blank()
-		t.needs(r)
-		t.limits(r)
+		t.Blank()
+		writeNeeds(t, r)
+		writeLimits(t, r)
 		for _, c := range r.Checks {
 			if c.Unchecked != "" {
-				t.wrapped("- ", "Not checked, "+sizeChecks[c.Code].name+": "+c.Unchecked+".")
+				t.Wrapped("- ", "Not checked, "+sizeChecks[c.Code].name+": "+c.Unchecked+".")
 			}
 		}
-		t.sizeNotes(r)
-		t.blank()
-		t.w.WriteString(r.HCL)
+		writeSizeNotes(t, r)
+		t.Blank()
+		for line := range strings.Lines(r.HCL) {
+			t.Verbatim("%s", strings.TrimSuffix(line, "\n"))
+		}
 	})
 }
 
-// sizeNotes writes the assumptions behind the figures.
-func (t *text) sizeNotes(r *sizing.Report) {
+// writeSizeNotes writes the assumptions behind the figures.
+func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 	if r.Brokers > 1 {
-		t.wrapped("- ", "One dead: the load after the worst broker failure, with its replicas moved to other brokers.")
+		t.Wrapped("- ", "One dead: the load after the worst broker failure, with its replicas moved to other brokers.")
 	}
 	for _, c := range r.Checks {
 		if c.Code == "network_in" && c.Unchecked == "" {
-			t.wrapped("- ", "Network: the load of this topic only.")
+			t.Wrapped("- ", "Network: the load of this topic only.")
 		}
 	}
 	if r.Existing > 0 && r.Partitions > r.Existing {
-		t.wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
+		t.Wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
 			phrase.Count(r.Existing, "partition")))
 	}
 	if len(r.Needs) > 1 && r.Needs[1].Code == "consumers" {
-		t.wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
+		t.Wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
 			phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
 	}
 }
@@ -69,19 +73,19 @@ var needWords = map[string]string{
 	"existing":  "existing partitions",
 }
 
-func (t *text) needs(r *sizing.Report) {
-	rows := newTable(left("partitions needed for"), right("at least"))
+func writeNeeds(t *layout.Writer, r *sizing.Report) {
+	rows := layout.NewTable(layout.Left("partitions needed for"), layout.Right("at least"))
 	for _, n := range r.Needs {
 		words := needWords[n.Code]
 		if n.Rate > 0 {
 			words = fmt.Sprintf(words, phrase.Bytes(n.Rate))
 		}
-		rows.add(words, strconv.Itoa(n.Partitions))
+		rows.Add(words, strconv.Itoa(n.Partitions))
 	}
-	t.table("  ", rows)
-	t.blank()
-	t.line("%s", t.paint(bold, phrase.Count(r.Partitions, "partition")+multipleWords(r)))
-	t.blank()
+	t.Table("  ", rows)
+	t.Blank()
+	t.Line("%s", t.Paint(layout.Bold, phrase.Count(r.Partitions, "partition")+multipleWords(r)))
+	t.Blank()
 }
 
 // multipleWords explains the number of partitions.
@@ -132,17 +136,18 @@ var sizeChecks = map[string]struct{ name, remedy string }{
 	},
 }
 
-func (t *text) limits(r *sizing.Report) {
-	rows := newTable(
-		left("check"), right("all alive"), right("limit"), right("one dead"), right("limit"), left("verdict"), left("worst on").optional(1),
+func writeLimits(t *layout.Writer, r *sizing.Report) {
+	rows := layout.NewTable(
+		layout.Left("check"), layout.Right("all alive"), layout.Right("limit"), layout.Right("one dead"),
+		layout.Right("limit"), layout.Left("verdict"), layout.Left("worst on").Optional(1),
 	)
 	for _, c := range r.Checks {
 		alive, limit := measureCells(c.Alive, c.Unit)
 		dead, deadLimit := measureCells(c.Dead, c.Unit)
-		rows.add(sizeChecks[c.Code].name, alive, limit, dead, deadLimit, strings.ToUpper(verdictWord(c.Verdict)), worstOn(c))
+		rows.Add(sizeChecks[c.Code].name, alive, limit, dead, deadLimit, strings.ToUpper(verdictWord(c.Verdict)), worstOn(c))
 	}
-	t.table("  ", rows)
-	t.blank()
+	t.Table("  ", rows)
+	t.Blank()
 }
 
 func verdictWord(v sizing.Verdict) string {
@@ -164,7 +169,7 @@ func inUnit(n int64, unit sizing.Unit) string {
 	case sizing.Bytes:
 		return phrase.Bytes(n)
 	case sizing.BytesPerSecond:
-		return perSecond(n)
+		return wording.PerSecond(n)
 	default:
 		return humanize.Comma(n)
 	}

@@ -1,4 +1,4 @@
-package render
+package calculators
 
 import (
 	"cmp"
@@ -9,19 +9,21 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"ballast/cmd/ballast/internal/allocation"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 )
 
 // Allocation compares Kafka's placement of partitions with ballast's.
-func Allocation(w io.Writer, d *allocation.Document, o Options) error {
-	return write(w, o, func(t *text) {
-		t.line("%s", allocationTitle(d))
-		t.blank()
-		t.allocated(d)
-		t.allocatedBrokers(d)
-		t.figures(d)
+func Allocation(w io.Writer, d *allocation.Document, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("%s", allocationTitle(d))
+		t.Blank()
+		writeAllocated(t, d)
+		writeAllocatedBrokers(t, d)
+		writeFigures(t, d)
 		for _, note := range d.Notes {
-			t.wrapped("- ", note)
+			t.Wrapped("- ", note)
 		}
 	})
 }
@@ -48,15 +50,15 @@ func allocatorName(d *allocation.Document) string {
 	return fmt.Sprintf("Kafka %s, start %d, shift %d", d.Allocator, *d.Start, *d.Shift)
 }
 
-func (t *text) allocated(d *allocation.Document) {
-	n := t.shownCount(len(d.Rows), foldPartitions)
-	rows := newTable(right("partition"), left(allocatorName(d)), left("ballast"))
+func writeAllocated(t *layout.Writer, d *allocation.Document) {
+	n := t.ShownCount(len(d.Rows), layout.FoldPartitions)
+	rows := layout.NewTable(layout.Right("partition"), layout.Left(allocatorName(d)), layout.Left("ballast"))
 	for _, r := range d.Rows[:n] {
-		rows.add(r.Partition, brokerList(r.Kafka), brokerList(r.Ballast))
+		rows.Add(r.Partition, brokerList(r.Kafka), brokerList(r.Ballast))
 	}
-	t.table("  ", rows)
-	t.folded("  ", len(d.Rows)-n, "partition")
-	t.blank()
+	t.Table("  ", rows)
+	t.Folded("  ", len(d.Rows)-n, "partition")
+	t.Blank()
 }
 
 func brokerList[T any](list []T) string {
@@ -66,20 +68,20 @@ func brokerList[T any](list []T) string {
 	return fmt.Sprint(list)
 }
 
-// allocatedBrokers shows what each broker holds of the topic in both placements.
-func (t *text) allocatedBrokers(d *allocation.Document) {
-	n := t.shownCount(len(d.Brokers), foldBrokers)
-	rows := newTable(
-		right("broker"), left("rack"), left("state"),
-		right("Kafka: replicas"), right("leaders"), right("ballast: replicas"), right("leaders"),
+// writeAllocatedBrokers shows what each broker holds of the topic in both placements.
+func writeAllocatedBrokers(t *layout.Writer, d *allocation.Document) {
+	n := t.ShownCount(len(d.Brokers), layout.FoldBrokers)
+	rows := layout.NewTable(
+		layout.Right("broker"), layout.Left("rack"), layout.Left("state"),
+		layout.Right("Kafka: replicas"), layout.Right("leaders"), layout.Right("ballast: replicas"), layout.Right("leaders"),
 	)
 	for _, b := range d.Brokers[:n] {
-		rows.add(int32(b.ID), quoteIfNeeded(b.Rack), stateWord(b),
+		rows.Add(int32(b.ID), wording.QuoteIfNeeded(b.Rack), stateWord(b),
 			b.Kafka.Replicas, b.Kafka.Leaders, b.Ballast.Replicas, b.Ballast.Leaders)
 	}
-	t.table("  ", rows)
-	t.folded("  ", len(d.Brokers)-n, "broker")
-	t.blank()
+	t.Table("  ", rows)
+	t.Folded("  ", len(d.Brokers)-n, "broker")
+	t.Blank()
 }
 
 func stateWord(b allocation.Broker) string {
@@ -97,7 +99,7 @@ func stateWord(b allocation.Broker) string {
 }
 
 // figureFacts returns the figures of a placement. Those without a text are 0.
-func figureFacts(f *allocation.Figures) []fact {
+func figureFacts(f *allocation.Figures) []layout.Fact {
 	ifAny := func(n int) string {
 		if n == 0 {
 			return ""
@@ -108,7 +110,7 @@ func figureFacts(f *allocation.Figures) []fact {
 	if f.UnevenRacks != nil {
 		uneven = strconv.Itoa(*f.UnevenRacks)
 	}
-	return []fact{
+	return []layout.Fact{
 		{Label: "replicas of the topic per broker", Text: rangeWords(&f.Replicas)},
 		{Label: "leaders of the topic per broker", Text: rangeWords(&f.Leaders)},
 		{Label: "replicas above a broker's share, at most", Text: fmt.Sprintf("%.1f", f.AboveShare)},
@@ -122,12 +124,12 @@ func figureFacts(f *allocation.Figures) []fact {
 	}
 }
 
-// figures shows the figures that at least one side has.
-func (t *text) figures(d *allocation.Document) {
+// writeFigures shows the figures that at least one side has.
+func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return
 	}
-	rows := newTable(left("over eligible brokers"), right("Kafka"), right("ballast"))
+	rows := layout.NewTable(layout.Left("over eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
 	none := &allocation.Figures{}
 	kafka := figureFacts(cmp.Or(d.Kafka, none))
 	ballast := figureFacts(cmp.Or(d.Ballast, none))
@@ -139,15 +141,15 @@ func (t *text) figures(d *allocation.Document) {
 	}
 	for i, f := range kafka {
 		if f.Text+ballast[i].Text != "" {
-			rows.add(f.Label, cell(d.Kafka, f.Text), cell(d.Ballast, ballast[i].Text))
+			rows.Add(f.Label, cell(d.Kafka, f.Text), cell(d.Ballast, ballast[i].Text))
 		}
 	}
-	t.table("  ", rows)
-	t.blank()
+	t.Table("  ", rows)
+	t.Blank()
 	if x := d.Draws; x != nil {
-		t.wrapped("", fmt.Sprintf("Kafka places at random. In %s of %s the leaders are even. The busiest broker leads %s and holds %s.",
+		t.Wrapped("", fmt.Sprintf("Kafka places at random. In %s of %s the leaders are even. The busiest broker leads %s and holds %s.",
 			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "try"), rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
-		t.blank()
+		t.Blank()
 	}
 }
 

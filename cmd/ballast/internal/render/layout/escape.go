@@ -1,10 +1,10 @@
-package render
+package layout
 
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -13,15 +13,15 @@ import (
 	"ballast/internal/phrase"
 )
 
-// raw is text that is already escaped, by paint, code or oneLine, or that needs no escaping.
-type raw string
+// Raw is text that is already escaped, by Paint, Code or OneLine, or that needs no escaping.
+type Raw string
 
-// formatEscaped formats a line and escapes every value that is not raw.
-func formatEscaped(escape func(string) string, layout string, args []any) string {
+// FormatEscaped formats a line and escapes every value that is not Raw.
+func FormatEscaped(escape func(string) string, layout string, args []any) string {
 	safe := make([]any, len(args))
 	for i, arg := range args {
 		switch arg := arg.(type) {
-		case raw, int, int32, int64, float64:
+		case Raw, int, int32, int64, float64:
 			safe[i] = arg
 		case string:
 			safe[i] = escape(arg)
@@ -32,24 +32,13 @@ func formatEscaped(escape func(string) string, layout string, args []any) string
 	return fmt.Sprintf(layout, safe...)
 }
 
-// oneLine is Safe for text on a single line: a line feed becomes \n.
-func oneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
+// OneLine is Safe for text on a single line: a line feed becomes \n.
+func OneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
 
-// quoteIfNeeded quotes a name only if it could be misread without quotes.
-func quoteIfNeeded(name string) string {
-	switch {
-	case name == "":
-		return "-"
-	case strings.IndexFunc(name, func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }) >= 0:
-		return strconv.Quote(name)
-	}
-	return name
-}
-
-// escapeMarkdown escapes text so that Markdown shows it on one line and acts on nothing
+// EscapeMarkdown escapes text so that Markdown shows it on one line and acts on nothing
 // in it: no markup, HTML, mention, issue number or link.
-func escapeMarkdown(text string) string {
-	text = oneLine(strings.ReplaceAll(text, "\n", " "))
+func EscapeMarkdown(text string) string {
+	text = OneLine(strings.ReplaceAll(text, "\n", " "))
 	link := strings.Contains(strings.ToLower(text), "www.")
 	var b strings.Builder
 	for _, r := range text {
@@ -64,13 +53,13 @@ func escapeMarkdown(text string) string {
 	return b.String()
 }
 
-// code sets a name as code in Markdown. An element is used because a backtick
+// Code sets a name as code in Markdown. An element is used because a backtick
 // cannot be escaped within backticks.
-func code(name string) raw {
+func Code(name string) Raw {
 	if name == "" {
 		return ""
 	}
-	return raw("<code>" + escapeMarkdown(name) + "</code>")
+	return Raw("<code>" + EscapeMarkdown(name) + "</code>")
 }
 
 // Visible returns a writer that escapes control and format characters as \u001b, which
@@ -130,4 +119,27 @@ func (v *visible) writeChunk(p []byte) error {
 	v.buffer = out
 	_, err := v.w.Write(out)
 	return err
+}
+
+// MarkdownLimit is how long a comment on GitHub can be, in characters. Comments are
+// measured in bytes, which is stricter.
+const MarkdownLimit = 65_536
+
+var manyBackticks = regexp.MustCompile("`{20,}")
+
+// Fenced returns text as a code block of about maxBytes at most. The fence is longer
+// than any in the text.
+func Fenced(language, text string, maxBytes int) string {
+	text = manyBackticks.ReplaceAllString(text, "``…") // or the fences alone could exceed the limit
+	fence := "```"
+	for strings.Contains(text, fence) {
+		fence += "`"
+	}
+	text = strings.TrimRight(text, "\n") + "\n"
+	if available := maxBytes - 2*len(fence); len(text) > available {
+		const cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
+		text = text[:max(0, available-len(cut))]
+		text = text[:strings.LastIndexByte(text, '\n')+1] + cut
+	}
+	return fence + language + "\n" + text + fence + "\n"
 }

@@ -1,4 +1,4 @@
-package render
+package runs
 
 import (
 	"context"
@@ -9,13 +9,14 @@ import (
 	"github.com/schollz/progressbar/v3"
 
 	"ballast/apply"
+	"ballast/cmd/ballast/internal/render/wording"
 )
 
 // Wait waits for a while and says why: with a progress bar on a terminal, and otherwise in one
 // line. A JSON log gets nothing. It returns the error of ctx if that ends first.
 func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o EventOptions) error {
 	const frame = 200 * time.Millisecond
-	text := fmt.Sprintf("%s for %s", what, Seconds(int64(length.Seconds())))
+	text := fmt.Sprintf("%s for %s", what, wording.Seconds(int64(length.Seconds())))
 	if !o.Bar {
 		if !o.JSON && !o.Quiet {
 			fmt.Fprintln(w, text+".")
@@ -25,7 +26,7 @@ func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o
 	bar := progressbar.NewOptions64(length.Milliseconds(),
 		progressbar.OptionSetWriter(w),
 		progressbar.OptionSetDescription(text),
-		progressbar.OptionSetWidth(max(10, min(30, o.width()/4))),
+		progressbar.OptionSetWidth(max(10, min(30, o.LineWidth()/4))),
 		progressbar.OptionClearOnFinish(),
 	)
 	defer bar.Close()

@@ -1,4 +1,4 @@
-package render
+package runs
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ballast/apply/event"
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/state"
 )
 
@@ -55,11 +56,11 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 // A drain of thousands of partitions fits on a screen, and always ends with its verdict.
 func TestRoutineEventsAreFolded(t *testing.T) {
 	for o, want := range map[*EventOptions]int{
-		{Bar: true}:                     1,
-		{Options: Options{Quiet: true}}: 1,
-		{}:                              routineLines + 2,
-		{Options: Options{Full: true}}:  1001,
-		{JSON: true}:                    1001,
+		{Bar: true}:                            1,
+		{Options: layout.Options{Quiet: true}}: 1,
+		{}:                                     routineLines + 2,
+		{Options: layout.Options{Full: true}}:  1001,
+		{JSON: true}:                           1001,
 	} {
 		var b strings.Builder
 		v := NewEvents(&b, *o)
@@ -76,7 +77,7 @@ func TestRoutineEventsAreFolded(t *testing.T) {
 func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
 	for full, want := range map[bool]int{false: 1, true: 3} {
 		var out strings.Builder
-		view := NewEvents(&out, EventOptions{Options: Options{Full: full}})
+		view := NewEvents(&out, EventOptions{Options: layout.Options{Full: full}})
 		for range 3 {
 			view.Event(event.Event{Kind: event.ThrottleSet, Message: "Throttle set", Throttles: []event.ThrottleChange{{}}})
 		}

@@ -1,4 +1,5 @@
-package render
+// Package wording has durations, rates, changes and names in the words that all views use.
+package wording
 
 import (
 	"cmp"
@@ -7,13 +8,14 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// perSecond returns a rate, such as "50 MB/s".
-func perSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
+// PerSecond returns a rate, such as "50 MB/s".
+func PerSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
 
 // Seconds returns a duration in its two largest units, such as "5h20m".
 func Seconds(n int64) string {
@@ -31,68 +33,53 @@ func Seconds(n int64) string {
 // withoutZeros removes the smaller units of a duration if they are 0.
 var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
 
-// elapsed returns how long a run took.
-func elapsed(seconds float64) string {
+// Elapsed returns how long a run took.
+func Elapsed(seconds float64) string {
 	if seconds < 1 {
 		return "under a second"
 	}
 	return Seconds(int64(seconds))
 }
 
-// timestamp returns a time of a document, to the second.
-func timestamp(rfc3339 string) string {
+// Timestamp returns a time of a document, to the second.
+func Timestamp(rfc3339 string) string {
 	t, err := time.Parse(time.RFC3339Nano, rfc3339)
 	if err != nil {
-		return quoteIfNeeded(rfc3339)
+		return QuoteIfNeeded(rfc3339)
 	}
 	return t.UTC().Format(time.RFC3339)
 }
 
-// more returns a number of things that are not shown: "28 more partitions".
-func more(n int, noun string) string { return phrase.Count(n, "more "+noun) }
+// More returns a number of things that are not shown: "28 more partitions".
+func More(n int, noun string) string { return phrase.Count(n, "more "+noun) }
 
-// groupBy puts items with the same key together, in the order of the first of each.
-func groupBy[T any, K comparable](list []T, key func(T) K) (groups [][]T) {
-	index := map[K]int{}
-	for _, item := range list {
-		k := key(item)
-		i, known := index[k]
-		if !known {
-			i = len(groups)
-			index[k] = i
-			groups = append(groups, nil)
-		}
-		groups[i] = append(groups[i], item)
-	}
-	return groups
-}
-
-// countIfAny puts a counted noun into a layout: "copies %s" gives "copies 3 replicas". It
+// CountIfAny puts a counted noun into a layout: "copies %s" gives "copies 3 replicas". It
 // returns "" if n is 0.
-func countIfAny(layout string, n int, noun string) string {
+func CountIfAny(layout string, n int, noun string) string {
 	if n <= 0 {
 		return ""
 	}
 	return fmt.Sprintf(layout, phrase.Count(n, noun))
 }
 
-func nonEmpty(texts ...string) []string {
+// NonEmpty returns the texts that are not "".
+func NonEmpty(texts ...string) []string {
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }
 
-// collapseSequences shortens names that differ in a number at the end and follow one
+// CollapseSequences shortens names that differ in a number at the end and follow one
 // another: "topic-001 … topic-300 (300)".
-func collapseSequences(names []string) (out []string) {
+func CollapseSequences(names []string) (out []string) {
 	for i := 0; i < len(names); {
 		end := i + 1
 		for end < len(names) && names[end] == nextName(names[end-1]) {
 			end++
 		}
 		if end-i > 2 {
-			out = append(out, fmt.Sprintf("%s … %s (%d)", quoteIfNeeded(names[i]), quoteIfNeeded(names[end-1]), end-i))
+			out = append(out, fmt.Sprintf("%s … %s (%d)", QuoteIfNeeded(names[i]), QuoteIfNeeded(names[end-1]), end-i))
 		} else {
 			for _, name := range names[i:end] {
-				out = append(out, quoteIfNeeded(name))
+				out = append(out, QuoteIfNeeded(name))
 			}
 		}
 		i = end
@@ -110,42 +97,46 @@ func nextName(name string) string {
 	return fmt.Sprintf("%s%0*d", prefix, len(name)-len(prefix), n+1)
 }
 
-// arrow returns a value before and after, or one if they are equal.
-func arrow(before, after string) string {
+// Arrow returns a value before and after, or one if they are equal.
+func Arrow(before, after string) string {
 	if before == after {
 		return after
 	}
 	return before + " -> " + after
 }
 
-func arrowInt(before, after int) string { return arrow(strconv.Itoa(before), strconv.Itoa(after)) }
+// ArrowInt is Arrow for numbers.
+func ArrowInt(before, after int) string { return Arrow(strconv.Itoa(before), strconv.Itoa(after)) }
 
-func leaderName(id state.BrokerID) string {
+// LeaderName returns the id of a leader, or "none".
+func LeaderName(id state.BrokerID) string {
 	if id == state.NoLeader {
 		return "none"
 	}
 	return strconv.Itoa(int(id))
 }
 
-// partitionName names a partition as Kafka does: orders-0.
-func partitionName(topic string, partition int32) string {
-	return quoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
+// PartitionName names a partition as Kafka does: orders-0.
+func PartitionName(topic string, partition int32) string {
+	return QuoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
 }
 
-func partitionNames(list []state.TopicPartition) []string {
+// PartitionNames is PartitionName for a list.
+func PartitionNames(list []state.TopicPartition) []string {
 	names := make([]string, len(list))
 	for i, tp := range list {
-		names[i] = quoteIfNeeded(tp.String())
+		names[i] = QuoteIfNeeded(tp.String())
 	}
 	return names
 }
 
 // MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
 func MoveWords(m state.OngoingReassignment) string {
-	return partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
+	return PartitionName(m.Topic, m.Partition) + ": " + MoveChange(m.Adding, m.Removing)
 }
 
-func moveChange(adding, removing []state.BrokerID) string {
+// MoveChange is MoveWords without the partition.
+func MoveChange(adding, removing []state.BrokerID) string {
 	var parts []string
 	if len(adding) > 0 {
 		parts = append(parts, "adds "+phrase.Brokers(adding))
@@ -162,4 +153,15 @@ func Initiator(ours bool) string {
 		return "ballast"
 	}
 	return "another tool"
+}
+
+// QuoteIfNeeded quotes a name only if it could be misread without quotes.
+func QuoteIfNeeded(name string) string {
+	switch {
+	case name == "":
+		return "-"
+	case strings.IndexFunc(name, func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }) >= 0:
+		return strconv.Quote(name)
+	}
+	return name
 }

@@ -1,4 +1,4 @@
-package render
+package calculators
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/consumers"
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/planner/consumer"
 	"ballast/state"
 )
@@ -26,7 +27,7 @@ func TestPartitionsAreShownAsRanges(t *testing.T) {
 		"orders 0,2,4,6 …": parts("orders", 0, 2, 4, 6, 8),
 		`"\x1b[31m" 0`:     parts("\x1b[31m", 0),
 	} {
-		if got := (&text{}).partitionRanges(list); got != want {
+		if got := partitionRanges(&layout.Writer{}, list); got != want {
 			t.Errorf("%v is %q, want %q", list, got, want)
 		}
 	}
@@ -57,7 +58,7 @@ func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 		Missing: []string{evil}, Unassigned: parts(evil, 0), Notes: []string{evil}, Forecasts: []consumer.Forecast{{Assignor: evil, Members: []consumer.Change{{ID: evil, After: parts(evil, 0)}}}}}
 	d := &consumers.Document{ClusterID: evil, Topics: []consumers.Topic{{Topic: evil, After: 1}}, Groups: []consumers.Group{g, {Group: evil, Error: evil}}, Unread: []state.Unread{{Name: evil, Reason: evil}}, Plan: "p"}
 	var out, comment bytes.Buffer
-	if err := Consumers(&out, d, Options{}); err != nil {
+	if err := Consumers(&out, d, layout.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := ConsumersMarkdown(&comment, d); err != nil {
@@ -75,7 +76,7 @@ func TestManyMembersAreFolded(t *testing.T) {
 	}
 	for full, want := range map[bool]int{false: foldMembers, true: 30} {
 		var out bytes.Buffer
-		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, Options{Full: full}); err != nil {
+		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{Full: full}); err != nil {
 			t.Fatal(err)
 		}
 		if n := strings.Count(out.String(), "\n  m"); n != want+1 { // the head begins alike

@@ -1,0 +1,177 @@
+package layout
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mattn/go-runewidth"
+)
+
+// Column is a column of a table.
+type Column struct {
+	Head     string
+	Left     bool // align to the left
+	dropRank int  // 0 if the column is always shown
+}
+
+// Left returns a column that is aligned to the left.
+func Left(head string) Column { return Column{Head: head, Left: true} }
+
+// Right returns a column that is aligned to the right.
+func Right(head string) Column { return Column{Head: head} }
+
+// Optional lets a narrow terminal drop the column. The column with the highest rank goes first.
+func (c Column) Optional(rank int) Column {
+	c.dropRank = rank
+	return c
+}
+
+// Table is a table for a terminal or, by the template "table", for a web page. Its
+// cells are strings, which are escaped when they are written, or Raw.
+type Table struct {
+	Columns []Column
+	Rows    [][]any
+}
+
+// NewTable returns a table without rows.
+func NewTable(columns ...Column) Table { return Table{Columns: columns} }
+
+// Add adds a row with a cell for each column.
+func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
+
+// AddColumn adds a column to a table that has a row for each item.
+func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
+	if t.Rows == nil {
+		t.Rows = make([][]any, len(items))
+	}
+	t.Columns = append(t.Columns, c)
+	for i, item := range items {
+		t.Rows[i] = append(t.Rows[i], cell(item))
+	}
+}
+
+// Table writes a table in aligned columns. Columns that do not fit are named
+// below it. A table without heads has no line for them.
+func (t *Writer) Table(indent string, x Table) {
+	cells := make([][]string, len(x.Rows))
+	widths := make([]int, len(x.Columns))
+	heads := make([]string, len(x.Columns))
+	for i, c := range x.Columns {
+		heads[i] = c.Head
+		widths[i] = Width(c.Head)
+	}
+	for r, row := range x.Rows {
+		cells[r] = make([]string, len(row))
+		for i, cell := range row {
+			cells[r][i] = FormatEscaped(OneLine, "%v", []any{cell})
+			widths[i] = max(widths[i], Width(cells[r][i]))
+		}
+	}
+	maxWidth := t.LineWidth() - len(indent)
+	if t.Full {
+		maxWidth = math.MaxInt
+	}
+	shown, hidden := fitColumns(x.Columns, widths, maxWidth)
+	line := func(row []string) string {
+		var b strings.Builder
+		for n, i := range shown {
+			if n > 0 {
+				b.WriteString("  ")
+			}
+			gap := strings.Repeat(" ", widths[i]-Width(row[i]))
+			if x.Columns[i].Left {
+				b.WriteString(row[i] + gap)
+			} else {
+				b.WriteString(gap + row[i])
+			}
+		}
+		return strings.TrimRight(b.String(), " ")
+	}
+	if strings.Join(heads, "") != "" {
+		t.Line("%s%s", indent, t.Paint(Bold, line(heads)))
+	}
+	for _, row := range cells {
+		t.Line("%s%s", indent, Raw(line(row)))
+	}
+	if len(hidden) > 0 {
+		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+strings.Join(slices.Compact(hidden), ", ")+"; -full shows all"))
+	}
+}
+
+// fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
+func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidden []string) {
+	const gap = 2
+	total := -gap
+	for i := range columns {
+		shown = append(shown, i)
+		total += widths[i] + gap
+	}
+	for total > maxWidth {
+		next := slices.MaxFunc(shown, func(a, b int) int { return cmp.Compare(columns[a].dropRank, columns[b].dropRank) })
+		if columns[next].dropRank == 0 {
+			break
+		}
+		shown = slices.DeleteFunc(shown, func(i int) bool { return i == next })
+		total -= widths[next] + gap
+	}
+	for i, c := range columns {
+		if !slices.Contains(shown, i) {
+			hidden = append(hidden, c.Head)
+		}
+	}
+	return shown, hidden
+}
+
+// Uncoloured removes the sequences that Paint writes.
+func Uncoloured(text string) string { return styles.ReplaceAllString(text, "") }
+
+var styles = regexp.MustCompile("\x1b\\[[0-9;]*m")
+
+// Width returns how many columns text takes on a terminal.
+func Width(text string) int {
+	if strings.Contains(text, "\x1b") {
+		text = Uncoloured(text)
+	}
+	return runewidth.StringWidth(text)
+}
+
+// TitledTable is a table with a heading.
+type TitledTable struct {
+	Title string
+	Table Table
+}
+
+// Tables writes tables with their titles. Of a long one it writes the first rows.
+func (t *Writer) Tables(list []TitledTable) {
+	for _, x := range list {
+		rows := len(x.Table.Rows)
+		shown := t.ShownCount(rows, FoldBrokers)
+		x.Table.Rows = x.Table.Rows[:shown]
+		t.Line("%s:", x.Title)
+		t.Table("  ", x.Table)
+		t.Folded("  ", rows-shown, "row")
+		t.Blank()
+	}
+}
+
+// WithRows returns the tables that are not empty.
+func WithRows(list ...TitledTable) []TitledTable {
+	return slices.DeleteFunc(list, func(x TitledTable) bool { return len(x.Table.Rows) == 0 })
+}
+
+// Fact is a figure with its label.
+type Fact struct{ Label, Text string }
+
+// Facts writes each fact behind its label.
+func (t *Writer) Facts(list []Fact) {
+	for _, f := range list {
+		t.Wrapped(fmt.Sprintf("%-10s", f.Label+":"), f.Text)
+	}
+	if len(list) > 0 {
+		t.Blank()
+	}
+}
