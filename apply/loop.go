@@ -154,30 +154,30 @@ func (l *loop) check(t *step.Task) step.Observation {
 	if l.session.View.Unconfirmed[t.Topic] {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
 	}
-	f := t.Kind.Check(t)
-	if topic := l.session.View.Topic(t.Topic); topic != nil && l.job.IsRecreated(topic) && f.Stage != step.StageCompleted {
+	seen := t.Kind.Check(t)
+	if topic := l.session.View.Topic(t.Topic); topic != nil && l.job.IsRecreated(topic) && seen.Stage != step.StageCompleted {
 		return step.Recreated
 	}
-	return f
+	return seen
 }
 
 // updateStatus changes the state of a task according to what the cluster shows.
-func (l *loop) updateStatus(t *step.Task, f step.Observation) {
+func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
-	t.AsAssumed = f.Stage == step.StageNotStarted
-	switch f.Stage {
+	t.AsAssumed = seen.Stage == step.StageNotStarted
+	switch seen.Stage {
 	case step.StageCompleted:
 		t.SetStatus(step.Succeeded)
 	case step.StageInProgress:
 		t.SetStatus(step.Submitted)
 		t.Accepted = true
 		t.MismatchSince = time.Time{}
-		t.WaitFor(f.Hold, now)
+		t.WaitFor(seen.Hold, now)
 	case step.StageUnknown:
-		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", f.Why), now)
+		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
 	case step.StageAltered, step.StageConflict:
 		if t.MismatchLasts(now) {
-			l.failOutdated(t, f.Why)
+			l.failOutdated(t, seen.Why)
 		}
 	case step.StageNotStarted:
 		switch {

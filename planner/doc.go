@@ -20,5 +20,5 @@
 //	internal/policies  the conditions that the configuration sets
 //
 // Package plans has the plan document and the order of its steps. Before a saved plan is
-// applied, declared.go compares it with the configuration, and judge.go with its policies.
+// applied, declared.go compares it with the configuration, and policies.go with its policies.
 package planner

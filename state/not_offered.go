@@ -69,8 +69,8 @@ func IsDenial(err error) bool {
 	return errors.Is(err, ErrAlwaysClosed) || slices.ContainsFunc(denials, func(denial *kerr.Error) bool { return errors.Is(err, denial) })
 }
 
-// IsDenied is [IsDenial] for a snapshot, whose reasons begin with the name of the error's code.
-func (u Unread) IsDenied() bool {
+// IsDenial is [IsDenial] for a snapshot, whose reasons begin with the name of the error's code.
+func (u Unread) IsDenial() bool {
 	hasCode := func(denial *kerr.Error) bool { return strings.HasPrefix(u.Reason, denial.Message) }
 	return strings.HasPrefix(u.Reason, connectionClosed) || slices.ContainsFunc(denials, hasCode)
 }
@@ -83,7 +83,7 @@ func (s *Snapshot) Hosted() *Snapshot {
 	out.Unread = nil
 	hasLogDirs := slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.LogDirs != nil })
 	for _, u := range s.Unread {
-		switch denied := u.IsDenied(); {
+		switch denied := u.IsDenial(); {
 		case denied && u.What == "reassignments":
 			out.Withhold(ListReassignmentsAPI)
 		case denied && u.What == "log_dirs" && !hasLogDirs:

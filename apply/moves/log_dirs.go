@@ -51,7 +51,7 @@ func NewMoveLogDir(
 	return &MoveLogDir{session: s, job: job, health: h, disks: d, settings: temp, reassign: reassign}
 }
 
-// DirMove is a task of MoveLogDir.
+// dirMove is a task of MoveLogDir.
 type dirMove struct {
 	*step.Task
 	replica   disks.Replica
@@ -322,7 +322,7 @@ func (k *MoveLogDir) Request(ctx context.Context, tasks []*step.Task) ([]error, 
 	return k.session.Cluster.AlterLogDirs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterLogDir { return t.DirMove.Request() }))
 }
 
-// WhyUnsafe says why a move in flight must be cancelled, or returns "".
+// whyUnsafe says why a move in flight must be cancelled, or returns "".
 func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	log := k.disks.Logs[m.replica]
 	if log.Dir == nil || log.Future == nil || log.Future.Path != m.DirMove.To {

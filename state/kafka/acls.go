@@ -214,7 +214,7 @@ func (c *Client) Principals(ctx context.Context) []string {
 	switch s := c.opts.SASL; {
 	case s != nil && s.Mechanism == connection.OAuthBearer:
 		token, _ := s.Token(ctx) // without a token, the name is unknown
-		names = []string{connection.Subject(token)}
+		names = []string{connection.TokenSubject(token)}
 	case s != nil:
 		names = []string{s.Username}
 	case c.opts.TLS != nil && len(c.opts.TLS.Certificates) > 0:

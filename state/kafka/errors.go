@@ -74,8 +74,8 @@ func orEmpty(s *string) string {
 	return *s
 }
 
-// isDenied reports whether Kafka refused a request because a right is missing.
-func isDenied(err error) bool {
+// lacksRight reports whether Kafka refused a request because a right is missing.
+func lacksRight(err error) bool {
 	return errors.Is(err, kerr.ClusterAuthorizationFailed) ||
 		errors.Is(err, kerr.TopicAuthorizationFailed) ||
 		errors.Is(err, kerr.GroupAuthorizationFailed)

@@ -138,7 +138,8 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
 		// Kafka refuses some resets of retention only because they conflict with other configs.
-		if !state.IsRetentionKey(key) && len(c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})) > 0 {
+		_, isKafkas := state.TopicConfigNamed(key)
+		if !(isKafkas && state.IsRetentionKey(key)) && len(c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})) > 0 {
 			fixed = append(fixed, key)
 		}
 	}

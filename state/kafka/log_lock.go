@@ -59,7 +59,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	}
 	for _, g := range r.Groups {
 		err := fromKafkaGo(g.Error)
-		if isDenied(err) {
+		if lacksRight(err) {
 			return nil, false, fmt.Errorf("reading the lock of topic %q: needs Read on the group %q", l.opts.Topic, l.opts.Topic)
 		}
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -140,7 +140,7 @@ func (g *groupLock) watchGenerations() {
 		switch {
 		case errors.Is(err, kerr.UnknownMemberID):
 			g.markLost(errExpired)
-		case isDenied(err):
+		case lacksRight(err):
 			g.markLost(err)
 		case err != nil: // kafka-go has left the group, and joins again
 			g.setGeneration(nil)
@@ -210,7 +210,7 @@ func (g *groupLock) confirm(ctx context.Context) (member string, err error) {
 				g.markLost(errExpired)
 				continue
 			}
-			if isDenied(lastErr) {
+			if lacksRight(lastErr) {
 				return "", fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, lastErr)
 			}
 		}

@@ -54,7 +54,7 @@ func (c *Client) lacksRight(ctx context.Context, right state.Right, allowed map[
 	if !found {
 		return false, fmt.Errorf("the answer to CreateTopics does not mention %q", right.Topic)
 	}
-	return isDenied(refusal), nil
+	return lacksRight(refusal), nil
 }
 
 // operationSet has a bit for each operation that is allowed on a resource (KIP-430).

@@ -62,7 +62,7 @@ func unreadReason(err error, right string) string {
 		return err.Error()
 	}
 	switch {
-	case isDenied(err):
+	case lacksRight(err):
 		return e.Name + ": needs " + right // the broker's message can be a dump of the request
 	case errors.Is(err, kerr.BrokerNotAvailable):
 		return e.Message

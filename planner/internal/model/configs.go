@@ -34,7 +34,7 @@ func (r ConfigResolver) Value(configs map[string]state.ConfigValue, key string) 
 	return v.Value, known
 }
 
-// ValueOrDefault is like value, but assumes Kafka's default for a key that no topic shows. That is a
+// ValueOrDefault is like Value, but assumes Kafka's default for a key that no topic shows. That is a
 // guess, so it must never prove that a change is safe.
 func (r ConfigResolver) ValueOrDefault(configs map[string]state.ConfigValue, key string) string {
 	v, known := r.Value(configs, key)

@@ -35,7 +35,7 @@ func (d *Dialer) Check() error {
 }
 
 // Dial opens an encrypted and authenticated connection. Every connection of
-// both libraries is opened here.
+// kafka-go and franz-go is opened here.
 func (d *Dialer) Dial(ctx context.Context, _, addr string) (_ net.Conn, err error) {
 	began := time.Now()
 	defer func() { logDebug("connect", began, err, "address", addr) }()
@@ -81,7 +81,7 @@ func (d *Dialer) DialResponsive(timeout time.Duration) func(context.Context, str
 	}
 }
 
-// encrypt starts TLS on a connection, if the options ask for it.
+// encrypt starts TLS on a connection, if d.TLS is set.
 func (d *Dialer) encrypt(ctx context.Context, socket net.Conn, addr string) (net.Conn, error) {
 	if d.TLS == nil {
 		return socket, nil

@@ -137,8 +137,8 @@ type claims struct {
 	Expires float64 `json:"exp"` // Unix time
 }
 
-// Subject returns whom a token is for, or "" if it does not say.
-func Subject(token string) string { return claimsOf(token).Subject }
+// TokenSubject returns whom a token is for, or "" if it does not say.
+func TokenSubject(token string) string { return claimsOf(token).Subject }
 
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {

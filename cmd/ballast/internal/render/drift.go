@@ -37,7 +37,7 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 	if len(items) == 0 {
 		return
 	}
-	t.Line("%s:", t.Complete(title))
+	t.Line("%s:", t.CompleteAdvice(title))
 	n := t.ShownCount(len(items), layout.FoldTopics)
 	for _, item := range items[:n] {
 		name := layout.Raw("")
@@ -47,7 +47,7 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 		if item.Topic != "" {
 			name = t.Paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
-		t.Line("  %s%s", name, t.Complete(item.Detail))
+		t.Line("  %s%s", name, t.CompleteAdvice(item.Detail))
 		if item.Fix != "" {
 			t.Advice("    ", "To finish: "+item.Fix)
 		}
@@ -118,7 +118,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	if len(keys) == 0 {
 		return
 	}
-	t.Line("%s:", t.Complete("Merged, but pending (`ballast apply -changed` continues)"))
+	t.Line("%s:", t.CompleteAdvice("Merged, but pending (`ballast apply -changed` continues)"))
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
 		t.Line("  %s, open for %s: %s", t.Paint(layout.Yellow, key.Words()), wording.Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))

@@ -160,7 +160,7 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	}
 	t.Painted(layout.Plain, t.Paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line))
 	if d.Detail != "" {
-		t.Wrapped("  ", t.Complete(d.Detail))
+		t.Wrapped("  ", t.CompleteAdvice(d.Detail))
 	}
 	t.Blank()
 }

@@ -86,7 +86,7 @@ func stepsWords(steps []plans.Step) string {
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
 		}
-		verb := StepVerbs[list[0].Kind]
+		verb := stepVerbs[list[0].Kind]
 		if list[0].Kind == plans.Reassign && !slices.ContainsFunc(list, startsMove) {
 			verb = "finish moving"
 		}
@@ -188,8 +188,10 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 	return names
 }
 
-// StepVerbs say what a step does.
-var StepVerbs = map[plans.Kind]string{
+// StepVerb says what a kind of step does, such as "create".
+func StepVerb(kind plans.Kind) string { return stepVerbs[kind] }
+
+var stepVerbs = map[plans.Kind]string{
 	plans.Cordon:        "change the cordon of",
 	plans.Grant:         "grant access to",
 	plans.Revoke:        "revoke access of",

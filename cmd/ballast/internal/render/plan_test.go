@@ -317,11 +317,11 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 	}
 	kinds := regexp.MustCompile(`Kind = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
 	for _, kind := range kinds {
-		if StepVerbs[plans.Kind(kind[1])] == "" {
-			t.Errorf("StepVerbs lacks %s", kind[1])
+		if stepVerbs[plans.Kind(kind[1])] == "" {
+			t.Errorf("stepVerbs lacks %s", kind[1])
 		}
 	}
-	if len(kinds) != len(StepVerbs) {
-		t.Errorf("plans/step.go has %d kinds, and StepVerbs has %d", len(kinds), len(StepVerbs))
+	if len(kinds) != len(stepVerbs) {
+		t.Errorf("plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
 	}
 }

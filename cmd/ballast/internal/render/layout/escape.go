@@ -17,7 +17,7 @@ import (
 type Raw string
 
 // FormatEscaped formats a line and escapes every value that is not Raw.
-func FormatEscaped(escape func(string) string, layout string, args []any) string {
+func FormatEscaped(escape func(string) string, format string, args []any) string {
 	safe := make([]any, len(args))
 	for i, arg := range args {
 		switch arg := arg.(type) {
@@ -29,10 +29,10 @@ func FormatEscaped(escape func(string) string, layout string, args []any) string
 			safe[i] = escape(fmt.Sprint(arg))
 		}
 	}
-	return fmt.Sprintf(layout, safe...)
+	return fmt.Sprintf(format, safe...)
 }
 
-// OneLine is Safe for text on a single line: a line feed becomes \n.
+// OneLine is [phrase.Safe] for text on a single line: a line feed becomes \n.
 func OneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
 
 // EscapeMarkdown escapes text so that Markdown shows it on one line and acts on nothing

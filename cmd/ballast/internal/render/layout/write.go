@@ -19,7 +19,7 @@ const DefaultWidth = 100
 // How much of a long document is shown, unless Options.Full is set.
 const (
 	FoldTopics     = 25 // topics in detail
-	FoldSimilar    = 3  // topics in detail that change alike, if there are more than foldTopics
+	FoldSimilar    = 3  // topics in detail that change alike, if there are more than FoldTopics
 	FoldKinds      = 50 // kinds of change of further topics
 	FoldNames      = 10 // names in a sentence or a cell
 	FoldPartitions = 12 // partitions of a topic
@@ -43,8 +43,8 @@ type Options struct {
 	CompleteCommands func(advice string) string
 }
 
-// Complete applies CompleteCommands, if it is set.
-func (o Options) Complete(advice string) string {
+// CompleteAdvice applies CompleteCommands, if it is set.
+func (o Options) CompleteAdvice(advice string) string {
 	if o.CompleteCommands == nil {
 		return advice
 	}
@@ -70,7 +70,7 @@ const (
 	Red     Style = "\x1b[31m"
 	Green   Style = "\x1b[32m"
 	Yellow  Style = "\x1b[33m"
-	BoldRed Style = "\x1b[1;31m" // bold red
+	BoldRed Style = "\x1b[1;31m"
 	reset         = "\x1b[0m"
 )
 
@@ -122,7 +122,7 @@ func (t *Writer) Verbatim(format string, args ...any) {
 
 // Advice writes what to do. It is not wrapped, so that a command in it can be copied.
 func (t *Writer) Advice(indent, advice string) {
-	t.Verbatim("%s%s", indent, t.Complete(advice))
+	t.Verbatim("%s%s", indent, t.CompleteAdvice(advice))
 }
 
 // Wrapped writes a message of any length behind an indent or a mark, and its further

@@ -80,7 +80,7 @@ func (v *Events) Event(e event.Event) {
 	case event.Progressed:
 		message = progressWords(e)
 	case event.Warning:
-		message = "Warning: " + v.Complete(message)
+		message = "Warning: " + v.CompleteAdvice(message)
 	case event.GateWaiting:
 		message, holds = v.waiting(e)
 	default:

@@ -160,7 +160,7 @@ func writeUndone(t *layout.Writer, title string, items []apply.Left, shown map[s
 	for _, l := range items[:n] {
 		line := undoneWords(t, l)
 		if l.Why != "" && !shown[l.Why] {
-			line += ": " + t.Complete(l.Why)
+			line += ": " + t.CompleteAdvice(l.Why)
 		}
 		t.Wrapped("    - ", line)
 	}
@@ -179,7 +179,7 @@ func undoneWords(t *layout.Writer, l apply.Left) string {
 	if l.Topic == "" {
 		what = l.Address.Words()
 	}
-	return strings.TrimSpace(render.StepVerbs[l.Kind] + " " + what)
+	return strings.TrimSpace(render.StepVerb(l.Kind) + " " + what)
 }
 
 // CancelResult writes which moves were cancelled, and which were not.
@@ -193,7 +193,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
 		if n := len(r.Throttles); n > 0 {
 			t.Wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
-				t.Complete(", because a move continues or a broker is down. Run `ballast cancel` again afterwards."))
+				t.CompleteAdvice(", because a move continues or a broker is down. Run `ballast cancel` again afterwards."))
 		}
 		if n := len(r.Others); n > 0 {
 			t.Advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+
@@ -215,7 +215,7 @@ func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 		t.Line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
 		writeUndone(t, "Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
-			t.Wrapped("", t.Complete("Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again."))
+			t.Wrapped("", t.CompleteAdvice("Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again."))
 		}
 		writeReason(t, r.Reason)
 	})
@@ -246,7 +246,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.O
 			layout.Code(p.Digest), layout.EscapeMarkdown(p.Cluster.Name), layout.EscapeMarkdown(p.Cluster.ID), layout.EscapeMarkdown(render.Changes(p)))
 	}
 	if failed != nil {
-		result.WriteString(phrase.Safe(o.Complete(failed.Error())) + "\n\n")
+		result.WriteString(phrase.Safe(o.CompleteAdvice(failed.Error())) + "\n\n")
 	}
 	if failed == nil || r.Exit != apply.ExitRefused {
 		if err := Result(&result, r, layout.Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {

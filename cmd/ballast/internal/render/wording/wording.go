@@ -53,13 +53,13 @@ func Timestamp(rfc3339 string) string {
 // More returns a number of things that are not shown: "28 more partitions".
 func More(n int, noun string) string { return phrase.Count(n, "more "+noun) }
 
-// CountIfAny puts a counted noun into a layout: "copies %s" gives "copies 3 replicas". It
+// CountIfAny puts a counted noun into a format: "copies %s" gives "copies 3 replicas". It
 // returns "" if n is 0.
-func CountIfAny(layout string, n int, noun string) string {
+func CountIfAny(format string, n int, noun string) string {
 	if n <= 0 {
 		return ""
 	}
-	return fmt.Sprintf(layout, phrase.Count(n, noun))
+	return fmt.Sprintf(format, phrase.Count(n, noun))
 }
 
 // NonEmpty returns the texts that are not "".
