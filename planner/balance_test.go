@@ -54,6 +54,31 @@ func TestSharesOfDataFollowDeclaredCapacities(t *testing.T) {
 	endsWith(t, planOf(d, s), 100, 300)
 }
 
+func TestTheHeaviestBrokerDoesNotGetEverySmallTopic(t *testing.T) {
+	s := cluster(3, 0, storedOn("large", 3, 2000))
+	d := desired(want("large", 1, 1))
+	for _, name := range []string{"s1", "s2", "s3", "s4", "s5", "s6"} {
+		s.Topics = append(s.Topics, storedOn(name, 1, 100))
+		d.Topics = append(d.Topics, want(name, 1, 1))
+	}
+	d.Brokers = []config.Broker{{ID: 1, Drain: true, Weight: 1}, {ID: 3, Weight: 2}}
+	endsWith(t, planOf(d, s), 0, 500, 2100) // numbers of replicas count, too
+
+	d.Brokers = d.Brokers[1:]
+	for i := range d.Topics {
+		d.Topics[i].Replicas.Balance = config.BalanceTopic
+	}
+	endsWith(t, planOf(d, s), 600, 0, 2000) // a topic of one replica is even anywhere
+
+	empty := cluster(3, 0)
+	d.Topics = d.Topics[:4]
+	for _, b := range planOf(d, empty).Brokers {
+		if want := int(max(1, d.DeclaredBroker(b.ID).Weight)); b.After.Replicas != want {
+			t.Errorf("broker %d gets %d of 4 new topics, want %d", b.ID, b.After.Replicas, want)
+		}
+	}
+}
+
 func TestSharesOfReplicasFollowWeights(t *testing.T) {
 	d := balanced(desired(want("t", 4, 1)), config.ByReplicas)
 	d.Brokers = []config.Broker{{ID: 2, Weight: 3}}

@@ -17,8 +17,8 @@ import (
 	"ballast/state"
 )
 
-// checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would keep
-// only replicas that are down or lag. It reports whether the placement is acceptable.
+// checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
+// replicas only on brokers that are down. It reports whether the placement is acceptable.
 func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
 	for i := range t.LivePartitions() {
 		p := &t.Live.Partitions[i]
@@ -31,25 +31,8 @@ func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
 					was, topo.Online(p, was)))
 			return false
 		}
-		if awaited := laggingLeaders(topo, p, t.After[i]); len(awaited) > 0 {
-			t.Reject("no_live_replica", t.Source("replication_factor"),
-				fmt.Sprintf("The rules would leave %s without a replica in sync", model.PartitionName(t.Name, int32(i))),
-				fmt.Sprintf("It would go from brokers %v to %v. Nothing is planned for this topic. "+
-					"Wait until it is in sync on %s, and plan again.", was, t.After[i], phrase.Brokers(awaited)))
-			return false
-		}
 	}
 	return t.Live == nil || checkNewPartitions(topo, t)
-}
-
-// laggingLeaders returns the online replicas of a new list if none of them can lead, although the
-// present list has one that can.
-func laggingLeaders(topo *topology.Topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	canLead := func(id state.BrokerID) bool { return topo.Broker(id).ReplicaState(p).CanLead() }
-	if slices.ContainsFunc(list, canLead) || !slices.ContainsFunc(p.Target(), canLead) {
-		return nil
-	}
-	return topo.Online(p, list)
 }
 
 // checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
@@ -80,6 +63,8 @@ func whyFrozen(topo *topology.Topology, t *model.Topic, partition int32) string 
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."
+	case t.AwaitsSync[partition] != nil:
+		return "the replicas that it would keep are out of sync. Wait until they have caught up."
 	case topo.NamesUnregistered(p.Target()):
 		return "one of its brokers is not registered. Start that broker, or declare dead = true for it."
 	case t.AwaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):

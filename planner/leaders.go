@@ -15,7 +15,8 @@ import (
 func withAllowedLeader(topo *topology.Topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.Broker(topo.FirstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
-	if (!topo.Broker(p.Leader).NoLeaders && !first.NoLeaders && !cannotBeElected) || topo.NamesUnregistered(list) {
+	mustHandOver := topo.Broker(p.Leader).NoLeaders || topo.Broker(leaderAfterMove(topo, p)).NoLeaders
+	if (!mustHandOver && !first.NoLeaders && !cannotBeElected) || topo.NamesUnregistered(list) {
 		return list
 	}
 	firstThat := func(holds func(*topology.Broker) bool) int {
@@ -40,16 +41,19 @@ func withAllowedLeader(topo *topology.Topology, p *state.Partition, list []state
 
 // needsElection reports whether a partition that keeps its list needs a preferred leader election.
 // It does if the topic chooses its leaders, or if its leader is on a broker with leaders = false.
-// A move in flight can itself change the leader when it ends (KIP-455).
 func needsElection(topo *topology.Topology, t *model.Topic, p *state.Partition) bool {
-	target := p.Target()
-	first := target[0]
-	leader := p.Leader
-	if p.InFlight() && !slices.Contains(topo.Alive(target), leader) {
-		leader = topo.FirstAlive(target)
-	}
+	first, leader := p.Target()[0], leaderAfterMove(topo, p)
 	wanted := t.ChoosesLeaders() || topo.Broker(leader).NoLeaders
 	return wanted && topo.Broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
+}
+
+// leaderAfterMove returns who leads a partition once a move in flight has ended. That can itself
+// change the leader (KIP-455).
+func leaderAfterMove(topo *topology.Topology, p *state.Partition) state.BrokerID {
+	if p.InFlight() && !slices.Contains(topo.Alive(p.Target()), p.Leader) {
+		return topo.FirstAlive(p.Target())
+	}
+	return p.Leader
 }
 
 // leaderRanks returns each broker's rank in a leader preference: brokers in their order,

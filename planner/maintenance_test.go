@@ -139,6 +139,9 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 		for _, topic := range after(p, s).Topics {
 			for _, part := range topic.Partitions {
 				others := slices.DeleteFunc(slices.Clone(part.Replicas), func(b state.BrokerID) bool { return b == dead })
+				if awaitsSync(p, topic.Name) && len(part.Replicas) > d.Topic(topic.Name).ReplicationFactor {
+					continue // a lower factor would leave it only replicas that lag
+				}
 				down := slices.ContainsFunc(others, func(b state.BrokerID) bool { return s.Broker(b) == nil || !s.Broker(b).Alive })
 				if len(others) < len(part.Replicas) && len(others) > 0 && !down && s.Topic(topic.Name).Partitions[part.ID].Leader != state.NoLeader {
 					t.Fatalf("%s-%d stays on dead broker %d: %v", topic.Name, part.ID, dead, part.Replicas)

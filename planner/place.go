@@ -26,7 +26,7 @@ func place(c *model.Cluster, topics []*model.Topic, r *report.Report) (*placemen
 		t.After = unmovedReplicas(c.Topology, t)
 	}
 	// A discarded placement changes the load that other topics counted on, so all are placed again.
-	// This ends, because each repeat rejects a topic or adds to its LeavesCordons.
+	// This ends, because each repeat rejects a topic, or adds to its LeavesCordons or AwaitsSync.
 	for {
 		placing := slices.DeleteFunc(slices.Clone(topics), func(t *model.Topic) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))
@@ -85,7 +85,7 @@ func acceptPlacement(c *model.Cluster, problem *placement.Problem, t *model.Topi
 			t.After[i] = withAllowedLeader(c.Topology, &t.Live.Partitions[i], t.After[i])
 		}
 	}
-	if leaveCordons(c, t) {
+	if leaveCordons(c, t) || awaitSync(c.Topology, t) {
 		return false
 	}
 	if checkPlacement(c.Topology, t) && checkVendorConstraint(c.Topology, t) {
@@ -113,6 +113,26 @@ func leaveCordons(c *model.Cluster, t *model.Topic) (again bool) {
 		}
 		t.LeavesCordons[p.ID] = true
 		again = true
+	}
+	return again
+}
+
+// awaitSync finds the partitions that would keep only replicas that lag, although they have one in
+// sync. They stay as they are for now. It reports whether the topic must be placed again.
+func awaitSync(topo *topology.Topology, t *model.Topic) (again bool) {
+	for i := range t.LivePartitions() {
+		p := &t.Live.Partitions[i]
+		canLead := func(id state.BrokerID) bool { return topo.Broker(id).ReplicaState(p).CanLead() }
+		if slices.ContainsFunc(t.After[i], canLead) || !slices.ContainsFunc(p.Target(), canLead) {
+			continue
+		}
+		if lagging := topo.Online(p, t.After[i]); len(lagging) > 0 && t.AwaitsSync[p.ID] == nil {
+			if t.AwaitsSync == nil {
+				t.AwaitsSync = map[int32][]state.BrokerID{}
+			}
+			t.AwaitsSync[p.ID] = lagging
+			again = true
+		}
 	}
 	return again
 }

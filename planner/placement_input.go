@@ -71,8 +71,11 @@ func newTopicInput(c *model.Cluster, t *model.Topic, balance *placement.Balance)
 		in.want = &config.Topic{}
 	}
 	in.rules = placement.Topic{
-		Passive:      !t.StartsMoves(),
-		Eligible:     c.Eligible(t.Want),
+		Passive:  !t.StartsMoves(),
+		Eligible: c.Eligible(t.Want),
+		Awaited: c.Where(func(b *topology.Broker) bool {
+			return (b.IsRestarting() || b.Cordoned || b.Closed) && !b.Drains && c.Allows(t.Want, b)
+		}),
 		EvenReplicas: in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:  in.want.Leaders.Balance == config.BalanceTopic,
 	}
@@ -105,7 +108,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	if live := in.topic.LivePartitions(); id < len(live) {
 		awaitsBroker := pinned && model.PinWaits(topo, in.topic, int32(id))
 		awaitsScope := pinned && !in.topic.ChoosesBrokers(int32(id)) && !in.onlyEvacuates(&live[id], pin)
-		if awaitsBroker || awaitsScope || in.topic.AwaitsRack {
+		if awaitsBroker || awaitsScope || in.topic.AwaitsRack || in.topic.AwaitsSync[int32(id)] != nil {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
 			return p
@@ -164,7 +167,9 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	rf := len(replicas)
 	if in.want.ReplicationFactor > 0 && !pinned && in.topic.ChangesFactor(live.ID) {
 		rf = in.want.ReplicationFactor
-		replicas = withoutSurplusDead(c.Topology, live, replicas, rf)
+		if fewer := withoutSurplusDead(c.Topology, live, replicas, rf); len(fewer) < len(replicas) {
+			replicas = withAllowedLeader(c.Topology, live, fewer)
+		}
 	}
 	p := livePartition(c.Topology, live, replicas)
 	p.RF = int16(rf)
@@ -265,6 +270,11 @@ func livePartition(topo *topology.Topology, p *state.Partition, on []state.Broke
 		}
 		if !topo.Brokers[at].ReplicaState(p).CanLead() {
 			out.OutOfISR = append(out.OutOfISR, at)
+		}
+	}
+	for _, id := range p.Removing { // a plan that keeps it after all gets the same replica
+		if b := topo.Broker(id); b.ReplicaState(p) == state.Lagging && !slices.Contains(on, id) {
+			out.OutOfISR = append(out.OutOfISR, b.Index)
 		}
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -77,10 +78,15 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		keepLagging(s, end)
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
 		noProofFailed(t, again)
-		if len(again.Changes) > 0 {
+		if slices.ContainsFunc(again.Changes, func(c plans.Change) bool { return !awaitsSync(p, c.Topic) }) {
 			t.Fatalf("the second plan changes %+v", again.Changes)
 		}
 	})
+}
+
+// awaitsSync reports whether a plan says that it leaves partitions of a topic to a later one.
+func awaitsSync(p *plans.Plan, topic string) bool {
+	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "awaits_sync" && d.Topic == topic })
 }
 
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {

@@ -12,6 +12,9 @@ import (
 // those of an even spread, widened just enough that no replica moves because of its rack.
 // It returns nil if an eligible broker has no rack.
 func keptRackBounds(topo *topology.Topology, p *placement.Partition, eligible []int16) []placement.Bound {
+	if len(p.Lost) > 0 {
+		eligible = slices.DeleteFunc(slices.Clone(eligible), p.IsDropped)
+	}
 	if len(eligible) == 0 || len(topo.Rackless(eligible)) > 0 {
 		return nil
 	}

@@ -200,12 +200,41 @@ func TestFewerReplicasNeverMeansTheOneOnAFailedDisk(t *testing.T) {
 	}
 }
 
+func TestFewerReplicasCanLeaveTheRackOfAFailedDisk(t *testing.T) {
+	s := cluster(4, 3, topic("t", on(1, 2, 3, 4)))
+	troubles["failed disk"](s, 3)
+	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadKeep} {
+		w := want("t", 1, 3)
+		w.Replicas.RackSpread = spread
+		if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 4)) {
+			t.Errorf("%s: t-0 ends on %v", spread, after)
+		}
+	}
+}
+
+func TestAMoveInFlightLeavesNoLeaderWhereNoneMayBe(t *testing.T) {
+	s := cluster(4, 0, topic("t", on(1, 2, 3)))
+	takeDown(s, 1)
+	p := &s.Topics[0].Partitions[0]
+	p.Leader, p.ISR, p.Removing = 3, on(3), on(3) // broker 2 leads once that has ended
+	w := want("t", 1, 3)
+	w.Replicas.Brokers = on(1, 2, 4)
+	d := desired(w)
+	setBlock(d, config.Broker{ID: 2, NoLeaders: true})
+	plan := planOf(d, s)
+	noErrors(t, plan)
+	if after := change(t, plan, "t").Assignments[0].After; after[0] != 4 {
+		t.Errorf("t-0 ends on %v", after)
+	}
+}
+
 func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	fallBehind(s, 2)
 	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
 	unchanged(t, p, "t")
-	mentions(t, diagnostic(t, p, "no_live_replica"), "t-0", "in sync on broker 2")
+	noErrors(t, p)
+	mentions(t, diagnostic(t, p, "awaits_sync"), "t-0", "Wait for broker 2")
 }
 
 func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {

@@ -369,7 +369,7 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 		return true
 	}
 	spread := b.spreadOf(s.topic)
-	if b.skewChange(spread.replicas, s.from, s.to) <= 0 {
+	if b.skewChange(s.topic.replicaQuota, spread.replicas, s.from, s.to) <= 0 {
 		return true
 	}
 	if s.topic.EvenReplicas || s.isNew() {
@@ -404,5 +404,5 @@ func (b *balancer) keepsLeadersSpread(s step) bool {
 	if !s.movesLeader() || !mustStayEven {
 		return true
 	}
-	return b.skewChange(b.spreadOf(s.topic).leaders, s.leader, s.newLeader) <= 0
+	return b.skewChange(s.topic.leaderQuota, b.spreadOf(s.topic).leaders, s.leader, s.newLeader) <= 0
 }

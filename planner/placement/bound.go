@@ -27,7 +27,7 @@ func (m *model) copiesBound() int {
 		}
 		if t.mustBeEven {
 			t.countReplicas(after)
-			forced = max(forced, m.forcedArrivals(t.Eligible, before, after)-created)
+			forced = max(forced, m.forcedArrivals(t, before, after)-created)
 		}
 		bound += forced
 	}
@@ -67,16 +67,16 @@ func (m *model) forcedCopies(p *partition) int {
 // Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, none
 // must arrive: the first could as well keep its third one. If they hold 4, 3 and 0 and end
 // with 3, 2 and 2, two must arrive at the last broker.
-func (m *model) forcedArrivals(brokers []int16, before, after []int32) (n int) {
+func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
 	// By marginal skew: brokers that receive their last replica, less those that could keep
 	// one instead.
 	lastArrivals := map[int64]int{}
-	for _, b := range brokers {
+	for _, b := range t.Eligible {
 		switch {
 		case before[b] > after[b]:
-			lastArrivals[m.marginalSkew(b, after[b])]--
+			lastArrivals[m.marginalTopicSkew(t.replicaQuota, b, after[b])]--
 		case before[b] < after[b]:
-			lastArrivals[m.marginalSkew(b, after[b]-1)]++
+			lastArrivals[m.marginalTopicSkew(t.replicaQuota, b, after[b]-1)]++
 			n += int(after[b] - before[b] - 1)
 		}
 	}

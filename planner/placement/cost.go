@@ -15,12 +15,14 @@ const (
 	clusterSkew        // how unevenly all topics together are spread
 )
 
+// fixedPoint is 1 in a skew.
+const fixedPoint = 1 << 30
+
 // marginalSkew returns how much one more replica or leader adds to the skew, on a broker that
-// has count of them. The skew is the sum of count² / weight over all brokers, in fixed point.
+// has count of them. The skew is the sum of count² / weight over all brokers.
 // It is lowest if counts follow weights (the Sainte-Laguë method). It does not depend on the
 // other brokers, so a broker that goes down does not change what is even for the rest.
 func (m *model) marginalSkew(b int16, count int32) int64 {
-	const fixedPoint = 1 << 30
 	skew := (2*int64(count) + 1) * fixedPoint // (count+1)² - count²
 	if weight := m.Brokers[b].Weight; weight > 1 {
 		return skew / weight
@@ -28,15 +30,30 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 	return skew
 }
 
-// skewChange returns how the skew of counts changes if one unit moves between two brokers.
-func (m *model) skewChange(counts []int32, from, to int16) int64 {
-	return m.marginalSkew(to, counts[to]) - m.marginalSkew(from, counts[from]-1)
+// quota divides the replicas or the leaders of a topic among brokers with a total weight. It is
+// zero if no broker has a weight.
+type quota struct{ units, weight int64 }
+
+// marginalTopicSkew is marginalSkew within one topic, except that rounding a broker's share up
+// costs the same on all brokers. Otherwise the heaviest broker would get every small topic.
+func (m *model) marginalTopicSkew(q quota, b int16, count int32) int64 {
+	if q.weight > 0 {
+		if share, held := q.units*max(1, m.Brokers[b].Weight), int64(count)*q.weight; held < share && share < held+q.weight {
+			return 2 * q.units * fixedPoint / q.weight
+		}
+	}
+	return m.marginalSkew(b, count)
+}
+
+// skewChange returns how the skew of a topic's counts changes if one unit moves between two brokers.
+func (m *model) skewChange(q quota, counts []int32, from, to int16) int64 {
+	return m.marginalTopicSkew(q, to, counts[to]) - m.marginalTopicSkew(q, from, counts[from]-1)
 }
 
 // marginalCost returns the cost of one more replica or leader on a broker that has so many of
 // the topic, and so many in total.
-func (m *model) marginalCost(b int16, ofTopic, total int32) mincost.Cost {
-	return mincost.Cost{topicSkew: m.marginalSkew(b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
+func (m *model) marginalCost(q quota, b int16, ofTopic, total int32) mincost.Cost {
+	return mincost.Cost{topicSkew: m.marginalTopicSkew(q, b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
 }
 
 // moveCost returns the cost of moving a partition's replica away from b. That is free if the

@@ -148,11 +148,32 @@ func valueOf(p *Problem, topic int, lists [][]int16) (v value) {
 			}
 		}
 	}
-	const multipleOfWeights = 6
-	for _, b := range t.Eligible {
-		if t.EvenReplicas {
-			v.uneven += counts[b] * counts[b] * multipleOfWeights / int(p.Brokers[b].Weight)
-		}
+	if t.EvenReplicas {
+		v.uneven = skewOf(p, t, counts)
 	}
 	return v
+}
+
+// skewOf sums count² / weight over the eligible brokers. The replica that rounds a broker's share
+// up counts the same on all.
+func skewOf(p *Problem, t *Topic, counts []int) (skew int) {
+	const multipleOfWeights = 6
+	var replicas, weights int
+	for _, n := range counts {
+		replicas += n
+	}
+	for _, b := range t.Eligible {
+		weights += int(p.Brokers[b].Weight)
+	}
+	for _, b := range t.Eligible {
+		weight := int(p.Brokers[b].Weight)
+		for n := range counts[b] {
+			if isFraction := replicas*weight%weights != 0; isFraction && n == replicas*weight/weights {
+				skew += 2 * replicas * multipleOfWeights
+			} else {
+				skew += (2*n + 1) * weights * multipleOfWeights / weight
+			}
+		}
+	}
+	return skew
 }

@@ -121,5 +121,5 @@ func (f *filler) score(p *partition, b int16) [3]int64 {
 	if f.byFreeSpace {
 		return [3]int64{grade, -f.disks[b].freeAtEnd}
 	}
-	return [3]int64{grade, f.marginalSkew(b, f.ofTopic[b]), f.marginalSkew(b, f.replicas[b])}
+	return [3]int64{grade, f.marginalTopicSkew(p.topic.replicaQuota, b, f.ofTopic[b]), f.marginalSkew(b, f.replicas[b])}
 }

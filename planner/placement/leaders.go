@@ -45,7 +45,8 @@ type leaderChooser struct {
 	total     []int32     // by broker: leaders of all topics
 	followers *pairCounts // by leader and follower: their partitions
 
-	open    []*partition // of one topic: those whose leader can change
+	quota   quota        // of the leaders of one topic
+	open    []*partition // of that topic: those whose leader can change
 	ofTopic []int32      // by broker: leaders of that topic
 	inRack  []int32      // the same by rack
 }
@@ -170,6 +171,7 @@ func (l *leaderChooser) setLeader(p *partition, b int16) {
 // spread evens out the leaders of a topic by changing those of the open partitions.
 func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.open = open
+	l.quota = t.leaderQuota
 	l.flow.Nodes = t.Eligible
 	t.countLeaders(l.ofTopic)
 	clear(l.inRack)
@@ -207,8 +209,8 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 
 // updateCosts sets what a broker's last leader and one more cost.
 func (l *leaderChooser) updateCosts(b int16) {
-	l.flow.NextUnit[b] = l.marginalCost(b, l.ofTopic[b], l.total[b])
-	l.flow.LastUnit[b] = l.marginalCost(b, l.ofTopic[b]-1, l.total[b]-1)
+	l.flow.NextUnit[b] = l.marginalCost(l.quota, b, l.ofTopic[b], l.total[b])
+	l.flow.LastUnit[b] = l.marginalCost(l.quota, b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
 // maxExactLeaders is the largest topic for which the number of leader changes is minimal. For

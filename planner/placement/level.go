@@ -29,6 +29,7 @@ func (m *model) levelReceivers() {
 	m.level(transfers, transferKind{
 		measures: []Measure{DiskUse, NetworkIn, ReplicaCount},
 		count:    (*topic).countReplicas,
+		quota:    func(t *topic) quota { return t.replicaQuota },
 		targets:  func(u transfer) []int16 { return u.topic.Eligible },
 		canMove: func(u transfer, to int16) bool {
 			return !u.wasOn(to) && m.canMove(u.partition, *u.broker, to) && m.hasRoom(u.partition, *u.broker, to, atPeak)
@@ -51,6 +52,7 @@ func (l *leaderChooser) levelLeaders() {
 	l.level(transfers, transferKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
+		quota:    func(t *topic) quota { return t.leaderQuota },
 		targets:  func(u transfer) []int16 { return u.brokers },
 		canMove: func(u transfer, to int16) bool {
 			return has(u.brokers, to) && costOn(u, to) != cannotLead && costOn(u, to) == costOn(u, u.leader)
@@ -70,6 +72,7 @@ type transfer struct {
 type transferKind struct {
 	measures []Measure
 	count    func(t *topic, byBroker []int32)
+	quota    func(t *topic) quota
 	targets  func(u transfer) []int16
 	canMove  func(u transfer, to int16) bool // at no extra cost
 	move     func(u transfer, to int16)
@@ -280,7 +283,7 @@ func (l *leveler) swapWithBest(transfers []transfer, at, tries int, round int32)
 }
 
 func (l *leveler) keepsTopicEven(u *transfer, to int16) bool {
-	return l.skewChange(l.countsOf(u.topic), *u.broker, to) <= 0
+	return l.skewChange(l.quota(u.topic), l.countsOf(u.topic), *u.broker, to) <= 0
 }
 
 // countsOf returns the replicas or leaders of a topic by broker. put keeps them up to date.

@@ -34,6 +34,8 @@ type topic struct {
 	infeasible *Infeasible
 	mustBeEven bool // an even spread is worth extra copies: EvenReplicas, unless Passive
 	lackedRoom bool // spreading it passed over a broker for lack of disk space
+
+	replicaQuota, leaderQuota quota
 }
 
 // brokerSet is the brokers that a topic can use. Topics with the same eligible brokers and
@@ -96,6 +98,7 @@ func newModel(in *Problem) *model {
 	m.knownBounds = map[string][]Bound{}
 	m.reserve()
 	sets := map[string]*brokerSet{}
+	hasWeights := slices.ContainsFunc(in.Brokers, func(b Broker) bool { return b.Weight > 1 })
 	for i := range m.topics {
 		key := brokerSetKey(&in.Topics[i])
 		if sets[key] == nil {
@@ -106,8 +109,24 @@ func newModel(in *Problem) *model {
 		t.mustBeEven = t.EvenReplicas && !t.Passive
 		t.infeasible = m.firstInfeasible(t)
 		m.addPartitions(t)
+		if hasWeights {
+			m.setQuotas(t)
+		}
 	}
 	return m
+}
+
+// setQuotas divides a topic among the brokers that can hold it, now or once they are back.
+func (m *model) setQuotas(t *topic) {
+	var weight, replicas int64
+	for _, b := range slices.Concat(t.Eligible, t.Awaited) {
+		weight += int64(m.weight(b))
+	}
+	for i := range t.partitions {
+		replicas += int64(len(t.partitions[i].brokers))
+	}
+	t.replicaQuota = quota{units: replicas, weight: weight}
+	t.leaderQuota = quota{units: int64(len(t.partitions)), weight: weight}
 }
 
 // reserve allocates the flat arrays. They must never grow, since topics and partitions

@@ -54,6 +54,7 @@ type Topic struct {
 	Fixed    bool    // nothing of it changes; it only counts as load
 	Passive  bool    // EvenReplicas, EvenLeaders and LeaderRank guide changes, but start none
 	Eligible []int16 // brokers that can get its replicas, ascending: alive, not draining, allowed
+	Awaited  []int16 // brokers that would be eligible if they were not down, cordoned or closed; they count for shares
 	Spread   Spread
 	PerRack  []int16 // by rack, for SpreadPerRack
 	// EvenReplicas gives each eligible broker its share of the topic's replicas. Without it,
@@ -82,7 +83,7 @@ type Partition struct {
 	Frozen    bool    // rules must not change its list
 	Movable   bool    // balance can change its list, even if it is Frozen; never set with Pin
 	Replicas  []int16 // in order; nil for a new partition. Moves in flight count as done
-	OutOfISR  []int16 // those of Replicas that are out of sync or offline; they lead only if no other can
+	OutOfISR  []int16 // replicas that are out of sync or offline, also if a move removes them; they lead only if no other can
 	Offline   []int16 // those of Replicas that cannot become the leader, because their disk failed
 	Lost      []int16 // brokers whose replica is lost: they neither keep it nor get a new one
 	Stays     []int16 // those of Replicas that can stay, although their broker is not eligible
@@ -92,6 +93,10 @@ type Partition struct {
 	WriteRate int64   // bytes per second that producers write
 	ReadRate  int64   // bytes per second that consumers read
 }
+
+// IsDropped reports whether a broker's replica is lost and need not be rebuilt, because the factor
+// sinks. The broker then does not count for the spread over racks.
+func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
 
 // Bound is the fewest and the most replicas of a partition that a rack can hold.
 type Bound struct{ Lo, Hi int16 }

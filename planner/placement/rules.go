@@ -160,13 +160,17 @@ func (m *model) rackBounds(t *topic, p *Partition) (bounds []Bound, brokersIn []
 			brokersIn[m.rackOf[b]]++
 		}
 	}
-	bounds = t.RackBounds(p.RF, brokersIn)
-	copy(bounds, p.Bounds)
-	for _, b := range p.Lost {
-		if t.eligible[b] {
-			brokersIn[m.rackOf[b]]--
+	leaveOutLost := func(dropped bool) {
+		for _, b := range p.Lost {
+			if t.eligible[b] && p.IsDropped(b) == dropped {
+				brokersIn[m.rackOf[b]]--
+			}
 		}
 	}
+	leaveOutLost(true)
+	bounds = t.RackBounds(p.RF, brokersIn)
+	copy(bounds, p.Bounds)
+	leaveOutLost(false) // they are rebuilt in their racks
 	return bounds, brokersIn
 }
 

@@ -149,7 +149,7 @@ func (m *model) brokersWithoutRoom(t *topic) []int16 {
 // onlySpacePrevents reports whether a legal move to a broker would even out counts, but has no room.
 func (m *model) onlySpacePrevents(p *partition, to int16, counts []int32) bool {
 	return slices.ContainsFunc(p.brokers, func(from int16) bool {
-		evensOut := p.allows(from) && m.skewChange(counts, from, to) < 0
+		evensOut := p.allows(from) && m.skewChange(p.topic.replicaQuota, counts, from, to) < 0
 		return evensOut && m.canMove(p, from, to) && !m.hasRoom(p, from, to, atEnd)
 	})
 }

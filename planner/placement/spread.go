@@ -142,8 +142,8 @@ func (s *spreader) markDisplaced(p *partition) {
 
 // updateCosts sets what a broker's last replica and one more cost.
 func (s *spreader) updateCosts(b int16) {
-	s.flow.NextUnit[b] = s.marginalCost(b, s.ofTopic[b], s.replicas[b])
-	s.flow.LastUnit[b] = s.marginalCost(b, s.ofTopic[b]-1, s.replicas[b]-1)
+	s.flow.NextUnit[b] = s.marginalCost(s.topic.replicaQuota, b, s.ofTopic[b], s.replicas[b])
+	s.flow.LastUnit[b] = s.marginalCost(s.topic.replicaQuota, b, s.ofTopic[b]-1, s.replicas[b]-1)
 	s.invalidateHeads(b)
 }
 

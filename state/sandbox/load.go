@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -32,6 +33,16 @@ func load(o Options) (*cluster, error) {
 	for i := range s.Brokers {
 		if err := c.loadBroker(&s.Brokers[i]); err != nil {
 			return nil, err
+		}
+	}
+	for _, p := range s.Partitions {
+		for _, id := range p.Replicas {
+			if c.byID[int32(id)] != nil {
+				continue
+			}
+			if err := c.loadBroker(&state.Broker{ID: id, Unregistered: true}); err != nil {
+				return nil, err
+			}
 		}
 	}
 	slices.SortFunc(c.brokers, func(a, b *broker) int { return cmp.Compare(a.id, b.id) })
@@ -211,8 +222,8 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 		size:     sizeOr(from.Size, 0),
 		skipped:  from.Skipped,
 	}
-	if err := c.checkAssignment(p.replicas, anyRF); err != nil {
-		return fmt.Errorf("sandbox: %s-%d: %w", t.name, p.id, err)
+	if distinct := len(lists.Set(p.replicas)); distinct == 0 || distinct < len(p.replicas) {
+		return fmt.Errorf("sandbox: %s-%d: its replicas %v are not distinct brokers", t.name, p.id, p.replicas)
 	}
 	p.isr = intersect(p.isr, p.replicas)
 	p.elr = intersect(p.elr, p.replicas)

@@ -38,7 +38,7 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 		"no broker":         {Snapshot: &state.Snapshot{}},
 		"no live broker":    {Snapshot: dead},
 		"a broker twice":    {Snapshot: twice},
-		"unknown replica":   {Snapshot: topic(state.Partition{Replicas: []state.BrokerID{1, 9}})},
+		"a replica twice":   {Snapshot: topic(state.Partition{Replicas: []state.BrokerID{1, 1}})},
 		"no replica":        {Snapshot: topic(state.Partition{})},
 		"a gap in ids":      {Snapshot: topic(state.Partition{ID: 1, Replicas: []state.BrokerID{1}})},
 		"no partition":      {Snapshot: topic()},

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"slices"
+
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/planner/internal/topology"
@@ -41,7 +43,11 @@ func RackBounds(topo *topology.Topology, t *Topic, p *placement.Partition, rf in
 	if p.Bounds != nil || t.Rules.Spread == placement.SpreadNone {
 		return p.Bounds[:min(len(p.Bounds), len(topo.Racks))]
 	}
-	return t.Rules.RackBounds(int16(rf), t.EligibleIn)[:len(topo.Racks)]
+	eligibleIn := t.EligibleIn
+	if len(p.Lost) > 0 {
+		eligibleIn = topo.CountRacks(slices.DeleteFunc(slices.Clone(t.Rules.Eligible), p.IsDropped))
+	}
+	return t.Rules.RackBounds(int16(rf), eligibleIn)[:len(topo.Racks)]
 }
 
 // BreaksRacks reports whether a list of replicas breaks a partition's rack rule.

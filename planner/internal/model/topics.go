@@ -236,9 +236,10 @@ func PartitionName(topic string, p int32) string {
 
 // topicPlacement is the input and the result of placement for one topic.
 type topicPlacement struct {
-	Rules         *placement.Topic // nil if the topic does not count as load
-	EligibleIn    []int16          // by rack: the number of eligible brokers
-	LeavesCordons map[int32]bool   // by partition, see leaveCordons
+	Rules         *placement.Topic           // nil if the topic does not count as load
+	EligibleIn    []int16                    // by rack: the number of eligible brokers
+	LeavesCordons map[int32]bool             // by partition, see leaveCordons
+	AwaitsSync    map[int32][]state.BrokerID // by partition: the lagging replicas that it waits for, see awaitSync
 
 	After    [][]state.BrokerID           // by partition: its replicas after the plan
 	Balanced map[int32]placement.Balanced // by partition: what the balance block changes

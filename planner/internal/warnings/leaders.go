@@ -63,6 +63,23 @@ func warnLaggingLeaders(c *model.Cluster, topics []*model.Topic, _ *plans.Plan, 
 	}
 }
 
+// warnAwaitedSync warns of partitions that stay as they are, because they would keep no replica in sync.
+func warnAwaitedSync(_ *model.Cluster, topics []*model.Topic, _ *plans.Plan, r *report.Report) {
+	for _, t := range topics {
+		if len(t.AwaitsSync) == 0 {
+			continue
+		}
+		var lagging []state.BrokerID
+		names := t.PartitionsWhere(func(i int) bool {
+			lagging = state.Union(lagging, t.AwaitsSync[int32(i)]...)
+			return t.AwaitsSync[int32(i)] != nil
+		})
+		r.Warn("awaits_sync", t.Name, t.Source("replication_factor"),
+			fmt.Sprintf("Topic %q: %s would keep no replica in sync", t.Name, phrase.Count(len(names), "partition")),
+			fmt.Sprintf("Nothing changes for now in %s. Wait for %s to catch up, and plan again.", phrase.List("%s", names), phrase.Brokers(lagging)))
+	}
+}
+
 // declaredLeader returns the replica that should lead a partition after the plan, by its pin or the
 // leader preference.
 func declaredLeader(topo *topology.Topology, t *model.Topic, partition int) state.BrokerID {

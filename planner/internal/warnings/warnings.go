@@ -27,6 +27,7 @@ var rules = []func(c *model.Cluster, topics []*model.Topic, p *plans.Plan, r *re
 	warnStayingPartitions,
 	warnLeaderPlaces,
 	warnLaggingLeaders,
+	warnAwaitedSync,
 	warnRequiredLeadersLost,
 	warnUnread,
 	warnUnknownSizes,

@@ -22,7 +22,16 @@ func imbalance(p *plans.Plan) []Item {
 	}
 	does := "copy " + phrase.Bytes(work.Bytes)
 	if work.Copies == 0 && work.Bytes == 0 {
-		does = "move leaders"
+		does = "reorder followers"
+		if slices.ContainsFunc(p.Changes, movesLeadersForBalance) {
+			does = "move leaders"
+		}
 	}
 	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would " + does}}
+}
+
+func movesLeadersForBalance(c plans.Change) bool {
+	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
+		return a.LeaderBefore != a.LeaderAfter && servesOnlyBalance(c.Topic, &a)
+	})
 }
