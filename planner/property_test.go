@@ -78,10 +78,22 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		keepLagging(s, end)
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
 		noProofFailed(t, again)
-		if slices.ContainsFunc(again.Changes, func(c plans.Change) bool { return !awaitsSync(p, c.Topic) }) {
+		isSurprise := func(c plans.Change) bool { return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c.Topic) }
+		if slices.ContainsFunc(again.Changes, isSurprise) {
 			t.Fatalf("the second plan changes %+v", again.Changes)
 		}
 	})
+}
+
+// hasCaughtUpToLead reports whether a replica that lagged during a move in flight now leads. A plan
+// does not count on that, so the next one has more choice.
+func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
+	for name, was := range before.Partitions {
+		if p := after.Partition(name); name.Topic == topic && p != nil && was.InFlight() && slices.Contains(was.OutOfSync(), p.Leader) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitsSync reports whether a plan says that it leaves partitions of a topic to a later one.
