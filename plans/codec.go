@@ -17,6 +17,8 @@ import (
 	jsonv2 "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
+
+	"ballast/internal/parallel"
 )
 
 // MaxDocument is the largest plan document that Decode reads, in bytes.
@@ -152,8 +154,12 @@ func Digest(p *Plan) string {
 	enc := json.NewEncoder(h)
 	_ = enc.Encode([]any{p.Format, p.Version, p.Revision, p.Cluster.ID}) // writing to a hash cannot fail
 	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
-	for _, c := range p.Changes {
-		_ = enc.Encode(decisionOf(c))
+	var texts [64]bytes.Buffer
+	for batch := range slices.Chunk(p.Changes, len(texts)) {
+		parallel.For(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(decisionOf(batch[i])) })
+		for i := range batch {
+			_, _ = texts[i].WriteTo(h)
+		}
 	}
 	for _, hold := range p.MinISRHolds {
 		_ = enc.Encode([]any{hold.Topic, hold.Value})

@@ -12,6 +12,7 @@ type balancer struct {
 	*model
 	gauges           []gauges           // by broker
 	items            []item             // during a search, the heaviest first
+	isChanged        []bool             // by item: its list differs from the one before the plan
 	maxLoad          loads              // of one partition, see capHeavyPartitions
 	triggered        [measureCount]bool // some broker was beyond the tolerance at the start
 	spreads          []*topicSpread     // by topic; nil until it is needed
@@ -41,7 +42,7 @@ type item struct {
 	electionCost float64
 	oldBrokers   []int16 // the replicas before the plan
 	oldLeader    int16   // the preferred leader before the plan, or none
-	changed      bool    // its list differs from the one before the plan
+	index        int32   // in balancer.items
 }
 
 // Besides its bytes, each change costs a fee, as a part of an average replica. Without it, plans
@@ -84,7 +85,7 @@ func (b *balancer) collectItems() {
 			continue
 		}
 		slices.Sort(p.brokers) // the result must not depend on the order of followers
-		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, changed: !p.keepsList()}
+		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, index: int32(len(b.items))}
 		for _, m := range b.Balance.Measures {
 			if !m.isCount() {
 				it.heaviness = max(it.heaviness, it.load[m]*brokers/max(1, total[m]))
@@ -97,6 +98,7 @@ func (b *balancer) collectItems() {
 			it.electionCost = electionFee * averageReplica
 		}
 		b.items = append(b.items, it)
+		b.isChanged = append(b.isChanged, !p.keepsList())
 	}
 }
 
@@ -119,7 +121,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered && !b.changesAnyList() {
 		return false
 	}
-	arbitrary.SortHeaviestFirst(b.items, func(it *item) (float64, int32) { return it.heaviness, it.firstSlot })
+	b.sortItems()
 	byRules := b.save()
 	defer b.markBalanced(byRules)
 	b.setBands(narrowAim)
@@ -141,6 +143,16 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	}
 	b.searchWithin(budget, start)
 	return true
+}
+
+// sortItems puts the heaviest items first.
+func (b *balancer) sortItems() {
+	arbitrary.SortHeaviestFirst(b.items, func(it *item) (float64, int32) { return it.heaviness, it.firstSlot })
+	wasChanged := slices.Clone(b.isChanged)
+	for i := range b.items {
+		it := &b.items[i]
+		b.isChanged[i], it.index = wasChanged[it.index], int32(i)
+	}
 }
 
 // searchWithin searches again from start, and spends a budget on the steps that gain most per
@@ -292,7 +304,7 @@ func (b *balancer) restore(c checkpoint) {
 		it := &b.items[i]
 		b.assignAll(it.partition, c.brokers(it.partition))
 		it.leader = c.leaders[i]
-		it.changed = !it.keepsList()
+		b.isChanged[i] = !it.keepsList()
 	}
 	copy(b.gauges, c.gauges)
 	clear(b.spreads)

@@ -90,7 +90,7 @@ func (b *balancer) stepAll() {
 	for batch := range slices.Chunk(b.turns(), 64) {
 		b.prefetch(batch)
 		for _, it := range batch {
-			if !it.changed && (b.onlyFree || !b.canGain(it)) {
+			if !b.isChanged[it.index] && (b.onlyFree || !b.canGain(it)) {
 				continue
 			}
 			if s, ok := b.bestStep(it); ok {
@@ -108,7 +108,7 @@ func (b *balancer) prefetch(items []*item) {
 		b.prefetched += int(it.brokers[0])
 	}
 	for _, it := range items {
-		if it.changed && len(it.oldBrokers) > 0 {
+		if b.isChanged[it.index] && len(it.oldBrokers) > 0 {
 			b.prefetched += int(it.oldBrokers[0]+it.leader+it.RF) + len(it.Lost) + int(it.Size) + len(it.topic.groups)
 		}
 	}
@@ -139,12 +139,11 @@ func (b *balancer) hasTurn(i int) bool {
 	if i < perRound {
 		return true
 	}
-	turn, every := i+int(b.round), len(b.items)/perRound
-	isTurnOfChanged, isTurnOfOthers := turn%min(every, changedEvery) == 0, turn%every == 0
-	if isTurnOfChanged == isTurnOfOthers {
-		return isTurnOfOthers // most items are not even read
+	turn, every := uint32(i)+uint32(b.round), uint32(len(b.items)/perRound)
+	if b.isChanged[i] {
+		every = min(every, changedEvery)
 	}
-	return isTurnOfChanged == b.items[i].changed
+	return turn%every == 0
 }
 
 // findUnderloaded sets slopes, underloaded and lowestSlopes for a round.
@@ -241,7 +240,7 @@ func (b *balancer) centerTraffic(aim loads) {
 // totalCost returns the cost of all copies and leader changes.
 func (b *balancer) totalCost() (sum float64) {
 	for i := range b.items {
-		if it := &b.items[i]; it.changed {
+		if it := &b.items[i]; b.isChanged[i] {
 			sum += float64(it.copies())*it.copyCost + it.leaderCost(it.leader)
 		}
 	}

@@ -148,7 +148,7 @@ func (f *stepFinder) consider(s step, price float64) {
 func (f *stepFinder) considerMovesFrom(from int16) {
 	it := f.it
 	leavePrice := f.replicaPenalty(it, from, loses)
-	if it.changed { // a return to an old broker needs no copy
+	if f.isChanged[it.index] { // a return to an old broker needs no copy
 		leavePrice -= it.replicaCost(from)
 		for _, to := range it.oldBrokers {
 			f.considerMove(from, to, leavePrice)
@@ -277,7 +277,7 @@ func (b *balancer) take(s step) {
 	spread.leaders[s.leader]--
 	spread.leaders[s.newLeader]++
 	s.leader = s.newLeader
-	s.changed = !s.keepsList()
+	b.isChanged[s.index] = !s.keepsList()
 }
 
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step.

@@ -63,7 +63,7 @@ func (b *balancer) swappableItems() [][]*item {
 	out := make([][]*item, len(b.Brokers))
 	for i := range b.items {
 		it := &b.items[i]
-		if b.onlyFree && !it.changed {
+		if b.onlyFree && !b.isChanged[it.index] {
 			continue
 		}
 		draw := uint32(arbitrary.Hash(uint64(i)<<16 + uint64(b.round)))

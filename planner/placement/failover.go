@@ -219,7 +219,7 @@ func (b *balancer) redirectForFailures() {
 	var candidates []int16
 	for i := range b.items {
 		it := &b.items[i]
-		if !it.changed {
+		if !b.isChanged[i] {
 			continue
 		}
 		p := it.forFailover(measure, lists)

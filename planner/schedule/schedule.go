@@ -171,7 +171,12 @@ func (w *Window) Add(m *Move) {
 // would share its rate, and occupy senders that other brokers wait for.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	started := make([]bool, len(waiting))
-	for _, needsCopy := range []func(int32) bool{w.isIdle, w.isUnderused} {
+	isBusy := make([]bool, len(w.in)) // known not to be underused; only a new copy can change that
+	isUnderused := func(b int32) bool {
+		isBusy[b] = isBusy[b] || !w.isUnderused(b)
+		return !isBusy[b]
+	}
+	for _, needsCopy := range []func(int32) bool{w.isIdle, isUnderused} {
 		for i, m := range waiting {
 			if w.partitions >= w.Partitions {
 				return chosen
@@ -182,6 +187,7 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 			isUseful := len(m.To) == 0 || w.isSmall(m) || slices.ContainsFunc(m.To, needsCopy)
 			if isUseful && w.fits(m) {
 				w.Add(m)
+				clear(isBusy)
 				started[i] = true
 				chosen = append(chosen, i)
 			}
