@@ -118,7 +118,7 @@ func leaveCordons(c *model.Cluster, t *model.Topic) (again bool) {
 }
 
 // awaitSync finds the partitions that would keep only replicas that lag, although they have one in
-// sync. They stay as they are for now. It reports whether the topic must be placed again.
+// sync. They do not change for now. It reports whether the topic must be placed again.
 func awaitSync(topo *topology.Topology, t *model.Topic) (again bool) {
 	for i := range t.LivePartitions() {
 		p := &t.Live.Partitions[i]

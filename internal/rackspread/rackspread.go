@@ -6,7 +6,7 @@ func Even(replicas, racks int) (least, most int) {
 	return replicas / racks, (replicas + racks - 1) / racks
 }
 
-// IsEven reports whether a partition is spread evenly over some racks and those of its own replicas.
+// IsEven reports whether a partition is spread evenly over some racks, and the racks that it is in.
 // It takes the rack of each replica. A replica without one is never spread evenly.
 func IsEven(ofReplicas []string, racks map[string]bool) bool {
 	held := map[string]int{}

@@ -80,7 +80,7 @@ func (t *topic) hasReplicasToSpread() bool {
 	return false
 }
 
-// hasOneReplicaPerRack reports whether the rules tie each replica to a rack of its own, and to nothing else.
+// hasOneReplicaPerRack reports whether the rules tie each replica to a different rack, and to nothing else.
 func (t *topic) hasOneReplicaPerRack() bool {
 	isLoose := func(b Bound) bool { return b.Lo != b.Hi || b.Hi > 1 }
 	for i := range t.partitions {

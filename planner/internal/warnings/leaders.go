@@ -63,7 +63,7 @@ func warnLaggingLeaders(c *model.Cluster, topics []*model.Topic, _ *plans.Plan, 
 	}
 }
 
-// warnAwaitedSync warns of partitions that stay as they are, because they would keep no replica in sync.
+// warnAwaitedSync warns of partitions that do not change, because they would keep no replica in sync.
 func warnAwaitedSync(_ *model.Cluster, topics []*model.Topic, _ *plans.Plan, r *report.Report) {
 	for _, t := range topics {
 		if len(t.AwaitsSync) == 0 {
