@@ -79,6 +79,25 @@ func TestTheHeaviestBrokerDoesNotGetEverySmallTopic(t *testing.T) {
 	}
 }
 
+func TestSharesByWeightDoNotDependOnRestartsOrTheScope(t *testing.T) {
+	even := want("t", 2, 1)
+	even.Replicas.Balance = config.BalanceTopic
+	s := cluster(4, 1, topic("t", on(1), on(2)))
+	d := desired(even)
+	d.Brokers = []config.Broker{{ID: 3, Weight: 3}, {ID: 4, Weight: 2, Drain: true}}
+	unchanged(t, planOf(d, s), "t")
+	unchanged(t, planner.Make(d, s, planner.Options{Targets: []string{"topic.t"}}), "t")
+
+	even.Replicas.Racks = []string{s.Brokers[0].Rack}
+	d = desired(even)
+	d.Brokers = []config.Broker{{ID: 3, Weight: 2}}
+	unchanged(t, planOf(d, s), "t")
+	takeDown(s, 4)
+	unchanged(t, planOf(d, s), "t")
+	s.Broker(4).Rack = ""
+	unchanged(t, planOf(d, s), "t")
+}
+
 func TestSharesOfReplicasFollowWeights(t *testing.T) {
 	d := balanced(desired(want("t", 4, 1)), config.ByReplicas)
 	d.Brokers = []config.Broker{{ID: 2, Weight: 3}}

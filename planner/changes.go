@@ -104,14 +104,15 @@ func changeOf(c *model.Cluster, t *model.Topic) *plans.Change {
 }
 
 // factorChange returns how the replication factor of an existing topic changes, or nil. Partitions
-// that are pinned to another number of brokers never get that factor, so they do not count.
+// that are pinned to another number of brokers never get that factor, so they do not count. Nor
+// do those that wait for a replica.
 func factorChange(t *model.Topic) *plans.BeforeAfter {
 	factor := t.Want.ReplicationFactor
 	affected := *t.Live
-	if len(t.Want.Replicas.Pin) > 0 {
+	if len(t.Want.Replicas.Pin)+len(t.AwaitsSync) > 0 {
 		affected.Partitions = slices.DeleteFunc(slices.Clone(affected.Partitions), func(p state.Partition) bool {
 			pin, pinned := t.Want.Replicas.Pin[p.ID]
-			return pinned && len(pin) != factor
+			return (pinned && len(pin) != factor) || t.AwaitsSync[p.ID] != nil
 		})
 	}
 	was := model.UsualFactor(&affected)

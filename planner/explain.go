@@ -177,6 +177,8 @@ func rulesOf(c *model.Cluster, t *model.Topic, partition int32) []string {
 		return []string{"the topic is not declared, so its replicas do not move"}
 	case !t.Planned():
 		return []string{"the topic's replicas do not move"}
+	case t.AwaitsSync[partition] != nil:
+		return []string{"it does not move until it is in sync on " + phrase.Brokers(t.AwaitsSync[partition])}
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case p.Frozen && !p.Movable:

@@ -73,11 +73,14 @@ func newTopicInput(c *model.Cluster, t *model.Topic, balance *placement.Balance)
 	in.rules = placement.Topic{
 		Passive:  !t.StartsMoves(),
 		Eligible: c.Eligible(t.Want),
-		Awaited: c.Where(func(b *topology.Broker) bool {
-			return (b.IsRestarting() || b.Cordoned || b.Closed) && !b.Drains && c.Allows(t.Want, b)
+		Unusable: c.Where(func(b *topology.Broker) bool {
+			return !b.Unregistered && c.Obstacle(t.Want, b) != model.Usable && c.Allows(t.Want, b)
 		}),
 		EvenReplicas: in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:  in.want.Leaders.Balance == config.BalanceTopic,
+	}
+	if hasUnknownShares(c, in.want) {
+		in.rules.EvenReplicas, in.rules.EvenLeaders = false, false
 	}
 	in.constraint = vendorConstraint(t)
 	in.eligibleIn = c.CountRacks(in.rules.Eligible)
@@ -98,6 +101,17 @@ func newTopicInput(c *model.Cluster, t *model.Topic, balance *placement.Balance)
 		in.rules.LeaderRequired = leaders.Required && (t.StartsMoves() || t.Grows())
 	}
 	return in
+}
+
+// hasUnknownShares reports whether a topic's shares by weight depend on the unknown rack of a
+// broker that restarts. The restart must start no moves.
+func hasUnknownShares(c *model.Cluster, want *config.Topic) bool {
+	class := model.ClassOf(c.Config, want)
+	if want.Replicas.Racks == nil && (class == nil || class.Racks == nil) {
+		return false
+	}
+	return slices.ContainsFunc(c.Brokers, func(b topology.Broker) bool { return b.Weight > 1 }) &&
+		slices.ContainsFunc(c.Brokers, func(b topology.Broker) bool { return b.IsRestarting() && b.HasUnknownRack() })
 }
 
 // partition returns a live or new partition with its rules.

@@ -17,7 +17,7 @@ func summarize(p *plans.Plan, topics []*model.Topic) (s plans.Summary) {
 		switch {
 		case t.Change != nil, t.OutOfScope:
 		case t.Role == model.RoleDeclared:
-			if len(t.Errors) == 0 {
+			if len(t.Errors)+len(t.AwaitsSync) == 0 {
 				s.TopicsUnchanged++
 			}
 		case t.Role != model.RoleAbsent && t.Role != model.RoleBroken && t.Role != model.RoleJournal:

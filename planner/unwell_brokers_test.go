@@ -235,6 +235,9 @@ func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
 	unchanged(t, p, "t")
 	noErrors(t, p)
 	mentions(t, diagnostic(t, p, "awaits_sync"), "t-0", "Wait for broker 2")
+	if p.Summary.TopicsUnchanged != 0 {
+		t.Error("the topic counts as matching its declaration")
+	}
 }
 
 func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {

@@ -6,6 +6,10 @@ import (
 	"ballast/state"
 )
 
+// AwaitsSync is the code of the warning for a topic that differs from its declaration, but cannot
+// change until replicas have caught up. It counts neither as changed nor as unchanged.
+const AwaitsSync = "awaits_sync"
+
 // Summary counts the changes.
 type Summary struct {
 	TopicsCreate    int   `json:"topics_create"`

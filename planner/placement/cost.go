@@ -20,8 +20,7 @@ const fixedPoint = 1 << 30
 
 // marginalSkew returns how much one more replica or leader adds to the skew, on a broker that
 // has count of them. The skew is the sum of count² / weight over all brokers.
-// It is lowest if counts follow weights (the Sainte-Laguë method). It does not depend on the
-// other brokers, so a broker that goes down does not change what is even for the rest.
+// It is lowest if counts follow weights (the Sainte-Laguë method).
 func (m *model) marginalSkew(b int16, count int32) int64 {
 	skew := (2*int64(count) + 1) * fixedPoint // (count+1)² - count²
 	if weight := m.Brokers[b].Weight; weight > 1 {
@@ -30,8 +29,8 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 	return skew
 }
 
-// quota divides the replicas or the leaders of a topic among brokers with a total weight. It is
-// zero if no broker has a weight.
+// quota divides the replicas or the leaders of a topic among brokers with a total weight. All brokers
+// count, so that no restart and no drain outside of the scope starts moves. It is zero without weights.
 type quota struct{ units, weight int64 }
 
 // marginalTopicSkew is marginalSkew within one topic, except that rounding a broker's share up

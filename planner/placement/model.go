@@ -116,10 +116,10 @@ func newModel(in *Problem) *model {
 	return m
 }
 
-// setQuotas divides a topic among the brokers that can hold it, now or once they are back.
+// setQuotas divides a topic among all brokers that its rules allow.
 func (m *model) setQuotas(t *topic) {
 	var weight, replicas int64
-	for _, b := range slices.Concat(t.Eligible, t.Awaited) {
+	for _, b := range slices.Concat(t.Eligible, t.Unusable) {
 		weight += int64(m.weight(b))
 	}
 	for i := range t.partitions {

@@ -54,7 +54,7 @@ type Topic struct {
 	Fixed    bool    // nothing of it changes; it only counts as load
 	Passive  bool    // EvenReplicas, EvenLeaders and LeaderRank guide changes, but start none
 	Eligible []int16 // brokers that can get its replicas, ascending: alive, not draining, allowed
-	Awaited  []int16 // brokers that would be eligible if they were not down, cordoned or closed; they count for shares
+	Unusable []int16 // brokers that are allowed, but down, cordoned or draining; they count for shares
 	Spread   Spread
 	PerRack  []int16 // by rack, for SpreadPerRack
 	// EvenReplicas gives each eligible broker its share of the topic's replicas. Without it,

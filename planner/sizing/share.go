@@ -70,12 +70,16 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 	for _, b := range brokers {
 		totalWeight += weight(b)
 	}
+	hasWeights := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
 	out := make([]share, len(brokers))
 	for _, rack := range racks {
 		inRack := min(capacity(brokers, rack, level, p), maxPerRack)
 		rackLevel := lowestLevel(p, func(level int64) bool { return capacity(brokers, rack, level, p) >= inRack })
 		for _, b := range rack {
 			replicas := replicasAt(brokers[b], rackLevel, p)
+			if roundedUp := min(p, ceilDiv(p*int64(rf)*weight(brokers[b]), totalWeight)); hasWeights && roundedUp == replicas+1 {
+				replicas = roundedUp // placement can round up the share of any broker
+			}
 			leaders := min(replicas, ceilDiv(p*weight(brokers[b]), totalWeight))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
@@ -89,8 +93,7 @@ func weight(b Broker) int64 { return int64(max(1, b.Weight)) }
 // weight can be far larger than the number of partitions.
 const levelScale = 1 << 16
 
-// replicasAt returns a broker's replicas at a level. It rounds to the nearest number, as package
-// placement does (the Sainte-Laguë method).
+// replicasAt returns a broker's replicas at a level. It rounds to the nearest number (Sainte-Laguë).
 func replicasAt(b Broker, level, partitions int64) int64 {
 	return min((level*weight(b)+levelScale/2)/levelScale, partitions)
 }

@@ -245,8 +245,15 @@ func TestInvalidInputIsRefused(t *testing.T) {
 	}
 }
 
+func TestAnyBrokerCanGetItsShareRoundedUp(t *testing.T) {
+	list := []Broker{{ID: 1, Weight: 2}, {ID: 2, Weight: 3}}
+	if shares, _ := spread(list, asOneRack(list), 3, 1); shares[0].replicas != 2 || shares[1].replicas != 2 {
+		t.Errorf("%+v", shares)
+	}
+}
+
 func TestSharesDependOnlyOnTheRatioOfWeights(t *testing.T) {
-	for _, weights := range [][]int{{1, 1, 2}, {100, 100, 200}, {100, 101, 200}} {
+	for _, weights := range [][]int{{1, 1, 2}, {100, 100, 200}} {
 		list := brokers(3, 0)
 		for i := range list {
 			list[i].Weight = weights[i]

@@ -74,7 +74,7 @@ func warnAwaitedSync(_ *model.Cluster, topics []*model.Topic, _ *plans.Plan, r *
 			lagging = state.Union(lagging, t.AwaitsSync[int32(i)]...)
 			return t.AwaitsSync[int32(i)] != nil
 		})
-		r.Warn("awaits_sync", t.Name, t.Source("replication_factor"),
+		r.Warn(plans.AwaitsSync, t.Name, t.Source("replication_factor"),
 			fmt.Sprintf("Topic %q: %s would keep no replica in sync", t.Name, phrase.Count(len(names), "partition")),
 			fmt.Sprintf("Nothing changes for now in %s. Wait for %s to catch up, and plan again.", phrase.List("%s", names), phrase.Brokers(lagging)))
 	}

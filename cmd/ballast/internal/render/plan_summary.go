@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -9,6 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/cmd/ballast/internal/render/wording"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -32,6 +34,9 @@ func heading(p *plans.Plan) string {
 // Summary returns the last line of a plan: its changes, and how many warnings and errors it has.
 func Summary(p *plans.Plan) string {
 	line := "No changes. " + unchangedWords(p.Summary)
+	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.AwaitsSync }) {
+		line = "No changes for now: some partitions wait for replicas that are out of sync."
+	}
 	switch {
 	case !p.Empty():
 		line = "Plan: " + Changes(p)

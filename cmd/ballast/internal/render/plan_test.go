@@ -325,3 +325,10 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 		t.Errorf("plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
 	}
 }
+
+func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
+	p := &plans.Plan{Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.AwaitsSync}}}
+	if line := Summary(p); !strings.HasPrefix(line, "No changes for now") {
+		t.Error(line)
+	}
+}
