@@ -107,17 +107,15 @@ type racks struct {
 }
 
 func racksOf(s *state.Snapshot) racks {
-	r := racks{of: map[state.BrokerID]string{}}
-	live := map[string]bool{}
+	r := racks{of: map[state.BrokerID]string{}, live: map[string]bool{}}
 	for _, b := range s.Brokers {
 		r.of[b.ID] = b.Rack
 		if b.Alive {
-			live[b.Rack] = true
+			r.live[b.Rack] = true
 		}
 	}
-	r.missing = live[""]
-	delete(live, "")
-	r.live = live
+	r.missing = r.live[""]
+	delete(r.live, "")
 	return r
 }
 

@@ -3,6 +3,7 @@ package allocation
 import (
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/internal/rackspread"
 	"ballast/state"
 )
@@ -86,7 +87,7 @@ func spanOf(list []int) Span {
 
 // unevenRacks counts the partitions with too few or too many replicas in a rack. It
 // returns nil if an eligible broker has no rack.
-func unevenRacks(brokers []Broker, lists replicas) *int {
+func unevenRacks(brokers []Broker, partitions replicas) *int {
 	rackOf := map[state.BrokerID]string{}
 	racks := map[string]bool{}
 	for _, b := range brokers {
@@ -102,12 +103,8 @@ func unevenRacks(brokers []Broker, lists replicas) *int {
 		return nil
 	}
 	n := 0
-	for _, list := range lists {
-		var ofReplicas []string
-		for _, b := range list {
-			ofReplicas = append(ofReplicas, rackOf[b])
-		}
-		if !rackspread.IsEven(ofReplicas, racks) {
+	for _, list := range partitions {
+		if !rackspread.IsEven(lists.Map(list, func(b state.BrokerID) string { return rackOf[b] }), racks) {
 			n++
 		}
 	}
