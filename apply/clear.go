@@ -13,8 +13,8 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // ClearThrottles removes replication throttles that are left over from other tools or

@@ -8,7 +8,7 @@ import (
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/temporary"
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
@@ -94,7 +94,7 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 func TestARefusalSaysWhatToChange(t *testing.T) {
 	p := &plans.Plan{Errored: true}
 	ExpectText(t, "only errors", CheckPlan(p), "Correct the errors first")
-	p.Changes = []plans.Change{{Topic: "a", Source: &config.Source{File: "a.hcl", Line: 3},
+	p.Changes = []plans.Change{{Topic: "a", Source: &diag.Source{File: "a.hcl", Line: 3},
 		Config: []plans.ConfigChange{{}, {Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}}}
 	ExpectText(t, "errors and changes", CheckPlan(p), "-target")
 	p.Errored = false

@@ -15,8 +15,8 @@ import (
 	"ballast/config"
 	"ballast/internal/checker/harness"
 	"ballast/planner"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // What apply is written for, on the embedded cluster.

@@ -12,9 +12,9 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/report/status"
 	"ballast/state"
 	"ballast/state/sandbox"
-	"ballast/status"
 )
 
 const (

@@ -11,7 +11,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -57,7 +56,7 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 		return state.WholeCluster, nil
 	}
 	kindText, name, _ := strings.Cut(text, ":")
-	kind, err := values.OneOf(state.ResourceKinds...)(cty.StringVal(kindText))
+	kind, err := asOneOf(state.ResourceKinds...)(cty.StringVal(kindText))
 	if name == "" {
 		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`, phrase.Quote(text))
 	}
@@ -148,15 +147,15 @@ func checkReadable(b *block, team *Team, principal string, hosts []string) {
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
 func readRuleAttributes(b *block) rule {
-	b.lines = map[string]Source{} // there can be several such blocks
+	b.lines = map[string]diag.Source{} // there can be several such blocks
 	r := rule{hosts: []string{state.Wildcard}}
 	var pattern PatternType
-	read(b, "pattern_type", &pattern, values.OneOf(literalPattern, prefixedPattern))
-	read(b, "resources", &r.resources, values.AsEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
-	read(b, "operations", &r.operations, values.AsEach(func(text string) (state.Operation, error) {
-		return values.OneOf(state.Operations...)(cty.StringVal(text))
+	read(b, "pattern_type", &pattern, asOneOf(literalPattern, prefixedPattern))
+	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
+	read(b, "operations", &r.operations, asEach(func(text string) (state.Operation, error) {
+		return asOneOf(state.Operations...)(cty.StringVal(text))
 	}))
-	read(b, "hosts", &r.hosts, values.AsEach(func(host string) (string, error) { return host, nil }))
+	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
 	for _, name := range []string{"resources", "operations"} {
 		if e := b.expression(name); e != nil && !b.has(name) {
 			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())

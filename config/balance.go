@@ -9,17 +9,17 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
 	"ballast/config/habits"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 )
 
 // ClusterBalance is the balance block: it evens out the load of the brokers.
 type ClusterBalance struct {
-	By        []Measure // sorted; nil: every measure that is known
-	Tolerance float64   // how far a broker can be from its share, as a fraction: 0.1 is 10 %
-	MaxCopy   *int64    // bytes that one plan can copy for balance; nil: no limit; 0: only leaders change
-	Source    Source    `json:"-"`
+	By        []Measure   // sorted; nil: every measure that is known
+	Tolerance float64     // how far a broker can be from its share, as a fraction: 0.1 is 10 %
+	MaxCopy   *int64      // bytes that one plan can copy for balance; nil: no limit; 0: only leaders change
+	Source    diag.Source `json:"-"`
 }
 
 // Measure is a kind of load that the balance block evens out.
@@ -48,7 +48,7 @@ func (l *loader) readBalance() *ClusterBalance {
 	read(b, "by", &out.By, asMeasures)
 	read(b, "tolerance", &out.Tolerance, asTolerance)
 	var maxCopy int64
-	read(b, "max_copy", &maxCopy, values.AsBytes)
+	read(b, "max_copy", &maxCopy, asBytes)
 	if b.has("max_copy") {
 		out.MaxCopy = &maxCopy
 	}
@@ -60,7 +60,7 @@ func (l *loader) readBalance() *ClusterBalance {
 
 // asMeasures takes a list of measures that is not empty.
 func asMeasures(v cty.Value) ([]Measure, error) {
-	names, err := values.AsList[string](cty.String, `a list such as ["disk", "network"]`)(v)
+	names, err := asList[string](cty.String, `a list such as ["disk", "network"]`)(v)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 	}
 	var out []Measure
 	for _, name := range names {
-		measure, err := values.OneOf(ByDisk, ByNetwork, ByReplicas, ByLeaders)(cty.StringVal(name))
+		measure, err := asOneOf(ByDisk, ByNetwork, ByReplicas, ByLeaders)(cty.StringVal(name))
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a measure: %w", phrase.Quote(name), err)
 		}
@@ -81,7 +81,7 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 
 // asTolerance takes a percentage such as "10%", and returns it as a fraction.
 func asTolerance(v cty.Value) (float64, error) {
-	text, _ := values.AsText(v)
+	text, _ := asText(v)
 	number, hasSign := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	inRange := percent >= 1 && percent <= 100
@@ -93,8 +93,8 @@ func asTolerance(v cty.Value) (float64, error) {
 
 // asBalance takes the balance attribute of a topic's replicas or leaders.
 func asBalance(v cty.Value) (Balance, error) {
-	if word, _ := values.AsText(v); word == "cluster" {
+	if word, _ := asText(v); word == "cluster" {
 		return "", errors.New(`use "keep" or "topic". ` + habits.UseBalanceBlock)
 	}
-	return values.OneOf(BalanceKeep, BalanceTopic)(v)
+	return asOneOf(BalanceKeep, BalanceTopic)(v)
 }

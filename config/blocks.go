@@ -8,7 +8,6 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"ballast/config/internal/values"
 	"ballast/config/specialtopics"
 	"ballast/config/units"
 	"ballast/internal/phrase"
@@ -21,7 +20,7 @@ func (l *loader) readJournal() Journal {
 	b := l.single("journal")
 	j := Journal{Backend: LocalJournal, Source: sourceOf(b.at)}
 	topic := DefaultJournalTopic
-	read(b, "backend", &j.Backend, values.OneOf(LocalJournal, KafkaJournal))
+	read(b, "backend", &j.Backend, asOneOf(LocalJournal, KafkaJournal))
 	read(b, "topic", &topic, asJournalTopic)
 	if j.Backend == KafkaJournal {
 		j.Topic = topic
@@ -37,18 +36,18 @@ func (l *loader) readApply() Apply {
 	b := l.single("apply")
 	a := DefaultApply()
 	read(b, "throttle", &a.Throttle, asThrottle)
-	read(b, "throttle_side", &a.ThrottleSide, values.OneOf(FollowerSide, BothSides))
+	read(b, "throttle_side", &a.ThrottleSide, asOneOf(FollowerSide, BothSides))
 	read(b, "max_write_delay", &a.MaxWriteDelay, asWriteDelay)
-	read(b, "max_moves_per_broker", &a.MaxMovesPerBroker, values.Integer(1, 100_000))
-	read(b, "max_batch_partitions", &a.MaxBatchPartitions, values.Integer(1, maxPartitions))
-	read(b, "max_batch_bytes", &a.MaxBatchBytes, positive(values.AsBytes))
-	read(b, "disk_headroom", &a.DiskHeadroom, values.Decimal(1, 100))
+	read(b, "max_moves_per_broker", &a.MaxMovesPerBroker, asInteger(1, 100_000))
+	read(b, "max_batch_partitions", &a.MaxBatchPartitions, asInteger(1, maxPartitions))
+	read(b, "max_batch_bytes", &a.MaxBatchBytes, positive(asBytes))
+	read(b, "disk_headroom", &a.DiskHeadroom, asDecimal(1, 100))
 	read(b, "gate_timeout", &a.GateTimeout, asSeconds)
 	read(b, "gate_settle", &a.GateSettle, asSeconds)
 	read(b, "stall_timeout", &a.StallTimeout, positive(asSeconds))
 	read(b, "elections", &a.Elections, asElections)
-	read(b, "reclaim_first", &a.ReclaimFirst, values.AsBool)
-	read(b, "on_failed_gate", &a.OnFailedGate, values.OneOf(StopOnFailedGate, CancelOnFailedGate))
+	read(b, "reclaim_first", &a.ReclaimFirst, asBool)
+	read(b, "on_failed_gate", &a.OnFailedGate, asOneOf(StopOnFailedGate, CancelOnFailedGate))
 	return a
 }
 
@@ -56,21 +55,21 @@ func (l *loader) readBrokers() []Broker {
 	var out []Broker
 	for _, syntax := range l.unique("broker") {
 		b := l.open(syntax, l.ctx)
-		id, isValid := values.ParseID(syntax.Labels[0])
+		id, isValid := parseID(syntax.Labels[0])
 		if !isValid {
 			b.fail("invalid_broker_id", "Invalid broker id "+phrase.Quote(syntax.Labels[0]),
 				"Use the broker's number, for instance: broker \"3\" { … }", syntax.LabelRanges[0])
 		}
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(syntax.DefRange)}
 		leaders := true
-		read(b, "drain", &broker.Drain, values.AsBool)
+		read(b, "drain", &broker.Drain, asBool)
 		broker.Undrain = b.has("drain") && !broker.Drain
-		read(b, "leaders", &leaders, values.AsBool)
+		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
-		read(b, "dead", &broker.Dead, values.AsBool)
-		read(b, "rack", &broker.Rack, values.AsText)
-		read(b, "weight", &broker.Weight, values.Integer(1, 10_000))
-		read(b, "disk", &broker.Disk, positive(values.AsBytes))
+		read(b, "dead", &broker.Dead, asBool)
+		read(b, "rack", &broker.Rack, asText)
+		read(b, "weight", &broker.Weight, asInteger(1, 10_000))
+		read(b, "disk", &broker.Disk, positive(asBytes))
 		broker.LogDirs = readLogDirs(b)
 		if isValid {
 			out = append(out, broker)
@@ -89,8 +88,8 @@ func (l *loader) readClasses() []BrokerClass {
 			b.fail("invalid_name", "Empty name of a broker_class", "Topics need a name to refer to.", syntax.LabelRanges[0])
 			continue
 		}
-		read(b, "brokers", &c.Brokers, values.AsBrokers)
-		read(b, "racks", &c.Racks, values.AsNames)
+		read(b, "brokers", &c.Brokers, asBrokers)
+		read(b, "racks", &c.Racks, asNames)
 		if b.has("brokers") == b.has("racks") {
 			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name), "Set either brokers or racks.", syntax.DefRange)
 		}
@@ -107,15 +106,15 @@ func (l *loader) readClasses() []BrokerClass {
 func (l *loader) readUnmanaged() Unmanaged {
 	b := l.single("unmanaged")
 	u := Unmanaged{Source: sourceOf(b.at)}
-	read(b, "replicas", &u.Replicas, values.OneOf(UnmanagedKeep, UnmanagedDrain, UnmanagedPlace))
-	read(b, "exclude", &u.Exclude, values.AsStrings)
-	read(b, "expected", &u.Expected, values.AsStrings)
+	read(b, "replicas", &u.Replicas, asOneOf(UnmanagedKeep, UnmanagedDrain, UnmanagedPlace))
+	read(b, "exclude", &u.Exclude, asStrings)
+	read(b, "expected", &u.Expected, asStrings)
 	return u
 }
 
 // asJournalTopic takes the name of a topic that is not known to belong to another program.
 func asJournalTopic(v cty.Value) (string, error) {
-	name, err := values.AsText(v)
+	name, err := asText(v)
 	if err != nil {
 		return "", err
 	}
@@ -127,7 +126,7 @@ func asJournalTopic(v cty.Value) (string, error) {
 
 // asSeconds takes a duration such as "30m".
 func asSeconds(v cty.Value) (Seconds, error) {
-	s, err := values.AsText(v)
+	s, err := asText(v)
 	if err != nil {
 		return 0, err
 	}
@@ -152,7 +151,7 @@ func asThrottle(v cty.Value) (Throttle, error) {
 		return Throttle{}, errors.New(`write the highest rate that copies can use, such as throttle = "500MB/s". ` +
 			"Apply starts lower, and slows down if writes are delayed by more than max_write_delay")
 	}
-	s, err := values.AsText(v)
+	s, err := asText(v)
 	if err != nil {
 		return Throttle{}, err
 	}
@@ -180,7 +179,7 @@ const lowestRate = 1000
 
 // asWriteDelay takes a duration such as "100ms", or "none", which is 0.
 func asWriteDelay(v cty.Value) (Seconds, error) {
-	if s, err := values.AsText(v); err == nil && s == "none" {
+	if s, err := asText(v); err == nil && s == "none" {
 		return 0, nil
 	}
 	delay, err := asSeconds(v)
@@ -193,9 +192,9 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 // asElections takes an object with count and every.
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
-	fields, err := values.AsFields(v, "count", "every")
+	fields, err := asFields(v, "count", "every")
 	if err == nil && fields["count"] != "" {
-		out.Count, err = values.Integer(1, 100_000)(cty.StringVal(fields["count"]))
+		out.Count, err = asInteger(1, 100_000)(cty.StringVal(fields["count"]))
 	}
 	if err == nil && fields["every"] != "" {
 		out.Every, err = asSeconds(cty.StringVal(fields["every"]))

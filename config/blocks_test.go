@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/config/diag"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -112,7 +114,7 @@ func TestBrokenTLSBreaksTheCluster(t *testing.T) {
 }
 
 func TestJournalIsDecoded(t *testing.T) {
-	at := Source{"main.hcl", 1}
+	at := diag.Source{File: "main.hcl", Line: 1}
 	for text, want := range map[string]Journal{
 		"":                                  {Backend: LocalJournal},
 		"journal {}\n":                      {LocalJournal, "", at},

@@ -13,7 +13,6 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 )
 
@@ -29,7 +28,7 @@ func (l *loader) readCluster() Cluster {
 		c.Name = l.blocks["cluster"][0].Labels[0]
 	}
 	placeReplicas := true
-	read(b, "place_replicas", &placeReplicas, values.AsBool) // without env(), since reviews need it, too
+	read(b, "place_replicas", &placeReplicas, asBool) // without env(), since reviews need it, too
 	c.Hosted = !placeReplicas
 
 	b.scope = private // first, so that the other attributes refuse its credentials
@@ -44,7 +43,7 @@ func (l *loader) readCluster() Cluster {
 	read(b, "properties_file", &c.PropertiesFile, l.asPath)
 	b.scope = shown
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
-	read(b, "cluster_id", &c.ClusterID, values.AsText)
+	read(b, "cluster_id", &c.ClusterID, asText)
 	if b.has("properties_file") && (c.TLS != nil || c.SASL != nil) {
 		b.fail("unused_attribute", "properties_file cannot be used with tls or sasl blocks",
 			"The file has these settings. Remove the blocks, or the line.", b.expression("properties_file").Range())
@@ -62,7 +61,7 @@ func (l *loader) readCluster() Cluster {
 // the cluster block.
 func (b *block) ownLines() {
 	b.prefix = ""
-	b.lines = map[string]Source{}
+	b.lines = map[string]diag.Source{}
 }
 
 func (l *loader) readTLS(b *block) *TLS {
@@ -75,7 +74,7 @@ func (l *loader) readTLS(b *block) *TLS {
 	readSecret(b, "cert_pem", &t.CertPEM)
 	readSecret(b, "key_pem", &t.KeyPEM)
 	readSecret(b, "key_password", &t.KeyPassword)
-	read(b, "server_name", &t.ServerName, values.AsNonEmptyText)
+	read(b, "server_name", &t.ServerName, asNonEmptyText)
 	has := map[string]bool{}
 	for _, part := range []string{"ca", "cert", "key"} {
 		file := part + "_file"
@@ -97,7 +96,7 @@ func (l *loader) readTLS(b *block) *TLS {
 
 // asCertificates takes PEM text that is not secret.
 func asCertificates(v cty.Value) (string, error) {
-	text, err := values.AsNonEmptyText(v)
+	text, err := asNonEmptyText(v)
 	if err == nil && (!strings.Contains(text, "BEGIN CERTIFICATE") || strings.Contains(text, "PRIVATE KEY")) {
 		return "", errors.New("use the text of certificates in PEM format, without a key")
 	}
@@ -116,12 +115,12 @@ var saslAttributes = map[string][]string{
 func (l *loader) readSASL(b *block) *SASL {
 	b.ownLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
-	read(b, "mechanism", &s.Mechanism, values.OneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
-	read(b, "username", &s.Username, values.AsNonEmptyText)
+	read(b, "mechanism", &s.Mechanism, asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
+	read(b, "username", &s.Username, asNonEmptyText)
 	readSecret(b, "password", &s.Password)
 	readSecret(b, "token", &s.Token)
 	read(b, "token_file", &s.TokenFile, l.asPath)
-	read(b, "region", &s.Region, values.AsNonEmptyText)
+	read(b, "region", &s.Region, asNonEmptyText)
 	if !b.exists() {
 		return nil
 	}
@@ -158,12 +157,12 @@ func readSecret(b *block, name string, to *Secret) {
 		}
 		return
 	}
-	read(b, name, &to.text, values.AsNonEmptyText)
+	read(b, name, &to.text, asNonEmptyText)
 }
 
 // asPath takes a path and joins it to the configuration's directory.
 func (l *loader) asPath(v cty.Value) (string, error) {
-	p, err := values.AsNonEmptyText(v)
+	p, err := asNonEmptyText(v)
 	if strings.Contains(p, "\n") || strings.Contains(p, "-----BEGIN") {
 		return "", errors.New("use the path of a file, not its content")
 	}
@@ -175,7 +174,7 @@ func (l *loader) asPath(v cty.Value) (string, error) {
 
 // asAddresses takes a list of HOST:PORT.
 func asAddresses(v cty.Value) ([]string, error) {
-	list, err := values.AsNames(v)
+	list, err := asNames(v)
 	for i, address := range list {
 		if CheckAddress(address) != nil {
 			return nil, fmt.Errorf("address %d is not HOST:PORT; credentials go into a sasl block", i+1)

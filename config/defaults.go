@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 
 	"ballast/config/diag"
-	"ballast/config/internal/values"
 	"ballast/config/specialtopics"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
@@ -53,7 +52,7 @@ func (l *loader) readDefaults(d *Desired) {
 func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	b := l.open(syntax, l.ctx)
 	p := Pattern{Name: syntax.Labels[0], Topics: readPatterns(b)}
-	read(b, "undeclared", &p.Undeclared, values.AsBool)
+	read(b, "undeclared", &p.Undeclared, asBool)
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // the block is broken, and could be meant for any topic
 	}
@@ -123,8 +122,8 @@ func (c conflict) diagnostic(topic string) diag.Diagnostic {
 		phrase.Quote(c.first.Name), phrase.Quote(c.second.Name), strings.TrimPrefix(c.path, "config."))
 	detail := fmt.Sprintf("Both match topic %s. The other value is at %s. "+
 		"Narrow their topics, or set the value in the topic's own block.",
-		phrase.Quote(topic), first.place())
-	return diag.ErrorAt("defaults_conflict", summary, detail, second.asRange()).About(topic)
+		phrase.Quote(topic), first.Place())
+	return diag.ErrorAt("defaults_conflict", summary, detail, second.Range()).About(topic)
 }
 
 // DefaultsOf returns the settings that an empty block for a topic would get. It also returns

@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/hcl/v2"
-
+	"ballast/config/diag"
 	"ballast/config/specialtopics"
 	"ballast/internal/wildcard"
 	"ballast/state"
@@ -63,23 +62,17 @@ func (d *Desired) Expects(t *state.Topic) bool {
 	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
 }
 
-// Source is a line of a configuration. It is zero for something that is not declared.
-type Source struct {
-	File string `json:"file"`
-	Line int    `json:"line"` // from 1
-}
-
 // Cluster says how to reach the cluster. Planning from a snapshot does not need it.
 type Cluster struct {
-	Name           string   // the label of the block
-	Bootstrap      []string // host:port
-	ClusterID      string   // "" for any
-	PropertiesFile string   // Kafka's client properties, instead of TLS and SASL; "" if none
-	TLS            *TLS     // nil: connections are not encrypted
-	SASL           *SASL    // nil: connections are not authenticated
-	Hosted         bool     `json:",omitempty"` // place_replicas = false: the cluster chooses brokers and leaders
-	Broken         bool     // the block has errors, so it must not be used to connect
-	Source         Source   `json:"-"`
+	Name           string      // the label of the block
+	Bootstrap      []string    // host:port
+	ClusterID      string      // "" for any
+	PropertiesFile string      // Kafka's client properties, instead of TLS and SASL; "" if none
+	TLS            *TLS        // nil: connections are not encrypted
+	SASL           *SASL       // nil: connections are not authenticated
+	Hosted         bool        `json:",omitempty"` // place_replicas = false: the cluster chooses brokers and leaders
+	Broken         bool        // the block has errors, so it must not be used to connect
+	Source         diag.Source `json:"-"`
 }
 
 // TLS says how connections are encrypted. Relative paths are joined to the
@@ -92,13 +85,13 @@ type TLS struct {
 	KeyFile     string
 	KeyPEM      Secret
 	KeyPassword Secret
-	ServerName  string            // expected in the brokers' certificates; "": the host of each address
-	Source      Source            `json:"-"`
-	Lines       map[string]Source `json:"-"` // where each attribute is declared
+	ServerName  string                 // expected in the brokers' certificates; "": the host of each address
+	Source      diag.Source            `json:"-"`
+	Lines       map[string]diag.Source `json:"-"` // where each attribute is declared
 }
 
 // At returns where an attribute is declared, or else where the block begins.
-func (t *TLS) At(attribute string) Source { return lineOf(t.Lines, attribute, t.Source) }
+func (t *TLS) At(attribute string) diag.Source { return lineOf(t.Lines, attribute, t.Source) }
 
 // The SASL mechanisms of the language.
 const (
@@ -116,15 +109,15 @@ type SASL struct {
 	Password  Secret
 	Token     Secret // for OAUTHBEARER, unless there is a TokenFile
 	TokenFile string
-	Region    string            // for AWS_MSK_IAM; "": that of the addresses or the environment
-	Source    Source            `json:"-"`
-	Lines     map[string]Source `json:"-"` // where each attribute is declared
+	Region    string                 // for AWS_MSK_IAM; "": that of the addresses or the environment
+	Source    diag.Source            `json:"-"`
+	Lines     map[string]diag.Source `json:"-"` // where each attribute is declared
 }
 
 // At returns where an attribute is declared, or else where the block begins.
-func (s *SASL) At(attribute string) Source { return lineOf(s.Lines, attribute, s.Source) }
+func (s *SASL) At(attribute string) diag.Source { return lineOf(s.Lines, attribute, s.Source) }
 
-func lineOf(lines map[string]Source, attribute string, otherwise Source) Source {
+func lineOf(lines map[string]diag.Source, attribute string, otherwise diag.Source) diag.Source {
 	if s, ok := lines[attribute]; ok {
 		return s
 	}
@@ -148,15 +141,15 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(hiddenText), nil }
 // Broker is what is declared about one broker.
 type Broker struct {
 	ID        state.BrokerID
-	Drain     bool    // remove all replicas from it
-	Undrain   bool    // drain = false is declared: also remove its cordon
-	NoLeaders bool    // leaders = false: it keeps its replicas, but leads nothing
-	Dead      bool    // it never comes back: replace all of its replicas
-	Rack      string  // used if it is down and the metadata lacks its rack; "" if not declared
-	Weight    int     // its share of the load, relative to others; 1 if not declared
-	Disk      int64   // its capacity in bytes, used if it does not report one; 0 if not declared
-	LogDirs   LogDirs `json:",omitempty"`
-	Source    Source  `json:"-"`
+	Drain     bool        // remove all replicas from it
+	Undrain   bool        // drain = false is declared: also remove its cordon
+	NoLeaders bool        // leaders = false: it keeps its replicas, but leads nothing
+	Dead      bool        // it never comes back: replace all of its replicas
+	Rack      string      // used if it is down and the metadata lacks its rack; "" if not declared
+	Weight    int         // its share of the load, relative to others; 1 if not declared
+	Disk      int64       // its capacity in bytes, used if it does not report one; 0 if not declared
+	LogDirs   LogDirs     `json:",omitempty"`
+	Source    diag.Source `json:"-"`
 }
 
 // DeclaredBroker returns the block of a broker, or the defaults if it has none.
@@ -175,7 +168,7 @@ type BrokerClass struct {
 	Name    string
 	Brokers []state.BrokerID
 	Racks   []string
-	Source  Source `json:"-"`
+	Source  diag.Source `json:"-"`
 }
 
 // Topic is a declared topic.
@@ -189,14 +182,14 @@ type Topic struct {
 	IgnoreConfig      []string          // globs of keys that other tools own
 	Replicas          Replicas
 	Leaders           Leaders
-	Source            Source `json:"-"`
+	Source            diag.Source `json:"-"`
 	// Lines has where each attribute is declared, here or in defaults:
 	// "partitions", "config.retention.ms", "replicas.racks", …
-	Lines map[string]Source `json:"-"`
+	Lines map[string]diag.Source `json:"-"`
 }
 
 // At returns where an attribute is declared, or else where the block begins.
-func (t *Topic) At(attribute string) Source { return lineOf(t.Lines, attribute, t.Source) }
+func (t *Topic) At(attribute string) diag.Source { return lineOf(t.Lines, attribute, t.Source) }
 
 // Replicas are the placement rules of a topic. Plans list them under their JSON names.
 type Replicas struct {
@@ -242,18 +235,18 @@ const (
 // AbsentTopic is a topic that must not exist.
 type AbsentTopic struct {
 	Name             string
-	MaxBytes         int64  // do not delete it if it holds more
-	AllowRemote      bool   // delete it even if it has data in tiered storage
-	AllowUnknownSize bool   `json:",omitempty"` // delete it even if the cluster offers no sizes
-	Source           Source `json:"-"`
+	MaxBytes         int64       // do not delete it if it holds more
+	AllowRemote      bool        // delete it even if it has data in tiered storage
+	AllowUnknownSize bool        `json:",omitempty"` // delete it even if the cluster offers no sizes
+	Source           diag.Source `json:"-"`
 }
 
 // Unmanaged is the block for topics that nobody declared.
 type Unmanaged struct {
 	Replicas UnmanagedReplicas
-	Exclude  []string // globs of topics that are never moved
-	Expected []string // globs of topics that applications create; drift and import skip them
-	Source   Source   `json:"-"`
+	Exclude  []string    // globs of topics that are never moved
+	Expected []string    // globs of topics that applications create; drift and import skip them
+	Source   diag.Source `json:"-"`
 }
 
 // UnmanagedReplicas says what happens to topics that nobody declared. The zero
@@ -284,7 +277,7 @@ const DefaultJournalTopic = "ballast-journal"
 type Journal struct {
 	Backend JournalBackend `json:"backend"`
 	Topic   string         `json:"topic,omitempty"` // of backend kafka
-	Source  Source         `json:"-"`               // zero without a journal block
+	Source  diag.Source    `json:"-"`               // zero without a journal block
 }
 
 // Apply is how a plan is carried out. The plan document has it under these names, since
@@ -358,8 +351,3 @@ func DefaultApply() Apply {
 		OnFailedGate:       StopOnFailedGate,
 	}
 }
-
-func (s Source) place() string { return fmt.Sprintf("%s:%d", s.File, s.Line) }
-
-// asRange returns the range for a diagnostic about the whole line.
-func (s Source) asRange() hcl.Range { return hcl.Range{Filename: s.File, Start: hcl.Pos{Line: s.Line}} }

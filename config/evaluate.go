@@ -16,8 +16,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/functions"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 )
 
@@ -129,7 +127,7 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	if !ok || v.IsNull() {
 		return otherwise
 	}
-	text, err := values.AsText(v)
+	text, err := asText(v)
 	if err != nil || strings.TrimSpace(text) == "" {
 		return otherwise
 	}
@@ -155,7 +153,7 @@ func (l *loader) reportBudget(at hcl.Range) {
 // functions returns all functions of the language but env, which only the cluster block has.
 // file reads within a folder, as in fileFunction.
 func (l *loader) functions(folder string) map[string]function.Function {
-	out := functions.Pure(l.budget)
+	out := pureFunctions(l.budget)
 	out["file"] = l.fileFunction(folder, noSecrets)
 	return out
 }

@@ -11,7 +11,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/config/policyvars"
 )
 
 // seeds gives the fuzzers all that the other tests load.
@@ -59,7 +58,7 @@ func FuzzLoad(f *testing.F) {
 			return
 		}
 		for _, p := range l.Desired.Policies {
-			p.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "a"}})
+			p.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "a"}})
 		}
 		for _, topic := range l.Desired.Topics {
 			if CheckTopicName(topic.Name) != nil || topic.Partitions < 0 {

@@ -18,9 +18,9 @@ func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
 }
 
 // needsPlacement returns the error for a declaration that needs a move, an election or a cordon.
-func needsPlacement(what string, at Source) diag.Diagnostic {
+func needsPlacement(what string, at diag.Source) diag.Diagnostic {
 	return diag.ErrorAt("needs_placement", what+" needs ballast to place replicas",
-		"The cluster block has place_replicas = false, so the cluster chooses brokers and leaders. Remove this declaration.", at.asRange())
+		"The cluster block has place_replicas = false, so the cluster chooses brokers and leaders. Remove this declaration.", at.Range())
 }
 
 // checkHosted reports the top-level blocks that ask for placement.

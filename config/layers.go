@@ -9,7 +9,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"ballast/config/internal/values"
+	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
@@ -21,23 +21,23 @@ import (
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
 var settings = []setting{
-	newSetting("partitions", values.Integer(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
-	newSetting("replication_factor", values.Integer(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
-	newSetting("keyed", values.AsBool, func(t *Topic) *bool { return &t.Keyed }),
-	newSetting("ignore_config", values.AsStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
+	newSetting("partitions", asInteger(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
+	newSetting("replication_factor", asInteger(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
+	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
+	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
-	newSetting("replicas.racks", values.AsNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
-	newSetting("replicas.brokers", values.AsBrokers, func(t *Topic) *[]state.BrokerID { return &t.Replicas.Brokers }),
-	newSetting("replicas.class", values.AsText, func(t *Topic) *string { return &t.Replicas.Class }),
-	newSetting("replicas.rack_spread", values.OneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone),
+	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
+	newSetting("replicas.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Replicas.Brokers }),
+	newSetting("replicas.class", asText, func(t *Topic) *string { return &t.Replicas.Class }),
+	newSetting("replicas.rack_spread", asOneOf(SpreadEven, SpreadDistinct, SpreadKeep, SpreadNone),
 		func(t *Topic) *RackSpread { return &t.Replicas.RackSpread }),
 	newSetting("replicas.per_rack", asPerRack, func(t *Topic) *map[string]int { return &t.Replicas.PerRack }),
 	newSetting("replicas.pin", asPins, func(t *Topic) *map[int32][]state.BrokerID { return &t.Replicas.Pin }),
 	newSetting("replicas.balance", asBalance, func(t *Topic) *Balance { return &t.Replicas.Balance }),
 
-	newSetting("leaders.racks", values.AsNames, func(t *Topic) *[]string { return &t.Leaders.Racks }),
-	newSetting("leaders.brokers", values.AsBrokers, func(t *Topic) *[]state.BrokerID { return &t.Leaders.Brokers }),
-	newSetting("leaders.required", values.AsBool, func(t *Topic) *bool { return &t.Leaders.Required }),
+	newSetting("leaders.racks", asNames, func(t *Topic) *[]string { return &t.Leaders.Racks }),
+	newSetting("leaders.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Leaders.Brokers }),
+	newSetting("leaders.required", asBool, func(t *Topic) *bool { return &t.Leaders.Required }),
 	newSetting("leaders.balance", asBalance, func(t *Topic) *Balance { return &t.Leaders.Balance }),
 }
 
@@ -62,10 +62,10 @@ func newSetting[T any](path string, convert func(cty.Value) (T, error), field fu
 type layer struct {
 	Settings Topic
 
-	stated       map[string]Source // like Topic.Lines, but with the attributes that are null
-	invalid      []string          // paths of the attributes with errors
-	clearsConfig bool              // config = null
-	broken       bool              // it has an error that could matter to any attribute
+	stated       map[string]diag.Source // like Topic.Lines, but with the attributes that are null
+	invalid      []string               // paths of the attributes with errors
+	clearsConfig bool                   // config = null
+	broken       bool                   // it has an error that could matter to any attribute
 }
 
 // readLayer reads the settings of a topic or defaults block.
@@ -73,7 +73,7 @@ func readLayer(b *block) *layer {
 	blocks := map[string]*block{"": b, "replicas.": b.inner("replicas"), "leaders.": b.inner("leaders")}
 	out := &layer{
 		Settings: Topic{Config: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines},
-		stated:   map[string]Source{},
+		stated:   map[string]diag.Source{},
 		broken:   *b.failed,
 	}
 	for _, s := range settings {
@@ -119,12 +119,12 @@ func readLayer(b *block) *layer {
 func overlay(below Topic, layers ...*layer) Topic {
 	t := below
 	t.Config = map[string]string{}
-	t.Lines = map[string]Source{}
+	t.Lines = map[string]diag.Source{}
 	maps.Copy(t.Config, below.Config)
 	maps.Copy(t.Lines, below.Lines)
 	for _, l := range layers {
 		maps.DeleteFunc(t.Config, func(key, _ string) bool { return l.hides("config." + key) })
-		maps.DeleteFunc(t.Lines, func(path string, _ Source) bool { return l.hides(path) })
+		maps.DeleteFunc(t.Lines, func(path string, _ diag.Source) bool { return l.hides(path) })
 	}
 	for _, l := range layers {
 		maps.Copy(t.Config, l.Settings.Config)
@@ -175,7 +175,7 @@ func (l *layer) breaks(t *Topic) bool {
 
 // asPerRack takes a map of numbers of replicas by rack.
 func asPerRack(v cty.Value) (map[string]int, error) {
-	out, err := values.As[map[string]int](v, cty.Map(cty.Number), "a map such as { r1 = 2, r2 = 1 }")
+	out, err := convertValue[map[string]int](v, cty.Map(cty.Number), "a map such as { r1 = 2, r2 = 1 }")
 	for _, n := range out {
 		if n < 0 || n > maxReplicas {
 			return nil, fmt.Errorf("use whole numbers from 0 to %d", maxReplicas)
@@ -197,16 +197,16 @@ func asPins(v cty.Value) (map[int32][]state.BrokerID, error) {
 	var errs []error
 	for it := v.ElementIterator(); it.Next(); {
 		key, list := it.Element()
-		partition, isValid := values.ParseID(key.AsString())
+		partition, isValid := parseID(key.AsString())
 		if !isValid {
 			errs = append(errs, fmt.Errorf("%s is not a partition", phrase.Quote(key.AsString())))
 			continue
 		}
-		brokers, err := values.AsBrokers(list)
+		brokers, err := asBrokers(list)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("partition %d: %w", partition, err))
 		}
 		out[partition] = brokers
 	}
-	return out, values.JoinFirstErrors(errs)
+	return out, joinFirstErrors(errs)
 }

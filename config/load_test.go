@@ -179,7 +179,7 @@ func TestOrderOfFilesDoesNotMatter(t *testing.T) {
 		for _, d := range []*Desired{got, want} {
 			d.Files, d.Digest = nil, ""
 		}
-		if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b Source) bool { return true })); diff != "" {
+		if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b diag.Source) bool { return true })); diff != "" {
 			t.Fatalf("seed %d: %s", seed, diff)
 		}
 	}

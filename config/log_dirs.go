@@ -4,16 +4,16 @@ import (
 	"cmp"
 	"slices"
 
-	"ballast/config/internal/values"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 )
 
 // LogDir is a log_dir block of a broker.
 type LogDir struct {
-	Path   string // exactly as the broker reports it
-	Drain  bool   // remove all replicas from it
-	Dead   bool   // it has failed for good: rebuild its replicas on other brokers
-	Source Source `json:"-"`
+	Path   string      // exactly as the broker reports it
+	Drain  bool        // remove all replicas from it
+	Dead   bool        // it has failed for good: rebuild its replicas on other brokers
+	Source diag.Source `json:"-"`
 }
 
 // LogDirs are the log_dir blocks of a broker, sorted by path.
@@ -38,8 +38,8 @@ func readLogDirs(broker *block) LogDirs {
 	first := map[string]*block{}
 	for _, b := range broker.all("log_dir") {
 		dir := LogDir{Source: sourceOf(b.at)}
-		read(b, "drain", &dir.Drain, values.AsBool)
-		read(b, "dead", &dir.Dead, values.AsBool)
+		read(b, "drain", &dir.Drain, asBool)
+		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {
 			continue // there is no such block, or checkNames has reported it
 		}

@@ -15,7 +15,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/schema"
-	"ballast/config/policyvars"
 )
 
 func manual(t *testing.T) string {
@@ -98,7 +97,7 @@ func TestManualHasEveryName(t *testing.T) {
 	for name := range (&loader{}).functions("") {
 		names = append(names, name)
 	}
-	for object, value := range (policyvars.Input{}).Values() {
+	for object, value := range (PolicyInput{}).Values() {
 		for name := range value.Type().AttributeTypes() {
 			names = append(names, object+"."+name)
 		}

@@ -10,8 +10,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
-	"ballast/config/policyvars"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 )
@@ -24,11 +22,11 @@ type Policy struct {
 	// OfPlan means that the policy looks at the plan only. One evaluation per plan
 	// is enough then, and the diagnostic has no topic.
 	OfPlan    bool
-	Condition string // the text of the expression
-	Source    Source `json:"-"`
+	Condition string      // the text of the expression
+	Source    diag.Source `json:"-"`
 
 	usesEdits bool
-	evaluate  func(policyvars.Input) []diag.Diagnostic
+	evaluate  func(PolicyInput) []diag.Diagnostic
 }
 
 // Applies reports whether the policy is about a topic.
@@ -36,7 +34,7 @@ func (p *Policy) Applies(topic string) bool { return wildcard.MatchAny(p.Topics,
 
 // Evaluate returns a diagnostic if the condition is false for the topic, or if
 // it cannot be evaluated.
-func (p *Policy) Evaluate(in policyvars.Input) []diag.Diagnostic { return p.evaluate(in) }
+func (p *Policy) Evaluate(in PolicyInput) []diag.Diagnostic { return p.evaluate(in) }
 
 // readPolicies reads the policy blocks.
 func (l *loader) readPolicies() []Policy {
@@ -44,8 +42,8 @@ func (l *loader) readPolicies() []Policy {
 	for _, syntax := range l.unique("policy") {
 		b := l.open(syntax, l.ctx)
 		p := Policy{Name: syntax.Labels[0], Topics: []string{"*"}, Severity: diag.SeverityError, Source: sourceOf(syntax.DefRange)}
-		read(b, "topics", &p.Topics, values.AsTopicGlobs)
-		read(b, "severity", &p.Severity, values.OneOf(diag.SeverityError, diag.SeverityWarning))
+		read(b, "topics", &p.Topics, asTopicGlobs)
+		read(b, "severity", &p.Severity, asOneOf(diag.SeverityError, diag.SeverityWarning))
 		condition := b.expression("condition")
 		message := b.expression("error_message")
 		if *b.failed || condition == nil || message == nil || !l.checkPolicy(condition, message) {
@@ -53,8 +51,8 @@ func (l *loader) readPolicies() []Policy {
 		}
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !uses(condition, "topic", "change") && !uses(message, "topic", "change")
-		p.usesEdits = policyvars.UsesEdits(condition) || policyvars.UsesEdits(message)
-		p.evaluate = func(in policyvars.Input) []diag.Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
+		p.usesEdits = usesEdits(condition) || usesEdits(message)
+		p.evaluate = func(in PolicyInput) []diag.Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
 		out = append(out, p)
 	}
 	slices.SortFunc(out, func(a, b Policy) int { return strings.Compare(a.Name, b.Name) })
@@ -65,7 +63,7 @@ func (l *loader) readPolicies() []Policy {
 // finds most mistakes without a plan.
 func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 	ctx := l.ctx.NewChild()
-	ctx.Variables = policyvars.Input{}.Values()
+	ctx.Variables = PolicyInput{}.Values()
 	for name, v := range ctx.Variables {
 		ctx.Variables[name] = cty.UnknownVal(v.Type())
 	}
@@ -77,7 +75,7 @@ func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 }
 
 // evaluatePolicy implements Policy.Evaluate.
-func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expression, in policyvars.Input) []diag.Diagnostic {
+func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expression, in PolicyInput) []diag.Diagnostic {
 	topic := in.Topic.Name
 	if p.OfPlan {
 		topic = ""
@@ -128,9 +126,9 @@ type BuiltinPolicies struct {
 func (l *loader) readBuiltinPolicies() BuiltinPolicies {
 	on := BuiltinPolicies{FewReplicas: true, NoSpareReplica: true, BrokerLoad: true, UncleanElection: true}
 	b := l.single("builtin_policies")
-	read(b, "few_replicas", &on.FewReplicas, values.AsBool)
-	read(b, "no_spare_replica", &on.NoSpareReplica, values.AsBool)
-	read(b, "broker_load", &on.BrokerLoad, values.AsBool)
-	read(b, "unclean_election", &on.UncleanElection, values.AsBool)
+	read(b, "few_replicas", &on.FewReplicas, asBool)
+	read(b, "no_spare_replica", &on.NoSpareReplica, asBool)
+	read(b, "broker_load", &on.BrokerLoad, asBool)
+	read(b, "unclean_election", &on.UncleanElection, asBool)
 	return on
 }

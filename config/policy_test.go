@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"ballast/config/diag"
-	"ballast/config/policyvars"
 )
 
 const policies = `variable "least" { default = 3 }
@@ -28,7 +27,7 @@ policy "compact" {
 
 // policyMessages evaluates the policies that apply to a topic, and returns a line per
 // diagnostic.
-func policyMessages(d *Desired, in policyvars.Input) string {
+func policyMessages(d *Desired, in PolicyInput) string {
 	var out []string
 	for _, p := range d.Policies {
 		if !p.Applies(in.Topic.Name) {
@@ -47,15 +46,15 @@ func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
 		t.Fatal(printed(t, l))
 	}
 	for _, c := range []struct {
-		in   policyvars.Input
+		in   PolicyInput
 		want string
 	}{
-		{policyvars.Input{Topic: policyvars.Topic{Name: "a", ReplicationFactor: 3}}, ""},
-		{policyvars.Input{Topic: policyvars.Topic{Name: "a", ReplicationFactor: 2}}, `error a Policy "copies": a needs 3 replicas`},
-		{policyvars.Input{Topic: policyvars.Topic{Name: "tmp-a", ReplicationFactor: 1}}, ""},
-		{policyvars.Input{Topic: policyvars.Topic{Name: "orders-eu", ReplicationFactor: 3}, Change: policyvars.Change{Bytes: 1000}}, `warning orders-eu Policy "small moves": too much at once`},
-		{policyvars.Input{Topic: policyvars.Topic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}}}, ""},
-		{policyvars.Input{Topic: policyvars.Topic{Name: "state-x", ReplicationFactor: 3}}, `error state-x Invalid index: The given key does not identify an element in this collection value.`},
+		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 3}}, ""},
+		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 2}}, `error a Policy "copies": a needs 3 replicas`},
+		{PolicyInput{Topic: PolicyTopic{Name: "tmp-a", ReplicationFactor: 1}}, ""},
+		{PolicyInput{Topic: PolicyTopic{Name: "orders-eu", ReplicationFactor: 3}, Change: PolicyChange{Bytes: 1000}}, `warning orders-eu Policy "small moves": too much at once`},
+		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}}}, ""},
+		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3}}, `error state-x Invalid index: The given key does not identify an element in this collection value.`},
 	} {
 		if got := policyMessages(l.Desired, c.in); got != c.want {
 			t.Errorf("%+v: %q, not %q", c.in.Topic, got, c.want)
@@ -120,7 +119,7 @@ locals { unknown = contains([1], null) }
 			}
 		}
 		policy := loadWith("policy \"p\" {\n condition = VALUE\n error_message = \"no\"\n}").Desired.Policies[0]
-		if !diag.HasErrors(policy.Evaluate(policyvars.Input{})) {
+		if !diag.HasErrors(policy.Evaluate(PolicyInput{})) {
 			t.Errorf("the condition %s passes", value)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -22,7 +22,7 @@ type Principal struct {
 	ACLs    []state.ACL // in the order of the block, those of allow and deny blocks last
 	InRules int         `json:"-"` // how many are from allow and deny blocks
 	Broken  bool        // it has errors, so its ACLs are unknown
-	Source  Source      `json:"-"`
+	Source  diag.Source `json:"-"`
 }
 
 // Activity is an attribute of a principal block. Each name in it is one ACL. Describe needs
@@ -128,7 +128,7 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 
 func readActivity(b *block, principal string, activity Activity, team *Team) []state.ACL {
 	var names []string
-	read(b, activity.Attribute, &names, values.AsStrings)
+	read(b, activity.Attribute, &names, asStrings)
 	var acls []state.ACL
 	for _, name := range names {
 		at := b.expression(activity.Attribute).Range()

@@ -21,12 +21,12 @@ type block struct {
 	scope
 	loader *loader
 	body   *hclsyntax.Body
-	at     hcl.Range         // of its header; empty if there is no such block
-	labels []string          // of a block inside of another
-	path   string            // for instance "topic.replicas"
-	prefix string            // of its keys in lines, such as "replicas."
-	lines  map[string]Source // of the attributes that were read and are not null
-	failed *bool             // it has an error; shared with the blocks inside it
+	at     hcl.Range              // of its header; empty if there is no such block
+	labels []string               // of a block inside of another
+	path   string                 // for instance "topic.replicas"
+	prefix string                 // of its keys in lines, such as "replicas."
+	lines  map[string]diag.Source // of the attributes that were read and are not null
+	failed *bool                  // it has an error; shared with the blocks inside it
 }
 
 // open starts to read a top-level block.
@@ -37,7 +37,7 @@ func (l *loader) open(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 		body:   syntax.Body.(*hclsyntax.Body),
 		at:     syntax.DefRange,
 		path:   syntax.Type,
-		lines:  map[string]Source{},
+		lines:  map[string]diag.Source{},
 		failed: new(bool),
 	}
 	b.checkNames()
@@ -182,9 +182,9 @@ func (b *block) checkNames() {
 }
 
 // place returns the start of a range for messages: main.hcl:7.
-func place(at hcl.Range) string { return sourceOf(at).place() }
+func place(at hcl.Range) string { return sourceOf(at).Place() }
 
-func sourceOf(at hcl.Range) Source { return Source{File: at.Filename, Line: at.Start.Line} }
+func sourceOf(at hcl.Range) diag.Source { return diag.Source{File: at.Filename, Line: at.Start.Line} }
 
 // withHint replaces hcl's message about an unknown attribute or block, if there is a better
 // hint. path is that of the surrounding block, or "" at the top of a file.

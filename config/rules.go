@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"ballast/config/diag"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -46,12 +45,12 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 }
 
 func (c *topicCheck) fail(code, attribute, summary, detail string, args ...any) {
-	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).asRange()))
+	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).Range()))
 }
 
 // cite names an attribute with its line: "partitions (main.hcl:7)".
 func (c *topicCheck) cite(attribute string) string {
-	return fmt.Sprintf("%s (%s)", strings.TrimPrefix(attribute, "config."), c.At(attribute).place())
+	return fmt.Sprintf("%s (%s)", strings.TrimPrefix(attribute, "config."), c.At(attribute).Place())
 }
 
 func (c *topicCheck) values() {
@@ -141,7 +140,7 @@ func (c *topicCheck) pins() {
 			}
 		}
 	}
-	if err := values.JoinFirstErrors(errs); err != nil {
+	if err := joinFirstErrors(errs); err != nil {
 		c.fail("invalid_pin", "replicas.pin", "Invalid pin", "%s", phrase.Sentence(err))
 	}
 }

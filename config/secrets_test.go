@@ -10,7 +10,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/config/policyvars"
 )
 
 // TestMistakesShowNoSecret writes the password hunter2 in many wrong ways.
@@ -198,7 +197,7 @@ func outputWith(t *testing.T, password string, files ...string) (output string, 
 	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
 	l.Desired.Cluster = Cluster{}
 	for _, p := range l.Desired.Policies {
-		l.Diagnostics = append(l.Diagnostics, p.Evaluate(policyvars.Input{})...)
+		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyInput{})...)
 	}
 	document, err := json.Marshal(l.Desired)
 	if err != nil {

@@ -38,7 +38,7 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 
 	found := own.Sorted()
 	if own.budget.Err != nil { // the other errors can be its consequences
-		own.reportBudget(team.Source.asRange())
+		own.reportBudget(team.Source.Range())
 		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
 	}
 	team.Broken = own.partial || own.budget.Err != nil || slices.ContainsFunc(found, diag.IsGeneralError)
@@ -137,7 +137,7 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if (t.name == "" && t.broken) || team.OwnsTopic(t.name) {
 		return true
 	}
-	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.place())
+	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.Place())
 	switch owner := d.TeamOf(t.name); {
 	case owner != "":
 		detail += fmt.Sprintf(" Move the block to the folder of team %s.", phrase.Quote(owner))

@@ -10,8 +10,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/state"
@@ -24,8 +24,8 @@ type Team struct {
 	Topics []string // globs; nil if they have errors
 	// Broken means that the team's folder cannot be read. It is then unknown what the team
 	// declares, so plans must not change its topics and ACLs.
-	Broken bool   `json:",omitempty"`
-	Source Source `json:"-"`
+	Broken bool        `json:",omitempty"`
+	Source diag.Source `json:"-"`
 
 	journals []string // names of topics and groups that belong to no team
 }
@@ -131,7 +131,7 @@ const maxPatterns = 1000
 
 // asPatterns takes one or more globs that can match topic names.
 func asPatterns(v cty.Value) ([]string, error) {
-	globs, err := values.AsTopicGlobs(v)
+	globs, err := asTopicGlobs(v)
 	if len(globs) > maxPatterns {
 		return nil, fmt.Errorf("use at most %d globs", maxPatterns)
 	}
@@ -183,7 +183,7 @@ func checkOverlap(b *block, team, other *Team) {
 		}
 		summary := fmt.Sprintf("The topics of teams %s and %s overlap", phrase.Quote(team.Name), phrase.Quote(other.Name))
 		detail := fmt.Sprintf("A name can match both %s and %s (%s), but a topic has only one team. Narrow one of the globs.",
-			phrase.Quote(glob), phrase.Quote(other.Topics[i]), other.Source.place())
+			phrase.Quote(glob), phrase.Quote(other.Topics[i]), other.Source.Place())
 		b.fail("teams_overlap", summary, detail, b.expression("topics").Range())
 		return
 	}

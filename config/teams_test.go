@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ballast/config/diag"
-	"ballast/config/policyvars"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -126,8 +125,8 @@ policy "p" {
 		t.Error(printed(t, l))
 	}
 	policy := l.Desired.Policies[0]
-	costly := policy.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
-	if other := policy.Evaluate(policyvars.Input{Topic: policyvars.Topic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
+	costly := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
+	if other := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
 		t.Errorf("%v, then %v", costly, other)
 	}
 }

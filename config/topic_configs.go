@@ -13,7 +13,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/habits"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -30,7 +29,7 @@ type configValue struct {
 // is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
 	b := *original
-	b.lines = map[string]Source{} // Topic.Lines has each key, not these two attributes
+	b.lines = map[string]diag.Source{} // Topic.Lines has each key, not these two attributes
 	read(&b, "config", &configs, b.asConfigs)
 	keysKnown = configs != nil || !b.has("config")
 	if configs == nil {
@@ -42,7 +41,7 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 		return configs, keysKnown
 	}
 	var minISR int
-	read(&b, "min_insync_replicas", &minISR, values.Integer(1, maxReplicas))
+	read(&b, "min_insync_replicas", &minISR, asInteger(1, maxReplicas))
 	if first, twice := configs[state.MinISRConfig]; twice {
 		b.fail("duplicate_config", "Duplicate min.insync.replicas",
 			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
@@ -88,7 +87,7 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	}
 	for _, item := range object.Items {
 		v, _ := item.KeyExpr.Value(b.ctx)
-		key, err := values.AsText(v)
+		key, err := asText(v)
 		if err != nil {
 			continue
 		}
@@ -141,10 +140,10 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 // asConfigText takes a single value, or a list, which it joins with commas.
 func asConfigText(v cty.Value) (string, error) {
 	if t := v.Type(); t.IsTupleType() || t.IsListType() || t.IsSetType() {
-		items, err := values.As[[]string](v, cty.List(cty.String), "a list of strings")
+		items, err := convertValue[[]string](v, cty.List(cty.String), "a list of strings")
 		return strings.Join(items, ","), err
 	}
-	return values.AsText(v)
+	return asText(v)
 }
 
 // isConstantNull reports whether an expression is null without any variable or function. A

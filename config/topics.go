@@ -13,7 +13,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 )
@@ -51,9 +50,9 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 		b := l.open(syntax, l.ctx)
 		b.topic = syntax.Labels[0]
 		a := &AbsentTopic{Name: b.topic, Source: sourceOf(syntax.DefRange)}
-		read(b, "max_bytes", &a.MaxBytes, values.AsBytes)
-		read(b, "allow_remote", &a.AllowRemote, values.AsBool)
-		read(b, "allow_unknown_size", &a.AllowUnknownSize, values.AsBool)
+		read(b, "max_bytes", &a.MaxBytes, asBytes)
+		read(b, "allow_remote", &a.AllowRemote, asBool)
+		read(b, "allow_unknown_size", &a.AllowUnknownSize, asBool)
 		all = append(all, &declaration{name: b.topic, nameAt: syntax.LabelRanges[0], block: b, absent: a, broken: *b.failed})
 	}
 	return all
@@ -92,7 +91,7 @@ func (d *Desired) sortTopics() {
 // readTopic reads the block of a topic, and puts it over its defaults.
 func (l *loader) readTopic(t *declaration, d *Desired) {
 	var allowDataLoss bool
-	read(t.block, "allow_data_loss", &allowDataLoss, values.AsBool)
+	read(t.block, "allow_data_loss", &allowDataLoss, asBool)
 	own := readLayer(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
 		own = &layer{}
@@ -155,7 +154,7 @@ func (l *loader) instances(syntax *hcl.Block) []*declaration {
 func (l *loader) openTopic(syntax *hcl.Block, ctx *hcl.EvalContext) *declaration {
 	t := &declaration{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], block: l.open(syntax, ctx)}
 	if name := t.block.expression("name"); name != nil {
-		read(t.block, "name", &t.name, values.AsText)
+		read(t.block, "name", &t.name, asText)
 		t.nameAt = name.Range()
 		delete(t.block.lines, "name")
 	}
@@ -205,7 +204,7 @@ func asForEach(v cty.Value) ([]forEachElement, error) {
 		}
 		return elements, nil
 	}
-	names, err := values.As[[]string](v, cty.List(cty.String), use)
+	names, err := convertValue[[]string](v, cty.List(cty.String), use)
 	for _, name := range names {
 		elements = append(elements, forEachElement{key: cty.StringVal(name), value: cty.StringVal(name)})
 	}
@@ -250,7 +249,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		if t.name == j.Topic {
 			report("journal_topic_declared", "Topic "+phrase.Quote(t.name)+" holds the journal",
-				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", j.Source.place()))
+				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", j.Source.Place()))
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ballast/config/diag"
 	"ballast/config/units"
 	"ballast/state"
 )
@@ -64,13 +65,13 @@ absent_topic "old" {
 
 func TestConfigurationBecomesPlainData(t *testing.T) {
 	d := loadValid(t, plain)
-	if want := (Cluster{Name: "prod", Bootstrap: []string{"kafka-1:9092", "[::1]:9093"}, ClusterID: "4L6g3nShT-eMCtK--X86sw", Source: Source{"main.hcl", 1}}); !cmp.Equal(d.Cluster, want) {
+	if want := (Cluster{Name: "prod", Bootstrap: []string{"kafka-1:9092", "[::1]:9093"}, ClusterID: "4L6g3nShT-eMCtK--X86sw", Source: diag.Source{File: "main.hcl", Line: 1}}); !cmp.Equal(d.Cluster, want) {
 		t.Error(cmp.Diff(want, d.Cluster))
 	}
-	if want := []Broker{{ID: 0, Rack: "r3", Weight: 2, Source: Source{"main.hcl", 6}}, {ID: 6, Drain: true, Weight: 1, Source: Source{"main.hcl", 5}}}; !cmp.Equal(d.Brokers, want) {
+	if want := []Broker{{ID: 0, Rack: "r3", Weight: 2, Source: diag.Source{File: "main.hcl", Line: 6}}, {ID: 6, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 5}}}; !cmp.Equal(d.Brokers, want) {
 		t.Error(cmp.Diff(want, d.Brokers))
 	}
-	if want := []AbsentTopic{{"old", 1 << 30, true, false, Source{"main.hcl", 46}}}; !cmp.Equal(d.Absent, want) {
+	if want := []AbsentTopic{{"old", 1 << 30, true, false, diag.Source{File: "main.hcl", Line: 46}}}; !cmp.Equal(d.Absent, want) {
 		t.Error(cmp.Diff(want, d.Absent))
 	}
 	if !cmp.Equal(d.Apply, DefaultApply()) {
@@ -99,7 +100,7 @@ func checkOrders(t *testing.T, got Topic) {
 		IgnoreConfig: []string{"local.*"},
 		Replicas:     Replicas{Racks: []string{"r1", "r2"}, Brokers: []state.BrokerID{1, 2, 0}, RackSpread: SpreadEven},
 		Leaders:      Leaders{Racks: []string{"r1"}, Brokers: []state.BrokerID{2}, Balance: BalanceTopic},
-		Source:       Source{"main.hcl", 22},
+		Source:       diag.Source{File: "main.hcl", Line: 22},
 	}
 	if !cmp.Equal(got, want) {
 		t.Error(cmp.Diff(want, got))
@@ -147,10 +148,10 @@ journal { backend = "local" }
 	if !cmp.Equal(topic.Replicas, want) || !topic.Leaders.Required {
 		t.Errorf("%+v", topic)
 	}
-	if want := []BrokerClass{{"near", nil, []string{"r1"}, Source{"main.hcl", 3}}, {"ssd", []state.BrokerID{7, 8, 9}, nil, Source{"main.hcl", 2}}}; !cmp.Equal(d.Classes, want) {
+	if want := []BrokerClass{{"near", nil, []string{"r1"}, diag.Source{File: "main.hcl", Line: 3}}, {"ssd", []state.BrokerID{7, 8, 9}, nil, diag.Source{File: "main.hcl", Line: 2}}}; !cmp.Equal(d.Classes, want) {
 		t.Error(cmp.Diff(want, d.Classes))
 	}
-	if want := (Unmanaged{Replicas: UnmanagedDrain, Exclude: []string{"__*"}, Source: Source{"main.hcl", 20}}); !cmp.Equal(d.Unmanaged, want) {
+	if want := (Unmanaged{Replicas: UnmanagedDrain, Exclude: []string{"__*"}, Source: diag.Source{File: "main.hcl", Line: 20}}); !cmp.Equal(d.Unmanaged, want) {
 		t.Error(cmp.Diff(want, d.Unmanaged))
 	}
 }

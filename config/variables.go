@@ -17,7 +17,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/values"
 	"ballast/internal/phrase"
 )
 
@@ -127,8 +126,8 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 			"Use letters, digits, '_' and '-', and begin with a letter.", syntax.LabelRanges[0])
 	}
 	var description string
-	read(b, "description", &description, values.AsText)
-	read(b, "sensitive", &v.sensitive, values.AsBool)
+	read(b, "description", &description, asText)
+	read(b, "sensitive", &v.sensitive, asBool)
 	v.defaultExpr = b.expression("default")
 	if e := b.expression("type"); e != nil {
 		wanted, defaults, diags := typeexpr.TypeConstraintWithDefaults(e)

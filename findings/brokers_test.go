@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -114,7 +115,7 @@ func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	if got := each(found, partitions); got != "[a-0 b-0]; [__consumer_offsets-0]" {
 		t.Fatal(got)
 	}
-	points(t, found[0], findings.Broken, "", config.Source{})
+	points(t, found[0], findings.Broken, "", diag.Source{})
 	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To lose only these")
 	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To lose only these")
 }
@@ -132,7 +133,7 @@ func TestTooManyPartitionsPerBroker(t *testing.T) {
 	leaders := spread(2001, ids{1, 2})
 	expect(t, diagnosed(&config.Desired{}, leaders, "broker_load"))
 	f := only(t, "broker_load", findings.Diagnose(d, leaders))
-	points(t, f, findings.Risky, "", config.Source{})
+	points(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "up to 2001", "replicas: 1. ", "broker_load = false")
 
 	both := lab(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
@@ -176,5 +177,5 @@ func TestWhichBrokersShouldLead(t *testing.T) {
 		})
 	}
 	f := only(t, "leaders_away", planned(declaring(), following(), spread(4, ids{1, 3}, ids{2, 4})))
-	points(t, f, findings.Risky, "broker.3", config.Source{})
+	points(t, f, findings.Risky, "broker.3", diag.Source{})
 }

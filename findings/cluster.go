@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/state"
 )
@@ -46,14 +47,14 @@ func (c *cluster) minISR(t *state.Topic) int {
 }
 
 // source returns the line that declares an attribute of a topic, or else its block.
-func (c *cluster) source(topic, attribute string) config.Source {
+func (c *cluster) source(topic, attribute string) diag.Source {
 	if t := c.config.Topic(topic); t != nil {
 		return t.At(attribute)
 	}
 	if i := slices.IndexFunc(c.config.Absent, func(a config.AbsentTopic) bool { return a.Name == topic }); i >= 0 {
 		return c.config.Absent[i].Source
 	}
-	return config.Source{}
+	return diag.Source{}
 }
 
 // rack returns a broker's rack, or "". Metadata has no rack of a broker that is down.

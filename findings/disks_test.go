@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -57,12 +58,12 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 }
 
 func TestTheTopicThatFillsADisk(t *testing.T) {
-	d := &config.Desired{Topics: []config.Topic{{Name: "b", Lines: map[string]config.Source{"config.retention.ms": line(5)}}}}
+	d := &config.Desired{Topics: []config.Topic{{Name: "b", Lines: map[string]diag.Source{"config.retention.ms": line(5)}}}}
 	limited := func(a, b, c int) *state.Snapshot {
 		return lab(growing("a", a, ids{2}), growing("b", b, ids{2}), growing("c", c, ids{2}))
 	}
 	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
-	points(t, f, findings.Risky, "", config.Source{})
+	points(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
 
 	f = only(t, willFill, planned(d, limited(500, 100, 600), limited(500, 200, 600)))
@@ -134,7 +135,7 @@ func TestLogDirsThatWereNearlyFull(t *testing.T) {
 	s.Brokers[1].LogDirs[0].Usable = state.KnownSize(1000)
 	s.Brokers[2].LogDirs[0].Usable = state.KnownSize(0)
 	f := only(t, "log_dir_nearly_full", findings.Diagnose(&config.Desired{}, s))
-	points(t, f, findings.Risky, "", config.Source{})
+	points(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "2 nearly full log dirs", `"/data" of broker 2 (1.0 kB free), "/data" of broker 3 (0 B free). `)
 	expect(t, each(withCode("log_dir_nearly_full", planned(&config.Desired{}, lab(), s)), summary))
 }

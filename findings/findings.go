@@ -43,7 +43,7 @@ type Finding struct {
 	Code    string // stable, such as "broker_down"
 	Kind    Kind
 	Address plans.Address // what it is about, or its main cause; "" for the whole cluster
-	Source  config.Source // the line to change; zero if there is none
+	Source  diag.Source   // the line to change; zero if there is none
 	Summary string        // one line, with its figure
 	Detail  string        // why it matters, and what to do
 

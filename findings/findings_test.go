@@ -70,7 +70,7 @@ func holding(configs string, partitions ...state.Partition) state.Topic {
 
 func declaring(brokers ...config.Broker) *config.Desired { return &config.Desired{Brokers: brokers} }
 
-func line(n int) config.Source { return config.Source{File: "main.hcl", Line: n} }
+func line(n int) diag.Source { return diag.Source{File: "main.hcl", Line: n} }
 
 // planned returns the findings that a plan for everything shows.
 func planned(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
@@ -112,7 +112,7 @@ func equal[T any](t *testing.T, got, want T) {
 }
 
 // points fails unless a finding has a kind, an address and a source.
-func points(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source config.Source) {
+func points(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source diag.Source) {
 	t.Helper()
 	equal(t, []any{f.Kind, f.Address, f.Source}, []any{kind, at, source})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -146,5 +147,5 @@ func TestMisspeltPrincipals(t *testing.T) {
 func TestOnlyADenialThatGoesWidensAccess(t *testing.T) {
 	grant, stays, goes := acl("User:a", state.OpRead, "fares"), deny(acl("User:b", state.OpRead, "fares")), deny(acl("User:c", state.OpRead, "fares"))
 	f := only(t, "deny_removed", planned(&config.Desired{}, guarded(grant, stays, goes), guarded(stays)))
-	points(t, f, findings.Risky, "principal.User:c", config.Source{})
+	points(t, f, findings.Risky, "principal.User:c", diag.Source{})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -38,7 +39,7 @@ func TestWeakTopics(t *testing.T) {
 }
 
 func TestAWeaknessPointsToItsAttributeAndItsSwitch(t *testing.T) {
-	lines := map[string]config.Source{"replication_factor": line(2), "config.min.insync.replicas": line(3), "config.unclean.leader.election.enable": line(4)}
+	lines := map[string]diag.Source{"replication_factor": line(2), "config.min.insync.replicas": line(3), "config.unclean.leader.election.enable": line(4)}
 	s := lab(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1, 2}))
 	for code, test := range map[string]struct {
 		check  config.BuiltinPolicies

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
 )
@@ -102,7 +103,7 @@ func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
 	list := ids{1, 2, 3}
 	before := lab(written(topic("a", "", list), 5), topic("b", "", list), written(topic("c", "", list), 7))
 	after := lab(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
-	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]config.Source{"partitions": line(2)}}}}
+	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
 	f := only(t, "grown_topic_in_use", planned(d, before, after))
 	points(t, f, findings.Risky, "topic.c", line(2))
 	equal(t, f.Detail, "Producers write 7 B/s.")

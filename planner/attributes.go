@@ -4,14 +4,13 @@ import (
 	"encoding/json"
 
 	"ballast/config"
-	"ballast/planner/internal/model"
 )
 
 // placementRules returns a topic's placement rules with JSON values, without those that have
 // their default value. The fields of config.Replicas and config.Leaders have the names.
 func placementRules(d *config.Desired, want *config.Topic) map[string]string {
 	blocks := map[string]any{"replicas": want.Replicas, "leaders": want.Leaders}
-	if class := model.ClassOf(d, want); class != nil {
+	if class := classOf(d, want); class != nil {
 		blocks["broker_class"] = config.Replicas{Brokers: class.Brokers, Racks: class.Racks}
 	}
 	rules := map[string]string{}

@@ -8,9 +8,6 @@ import (
 
 	"ballast/config"
 	"ballast/internal/phrase"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/space"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -39,12 +36,12 @@ func shownMeasure(m placement.Measure) plans.Measure {
 }
 
 // balanceCanMove reports whether the balance block can move a topic.
-func balanceCanMove(c *model.Cluster, t *model.Topic) bool {
-	if c.Config.Balance == nil || !t.Planned() || t.Want == nil {
+func balanceCanMove(c *clusterModel, t *topicModel) bool {
+	if c.config.Balance == nil || !t.planned() || t.want == nil {
 		return false
 	}
-	hasBlock := t.Role == model.RoleDeclared || c.Config.Topic(t.Name) != nil // also outside of the scope
-	return hasBlock || c.Config.Unmanaged.Replicas == config.UnmanagedPlace
+	hasBlock := t.role == roleDeclared || c.config.Topic(t.name) != nil // also outside of the scope
+	return hasBlock || c.config.Unmanaged.Replicas == config.UnmanagedPlace
 }
 
 // isMeasured reports whether a partition's load is known for all of these measures.
@@ -61,8 +58,8 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 
 // balanceGoal returns what the balance block asks of placement, or nil without one. It leaves out
 // measures that are unknown, and warns of them.
-func balanceGoal(c *model.Cluster, r *report.Report) *placement.Balance {
-	block := c.Config.Balance
+func balanceGoal(c *clusterModel, r *diagnostics) *placement.Balance {
+	block := c.config.Balance
 	if block == nil {
 		return nil
 	}
@@ -75,7 +72,7 @@ func balanceGoal(c *model.Cluster, r *report.Report) *placement.Balance {
 		if !block.Uses(m.declared) || (m.declared == config.ByDisk && !checkCapacities(c, r)) {
 			continue
 		}
-		unmeasured, all := unmeasuredPartitions(c.Snapshot, m.Measure)
+		unmeasured, all := unmeasuredPartitions(c.snapshot, m.Measure)
 		usable := len(unmeasured)*100 <= all*state.MaxUnmeasuredPercent
 		if usable {
 			goal.Measures = append(goal.Measures, m.Measure)
@@ -102,7 +99,7 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 	return unmeasured, all
 }
 
-func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.TopicPartition, usable bool, r *report.Report) {
+func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.TopicPartition, usable bool, r *diagnostics) {
 	what := "traffic"
 	skipped := string(m.declared)
 	fix := "Measure it with -traffic 60s, also when you take a snapshot."
@@ -119,41 +116,41 @@ func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.
 	if usable {
 		detail = fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", unmeasured), fix)
 	}
-	r.WarnAbout(plans.BalanceAddress, "balance_unknown", block.Source, summary, detail)
+	r.warnAbout(plans.BalanceAddress, "balance_unknown", block.Source, summary, detail)
 }
 
 // checkCapacities reports whether the brokers' shares of data are known. They follow capacities,
 // or weights if no capacity is known. A mix would move data because one request failed.
-func checkCapacities(c *model.Cluster, r *report.Report) bool {
-	eligible := c.Eligible(nil)
-	unknown := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return space.Of(c, &c.Brokers[at]).Capacity > 0 })
+func checkCapacities(c *clusterModel, r *diagnostics) bool {
+	eligible := c.eligible(nil)
+	unknown := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return spaceOf(c, &c.brokers[at]).capacity > 0 })
 	if len(unknown) == 0 || len(unknown) == len(eligible) {
 		return true
 	}
-	r.WarnAbout(plans.BalanceAddress, "balance_unknown", c.Config.Balance.Source,
-		"The disk capacity is unknown for broker "+phrase.List("%d", c.IDs(unknown)),
+	r.warnAbout(plans.BalanceAddress, "balance_unknown", c.config.Balance.Source,
+		"The disk capacity is unknown for broker "+phrase.List("%d", c.ids(unknown)),
 		fmt.Sprintf("This plan does not balance disk. Declare the capacity, for instance: broker \"%d\" { disk = \"4TB\" }",
-			c.Brokers[unknown[0]].ID))
+			c.brokers[unknown[0]].ID))
 	return false
 }
 
 // summarizeBalance returns what the plan does for the balance block, and warns of what it cannot
 // do. topics are those of the placement's problem.
-func summarizeBalance(c *model.Cluster, topics []*model.Topic, result *placement.BalanceReport, r *report.Report) *plans.Balance {
+func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport, r *diagnostics) *plans.Balance {
 	if result == nil {
 		return nil
 	}
-	block := c.Config.Balance
+	block := c.config.Balance
 	out := &plans.Balance{TolerancePercent: percentOf(block.Tolerance), Measures: []plans.MeasureBalance{}}
 	if len(result.PausedFor) > 0 {
-		out.PausedFor = c.IDs(result.PausedFor)
+		out.PausedFor = c.ids(result.PausedFor)
 		warnBalancePaused(c, out.PausedFor, r)
 	}
 	for _, t := range topics {
-		for id, change := range t.Balanced {
+		for id, change := range t.balanced {
 			out.Copies += change.Copies
 			if change.Copies > 0 {
-				out.Bytes += int64(change.Copies) * t.Live.Partitions[id].CopySize().Bytes
+				out.Bytes += int64(change.Copies) * t.live.Partitions[id].CopySize().Bytes
 			}
 		}
 	}
@@ -170,15 +167,15 @@ func summarizeBalance(c *model.Cluster, topics []*model.Topic, result *placement
 }
 
 // warnBalancePaused names the brokers that are down, or else those that are refilling.
-func warnBalancePaused(c *model.Cluster, awaited []state.BrokerID, r *report.Report) {
-	at := c.Config.Balance.Source
-	if down := state.Without(awaited, c.Alive(awaited)); len(down) > 0 {
-		r.WarnAbout(plans.BalanceAddress, "balance_paused", at,
+func warnBalancePaused(c *clusterModel, awaited []state.BrokerID, r *diagnostics) {
+	at := c.config.Balance.Source
+	if down := state.Without(awaited, c.alive(awaited)); len(down) > 0 {
+		r.warnAbout(plans.BalanceAddress, "balance_paused", at,
 			fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", down)),
 			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
 		return
 	}
-	r.WarnAbout(plans.BalanceAddress, "balance_paused", at,
+	r.warnAbout(plans.BalanceAddress, "balance_paused", at,
 		fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", awaited)),
 		"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 }
@@ -187,7 +184,7 @@ func warnBalancePaused(c *model.Cluster, awaited []state.BrokerID, r *report.Rep
 func percentOf(fraction float64) float64 { return math.Round(math.Abs(fraction)*1000) / 10 }
 
 // warnBeyondTolerance says which brokers stay beyond the tolerance, with one warning per reason.
-func warnBeyondTolerance(c *model.Cluster, topics []*model.Topic, results []placement.MeasureReport, r *report.Report) {
+func warnBeyondTolerance(c *clusterModel, topics []*topicModel, results []placement.MeasureReport, r *diagnostics) {
 	var reasons []obstacle
 	remains := map[obstacle][]string{}
 	for _, m := range results {
@@ -203,10 +200,10 @@ func warnBeyondTolerance(c *model.Cluster, topics []*model.Topic, results []plac
 			side = "below"
 		}
 		remains[reason] = append(remains[reason], fmt.Sprintf("Broker %d remains %g %% %s its share of %s.",
-			c.Brokers[m.After.Broker].ID, percentOf(m.After.Fraction), side, shownMeasure(m.Measure).Words()))
+			c.brokers[m.After.Broker].ID, percentOf(m.After.Fraction), side, shownMeasure(m.Measure).Words()))
 	}
 	for _, reason := range reasons {
-		r.WarnAbout(plans.BalanceAddress, reason.code, c.Config.Balance.Source,
+		r.warnAbout(plans.BalanceAddress, reason.code, c.config.Balance.Source,
 			reason.summary, strings.Join(remains[reason], " ")+"\n"+reason.advice)
 	}
 }
@@ -214,7 +211,7 @@ func warnBeyondTolerance(c *model.Cluster, topics []*model.Topic, results []plac
 // obstacle is a placement.Obstacle in words.
 type obstacle struct{ code, summary, advice string }
 
-func describeObstacle(c *model.Cluster, topics []*model.Topic, m *placement.MeasureReport) obstacle {
+func describeObstacle(c *clusterModel, topics []*topicModel, m *placement.MeasureReport) obstacle {
 	outOfReach := func(why, advice string) obstacle {
 		return obstacle{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: advice}
 	}
@@ -222,17 +219,17 @@ func describeObstacle(c *model.Cluster, topics []*model.Topic, m *placement.Meas
 	case placement.CopyLimit:
 		return obstacle{
 			code:    "balance_limited",
-			summary: "Balance is limited by max_copy = " + phrase.Bytes(*c.Config.Balance.MaxCopy),
+			summary: "Balance is limited by max_copy = " + phrase.Bytes(*c.config.Balance.MaxCopy),
 			advice:  "Each plan copies at most that much for balance. To get further in one plan, raise max_copy.",
 		}
 	case placement.HeavyPartition:
-		name := state.TopicPartition{Topic: topics[m.Topic].Name, Partition: m.Partition}
+		name := state.TopicPartition{Topic: topics[m.Topic].name, Partition: m.Partition}
 		return outOfReach(fmt.Sprintf("partition %s alone exceeds a broker's share", name),
 			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
 	case placement.UnequalRacks:
 		return outOfReach("the rack rules give some racks more load per broker",
 			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.",
-				c.ByRack(c.Eligible(nil))))
+				c.byRack(c.eligible(nil))))
 	case placement.ImmovableLoad:
 		return outOfReach("too much load cannot move", immovableAdvice(c, topics))
 	case placement.TopicRules:
@@ -245,19 +242,19 @@ func describeObstacle(c *model.Cluster, topics []*model.Topic, m *placement.Meas
 	case placement.NoUsefulStep:
 	}
 	advice := "Partitions are too large for a finer split, or the measures conflict. Raise tolerance, or list fewer measures in by."
-	if slices.ContainsFunc(topics, func(t *model.Topic) bool { return t.Rules.EvenReplicas || t.Rules.EvenLeaders }) {
+	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.rules.EvenReplicas || t.rules.EvenLeaders }) {
 		advice += " balance = \"topic\" also limits the possible moves."
 	}
 	return outOfReach("no further move gains enough", advice)
 }
 
 // immovableAdvice names the topics that the balance block cannot move.
-func immovableAdvice(c *model.Cluster, topics []*model.Topic) string {
+func immovableAdvice(c *clusterModel, topics []*topicModel) string {
 	advice := "Balance does not move partitions that are pinned, out of sync or already moving."
 	var names []string
 	for _, t := range topics {
-		if !balanceCanMove(c, t) && !c.Config.Mentions(t.Name) && len(t.Errors) == 0 {
-			names = append(names, t.Name)
+		if !balanceCanMove(c, t) && !c.config.Mentions(t.name) && len(t.errors) == 0 {
+			names = append(names, t.name)
 		}
 	}
 	if len(names) == 0 {

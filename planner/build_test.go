@@ -53,8 +53,8 @@ func with(t state.Topic, pairs ...string) state.Topic {
 // want declares a topic.
 func want(name string, partitions, rf int, pairs ...string) config.Topic {
 	t := config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{},
-		Source: config.Source{File: "main.hcl", Line: 5},
-		Lines:  map[string]config.Source{"partitions": {File: "main.hcl", Line: 6}, "replication_factor": {File: "main.hcl", Line: 7}}}
+		Source: diag.Source{File: "main.hcl", Line: 5},
+		Lines:  map[string]diag.Source{"partitions": {File: "main.hcl", Line: 6}, "replication_factor": {File: "main.hcl", Line: 7}}}
 	for i := 0; i < len(pairs); i += 2 {
 		t.Config[pairs[i]] = pairs[i+1]
 	}
@@ -67,7 +67,7 @@ func desired(topics ...config.Topic) *config.Desired {
 
 func drain(d *config.Desired, ids ...state.BrokerID) *config.Desired {
 	for _, id := range ids {
-		d.Brokers = append(d.Brokers, config.Broker{ID: id, Drain: true, Weight: 1, Source: config.Source{File: "main.hcl", Line: 1}})
+		d.Brokers = append(d.Brokers, config.Broker{ID: id, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 1}})
 	}
 	return d
 }

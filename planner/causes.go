@@ -3,7 +3,6 @@ package planner
 import (
 	"slices"
 
-	"ballast/planner/internal/model"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -14,63 +13,63 @@ import (
 // causesOf charges each copy of an assignment to its first cause: a broker, then the topic,
 // then the balance. An assignment without copies has one cause. The topic is not listed,
 // see plans.Assignment.
-func causesOf(c *model.Cluster, t *model.Topic, a *plans.Assignment) []plans.Address {
+func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
 	var causes []plans.Address
 	for _, id := range state.Without(a.Before, a.After) {
-		if c.Broker(id).Drains || c.Broker(id).Evicts(&t.Live.Partitions[a.Partition]) {
+		if c.broker(id).drains || c.broker(id).evicts(&t.live.Partitions[a.Partition]) {
 			causes = append(causes, plans.BrokerAddress(id))
 		}
 	}
 	if a.Copies() == 0 {
-		for _, id := range []state.BrokerID{a.LeaderBefore, c.FirstAlive(a.Before)} {
-			if c.Broker(id).NoLeaders {
+		for _, id := range []state.BrokerID{a.LeaderBefore, c.firstAlive(a.Before)} {
+			if c.broker(id).noLeaders {
 				causes = append(causes, plans.BrokerAddress(id))
 			}
 		}
 	}
 	charges := max(1, a.Copies())
-	if balanced, ok := t.Balanced[a.Partition]; ok {
+	if balanced, ok := t.balanced[a.Partition]; ok {
 		if state.SameSet(a.Before, a.After) {
 			balanced.Copies = 1 // the one cause of a leader change
 		}
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, balanced.Copies)...)
 	}
-	for len(causes) < charges && !t.StartsMoves() {
+	for len(causes) < charges && !t.startsMoves() {
 		causes = append(causes, otherCause(c, t, causes))
 	}
 	return causes[:min(len(causes), charges)]
 }
 
 // otherCause returns the cause of a change that the topic's own declaration did not start.
-func otherCause(c *model.Cluster, t *model.Topic, known []plans.Address) plans.Address {
+func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Address {
 	switch {
 	case len(known) > 0:
 		return known[0]
-	case c.Config.Balance != nil:
+	case c.config.Balance != nil:
 		return plans.BalanceAddress
 	}
-	return plans.TopicAddress(t.Name)
+	return plans.TopicAddress(t.name)
 }
 
 // causeInFlight returns the address in scope that a move in flight serves, or "". The plan
 // waits only for such moves.
-func causeInFlight(c *model.Cluster, t *model.Topic, p *state.Partition, ours bool) plans.Address {
-	if !t.Planned() || !slices.Equal(p.Target(), t.After[p.ID]) {
+func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool) plans.Address {
+	if !t.planned() || !slices.Equal(p.Target(), t.after[p.ID]) {
 		return ""
 	}
 	onlyReplaces := len(p.Adding) == len(p.Removing)
 	for _, id := range p.Removing {
-		if b := c.Broker(id); b.Drains || b.Evicts(p) || b.LogDirBlocks.At(b.LogDirOf(p)).Drain {
+		if b := c.broker(id); b.drains || b.evicts(p) || b.logDirBlocks.At(b.LogDirOf(p)).Drain {
 			return plans.BrokerAddress(id)
 		}
 	}
-	servesOtherDrain := slices.ContainsFunc(p.Removing, func(id state.BrokerID) bool { return c.Broker(id).Closed })
+	servesOtherDrain := slices.ContainsFunc(p.Removing, func(id state.BrokerID) bool { return c.broker(id).closed })
 	switch {
 	case servesOtherDrain && onlyReplaces:
 		return ""
-	case t.StartsMoves():
-		return plans.TopicAddress(t.Name)
-	case c.Config.Balance != nil && ours && onlyReplaces:
+	case t.startsMoves():
+		return plans.TopicAddress(t.name)
+	case c.config.Balance != nil && ours && onlyReplaces:
 		return plans.BalanceAddress
 	}
 	return ""
@@ -78,19 +77,19 @@ func causeInFlight(c *model.Cluster, t *model.Topic, p *state.Partition, ours bo
 
 // reasonsFor says why an existing partition gets another replica list, in a fixed order. Placement
 // does not record its reasons, so they are derived from the two lists.
-func reasonsFor(c *model.Cluster, t *model.Topic, p *state.Partition, before, after []state.BrokerID) []plans.Reason {
+func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, after []state.BrokerID) []plans.Reason {
 	removed := state.Without(before, after)
 	added := state.Without(after, before)
 	var drained, disallowed int
 	for _, id := range removed {
-		if b := c.Broker(id); b.Drains || b.Evicts(p) {
+		if b := c.broker(id); b.drains || b.evicts(p) {
 			drained++
-		} else if !c.Allows(t.Want, b) {
+		} else if !c.allows(t.want, b) {
 			disallowed++
 		}
 	}
-	pinned := t.Want != nil && t.Want.Replicas.Pin[p.ID] != nil
-	balanced, byBalance := t.Balanced[p.ID]
+	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
+	balanced, byBalance := t.balanced[p.ID]
 	sameBrokers := len(added)+len(removed) == 0
 	reordered := sameBrokers || (slices.Contains(after, before[0]) && after[0] != before[0])
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
@@ -98,8 +97,8 @@ func reasonsFor(c *model.Cluster, t *model.Topic, p *state.Partition, before, af
 	// A replaced replica that nothing above explains is due to the first of these rules that applies.
 	replaced := min(len(added), len(removed))
 	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies
-	forRack := unexplained && model.BreaksRacks(c.Topology, t, p.ID, before, len(after))
-	forLeader := unexplained && !forRack && t.Want != nil && t.Want.Leaders.Required
+	forRack := unexplained && breaksRacks(c.topology, t, p.ID, before, len(after))
+	forLeader := unexplained && !forRack && t.want != nil && t.want.Leaders.Required
 	forEvenTopic := unexplained && !forRack && !forLeader
 
 	reasons := []plans.Reason{}

@@ -3,26 +3,22 @@ package planner
 import (
 	"slices"
 
-	"ballast/internal/parallel"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/risks"
-	"ballast/planner/internal/topology"
-	"ballast/planner/internal/validate"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // changes compares every topic with its declaration and its placement. It returns the changes,
 // and points each topic to its own.
-func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
+func changes(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
-	parallel.For(len(topics), func(i int) {
+	lists.InParallel(len(topics), func(i int) {
 		t := topics[i]
-		validate.WaitingPartitions(c, t)
+		markWaitingPartitions(c, t)
 		switch {
-		case t.IsDeleted() && t.Live != nil:
+		case t.isDeleted() && t.live != nil:
 			found[i] = deletionOf(c, t)
-		case t.Changeable():
+		case t.changeable():
 			found[i] = changeOf(c, t)
 		}
 	})
@@ -30,74 +26,74 @@ func changes(c *model.Cluster, topics []*model.Topic) []plans.Change {
 	for i, t := range topics {
 		change := found[i]
 		if change == nil {
-			t.Configs = c.Configs.After(t, nil)
+			t.configs = c.configs.after(t, nil)
 			continue
 		}
-		if at := t.Source(""); at.File != "" || t.Role == model.RoleAbsent {
+		if at := t.source(""); at.File != "" || t.role == roleAbsent {
 			change.Source = &at
 		}
-		change.Hosted = c.Config.Cluster.Hosted
-		change.TopicID = model.OrEmpty(t.Live).ID
+		change.Hosted = c.config.Cluster.Hosted
+		change.TopicID = orEmpty(t.live).ID
 		out = append(out, *change)
-		t.Change = &out[len(out)-1]
-		t.Configs = c.Configs.After(t, change.Config)
+		t.change = &out[len(out)-1]
+		t.configs = c.configs.after(t, change.Config)
 		markDataLoss(c, t)
-		if t.Want != nil {
-			t.Change.Rules = placementRules(c.Config, t.Want)
+		if t.want != nil {
+			t.change.Rules = placementRules(c.config, t.want)
 		}
-		t.Change.Risks = risks.Of(c, t)
+		t.change.Risks = risksOf(c, t)
 	}
 	return out
 }
 
-func deletionOf(c *model.Cluster, t *model.Topic) *plans.Change {
+func deletionOf(c *clusterModel, t *topicModel) *plans.Change {
 	return &plans.Change{
-		Topic:             t.Name,
+		Topic:             t.name,
 		Action:            plans.Delete,
-		Partitions:        &plans.BeforeAfter{Before: len(t.Live.Partitions)},
-		ReplicationFactor: &plans.BeforeAfter{Before: model.UsualFactor(t.Live)},
-		MaxBytes:          &t.Absent.MaxBytes,
-		AllowRemote:       t.Absent.AllowRemote,
-		AllowUnknownSize:  t.Absent.AllowUnknownSize && c.Snapshot.Lacks(state.DescribeLogDirsAPI),
-		HeldBytes:         t.Live.Size().Bytes,
+		Partitions:        &plans.BeforeAfter{Before: len(t.live.Partitions)},
+		ReplicationFactor: &plans.BeforeAfter{Before: usualFactor(t.live)},
+		MaxBytes:          &t.absent.MaxBytes,
+		AllowRemote:       t.absent.AllowRemote,
+		AllowUnknownSize:  t.absent.AllowUnknownSize && c.snapshot.Lacks(state.DescribeLogDirsAPI),
+		HeldBytes:         t.live.Size().Bytes,
 	}
 }
 
 // changeOf returns how a topic is created or updated, or nil if it needs no change.
-func changeOf(c *model.Cluster, t *model.Topic) *plans.Change {
-	if c.Config.Cluster.Hosted {
+func changeOf(c *clusterModel, t *topicModel) *plans.Change {
+	if c.config.Cluster.Hosted {
 		return hostedChangeOf(c, t)
 	}
-	out := &plans.Change{Topic: t.Name, Action: plans.Update, Config: c.Configs.Changes(t)}
-	existing := len(t.LivePartitions())
-	for i, after := range t.After {
+	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: c.configs.changes(t)}
+	existing := len(t.livePartitions())
+	for i, after := range t.after {
 		if i >= existing {
 			out.Assignments = append(out.Assignments, plans.Assignment{
 				Partition:    int32(i),
 				Before:       []state.BrokerID{},
 				After:        after,
 				LeaderBefore: state.NoLeader,
-				LeaderAfter:  c.FirstAlive(after),
+				LeaderAfter:  c.firstAlive(after),
 				Reasons:      []plans.Reason{plans.ReasonNew},
 			})
-		} else if a, ok := newAssignment(c, t, &t.Live.Partitions[i], after); ok {
+		} else if a, ok := newAssignment(c, t, &t.live.Partitions[i], after); ok {
 			a.Causes = causesOf(c, t, &a)
 			out.Assignments = append(out.Assignments, a)
 		}
 	}
-	if t.Live == nil {
+	if t.live == nil {
 		out.Action = plans.Create
-		out.Partitions = &plans.BeforeAfter{After: t.Want.Partitions}
-		out.ReplicationFactor = &plans.BeforeAfter{After: t.Want.ReplicationFactor}
+		out.Partitions = &plans.BeforeAfter{After: t.want.Partitions}
+		out.ReplicationFactor = &plans.BeforeAfter{After: t.want.ReplicationFactor}
 		return out
 	}
 	if len(out.Assignments)+len(out.Config) == 0 {
 		return nil
 	}
-	if len(t.After) != existing {
-		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.After)}
+	if len(t.after) != existing {
+		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.after)}
 	}
-	if t.HasSettings() {
+	if t.hasSettings() {
 		out.ReplicationFactor = factorChange(t)
 	}
 	return out
@@ -106,16 +102,16 @@ func changeOf(c *model.Cluster, t *model.Topic) *plans.Change {
 // factorChange returns how the replication factor of an existing topic changes, or nil. Partitions
 // that are pinned to another number of brokers never get that factor, so they do not count. Nor
 // do those that wait for a replica.
-func factorChange(t *model.Topic) *plans.BeforeAfter {
-	factor := t.Want.ReplicationFactor
-	affected := *t.Live
-	if len(t.Want.Replicas.Pin)+len(t.AwaitsSync) > 0 {
+func factorChange(t *topicModel) *plans.BeforeAfter {
+	factor := t.want.ReplicationFactor
+	affected := *t.live
+	if len(t.want.Replicas.Pin)+len(t.awaitsSync) > 0 {
 		affected.Partitions = slices.DeleteFunc(slices.Clone(affected.Partitions), func(p state.Partition) bool {
-			pin, pinned := t.Want.Replicas.Pin[p.ID]
-			return (pinned && len(pin) != factor) || t.AwaitsSync[p.ID] != nil
+			pin, pinned := t.want.Replicas.Pin[p.ID]
+			return (pinned && len(pin) != factor) || t.awaitsSync[p.ID] != nil
 		})
 	}
-	was := model.UsualFactor(&affected)
+	was := usualFactor(&affected)
 	if factor == 0 || was == 0 || was == factor {
 		return nil
 	}
@@ -123,15 +119,15 @@ func factorChange(t *model.Topic) *plans.BeforeAfter {
 }
 
 // newAssignment returns how a partition changes, if it does: its list, or only its leader.
-func newAssignment(c *model.Cluster, t *model.Topic, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
+func newAssignment(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
 	before := p.Target()
-	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.FirstAlive(after)}
+	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.firstAlive(after)}
 	if slices.Equal(before, after) {
 		if p.InFlight() {
 			a.Reasons = append(a.Reasons, plans.ReasonInFlight)
 		}
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		return a, needsElection(c.Topology, t, p)
+		return a, needsElection(c.topology, t, p)
 	}
 	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {
 		a.Bytes = new(p.CopySize().Bytes * int64(added))
@@ -142,10 +138,10 @@ func newAssignment(c *model.Cluster, t *model.Topic, p *state.Partition, after [
 
 // brokerChanges returns the brokers whose cordon changes. The broker table replaces this list
 // once the steps are verified.
-func brokerChanges(topo *topology.Topology) (out []plans.Broker) {
-	for i := range topo.Brokers {
-		if b := &topo.Brokers[i]; b.Cordons != nil {
-			out = append(out, plans.Broker{ID: b.ID, Cordons: b.Cordons})
+func brokerChanges(topo *topology) (out []plans.Broker) {
+	for i := range topo.brokers {
+		if b := &topo.brokers[i]; b.cordons != nil {
+			out = append(out, plans.Broker{ID: b.ID, Cordons: b.cordons})
 		}
 	}
 	return out
@@ -153,14 +149,14 @@ func brokerChanges(topo *topology.Topology) (out []plans.Broker) {
 
 // minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies,
 // and adds that to the risks of their changes.
-func minISRHolds(c *model.Cluster, topics []*model.Topic) (holds []plans.MinISRHold) {
+func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.MinISRHold) {
 	for _, t := range topics {
-		if t.Change == nil || t.Live == nil {
+		if t.change == nil || t.live == nil {
 			continue
 		}
-		if h := plans.MinISRHoldFor(t.Change, c.Snapshot, c.Configs.MinISR(t.Live.Config)); h != nil {
+		if h := plans.MinISRHoldFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
 			holds = append(holds, *h)
-			t.Change.Risks = append(t.Change.Risks, h.Risk())
+			t.change.Risks = append(t.change.Risks, h.Risk())
 		}
 	}
 	return holds

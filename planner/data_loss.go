@@ -1,20 +1,19 @@
 package planner
 
 import (
-	"ballast/planner/internal/model"
 	"ballast/plans"
 )
 
 // markDataLoss notes at each config change which records Kafka deletes because
 // of it. Everything that asks whether a change deletes records reads that note:
 // the order of steps, the views, policies, and apply, which needs consent.
-func markDataLoss(c *model.Cluster, t *model.Topic) {
-	if t.Change.Action != plans.Update {
+func markDataLoss(c *clusterModel, t *topicModel) {
+	if t.change.Action != plans.Update {
 		return
 	}
-	transition := plans.NewConfigTransition(t.Live, t.Change.Config, c.Configs.Inheritance)
-	for i := range t.Change.Config {
-		k := &t.Change.Config[i]
+	transition := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance)
+	for i := range t.change.Config {
+		k := &t.change.Config[i]
 		k.SetLoss(transition.Loss(k.Name))
 		// The topic shows the default of one broker. If others differ, consent must be for
 		// an unknown value.
@@ -22,5 +21,5 @@ func markDataLoss(c *model.Cluster, t *model.Topic) {
 			k.Before = nil
 		}
 	}
-	t.Change.AllowDataLoss = t.Change.LosesData() && t.Want.AllowDataLoss
+	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss
 }

@@ -7,8 +7,6 @@ import (
 	"ballast/config"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
-	"ballast/planner/internal/access"
-	"ballast/planner/internal/model"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -19,10 +17,10 @@ import (
 // to the plan, since that depends on the cluster.
 func Undeclared(d *config.Desired, p *plans.Plan) string {
 	before := snapshotBefore(p)
-	c := model.NewCluster(d, before)
-	topics := map[string]*model.Topic{}
-	for _, t := range model.SelectTopics(d, before) {
-		topics[t.Name] = t
+	c := newClusterModel(d, before)
+	topics := map[string]*topicModel{}
+	for _, t := range selectTopics(d, before) {
+		topics[t.name] = t
 	}
 	for i := range p.Changes {
 		if what := undeclaredChange(c, topics[p.Changes[i].Topic], &p.Changes[i]); what != "" {
@@ -45,7 +43,7 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
-	return access.Undeclared(d, p.Access)
+	return undeclaredAccess(d, p.Access)
 }
 
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.
@@ -65,33 +63,33 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 }
 
 // undeclaredChange says what a change does that the configuration does not ask for, or "".
-func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) string {
-	if change.Hosted != c.Config.Cluster.Hosted && (change.Partitions != nil || len(change.Assignments) > 0) {
+func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) string {
+	if change.Hosted != c.config.Cluster.Hosted && (change.Partitions != nil || len(change.Assignments) > 0) {
 		return "ignores place_replicas for"
 	}
-	if specialtopics.IsKafkasOwn(t.Name) && (change.Action != plans.Update || change.Partitions != nil) {
+	if specialtopics.IsKafkasOwn(t.name) && (change.Action != plans.Update || change.Partitions != nil) {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
-		withinLimit := t.Role == model.RoleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.Absent.MaxBytes
-		if !withinLimit || (change.AllowRemote && !t.Absent.AllowRemote) || (change.AllowUnknownSize && !t.Absent.AllowUnknownSize) {
+		withinLimit := t.role == roleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.absent.MaxBytes
+		if !withinLimit || (change.AllowRemote && !t.absent.AllowRemote) || (change.AllowUnknownSize && !t.absent.AllowUnknownSize) {
 			return "deletes"
 		}
 		return ""
 	}
-	if t.Role != model.RoleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
+	if t.role != roleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
 		return "changes"
 	}
-	if !t.HasSettings() && len(change.Config) > 0 {
+	if !t.hasSettings() && len(change.Config) > 0 {
 		return "changes"
 	}
-	if change.Partitions != nil && change.Partitions.After != t.Want.Partitions {
+	if change.Partitions != nil && change.Partitions.After != t.want.Partitions {
 		return "adds partitions to"
 	}
-	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.Want.ReplicationFactor {
+	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.want.ReplicationFactor {
 		return "changes the number of replicas of"
 	}
-	if change.AllowDataLoss && (t.Want == nil || !t.Want.AllowDataLoss) {
+	if change.AllowDataLoss && (t.want == nil || !t.want.AllowDataLoss) {
 		return "allows data loss in"
 	}
 	for i := range change.Config {
@@ -108,38 +106,38 @@ func undeclaredChange(c *model.Cluster, t *model.Topic, change *plans.Change) st
 }
 
 // undeclaredMove says what a change of a partition does that the topic's rules do not allow.
-func undeclaredMove(c *model.Cluster, t *model.Topic, action plans.Action, a *plans.Assignment) string {
+func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plans.Assignment) string {
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
 	if len(added)+len(removed) == 0 {
 		return "" // only the leader changes
 	}
-	isBeingEmptied := func(id state.BrokerID) bool { return c.Broker(id).Drains || len(c.Broker(id).LogDirBlocks) > 0 }
+	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
 	switch {
-	case t.Want == nil: // without rules, replicas can only leave brokers that drain
-		canMove := slices.Contains([]model.Role{model.RoleLeavesDraining, model.RoleLeavesDead, model.RoleAbsent, model.RoleBroken}, t.Role)
+	case t.want == nil: // without rules, replicas can only leave brokers that drain
+		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
 		if !canMove || len(added) != len(removed) || !slices.ContainsFunc(removed, isBeingEmptied) {
 			return "moves replicas of"
 		}
-	case t.Want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
-		if !state.SameSet(t.Want.Replicas.Pin[a.Partition], a.After) {
+	case t.want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
+		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
 	case len(a.Before) == 0 && action == plans.Update: // Kafka makes an added partition follow partition 0
-	case len(a.After) != len(a.Before) && len(a.After) != t.Want.ReplicationFactor:
+	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}
 	for _, id := range added {
-		if b := c.Broker(id); b.Unregistered || b.Drains || !c.Allows(t.Want, b) {
+		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
-	inRackBefore := c.CountRacks(c.Indexes(a.Before))
-	inRackAfter := c.CountRacks(c.Indexes(a.After))
-	bounds := declaredRackBounds(c, t.Want)
+	inRackBefore := c.countRacks(c.indexes(a.Before))
+	inRackAfter := c.countRacks(c.indexes(a.After))
+	bounds := declaredRackBounds(c, t.want)
 	for _, id := range added {
-		rack := c.Broker(id).RackIndex
+		rack := c.broker(id).rackIndex
 		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
 		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Hi {
 			return fmt.Sprintf("uses broker %d for", id)
@@ -150,21 +148,21 @@ func undeclaredMove(c *model.Cluster, t *model.Topic, action plans.Action, a *pl
 
 // declaredRackBounds returns how many replicas of a partition each rack can have by the declaration
 // alone. An even spread has no bounds here, because it also depends on the cluster.
-func declaredRackBounds(c *model.Cluster, want *config.Topic) []placement.Bound {
+func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 	var rules placement.Topic
 	if want != nil {
-		rules.Spread, _ = model.RackRule(c, want)
-		rules.PerRack = model.PerRack(c.Topology, want)
+		rules.Spread, _ = rackRule(c, want)
+		rules.PerRack = perRack(c.topology, want)
 	}
-	racks := len(c.Racks) + 1 // brokers without a rack count as one more
+	racks := len(c.racks) + 1 // brokers without a rack count as one more
 	return rules.RackBounds(maxBrokers, make([]int16, racks+1))
 }
 
 // asksFor reports whether the topic's declaration leads to a change of an override.
-func asksFor(t *model.Topic, k *plans.ConfigChange) bool {
-	value, isDeclared := t.Want.Config[k.Name]
+func asksFor(t *topicModel, k *plans.ConfigChange) bool {
+	value, isDeclared := t.want.Config[k.Name]
 	if override := k.Step().After; override != nil {
 		return isDeclared && topicconfig.SameValue(k.Name, *override, value)
 	}
-	return !isDeclared && t.Role == model.RoleDeclared && !topicconfig.IsForeignKey(k.Name, t.IgnoredKeys())
+	return !isDeclared && t.role == roleDeclared && !topicconfig.IsForeignKey(k.Name, t.ignoredKeys())
 }

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -109,7 +110,7 @@ func drawDesired(t *rapid.T, s *state.Snapshot) *config.Desired {
 		names = append(names, s.Topics[i].Name)
 	}
 	for i, name := range names {
-		at := config.Source{File: "main.hcl", Line: 10 * (i + 1)}
+		at := diag.Source{File: "main.hcl", Line: 10 * (i + 1)}
 		switch rapid.IntRange(0, 5).Draw(t, "role") {
 		case 0:
 		case 1:
@@ -126,7 +127,7 @@ func drawDesired(t *rapid.T, s *state.Snapshot) *config.Desired {
 	return d
 }
 
-func drawDeclared(t *rapid.T, s *state.Snapshot, name string, at config.Source) config.Topic {
+func drawDeclared(t *rapid.T, s *state.Snapshot, name string, at diag.Source) config.Topic {
 	live := 1
 	if have := s.Topic(name); have != nil {
 		live = len(have.Partitions)

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"ballast/config"
-	"ballast/planner/internal/model"
 	"ballast/state"
 )
 
@@ -15,11 +14,11 @@ type EligibleBroker struct {
 
 // Eligible returns the brokers that a topic can have new replicas on, sorted by id.
 func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleBroker {
-	c := model.NewCluster(d, s)
+	c := newClusterModel(d, s)
 	out := []EligibleBroker{}
-	for _, at := range c.Eligible(t) {
-		b := &c.Brokers[at]
-		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Weight: int(b.Weight)})
+	for _, at := range c.eligible(t) {
+		b := &c.brokers[at]
+		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Weight: int(b.weight)})
 	}
 	return out
 }

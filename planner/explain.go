@@ -10,10 +10,6 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
-	"ballast/planner/internal/validate"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -69,71 +65,71 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	if d.Cluster.Hosted {
 		return nil, errors.New("with place_replicas = false, the cluster chooses the brokers, so there is nothing to explain")
 	}
-	r := &report.Report{}
+	r := &diagnostics{}
 	if o.WhatIf {
 		s, _ = withFutureBrokers(d, s)
 	}
 	scope, _ := ScopeOf(d, s, o)
-	c, topics := model.NewScoped(d, s, scope)
+	c, topics := newScopedModel(d, s, scope)
 	findOverflow(c, topics)
 	if !checkCluster(c, r) {
-		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.List[0].Summary)
+		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
 	}
-	validate.All(c, topics, o.Refused, r)
+	validateTopics(c, topics, o.Refused, r)
 	place(c, topics, r)
 	changes(c, topics)
-	t := &model.Topic{}
-	if i := slices.IndexFunc(topics, func(t *model.Topic) bool { return t.Name == name }); i >= 0 {
+	t := &topicModel{}
+	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
 		t = topics[i]
 	}
 	switch {
-	case t.Rules != nil && int(partition) < len(t.After):
+	case t.rules != nil && int(partition) < len(t.after):
 		return explainPartition(c, topics, t, partition), nil
-	case len(t.Errors) > 0:
-		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.Errors[0].Summary)
-	case t.IsDeleted() && t.Live != nil:
+	case len(t.errors) > 0:
+		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
+	case t.isDeleted() && t.live != nil:
 		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
-	case t.Role == model.RoleJournal:
+	case t.role == roleJournal:
 		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only if one of its brokers drains", name)
-	case t.Role == model.RoleBroken:
+	case t.role == roleBroken:
 		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
-	case t.OutOfScope:
+	case t.outOfScope:
 		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
 	}
 	return nil, fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", name, partition)
 }
 
-func explainPartition(c *model.Cluster, topics []*model.Topic, t *model.Topic, partition int32) *Explanation {
+func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, partition int32) *Explanation {
 	e := &Explanation{
-		Topic:     t.Name,
+		Topic:     t.name,
 		Partition: partition,
 		Before:    []state.BrokerID{},
-		After:     t.After[partition],
+		After:     t.after[partition],
 		Reasons:   []plans.Reason{},
 		Rules:     rulesOf(c, t, partition),
 		Replicas:  []ExplainedReplica{},
-		Failed:    t.Errors,
+		Failed:    t.errors,
 	}
-	if int(partition) < len(t.LivePartitions()) {
-		e.Before = t.Live.Partitions[partition].Target()
+	if int(partition) < len(t.livePartitions()) {
+		e.Before = t.live.Partitions[partition].Target()
 	}
-	if !t.Planned() {
+	if !t.planned() {
 		return e
 	}
-	for _, a := range t.Assignments() {
+	for _, a := range t.assignments() {
 		if a.Partition == partition {
 			e.Reasons = a.Reasons
 		}
 	}
 	loadIfMoved := replicaCountsIfMoved(topics, t)
-	if balanced, ok := t.Balanced[partition]; ok && !balanced.Failover {
+	if balanced, ok := t.balanced[partition]; ok && !balanced.Failover {
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
 	for _, id := range e.After {
-		replica := ExplainedReplica{Broker: id, Rack: c.Broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
-		for i := range c.Brokers {
-			other := &c.Brokers[i]
+		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
+		for i := range c.brokers {
+			other := &c.brokers[i]
 			if other.Unregistered || slices.Contains(e.After, other.ID) {
 				continue
 			}
@@ -152,12 +148,12 @@ func explainPartition(c *model.Cluster, topics []*model.Topic, t *model.Topic, p
 func (a Alternative) needsNoExtraCopy() bool { return a.Allowed && a.Copies <= 0 }
 
 // whyThere says why a replica is on its broker.
-func whyThere(c *model.Cluster, t *model.Topic, r *ExplainedReplica, partition int32) string {
-	balanced, byBalance := t.Balanced[partition]
+func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int32) string {
+	balanced, byBalance := t.balanced[partition]
 	switch {
-	case t.Rules.Partitions[partition].Pin != nil:
+	case t.rules.Partitions[partition].Pin != nil:
 		return "it is pinned there"
-	case r.Kept && !c.Broker(r.Broker).Alive:
+	case r.Kept && !c.broker(r.Broker).Alive:
 		return "its broker is down and can come back"
 	case r.Kept:
 		return "it is already there, so nothing has to be copied"
@@ -170,43 +166,43 @@ func whyThere(c *model.Cluster, t *model.Topic, r *ExplainedReplica, partition i
 }
 
 // rulesOf returns the rules that a partition must follow, in words.
-func rulesOf(c *model.Cluster, t *model.Topic, partition int32) []string {
-	p := &t.Rules.Partitions[partition]
+func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
+	p := &t.rules.Partitions[partition]
 	switch {
-	case t.Role == model.RoleUnmanaged && !t.OutOfScope:
+	case t.role == roleUnmanaged && !t.outOfScope:
 		return []string{"the topic is not declared, so its replicas do not move"}
-	case !t.Planned():
+	case !t.planned():
 		return []string{"the topic's replicas do not move"}
-	case t.AwaitsSync[partition] != nil:
-		return []string{"it does not move until it is in sync on " + phrase.Brokers(t.AwaitsSync[partition])}
+	case t.awaitsSync[partition] != nil:
+		return []string{"it does not move until it is in sync on " + phrase.Brokers(t.awaitsSync[partition])}
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case p.Frozen && !p.Movable:
 		return []string{"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk"}
 	}
-	eligible := phrase.List("%d", c.IDs(t.Rules.Eligible))
+	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
-	for rack, b := range model.RackBounds(c.Topology, t, p, int(p.RF)) {
+	for rack, b := range rackBounds(c.topology, t, p, int(p.RF)) {
 		replicas := fmt.Sprintf("%d to %d replicas", b.Lo, b.Hi)
 		if b.Lo == b.Hi {
 			replicas = phrase.Count(int(b.Lo), "replica")
 		}
-		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.Racks[rack]))
+		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.racks[rack]))
 	}
-	if t.Rules.LeaderRequired {
-		rules = append(rules, "leaders only "+model.PreferredPlaces(&t.Want.Leaders))
+	if t.rules.LeaderRequired {
+		rules = append(rules, "leaders only "+preferredPlaces(&t.want.Leaders))
 	}
-	if t.Rules.EvenReplicas {
+	if t.rules.EvenReplicas {
 		rules = append(rules, "replicas balanced by topic")
 	}
 	return rules
 }
 
 // replicasAfter counts the replicas of some topics on each broker after the plan.
-func replicasAfter(topics ...*model.Topic) map[state.BrokerID]int {
+func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 	out := map[state.BrokerID]int{}
 	for _, t := range topics {
-		for _, list := range t.After {
+		for _, list := range t.after {
 			for _, b := range list {
 				out[b]++
 			}
@@ -216,7 +212,7 @@ func replicasAfter(topics ...*model.Topic) map[state.BrokerID]int {
 }
 
 // alternativeOn returns what another broker for the replica on b would cost, or the rule against it.
-func alternativeOn(c *model.Cluster, t *model.Topic, e *Explanation, b state.BrokerID, other *topology.Broker) Alternative {
+func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
 	a.Allowed = a.Verdict == ""
 	if !a.Allowed || len(e.Before) == 0 {
@@ -228,7 +224,7 @@ func alternativeOn(c *model.Cluster, t *model.Topic, e *Explanation, b state.Bro
 	if !slices.Contains(e.Before, b) {
 		a.Copies--
 	}
-	if size := t.Live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
+	if size := t.live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
 		a.Bytes = new(int64(a.Copies) * size.Bytes)
 	}
 	switch a.Copies {
@@ -241,30 +237,30 @@ func alternativeOn(c *model.Cluster, t *model.Topic, e *Explanation, b state.Bro
 }
 
 // ruleAgainst returns the rule against another broker for the replica on b, or "".
-func ruleAgainst(c *model.Cluster, t *model.Topic, e *Explanation, b state.BrokerID, other *topology.Broker) string {
-	p := &t.Rules.Partitions[e.Partition]
+func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) string {
+	p := &t.rules.Partitions[e.Partition]
 	if p.Pin != nil {
 		return "is not in the pin"
 	}
 	if p.Frozen && !p.Movable {
 		return "the partition does not move"
 	}
-	if why := c.Obstacle(t.Want, other); why != model.Usable {
+	if why := c.obstacle(t.want, other); why != usable {
 		return "is " + string(why)
 	}
 	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)
-	if t.Rules.LeaderRequired && !model.HasPreferredPlace(c.Topology, t.Rules, c.Alive(list)) {
+	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
 		return "no replica would be in the required place for leaders"
 	}
-	inRack := c.CountRacks(c.Indexes(list))
-	bounds := model.RackBounds(c.Topology, t, p, int(p.RF))
-	from := c.Broker(b).RackIndex
-	to := other.RackIndex
+	inRack := c.countRacks(c.indexes(list))
+	bounds := rackBounds(c.topology, t, p, int(p.RF))
+	from := c.broker(b).rackIndex
+	to := other.rackIndex
 	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Hi {
 		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Hi)
 	}
 	if int(from) < len(bounds) && inRack[from] < bounds[from].Lo {
-		return fmt.Sprintf("rack %q needs at least %d", c.Racks[from], bounds[from].Lo)
+		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Lo)
 	}
 	return ""
 }
@@ -272,7 +268,7 @@ func ruleAgainst(c *model.Cluster, t *model.Topic, e *Explanation, b state.Broke
 // loadDescriber says what load two brokers would have if a replica moved from one to the other.
 type loadDescriber func(from, to state.BrokerID) string
 
-func replicaCountsIfMoved(topics []*model.Topic, t *model.Topic) loadDescriber {
+func replicaCountsIfMoved(topics []*topicModel, t *topicModel) loadDescriber {
 	ofTopic := replicasAfter(t)
 	ofAll := replicasAfter(topics...)
 	return func(from, to state.BrokerID) string {
@@ -282,17 +278,17 @@ func replicaCountsIfMoved(topics []*model.Topic, t *model.Topic) loadDescriber {
 }
 
 // measureIfMoved describes the measure for which the balance block changes a partition.
-func measureIfMoved(c *model.Cluster, topics []*model.Topic, explained *model.Topic, partition int32) loadDescriber {
-	measure := explained.Balanced[partition].Serves
-	loadOn := func(id state.BrokerID, t *model.Topic, partition int) int64 {
-		return t.Rules.Partitions[partition].LoadOn(c.Broker(id).Index, c.Indexes(t.After[partition]), measure)
+func measureIfMoved(c *clusterModel, topics []*topicModel, explained *topicModel, partition int32) loadDescriber {
+	measure := explained.balanced[partition].Serves
+	loadOn := func(id state.BrokerID, t *topicModel, partition int) int64 {
+		return t.rules.Partitions[partition].LoadOn(c.broker(id).index, c.indexes(t.after[partition]), measure)
 	}
 	total := map[state.BrokerID]int64{}
 	for _, t := range topics {
-		if t.Rules == nil {
+		if t.rules == nil {
 			continue
 		}
-		for i, replicas := range t.After {
+		for i, replicas := range t.after {
 			for _, id := range replicas {
 				total[id] += loadOn(id, t, i)
 			}

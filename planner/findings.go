@@ -3,16 +3,13 @@ package planner
 import (
 	"ballast/config/diag"
 	"ballast/findings"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/replay"
-	"ballast/planner/internal/report"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // addFindings warns of what the plan makes worse, and of what is broken in its scope. A finding about
 // a topic that changes is one of its risks, too, so that policies see it.
-func addFindings(c *model.Cluster, p *plans.Plan, after *state.Snapshot, r *report.Report) {
+func addFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	changes := map[plans.Address]*plans.Change{}
 	for i := range p.Changes {
 		changes[plans.TopicAddress(p.Changes[i].Topic)] = &p.Changes[i]
@@ -20,15 +17,15 @@ func addFindings(c *model.Cluster, p *plans.Plan, after *state.Snapshot, r *repo
 	// Every broker matters to a plan that chooses some.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
 	effect := findings.Change{
-		Live:    c.Snapshot,
-		Without: replay.New(c.Snapshot, c.Topology).Snapshot(),
+		Live:    c.snapshot,
+		Without: newReplay(c.snapshot, c.topology).snapshot(),
 		With:    withAccess(after, p.Access),
 		InScope: func(a plans.Address) bool {
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
 	}
-	for _, f := range findings.Compare(c.Declared, effect) {
-		r.List = append(r.List, f.Warning())
+	for _, f := range findings.Compare(c.declared, effect) {
+		r.list = append(r.list, f.Warning())
 		if change := changes[f.Address]; change != nil {
 			change.Risks = append(change.Risks, plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: f.Summary + ". " + f.Detail})
 		}

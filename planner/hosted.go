@@ -3,10 +3,7 @@ package planner
 import (
 	"fmt"
 
-	"ballast/config"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/warnings"
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -15,7 +12,7 @@ import (
 
 // planHosted is the rest of Make for a cluster that places replicas itself. Its plans have
 // numbers of partitions and replicas, and nothing about brokers.
-func planHosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, o Options, r *report.Report) {
+func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.Changes = changes(c, topics)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
@@ -23,7 +20,7 @@ func planHosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, o Option
 		p.Summary = summarize(p, topics)
 		p.Bound = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
-		warnings.Hosted(c, topics, p, r)
+		addHostedWarnings(c, topics, p, r)
 		addFindings(c, p, after, r)
 		judge(c, topics, p, after, o, r)
 	}
@@ -31,10 +28,10 @@ func planHosted(c *model.Cluster, topics []*model.Topic, p *plans.Plan, o Option
 }
 
 // unknownFactors returns the keys of the scope whose replication factors cannot be verified now.
-func unknownFactors(c *model.Cluster, topics []*model.Topic) (unfinished []plans.Unfinished) {
+func unknownFactors(c *clusterModel, topics []*topicModel) (unfinished []plans.Unfinished) {
 	for _, t := range topics {
-		if t.Keys != nil && len(t.Keys.Factor) > 0 && c.Snapshot.HostedFactor(t.Live) == 0 {
-			key := plans.TopicKey(t.Name, plans.FieldReplicationFactor, "")
+		if t.keys != nil && len(t.keys.factor) > 0 && c.snapshot.HostedFactor(t.live) == 0 {
+			key := plans.TopicKey(t.name, plans.FieldReplicationFactor, "")
 			unfinished = append(unfinished, plans.Unfinished{Key: key, Reason: "the cluster does not show the replication factor"})
 		}
 	}
@@ -42,15 +39,15 @@ func unknownFactors(c *model.Cluster, topics []*model.Topic) (unfinished []plans
 }
 
 // hostedChangeOf is changeOf for a cluster that places replicas itself.
-func hostedChangeOf(c *model.Cluster, t *model.Topic) *plans.Change {
-	out := &plans.Change{Topic: t.Name, Action: plans.Update, Config: c.Configs.Changes(t)}
-	if t.Grows() {
-		out.Partitions = &plans.BeforeAfter{Before: len(t.LivePartitions()), After: t.PartitionCount()}
+func hostedChangeOf(c *clusterModel, t *topicModel) *plans.Change {
+	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: c.configs.changes(t)}
+	if t.grows() {
+		out.Partitions = &plans.BeforeAfter{Before: len(t.livePartitions()), After: t.partitionCount()}
 	}
 	switch {
-	case t.Live == nil:
+	case t.live == nil:
 		out.Action = plans.Create
-		out.ReplicationFactor = &plans.BeforeAfter{After: t.Want.ReplicationFactor}
+		out.ReplicationFactor = &plans.BeforeAfter{After: t.want.ReplicationFactor}
 	case out.Partitions == nil && len(out.Config) == 0:
 		return nil
 	}
@@ -59,8 +56,8 @@ func hostedChangeOf(c *model.Cluster, t *model.Topic) *plans.Change {
 
 // checkOffered refuses the edits that need what the cluster does not offer, once for each
 // declaration that causes some.
-func checkOffered(c *model.Cluster, p *plans.Plan, r *report.Report) {
-	if lacks := c.Snapshot.NotOffered; len(lacks.Requests)+len(lacks.Configs) == 0 {
+func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
+	if lacks := c.snapshot.NotOffered; len(lacks.Requests)+len(lacks.Configs) == 0 {
 		return
 	}
 	reported := map[plans.Address]bool{}
@@ -73,15 +70,15 @@ func checkOffered(c *model.Cluster, p *plans.Plan, r *report.Report) {
 		reported[cause] = true
 		summary := fmt.Sprintf("The cluster does not offer %s, which %s needs", missing, cause.Words())
 		if topic, isTopic := cause.Topic(); isTopic && e.Change.Source != nil {
-			r.Fail("not_offered", topic, *e.Change.Source, summary, advice)
+			r.fail("not_offered", topic, *e.Change.Source, summary, advice)
 		} else {
-			r.FailAbout(cause, "not_offered", config.Source{}, summary, advice)
+			r.failAbout(cause, "not_offered", diag.Source{}, summary, advice)
 		}
 	}
 }
 
 // missingFor returns the request or config that an edit needs and the cluster lacks, or "".
-func missingFor(c *model.Cluster, e *plans.Edit) (missing, advice string) {
+func missingFor(c *clusterModel, e *plans.Edit) (missing, advice string) {
 	var needed []state.API
 	moves := e.Field == plans.FieldReplicas && e.Before != plans.Absent
 	if moves {
@@ -90,11 +87,11 @@ func missingFor(c *model.Cluster, e *plans.Edit) (missing, advice string) {
 		needed = []state.API{state.ElectLeadersAPI}
 	}
 	for _, api := range needed {
-		if c.Snapshot.Lacks(api) {
+		if c.snapshot.Lacks(api) {
 			return api.Name, plans.HostedAdvice + "."
 		}
 	}
-	if moves && e.Copies > 0 && c.Config.Apply.BytesPerSecond > 0 && c.Snapshot.LacksConfig(state.FollowerList) {
+	if moves && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0 && c.snapshot.LacksConfig(state.FollowerList) {
 		return "replication throttles", plans.HostedAdvice + `. To copy without a limit, set throttle = "none" in the apply block.`
 	}
 	return "", ""

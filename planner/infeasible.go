@@ -10,45 +10,42 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/state"
 )
 
 // checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
 // replicas only on brokers that are down. It reports whether the placement is acceptable.
-func checkPlacement(topo *topology.Topology, t *model.Topic) bool {
-	for i := range t.LivePartitions() {
-		p := &t.Live.Partitions[i]
+func checkPlacement(topo *topology, t *topicModel) bool {
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
 		was := p.Target()
-		if topo.CountOnline(p, t.After[i]) == 0 && topo.CountOnline(p, was) > 0 {
-			t.Reject("no_live_replica", t.Source("replication_factor"),
-				fmt.Sprintf("The rules would leave %s without a live replica", model.PartitionName(t.Name, int32(i))),
+		if topo.countOnline(p, t.after[i]) == 0 && topo.countOnline(p, was) > 0 {
+			t.reject("no_live_replica", t.source("replication_factor"),
+				fmt.Sprintf("The rules would leave %s without a live replica", partitionName(t.name, int32(i))),
 				fmt.Sprintf("It is on brokers %v now. Of these, %v are alive but must not keep it, and no other broker is eligible. "+
 					"Nothing is planned for this topic. Add brokers, drain later, or drain those that are down, too.",
-					was, topo.Online(p, was)))
+					was, topo.online(p, was)))
 			return false
 		}
 	}
-	return t.Live == nil || checkNewPartitions(topo, t)
+	return t.live == nil || checkNewPartitions(topo, t)
 }
 
 // checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
 // It reports whether they are acceptable.
-func checkNewPartitions(topo *topology.Topology, t *model.Topic) bool {
-	for i := len(t.Live.Partitions); i < len(t.After); i++ {
-		if len(t.After[i]) == len(t.After[0]) {
+func checkNewPartitions(topo *topology, t *topicModel) bool {
+	for i := len(t.live.Partitions); i < len(t.after); i++ {
+		if len(t.after[i]) == len(t.after[0]) {
 			continue
 		}
 		fix := "Declare replication_factor and pins with that many replicas."
-		if t.Rules.Partitions[0].Frozen {
+		if t.rules.Partitions[0].Frozen {
 			fix = "Partition 0 cannot move because " + whyFrozen(topo, t, 0)
 		}
-		t.Reject("growth_factor", t.Source("partitions"),
+		t.reject("growth_factor", t.source("partitions"),
 			fmt.Sprintf("Cannot add partitions to topic %q: partition %d would have %s, but partition 0 has %d",
-				t.Name, i, phrase.Count(len(t.After[i]), "replica"), len(t.After[0])),
+				t.name, i, phrase.Count(len(t.after[i]), "replica"), len(t.after[0])),
 			"Kafka needs the same number for both. "+fix)
 		return false
 	}
@@ -56,18 +53,18 @@ func checkNewPartitions(topo *topology.Topology, t *model.Topic) bool {
 }
 
 // whyFrozen says why rules cannot change the replicas of a live partition, and what to do.
-func whyFrozen(topo *topology.Topology, t *model.Topic, partition int32) string {
-	p := &t.Live.Partitions[partition]
-	isCordoned := func(id state.BrokerID) bool { return topo.Broker(id).Cordoned }
-	hasUnknownRack := func(id state.BrokerID) bool { return topo.Broker(id).HasUnknownRack() }
+func whyFrozen(topo *topology, t *topicModel, partition int32) string {
+	p := &t.live.Partitions[partition]
+	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
+	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."
-	case t.AwaitsSync[partition] != nil:
+	case t.awaitsSync[partition] != nil:
 		return "the replicas that it would keep are out of sync. Wait until they have caught up."
-	case topo.NamesUnregistered(p.Target()):
+	case topo.namesUnregistered(p.Target()):
 		return "one of its brokers is not registered. Start that broker, or declare dead = true for it."
-	case t.AwaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
+	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
 		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`
 	case slices.ContainsFunc(p.Target(), isCordoned):
 		return "one of its brokers is cordoned. Drain that broker, or lift the cordon."
@@ -113,63 +110,63 @@ const spreadLess = "declare rack_spread = \"none\", change replication_factor, o
 
 // rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
 // can use. It says which brokers to wait for, or else how to relax the rule.
-func rejectInfeasible(c *model.Cluster, problem *placement.Problem, t *model.Topic, in *placement.Infeasible) {
+func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
-	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.Eligible(nil)) >= in.Need
-	if limits := limitsOf(t.Want); fitsWithoutLimits && len(limits) > 0 {
+	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
+	if limits := limitsOf(t.want); fitsWithoutLimits && len(limits) > 0 {
 		rule.attribute = limits[0]
 		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(limits, " and ")
 	}
-	source := t.Source(rule.attribute)
-	if t.Want == nil {
-		source = c.Config.Unmanaged.Source
+	source := t.source(rule.attribute)
+	if t.want == nil {
+		source = c.config.Unmanaged.Source
 		rule.fix = "drain fewer brokers at once, or list the topic in unmanaged.exclude"
 	}
 	where := ""
-	if in.Rack >= 0 && in.Rack < len(c.Racks) {
-		where = fmt.Sprintf(" in rack %q", c.Racks[in.Rack])
+	if in.Rack >= 0 && in.Rack < len(c.racks) {
+		where = fmt.Sprintf(" in rack %q", c.racks[in.Rack])
 	}
-	eligible := c.Eligible(t.Want)
+	eligible := c.eligible(t.want)
 	unusable := ""
-	for _, why := range []model.Obstacle{model.Down, model.Dead, model.Draining, model.Cordoned} {
-		if n := len(c.Where(func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Obstacle(t.Want, b) == why })); n > 0 {
+	for _, why := range []waitReason{down, dead, draining, cordoned} {
+		if n := len(c.where(func(b *brokerModel) bool { return c.allows(t.want, b) && c.obstacle(t.want, b) == why })); n > 0 {
 			unusable += fmt.Sprintf(", %d %s", n, why)
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
-	restarts := func(b *topology.Broker) bool { return b.IsRestarting() && (b.HasUnknownRack() || c.Allows(t.Want, b)) }
-	isCordoned := func(b *topology.Broker) bool { return c.Allows(t.Want, b) && c.Obstacle(t.Want, b) == model.Cordoned }
-	if awaited := brokersThatHelp(c, problem, t, c.Where(restarts)); len(awaited) > 0 {
+	restarts := func(b *brokerModel) bool { return b.isRestarting() && (b.hasUnknownRack() || c.allows(t.want, b)) }
+	isCordoned := func(b *brokerModel) bool { return c.allows(t.want, b) && c.obstacle(t.want, b) == cordoned }
+	if awaited := brokersThatHelp(c, problem, t, c.where(restarts)); len(awaited) > 0 {
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
-		advice = report.WaitAdvice(awaited)
-	} else if cordoned := brokersThatHelp(c, problem, t, c.Where(isCordoned)); len(cordoned) > 0 {
+		advice = waitAdvice(awaited)
+	} else if cordoned := brokersThatHelp(c, problem, t, c.where(isCordoned)); len(cordoned) > 0 {
 		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(cordoned), rule.fix)
 	}
-	t.Reject("infeasible_"+string(in.Rule), source,
+	t.reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
-			phrase.Count(in.RF, "replica"), model.PartitionName(t.Name, in.Partition), rule.problem, in.Need, where, in.Have),
+			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
 		fmt.Sprintf("Eligible: %s (%s)%s. Nothing is planned for this topic. %s",
-			phrase.Count(len(eligible), "broker"), c.ByRack(eligible), unusable, advice))
+			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice))
 }
 
 // brokersThatHelp returns those of some ineligible brokers with which a topic could be placed, or nil.
 // It leaves out racks that the topic can do without.
-func brokersThatHelp(c *model.Cluster, problem *placement.Problem, t *model.Topic, candidates []int16) []state.BrokerID {
+func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
 	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil
 	}
-	for _, rack := range slices.Backward(c.Racks) {
-		others := lists.Filter(candidates, func(at int16) bool { return c.Brokers[at].Rack != rack })
+	for _, rack := range slices.Backward(c.racks) {
+		others := lists.Filter(candidates, func(at int16) bool { return c.brokers[at].Rack != rack })
 		if len(others) < len(candidates) && isFeasibleWith(c, problem, t, others) {
 			candidates = others
 		}
 	}
-	return c.IDs(candidates)
+	return c.ids(candidates)
 }
 
 // isFeasibleWith reports whether a topic could be placed if some more brokers were eligible. One
 // whose rack is unknown may be in any rack that the topic needs.
-func isFeasibleWith(c *model.Cluster, problem *placement.Problem, t *model.Topic, more []int16) bool {
+func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, more []int16) bool {
 	if len(more) == 0 {
 		return false
 	}
@@ -177,9 +174,9 @@ func isFeasibleWith(c *model.Cluster, problem *placement.Problem, t *model.Topic
 	for _, at := range more {
 		brokers[at].Alive = true
 	}
-	rules := *t.Rules
+	rules := *t.rules
 	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, more)))
-	if len(c.Rackless(more)) > 0 {
+	if len(c.rackless(more)) > 0 {
 		rules.Spread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}

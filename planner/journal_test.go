@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/state"
 )
@@ -21,7 +22,7 @@ func TestTheJournalsTopicLeavesADrainingBroker(t *testing.T) {
 	for _, how := range []config.UnmanagedReplicas{config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace} {
 		d := journaled(desired(want("alpha", 1, 1)))
 		d.Unmanaged.Replicas = how
-		d.Brokers = []config.Broker{{ID: 1, Drain: true, Weight: 1, Source: config.Source{File: "main.hcl", Line: 2}}}
+		d.Brokers = []config.Broker{{ID: 1, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 2}}}
 		p := planOf(d, s)
 		noErrors(t, p)
 		if got := change(t, p, runs).Assignments[0].After; !state.SameSet(got, on(2, 3, 4)) || planner.Undeclared(d, p) != "" {

@@ -4,30 +4,28 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/topology"
 	"ballast/state"
 )
 
 // withAllowedLeader moves another replica to the front of a list if a broker with
 // leaders = false would lead the partition, or if a new list begins with a replica that Kafka cannot
 // elect. A list that Kafka would refuse stays as it is.
-func withAllowedLeader(topo *topology.Topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	first := topo.Broker(topo.FirstAlive(list))
+func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
+	first := topo.broker(topo.firstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
-	mustHandOver := topo.Broker(p.Leader).NoLeaders || topo.Broker(leaderAfterMove(topo, p)).NoLeaders
-	if (!mustHandOver && !first.NoLeaders && !cannotBeElected) || topo.NamesUnregistered(list) {
+	mustHandOver := topo.broker(p.Leader).noLeaders || topo.broker(leaderAfterMove(topo, p)).noLeaders
+	if (!mustHandOver && !first.noLeaders && !cannotBeElected) || topo.namesUnregistered(list) {
 		return list
 	}
-	firstThat := func(holds func(*topology.Broker) bool) int {
-		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.Broker(id)) })
+	firstThat := func(holds func(*brokerModel) bool) int {
+		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.broker(id)) })
 	}
-	i := firstThat(func(b *topology.Broker) bool { return b.CanLead(p) })
+	i := firstThat(func(b *brokerModel) bool { return b.canLead(p) })
 	if i < 0 && cannotBeElected {
-		i = firstThat(func(b *topology.Broker) bool { return b.ReplicaState(p).CanLead() })
+		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).CanLead() })
 	}
 	if i < 0 && cannotBeElected {
-		i = firstThat(func(b *topology.Broker) bool { return b.ReplicaState(p).Online() })
+		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).Online() })
 	}
 	if i <= 0 {
 		return list
@@ -35,30 +33,30 @@ func withAllowedLeader(topo *topology.Topology, p *state.Partition, list []state
 	// Kafka fails over in the order of the list, so brokers with leaders = false go last.
 	leader := list[i : i+1]
 	followers := state.Without(list, leader)
-	last := slices.DeleteFunc(slices.Clone(followers), func(id state.BrokerID) bool { return topo.Broker(id).AcceptsLeaders() })
+	last := slices.DeleteFunc(slices.Clone(followers), func(id state.BrokerID) bool { return topo.broker(id).acceptsLeaders() })
 	return slices.Concat(leader, state.Without(followers, last), last)
 }
 
 // needsElection reports whether a partition that keeps its list needs a preferred leader election.
 // It does if the topic chooses its leaders, or if its leader is on a broker with leaders = false.
-func needsElection(topo *topology.Topology, t *model.Topic, p *state.Partition) bool {
+func needsElection(topo *topology, t *topicModel, p *state.Partition) bool {
 	first, leader := p.Target()[0], leaderAfterMove(topo, p)
-	wanted := t.ChoosesLeaders() || topo.Broker(leader).NoLeaders
-	return wanted && topo.Broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
+	wanted := t.choosesLeaders() || topo.broker(leader).noLeaders
+	return wanted && topo.broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
 }
 
 // leaderAfterMove returns who leads a partition once a move in flight has ended. That can itself
 // change the leader (KIP-455).
-func leaderAfterMove(topo *topology.Topology, p *state.Partition) state.BrokerID {
-	if p.InFlight() && !slices.Contains(topo.Alive(p.Target()), p.Leader) {
-		return topo.FirstAlive(p.Target())
+func leaderAfterMove(topo *topology, p *state.Partition) state.BrokerID {
+	if p.InFlight() && !slices.Contains(topo.alive(p.Target()), p.Leader) {
+		return topo.firstAlive(p.Target())
 	}
 	return p.Leader
 }
 
 // leaderRanks returns each broker's rank in a leader preference: brokers in their order,
 // then racks in theirs.
-func leaderRanks(brokers []topology.Broker, l *config.Leaders) []int16 {
+func leaderRanks(brokers []brokerModel, l *config.Leaders) []int16 {
 	ranks := make([]int16, len(brokers))
 	for i := range brokers {
 		b := &brokers[i]

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/planner"
 	"ballast/plans"
@@ -17,7 +18,7 @@ import (
 
 // maintain declares a broker with leaders = false, or with dead = true.
 func maintain(d *config.Desired, b config.Broker) *config.Desired {
-	b.Weight, b.Source = 1, config.Source{File: "main.hcl", Line: 1}
+	b.Weight, b.Source = 1, diag.Source{File: "main.hcl", Line: 1}
 	setBlock(d, b)
 	return d
 }

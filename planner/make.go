@@ -9,14 +9,6 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/planner/internal/access"
-	"ballast/planner/internal/estimate"
-	"ballast/planner/internal/loads"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/policies"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/validate"
-	"ballast/planner/internal/warnings"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -26,24 +18,24 @@ import (
 // plan is errored, its diagnostics say why, and it has all changes that do not depend on that.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
-	r := &report.Report{}
+	r := &diagnostics{}
 	s = d.Cluster.View(s)
 	if o.WhatIf {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}
 	scope, unknownTargets := ScopeOf(d, s, o)
 	p.Scope = scope
-	c, topics := model.NewScoped(d, s, scope)
+	c, topics := newScopedModel(d, s, scope)
 	findOverflow(c, topics)
 	if !checkCluster(c, r) {
 		return finish(p, d, o, r)
 	}
-	r.List = append(r.List, unknownTargets...)
+	r.list = append(r.list, unknownTargets...)
 	if o.WhatIf {
 		checkWhatIf(c, p.WhatIf, r)
 	}
-	validate.All(c, topics, o.Refused, r)
-	access.Plan(d, s, p, r)
+	validateTopics(c, topics, o.Refused, r)
+	planAccess(d, s, p, r)
 	if d.Cluster.Hosted {
 		planHosted(c, topics, p, o, r)
 		return finish(p, d, o, r)
@@ -54,7 +46,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Changes = changes(c, topics)
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
-	p.Brokers = brokerChanges(c.Topology)
+	p.Brokers = brokerChanges(c.topology)
 	checkOffered(c, p, r)
 	if o.OnlyEdits {
 		addErrorsOf(r, topics)
@@ -63,42 +55,42 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 
 	// For a large plan, the simulation takes as long as the verification and the findings.
 	// It reads only the assignments, which no longer change.
-	simulated := make(chan *estimate.Simulation, 1)
-	go func() { simulated <- estimate.Simulate(c, topics) }()
+	simulated := make(chan *simulation, 1)
+	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
 	p.Steps = plans.Order(p)
 	after := verify(c, topics, p.Steps, r)
 
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
-	p.Brokers = loads.Table(c.Topology, s, after)
-	p.Takeover = loads.Takeover(d, s, after)
+	p.Brokers = brokerTable(c.topology, s, after)
+	p.Takeover = compareFailover(d, s, after)
 	addFindings(c, p, after, r)
 	sim := <-simulated
-	estimate.AddTransfers(p.Brokers, sim)
-	p.Estimate = estimate.Duration(p, sim)
-	loads.AddUsage(d, c.Topology, s, after, p.Brokers)
-	estimate.AddLogDirMoves(c, p)
+	addTransfers(p.Brokers, sim)
+	p.Estimate = estimateDuration(p, sim)
+	addUsage(d, c.topology, s, after, p.Brokers)
+	estimateLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
 	p.Bound = basis(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
-	estimate.WarnSlowCopies(c, sim, r)
-	estimate.FailDiskFull(c, topics, sim, r)
-	estimate.CheckDisks(c, topics, p.Brokers, sim, r)
+	warnSlowCopies(c, sim, r)
+	failDiskFull(c, topics, sim, r)
+	checkDisks(c, topics, p.Brokers, sim, r)
 	checkLogDirs(c, layouts, p, r)
-	warnings.All(c, topics, p, r)
+	addWarnings(c, topics, p, r)
 	judge(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	return finish(p, d, o, r)
 }
 
 // judge reports what a complete plan leaves out, and the policies that it fails.
-func judge(c *model.Cluster, topics []*model.Topic, p *plans.Plan, after *state.Snapshot, o Options, r *report.Report) {
+func judge(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
-	policies.Check(c, topics, p, after, r)
+	addPolicyFailures(c, topics, p, after, r)
 }
 
 // Options has the other input of Make.
@@ -127,7 +119,7 @@ type Options struct {
 // Errored returns the plan of a run that could not even begin: nothing was loaded,
 // and the diagnostics say why. Its digest is that of a plan without changes.
 func Errored(o Options, diags []diag.Diagnostic) *plans.Plan {
-	return finish(newPlan(nil, nil, o), nil, o, &report.Report{List: diags})
+	return finish(newPlan(nil, nil, o), nil, o, &diagnostics{list: diags})
 }
 
 // newPlan returns a plan without changes. Its lists are empty, not null.
@@ -164,41 +156,41 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 const maxBrokers = math.MaxInt16
 
 // checkCluster reports whether a plan can be made at all.
-func checkCluster(c *model.Cluster, r *report.Report) bool {
-	want := c.Config.Cluster.ClusterID
-	actual := c.Snapshot.ClusterID
+func checkCluster(c *clusterModel, r *diagnostics) bool {
+	want := c.config.Cluster.ClusterID
+	actual := c.snapshot.ClusterID
 	switch {
-	case len(c.Brokers) > maxBrokers:
-		r.Fail("too_many_brokers", "", config.Source{},
+	case len(c.brokers) > maxBrokers:
+		r.fail("too_many_brokers", "", diag.Source{},
 			"The cluster has too many brokers",
-			fmt.Sprintf("It has %d; the limit is %d.", len(c.Brokers), maxBrokers))
+			fmt.Sprintf("It has %d; the limit is %d.", len(c.brokers), maxBrokers))
 	case want != "" && want != actual:
-		r.Fail("cluster_id_mismatch", "", c.Config.Cluster.Source, "This is another cluster",
+		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is another cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
-	case c.Snapshot.NotOffered.Replicas && !c.Config.Cluster.Hosted:
-		r.Fail("not_offered", "", c.Config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice+".")
+	case c.snapshot.NotOffered.Replicas && !c.config.Cluster.Hosted:
+		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice+".")
 	}
-	return len(r.List) == 0
+	return len(r.list) == 0
 }
 
 // finish adds the diagnostics, and the digest over the changes.
-func finish(p *plans.Plan, desired *config.Desired, o Options, r *report.Report) *plans.Plan {
+func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *plans.Plan {
 	for _, d := range DiagnosticsIn(p.Scope, desired, o.ConfigDiagnostics) {
-		if !r.Supersedes(&d) {
+		if !r.supersedes(&d) {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
-	slices.SortStableFunc(r.List, func(a, b diag.Diagnostic) int {
+	slices.SortStableFunc(r.list, func(a, b diag.Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
 	})
-	p.Diagnostics = append(p.Diagnostics, r.List...)
+	p.Diagnostics = append(p.Diagnostics, r.list...)
 	p.Errored = p.Errored || diag.HasErrors(p.Diagnostics)
 	p.Digest = plans.Digest(p)
 	return p
 }
 
-func addErrorsOf(r *report.Report, topics []*model.Topic) {
+func addErrorsOf(r *diagnostics, topics []*topicModel) {
 	for _, t := range topics {
-		r.List = append(r.List, t.Errors...)
+		r.list = append(r.list, t.errors...)
 	}
 }

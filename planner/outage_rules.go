@@ -3,7 +3,6 @@ package planner
 import (
 	"slices"
 
-	"ballast/planner/internal/topology"
 	"ballast/state"
 )
 
@@ -12,9 +11,9 @@ import (
 
 // isLost reports whether no live replica has the data of a partition, and a broker or log dir
 // that had it is dead for good. Moving such a partition would not bring the data back.
-func isLost(topo *topology.Topology, p *state.Partition) bool {
-	return !topo.Broker(p.Leader).Alive && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
-		return topo.Broker(id).Dead || topo.Broker(id).ReplacesFailed(p)
+func isLost(topo *topology, p *state.Partition) bool {
+	return !topo.broker(p.Leader).Alive && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
+		return topo.broker(id).dead || topo.broker(id).replacesFailed(p)
 	})
 }
 
@@ -22,19 +21,19 @@ func isLost(topo *topology.Topology, p *state.Partition) bool {
 // It starts with the rack that has the most replicas. A rack rule must never keep
 // a dead replica instead of a live one: Kafka would not end such a move before the broker
 // is back.
-func withoutSurplusDead(topo *topology.Topology, p *state.Partition, list []state.BrokerID, rf int) []state.BrokerID {
+func withoutSurplusDead(topo *topology, p *state.Partition, list []state.BrokerID, rf int) []state.BrokerID {
 	list = slices.Clone(list)
 	for len(list) > rf {
 		inRack := map[string]int{}
 		surplus := -1
 		for _, b := range list {
-			inRack[topo.Broker(b).Rack]++
+			inRack[topo.broker(b).Rack]++
 		}
 		for i, id := range list {
-			b := topo.Broker(id)
+			b := topo.broker(id)
 			down := !b.Alive || slices.Contains(p.Offline, id)
-			inFullestRack := surplus < 0 || inRack[b.Rack] >= inRack[topo.Broker(list[surplus]).Rack]
-			if down && !b.Drains && inFullestRack {
+			inFullestRack := surplus < 0 || inRack[b.Rack] >= inRack[topo.broker(list[surplus]).Rack]
+			if down && !b.drains && inFullestRack {
 				surplus = i
 			}
 		}
@@ -48,9 +47,9 @@ func withoutSurplusDead(topo *topology.Topology, p *state.Partition, list []stat
 
 // awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. It must
 // then not move: there is nothing to copy from, and the disk can come back.
-func awaitsFailedDisk(topo *topology.Topology, p *state.Partition) bool {
-	if len(topo.Alive(p.Offline)) == 0 {
+func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
+	if len(topo.alive(p.Offline)) == 0 {
 		return false
 	}
-	return !topo.Broker(p.Leader).Alive || topo.CountOnline(p, p.Target()) == 0
+	return !topo.broker(p.Leader).Alive || topo.countOnline(p, p.Target()) == 0
 }

@@ -3,10 +3,7 @@ package planner
 import (
 	"slices"
 
-	"ballast/internal/parallel"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
+	"ballast/internal/lists"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -15,25 +12,25 @@ import (
 // place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
 // whose rules cannot be met gets an error and keeps its replicas. The balance is nil without a
 // balance block.
-func place(c *model.Cluster, topics []*model.Topic, r *report.Report) (*placement.Solution, *plans.Balance) {
+func place(c *clusterModel, topics []*topicModel, r *diagnostics) (*placement.Solution, *plans.Balance) {
 	problem := &placement.Problem{
 		Brokers:  placementBrokers(c, topics),
-		Racks:    len(c.Racks),
-		Headroom: c.Config.Apply.DiskHeadroom,
+		Racks:    len(c.racks),
+		Headroom: c.config.Apply.DiskHeadroom,
 		Balance:  balanceGoal(c, r),
 	}
 	for _, t := range topics {
-		t.After = unmovedReplicas(c.Topology, t)
+		t.after = unmovedReplicas(c.topology, t)
 	}
 	// A discarded placement changes the load that other topics counted on, so all are placed again.
 	// This ends, because each repeat rejects a topic, or adds to its LeavesCordons or AwaitsSync.
 	for {
-		placing := slices.DeleteFunc(slices.Clone(topics), func(t *model.Topic) bool { return !countsAsLoad(t) })
+		placing := slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))
-		parallel.For(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
+		lists.InParallel(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
 		for i, t := range placing {
-			t.Rules = &problem.Topics[i]
-			t.EligibleIn = c.CountRacks(t.Rules.Eligible)
+			t.rules = &problem.Topics[i]
+			t.eligibleIn = c.countRacks(t.rules.Eligible)
 		}
 		solution := placement.Solve(problem)
 		accepted := true
@@ -49,18 +46,18 @@ func place(c *model.Cluster, topics []*model.Topic, r *report.Report) (*placemen
 }
 
 // countsAsLoad reports whether placement counts the topic's replicas.
-func countsAsLoad(t *model.Topic) bool {
-	exists := t.Live != nil || t.Planned()
-	return exists && !t.IsDeleted() && t.Role != model.RoleJournal
+func countsAsLoad(t *topicModel) bool {
+	exists := t.live != nil || t.planned()
+	return exists && !t.isDeleted() && t.role != roleJournal
 }
 
 // unmovedReplicas returns the replicas of a topic that is not placed, by partition: those that it has
 // once all moves in flight have ended.
-func unmovedReplicas(topo *topology.Topology, t *model.Topic) (out [][]state.BrokerID) {
-	for i := range t.LivePartitions() {
-		p := &t.Live.Partitions[i]
+func unmovedReplicas(topo *topology, t *topicModel) (out [][]state.BrokerID) {
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
 		out = append(out, p.Target())
-		if t.Changeable() {
+		if t.changeable() {
 			out[i] = withAllowedLeader(topo, p, out[i])
 		}
 	}
@@ -68,50 +65,50 @@ func unmovedReplicas(topo *topology.Topology, t *model.Topic) (out [][]state.Bro
 }
 
 // acceptPlacement stores the solution for a topic. It returns false if it discards the solution.
-func acceptPlacement(c *model.Cluster, problem *placement.Problem, t *model.Topic, s *placement.TopicSolution) bool {
-	t.Balanced = s.Balanced
-	t.NoRoom = s.NoRoom
-	if t.Planned() && s.Infeasible != nil {
+func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel, s *placement.TopicSolution) bool {
+	t.balanced = s.Balanced
+	t.noRoom = s.NoRoom
+	if t.planned() && s.Infeasible != nil {
 		rejectInfeasible(c, problem, t, s.Infeasible)
 	}
-	if !t.Planned() {
-		t.After = unmovedReplicas(c.Topology, t)
+	if !t.planned() {
+		t.after = unmovedReplicas(c.topology, t)
 		return true
 	}
-	t.After = make([][]state.BrokerID, len(s.Replicas))
+	t.after = make([][]state.BrokerID, len(s.Replicas))
 	for i, list := range s.Replicas {
-		t.After[i] = c.IDs(list)
-		if i < len(t.LivePartitions()) {
-			t.After[i] = withAllowedLeader(c.Topology, &t.Live.Partitions[i], t.After[i])
+		t.after[i] = c.ids(list)
+		if i < len(t.livePartitions()) {
+			t.after[i] = withAllowedLeader(c.topology, &t.live.Partitions[i], t.after[i])
 		}
 	}
-	if leaveCordons(c, t) || awaitSync(c.Topology, t) {
+	if leaveCordons(c, t) || awaitSync(c.topology, t) {
 		return false
 	}
-	if checkPlacement(c.Topology, t) && checkVendorConstraint(c.Topology, t) {
+	if checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t) {
 		return true
 	}
-	t.After = unmovedReplicas(c.Topology, t)
+	t.after = unmovedReplicas(c.topology, t)
 	return false
 }
 
 // leaveCordons finds the partitions that get other replicas, but would keep one on a broker that
 // is cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions
 // leave that broker now. It reports whether the topic must be placed again.
-func leaveCordons(c *model.Cluster, t *model.Topic) (again bool) {
-	isCordoned := func(id state.BrokerID) bool { return c.Broker(id).Closed && c.Broker(id).Cordoned }
-	if !c.Scope.Limited {
+func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
+	isCordoned := func(id state.BrokerID) bool { return c.broker(id).closed && c.broker(id).Cordoned }
+	if !c.scope.Limited {
 		return false
 	}
-	for i := range t.LivePartitions() {
-		p := &t.Live.Partitions[i]
-		if t.LeavesCordons[p.ID] || state.SameSet(p.Target(), t.After[i]) || !slices.ContainsFunc(t.After[i], isCordoned) {
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
+		if t.leavesCordons[p.ID] || state.SameSet(p.Target(), t.after[i]) || !slices.ContainsFunc(t.after[i], isCordoned) {
 			continue
 		}
-		if t.LeavesCordons == nil {
-			t.LeavesCordons = map[int32]bool{}
+		if t.leavesCordons == nil {
+			t.leavesCordons = map[int32]bool{}
 		}
-		t.LeavesCordons[p.ID] = true
+		t.leavesCordons[p.ID] = true
 		again = true
 	}
 	return again
@@ -119,18 +116,18 @@ func leaveCordons(c *model.Cluster, t *model.Topic) (again bool) {
 
 // awaitSync finds the partitions that would keep only replicas that lag, although they have one in
 // sync. They do not change for now. It reports whether the topic must be placed again.
-func awaitSync(topo *topology.Topology, t *model.Topic) (again bool) {
-	for i := range t.LivePartitions() {
-		p := &t.Live.Partitions[i]
-		canLead := func(id state.BrokerID) bool { return topo.Broker(id).ReplicaState(p).CanLead() }
-		if slices.ContainsFunc(t.After[i], canLead) || !slices.ContainsFunc(p.Target(), canLead) {
+func awaitSync(topo *topology, t *topicModel) (again bool) {
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
+		canLead := func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).CanLead() }
+		if slices.ContainsFunc(t.after[i], canLead) || !slices.ContainsFunc(p.Target(), canLead) {
 			continue
 		}
-		if lagging := topo.Online(p, t.After[i]); len(lagging) > 0 && t.AwaitsSync[p.ID] == nil {
-			if t.AwaitsSync == nil {
-				t.AwaitsSync = map[int32][]state.BrokerID{}
+		if lagging := topo.online(p, t.after[i]); len(lagging) > 0 && t.awaitsSync[p.ID] == nil {
+			if t.awaitsSync == nil {
+				t.awaitsSync = map[int32][]state.BrokerID{}
 			}
-			t.AwaitsSync[p.ID] = lagging
+			t.awaitsSync[p.ID] = lagging
 			again = true
 		}
 	}

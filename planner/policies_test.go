@@ -8,7 +8,6 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/policyvars"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -289,12 +288,12 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 	if testing.Short() {
 		t.Skip("evaluates a long list")
 	}
-	edits := func(yield func(policyvars.Edit) bool) {
+	edits := func(yield func(config.PolicyEdit) bool) {
 		for range 120_000 {
-			yield(policyvars.Edit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})
+			yield(config.PolicyEdit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})
 		}
 	}
-	in := policyvars.Input{Plan: policyvars.Plan{Edits: &policyvars.Edits{All: edits}}}
+	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
 	if diags := loaded(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
 		t.Errorf("%+v", diags)
 	}

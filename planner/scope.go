@@ -9,9 +9,6 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -20,9 +17,9 @@ import (
 // equal if their JSON is. An address that is added here works with -base and -target.
 func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 	all := map[plans.Address]any{}
-	for _, t := range model.SelectTopics(d, s) {
-		if t.Want != nil || t.Absent != nil || t.Role == model.RoleBroken || len(t.Errors) > 0 {
-			all[plans.TopicAddress(t.Name)] = []any{t.Role, t.Want, t.Absent, model.ClassOf(d, t.Want)}
+	for _, t := range selectTopics(d, s) {
+		if t.want != nil || t.absent != nil || t.role == roleBroken || len(t.errors) > 0 {
+			all[plans.TopicAddress(t.name)] = []any{t.role, t.want, t.absent, classOf(d, t.want)}
 		}
 	}
 	for _, b := range d.Brokers {
@@ -48,13 +45,13 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 	if len(o.Targets) == 0 {
 		return o.Scope, nil
 	}
-	r := &report.Report{}
+	r := &diagnostics{}
 	declared := declarations(d, s)
 	addresses := slices.Clone(o.Scope.Addresses)
 	for _, target := range o.Targets {
 		globs, err := d.ExpandTargets([]string{target})
 		if err != nil {
-			r.Fail("unknown_team", "", config.Source{}, "Invalid -target", "Cannot use it, because "+err.Error())
+			r.fail("unknown_team", "", diag.Source{}, "Invalid -target", "Cannot use it, because "+err.Error())
 			continue
 		}
 		before := len(addresses)
@@ -64,12 +61,12 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 			}
 		}
 		if len(addresses) == before {
-			r.Fail("target_unknown", "", config.Source{}, fmt.Sprintf("Nothing matches the target %q", target),
+			r.fail("target_unknown", "", diag.Source{}, fmt.Sprintf("Nothing matches the target %q", target),
 				"A target is something that the configuration declares: topic.NAME with the topic's Kafka name, "+
 					"broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
 		}
 	}
-	return plans.Only(addresses...), r.List
+	return plans.Only(addresses...), r.list
 }
 
 // DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
@@ -98,22 +95,22 @@ func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 }
 
 // warnPartial says what a plan with targets leaves out.
-func warnPartial(c *model.Cluster, topics []*model.Topic, p *plans.Plan, r *report.Report) {
+func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
 	detail := fmt.Sprintf("It covers only %s. For the whole plan, leave out -target.", strings.Join(p.Targets, ", "))
 	var kept []string
 	for _, t := range topics {
-		if t.OutOfScope && t.Absent != nil && t.Live != nil {
-			kept = append(kept, t.Name)
+		if t.outOfScope && t.absent != nil && t.live != nil {
+			kept = append(kept, t.name)
 		}
 	}
 	if len(kept) > 0 {
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
-	if closed := c.Where(func(b *topology.Broker) bool { return b.Closed }); len(closed) > 0 {
-		detail += fmt.Sprintf("\nNot drained: broker %s.", phrase.List("%d", c.IDs(closed)))
+	if closed := c.where(func(b *brokerModel) bool { return b.closed }); len(closed) > 0 {
+		detail += fmt.Sprintf("\nNot drained: broker %s.", phrase.List("%d", c.ids(closed)))
 	}
-	if len(c.Config.Policies) > 0 {
+	if len(c.config.Policies) > 0 {
 		detail += "\nPolicies see only this part of the plan."
 	}
-	r.Warn("partial_plan", "", config.Source{}, "This is a partial plan", detail)
+	r.warn("partial_plan", "", diag.Source{}, "This is a partial plan", detail)
 }

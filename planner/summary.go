@@ -4,23 +4,22 @@ import (
 	"slices"
 
 	"ballast/config/topicconfig"
-	"ballast/planner/internal/model"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // summarize counts what changes, and the topics that do not.
-func summarize(p *plans.Plan, topics []*model.Topic) (s plans.Summary) {
+func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 	s.Add(p.Edits())
 	for _, t := range topics {
 		switch {
-		case t.Change != nil, t.OutOfScope:
-		case t.Role == model.RoleDeclared:
-			if len(t.Errors)+len(t.AwaitsSync) == 0 {
+		case t.change != nil, t.outOfScope:
+		case t.role == roleDeclared:
+			if len(t.errors)+len(t.awaitsSync) == 0 {
 				s.TopicsUnchanged++
 			}
-		case t.Role != model.RoleAbsent && t.Role != model.RoleBroken && t.Role != model.RoleJournal:
+		case t.role != roleAbsent && t.role != roleBroken && t.role != roleJournal:
 			s.TopicsUnmanaged++
 		}
 	}
@@ -28,11 +27,11 @@ func summarize(p *plans.Plan, topics []*model.Topic) (s plans.Summary) {
 }
 
 // optimality returns how much a plan copies, with the least that any plan needs.
-func optimality(c *model.Cluster, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
+func optimality(c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
 	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
-			if c.Broker(a.LeaderBefore).NoLeaders && slices.Contains(a.After, a.LeaderBefore) {
+			if c.broker(a.LeaderBefore).noLeaders && slices.Contains(a.After, a.LeaderBefore) {
 				leaders++ // placement counts only leaders whose replica leaves
 			}
 		}
@@ -44,21 +43,21 @@ func optimality(c *model.Cluster, changes []plans.Change, s *plans.Summary, solu
 }
 
 // movesInFlight lists the reassignments that already run.
-func movesInFlight(c *model.Cluster, topics []*model.Topic, ours func(topic string, partition int32) bool) []plans.InFlight {
+func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string, partition int32) bool) []plans.InFlight {
 	out := []plans.InFlight{}
 	for _, t := range topics {
-		for i := range t.LivePartitions() {
-			p := &t.Live.Partitions[i]
+		for i := range t.livePartitions() {
+			p := &t.live.Partitions[i]
 			if !p.InFlight() {
 				continue
 			}
 			move := plans.InFlight{
-				Topic:     t.Name,
+				Topic:     t.name,
 				Partition: p.ID,
 				Target:    p.Target(),
 				Adding:    append([]state.BrokerID{}, p.Adding...),
 				Removing:  p.Removing,
-				Ours:      ours != nil && ours(t.Name, p.ID),
+				Ours:      ours != nil && ours(t.name, p.ID),
 			}
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
@@ -69,28 +68,28 @@ func movesInFlight(c *model.Cluster, topics []*model.Topic, ours func(topic stri
 }
 
 // basis notes what the plan read, so that apply can find out what has changed since.
-func basis(c *model.Cluster, topics []*model.Topic) plans.Bound {
+func basis(c *clusterModel, topics []*topicModel) plans.Bound {
 	out := plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}}
-	for _, b := range c.Snapshot.Brokers {
+	for _, b := range c.snapshot.Brokers {
 		out.Brokers = append(out.Brokers, plans.BoundBroker{ID: b.ID, Rack: b.Rack})
 	}
 	for _, t := range topics {
-		if t.Change == nil || t.Live == nil || t.Live.Config == nil {
+		if t.change == nil || t.live == nil || t.live.Config == nil {
 			continue
 		}
-		ignored := t.IgnoredKeys()
-		overrides := t.Live.Overrides()
+		ignored := t.ignoredKeys()
+		overrides := t.live.Overrides()
 		for key := range overrides {
-			if topicconfig.IsForeignKey(key, ignored) && t.Change.Changed(key) == nil {
+			if topicconfig.IsForeignKey(key, ignored) && t.change.Changed(key) == nil {
 				delete(overrides, key)
 			}
 		}
-		out.Overrides[t.Name] = overrides
+		out.Overrides[t.name] = overrides
 		if len(ignored) > 0 {
 			if out.Ignored == nil {
 				out.Ignored = map[string][]string{}
 			}
-			out.Ignored[t.Name] = ignored
+			out.Ignored[t.name] = ignored
 		}
 	}
 	return out

@@ -18,7 +18,7 @@ func TestDeletionStopsAtItsGate(t *testing.T) {
 	s := cluster(2, 0, topic("fits", on(1, 2), on(2, 1)), topic("large", on(1)), remote, unknown)
 	d := desired()
 	for _, name := range []string{"fits", "gone", "large", "remote", "unknown"} {
-		d.Absent = append(d.Absent, config.AbsentTopic{Name: name, MaxBytes: 200, Source: config.Source{File: "main.hcl", Line: 3}})
+		d.Absent = append(d.Absent, config.AbsentTopic{Name: name, MaxBytes: 200, Source: diag.Source{File: "main.hcl", Line: 3}})
 	}
 	d.Absent[2].MaxBytes = 99
 	p := planOf(d, s)
@@ -375,7 +375,7 @@ func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 // An error names the attribute that keeps a topic from having enough brokers, at its
 // line, and says how to relax it.
 func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
-	line := func(n int) config.Source { return config.Source{File: "main.hcl", Line: n} }
+	line := func(n int) diag.Source { return diag.Source{File: "main.hcl", Line: n} }
 	for _, c := range []struct {
 		replicas config.Replicas
 		factor   int

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/state"
 )
@@ -20,10 +18,10 @@ const constraintKey = "confluent.placement.constraints"
 type rackConstraint map[string]int16
 
 // vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
-func vendorConstraint(t *model.Topic) rackConstraint {
-	text := model.OrEmpty(t.Live).Config[constraintKey].Value
-	if t.HasSettings() {
-		text = cmp.Or(t.Want.Config[constraintKey], text)
+func vendorConstraint(t *topicModel) rackConstraint {
+	text := orEmpty(t.live).Config[constraintKey].Value
+	if t.hasSettings() {
+		text = cmp.Or(t.want.Config[constraintKey], text)
 	}
 	if text == "" {
 		return nil
@@ -46,13 +44,13 @@ func vendorConstraint(t *model.Topic) rackConstraint {
 // bounds returns by rack how many replicas a partition can have: as many as now, as many as
 // the constraint requires, or a number in between. So it starts no move, and allows none against it.
 // It returns nil if rf replicas do not fit.
-func (constraint rackConstraint) bounds(topo *topology.Topology, replicas []int16, rf int16) []placement.Bound {
+func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	var bounds []placement.Bound
 	var total placement.Bound
-	for rack, now := range topo.CountRacks(replicas)[:len(topo.Racks)] {
+	for rack, now := range topo.countRacks(replicas)[:len(topo.racks)] {
 		wanted := now
 		if len(constraint) > 0 {
-			wanted = constraint[topo.Racks[rack]]
+			wanted = constraint[topo.racks[rack]]
 		}
 		bounds = append(bounds, placement.Bound{Lo: wanted, Hi: wanted}.Including(now))
 		total.Lo += bounds[rack].Lo
@@ -66,24 +64,24 @@ func (constraint rackConstraint) bounds(topo *topology.Topology, replicas []int1
 
 // checkVendorConstraint rejects a topic whose declared rules lead against its vendor's
 // constraint. It reports whether the placement is acceptable.
-func checkVendorConstraint(topo *topology.Topology, t *model.Topic) bool {
+func checkVendorConstraint(topo *topology, t *topicModel) bool {
 	constraint := vendorConstraint(t)
 	if constraint == nil {
 		return true
 	}
-	for i, after := range t.After {
+	for i, after := range t.after {
 		var before []state.BrokerID
-		if i < len(t.LivePartitions()) {
-			before = t.Live.Partitions[i].Target()
+		if i < len(t.livePartitions()) {
+			before = t.live.Partitions[i].Target()
 		}
-		bounds := constraint.bounds(topo, topo.Indexes(before), int16(len(after)))
-		inRacks := topo.CountRacks(topo.Indexes(after))[:len(topo.Racks)]
+		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
+		inRacks := topo.countRacks(topo.indexes(after))[:len(topo.racks)]
 		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, placement.Bound.Allows) {
-			t.Reject("placement_constraint", t.Source(""),
-				fmt.Sprintf("Topic %q would be placed against its %s", t.Name, constraintKey),
+			t.reject("placement_constraint", t.source(""),
+				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+
 					"Declare a replication factor and rules that match the constraint, or change the constraint.",
-					model.PartitionName(t.Name, int32(i)), after))
+					partitionName(t.name, int32(i)), after))
 			return false
 		}
 	}

@@ -4,12 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/replay"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -21,60 +17,60 @@ const maxViolations = 5
 // verify runs the steps of a plan in memory and returns the resulting cluster. It reports an error
 // if the plan passes through an unsafe state, or does not end as declared. That would be a bug in
 // the planner, and must not cost any data.
-func verify(c *model.Cluster, topics []*model.Topic, steps []plans.Step, r *report.Report) *state.Snapshot {
-	replayed := replay.New(c.Snapshot, c.Topology)
-	violations := replay.Check(replayed, steps)
+func verify(c *clusterModel, topics []*topicModel, steps []plans.Step, r *diagnostics) *state.Snapshot {
+	replayed := newReplay(c.snapshot, c.topology)
+	violations := checkSteps(replayed, steps)
 	for _, t := range topics {
-		if problem := remainingDifference(c, t, replayed.Topic(t.Name)); problem != "" {
-			violations = append(violations, replay.Violation{Topic: t.Name, Problem: problem})
+		if problem := remainingDifference(c, t, replayed.topic(t.name)); problem != "" {
+			violations = append(violations, violation{topic: t.name, problem: problem})
 		}
 	}
 	for _, v := range violations[:min(len(violations), maxViolations)] {
-		r.Fail("internal_proof", v.Topic, config.Source{},
-			"This plan fails its own safety check: "+v.Problem,
+		r.fail("internal_proof", v.topic, diag.Source{},
+			"This plan fails its own safety check: "+v.problem,
 			"This is a bug in ballast, not in your configuration. The plan cannot be applied. "+
 				"Please report it with the configuration and the output of `ballast snapshot`.")
 	}
-	return replayed.Snapshot()
+	return replayed.snapshot()
 }
 
 // remainingDifference says how a topic differs from its declaration after the plan, or "".
-func remainingDifference(c *model.Cluster, t *model.Topic, end *state.Topic) string {
+func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) string {
 	switch {
-	case t.IsDeleted() && end != nil:
+	case t.isDeleted() && end != nil:
 		return "it does not delete the topic"
-	case !t.Changeable():
+	case !t.changeable():
 		return ""
 	case end == nil:
 		return "it does not create the topic"
 	}
 	ended := *t
-	ended.Live = end
-	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.Topology, t, rest) {
+	ended.live = end
+	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.topology, t, rest) {
 		return "after its steps, the topic is not as declared"
 	}
-	if c.Config.Cluster.Hosted {
+	if c.config.Cluster.Hosted {
 		return ""
 	}
-	if t.Planned() {
-		for i, replicas := range t.After {
-			if why := brokenPlacement(c.Topology, t, int32(i)); why != "" {
+	if t.planned() {
+		for i, replicas := range t.after {
+			if why := brokenPlacement(c.topology, t, int32(i)); why != "" {
 				return fmt.Sprintf("partition %d ends on %v, which %s", i, replicas, why)
 			}
 		}
 	}
-	for _, a := range t.Assignments() {
-		if why := unfitBroker(c.Topology, t, &a); why != "" {
+	for _, a := range t.assignments() {
+		if why := unfitBroker(c.topology, t, &a); why != "" {
 			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
 		}
-		expectsPreferred := a.LeaderAfter == a.After[0] && c.Broker(a.LeaderAfter).Alive
+		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
 		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
 	}
 	for i := range end.Partitions {
 		p := &end.Partitions[i]
-		if why := brokenLeaderRule(c.Topology, t, p); why != "" {
+		if why := brokenLeaderRule(c.topology, t, p); why != "" {
 			return fmt.Sprintf("partition %d ends on %v with leader %d, %s", i, p.Replicas, p.Leader, why)
 		}
 	}
@@ -83,25 +79,25 @@ func remainingDifference(c *model.Cluster, t *model.Topic, end *state.Topic) str
 
 // onlyElectsLagging reports whether all that a change does is to elect replicas that lagged before
 // the plan. The replay lets them catch up during a move, but a plan does not count on that.
-func onlyElectsLagging(topo *topology.Topology, t *model.Topic, change *plans.Change) bool {
+func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
 	doesMore := func(a plans.Assignment) bool {
-		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.LivePartitions())
-		return !isElection || topo.Broker(a.After[0]).ReplicaState(&t.Live.Partitions[a.Partition]) != state.Lagging
+		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
+		return !isElection || topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) != state.Lagging
 	}
 	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
 }
 
 // unfitBroker says why Kafka would refuse the list of an assignment, or could not elect its leader
 // although it could elect another one. It returns "" if neither is the case.
-func unfitBroker(topo *topology.Topology, t *model.Topic, a *plans.Assignment) string {
+func unfitBroker(topo *topology, t *topicModel, a *plans.Assignment) string {
 	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
 		return ""
 	}
-	if topo.NamesUnregistered(a.After) {
+	if topo.namesUnregistered(a.After) {
 		return "with a broker that is not registered"
 	}
 	canLead := func(id state.BrokerID) bool {
-		return topo.Broker(id).ReplicaState(&t.Live.Partitions[a.Partition]).CanLead()
+		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
 	}
 	if !canLead(a.LeaderAfter) && (slices.ContainsFunc(a.After, canLead) || slices.ContainsFunc(a.Before, canLead)) {
 		return "led by a replica that is out of sync"
@@ -111,25 +107,25 @@ func unfitBroker(topo *topology.Topology, t *model.Topic, a *plans.Assignment) s
 
 // brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or
 // "". A wrong leader counts only if another replica could lead.
-func brokenLeaderRule(topo *topology.Topology, t *model.Topic, end *state.Partition) string {
-	if topo.NamesUnregistered(end.Replicas) {
+func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) string {
+	if topo.namesUnregistered(end.Replicas) {
 		return "" // its list cannot change
 	}
-	if topo.Broker(end.Leader).NoLeaders && len(electable(topo, t, end)) > 0 {
+	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
 		return "which has leaders = false"
 	}
-	if !t.Planned() || !t.Rules.LeaderRequired {
+	if !t.planned() || !t.rules.LeaderRequired {
 		return ""
 	}
-	if p := &t.Rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
+	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
 		return ""
 	}
-	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas) {
+	if !hasPreferredPlace(topo, t.rules, end.Replicas) {
 		return "but has no replica where leaders are required"
 	}
-	isIneligible := func(id state.BrokerID) bool { return !t.Rules.IsEligible(topo.Broker(id).Index) }
+	isIneligible := func(id state.BrokerID) bool { return !t.rules.IsEligible(topo.broker(id).index) }
 	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
-	if !model.HasPreferredPlace(topo, t.Rules, end.Replicas[:1]) && model.HasPreferredPlace(topo, t.Rules, candidates) {
+	if !hasPreferredPlace(topo, t.rules, end.Replicas[:1]) && hasPreferredPlace(topo, t.rules, candidates) {
 		return "but its preferred leader is not where leaders are required"
 	}
 	return ""
@@ -137,24 +133,24 @@ func brokenLeaderRule(topo *topology.Topology, t *model.Topic, end *state.Partit
 
 // electable returns the replicas that can lead a partition after the plan. The replay assumes that
 // lagging replicas catch up, but a plan need not count on that.
-func electable(topo *topology.Topology, t *model.Topic, end *state.Partition) []state.BrokerID {
+func electable(topo *topology, t *topicModel, end *state.Partition) []state.BrokerID {
 	before := &state.Partition{}
-	if live := t.LivePartitions(); int(end.ID) < len(live) {
+	if live := t.livePartitions(); int(end.ID) < len(live) {
 		before = &live[end.ID]
 	}
-	return slices.DeleteFunc(topo.Online(end, end.ISR), func(id state.BrokerID) bool { return !topo.Broker(id).CanLead(before) })
+	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) })
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can
 // wait for brokers that are down, and then racks do not count.
-func brokenPlacement(topo *topology.Topology, t *model.Topic, partition int32) string {
-	p := &t.Rules.Partitions[partition]
-	list := t.After[partition]
+func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
+	p := &t.rules.Partitions[partition]
+	list := t.after[partition]
 	switch {
 	case p.Frozen:
 		return worsePlacement(topo, t, p, list)
 	case p.Pin != nil:
-		if !slices.Equal(list, topo.IDs(p.Pin)) {
+		if !slices.Equal(list, topo.ids(p.Pin)) {
 			return "is not its pin"
 		}
 		return ""
@@ -163,14 +159,14 @@ func brokenPlacement(topo *topology.Topology, t *model.Topic, partition int32) s
 	}
 	waits := false
 	for _, id := range list {
-		switch b := topo.Broker(id); {
-		case slices.Contains(p.Stays, b.Index), b.IsDown():
+		switch b := topo.broker(id); {
+		case slices.Contains(p.Stays, b.index), b.isDown():
 			waits = true
-		case !t.Rules.IsEligible(b.Index):
+		case !t.rules.IsEligible(b.index):
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	if !waits && model.BreaksRacks(topo, t, partition, list, len(list)) {
+	if !waits && breaksRacks(topo, t, partition, list, len(list)) {
 		return "breaks the rack rule"
 	}
 	return ""
@@ -178,8 +174,8 @@ func brokenPlacement(topo *topology.Topology, t *model.Topic, partition int32) s
 
 // worsePlacement says how a list is further from the rules than the present one, or "". It is for
 // partitions that only the balance block can move.
-func worsePlacement(topo *topology.Topology, t *model.Topic, p *placement.Partition, list []state.BrokerID) string {
-	before := topo.IDs(p.Replicas)
+func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list []state.BrokerID) string {
+	before := topo.ids(p.Replicas)
 	if state.SameSet(before, list) {
 		return ""
 	}
@@ -187,16 +183,16 @@ func worsePlacement(topo *topology.Topology, t *model.Topic, p *placement.Partit
 		return "changes replicas that must stay"
 	}
 	for _, id := range state.Without(list, before) {
-		if !t.Rules.IsEligible(topo.Broker(id).Index) {
+		if !t.rules.IsEligible(topo.broker(id).index) {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
 	if len(p.Stays) > 0 {
 		return "" // their racks count for the spread, too
 	}
-	inRackBefore := topo.CountRacks(p.Replicas)
-	inRackAfter := topo.CountRacks(topo.Indexes(list))
-	for rack, bound := range model.RackBounds(topo, t, p, len(list)) {
+	inRackBefore := topo.countRacks(p.Replicas)
+	inRackAfter := topo.countRacks(topo.indexes(list))
+	for rack, bound := range rackBounds(topo, t, p, len(list)) {
 		if !bound.Including(inRackBefore[rack]).Allows(inRackAfter[rack]) {
 			return "breaks the rack rule"
 		}

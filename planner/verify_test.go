@@ -8,15 +8,13 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
 	"ballast/plans"
 	"ballast/state"
 )
 
 // verified makes the steps of a plan that lowers one topic, grows another and deletes a
 // third, lets tamper change them, and returns what verify finds.
-func verified(tamper func(steps []plans.Step, lowered *model.Topic) []plans.Step) []diag.Diagnostic {
+func verified(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step) []diag.Diagnostic {
 	s := &state.Snapshot{ClusterID: "lab"}
 	for id := range 4 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: id < 3})
@@ -33,12 +31,12 @@ func verified(tamper func(steps []plans.Step, lowered *model.Topic) []plans.Step
 		{Name: "grown", Partitions: 2, ReplicationFactor: 2},
 		{Name: "lowered", Partitions: 1, ReplicationFactor: 1, Config: map[string]string{state.MinISRConfig: "1"}},
 	}}
-	c, r := model.NewCluster(d, s), &report.Report{}
-	topics := model.SelectTopics(d, s)
-	place(c, topics, &report.Report{})
+	c, r := newClusterModel(d, s), &diagnostics{}
+	topics := selectTopics(d, s)
+	place(c, topics, &diagnostics{})
 	steps := plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply})
 	verify(c, topics, tamper(steps, topics[2]), r)
-	return r.List
+	return r.list
 }
 
 // step returns the first step of a kind, of topic "lowered" if there is one.
@@ -54,7 +52,7 @@ func step(steps []plans.Step, kind plans.Kind) *plans.Step {
 }
 
 func TestASoundPlanIsSafe(t *testing.T) {
-	for _, d := range verified(func(steps []plans.Step, _ *model.Topic) []plans.Step { return steps }) {
+	for _, d := range verified(func(steps []plans.Step, _ *topicModel) []plans.Step { return steps }) {
 		t.Errorf("%+v", d)
 	}
 }
@@ -64,47 +62,47 @@ func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
 	without := func(steps []plans.Step, kind plans.Kind) []plans.Step {
 		return slices.DeleteFunc(steps, func(s plans.Step) bool { return s.Kind == kind })
 	}
-	for name, tamper := range map[string]func(steps []plans.Step, lowered *model.Topic) []plans.Step{
-		"replicas go before min ISR is lowered": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+	for name, tamper := range map[string]func(steps []plans.Step, lowered *topicModel) []plans.Step{
+		"replicas go before min ISR is lowered": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			c, r := step(steps, plans.SetConfig), step(steps, plans.Reassign)
 			*c, *r = *r, *c
 			return steps
 		},
-		"a step is missing": func(steps []plans.Step, _ *model.Topic) []plans.Step { return steps[:len(steps)-1] },
-		"a step is done twice": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"a step is missing": func(steps []plans.Step, _ *topicModel) []plans.Step { return steps[:len(steps)-1] },
+		"a step is done twice": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			return append(steps, *step(steps, plans.AddPartitions))
 		},
-		"no config changes":   func(steps []plans.Step, _ *model.Topic) []plans.Step { return without(steps, plans.SetConfig) },
-		"no topic is deleted": func(steps []plans.Step, _ *model.Topic) []plans.Step { return without(steps, plans.DeleteTopic) },
-		"a move ends elsewhere": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"no config changes":   func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.SetConfig) },
+		"no topic is deleted": func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.DeleteTopic) },
+		"a move ends elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.Reassign).Moves[0].After = on(1)
 			return steps
 		},
-		"a move begins elsewhere": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"a move begins elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.Reassign).Moves[0].Before = on(1)
 			return steps
 		},
-		"a move to a dead broker": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"a move to a dead broker": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.Reassign).Moves[0].After = on(3)
 			return steps
 		},
-		"a move of no partition": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"a move of no partition": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.Reassign).Moves[0].Partition = 7
 			return steps
 		},
-		"another config": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"another config": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.SetConfig).Config[0].After = new("2")
 			return steps
 		},
-		"an unknown topic": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"an unknown topic": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			step(steps, plans.SetConfig).Topic = "nosuch"
 			return steps
 		},
-		"a topic is created twice": func(steps []plans.Step, _ *model.Topic) []plans.Step {
+		"a topic is created twice": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			return append(steps, plans.Step{Kind: plans.CreateTopic, Topic: "grown"})
 		},
-		"a broken rule": func(steps []plans.Step, lowered *model.Topic) []plans.Step {
-			lowered.After[0], lowered.Change.Assignments[0].After, step(steps, plans.Reassign).Moves[0].After = on(0, 1, 2), on(0, 1, 2), on(0, 1, 2)
+		"a broken rule": func(steps []plans.Step, lowered *topicModel) []plans.Step {
+			lowered.after[0], lowered.change.Assignments[0].After, step(steps, plans.Reassign).Moves[0].After = on(0, 1, 2), on(0, 1, 2), on(0, 1, 2)
 			return steps
 		},
 	} {
@@ -123,14 +121,14 @@ func TestAPlanThatBreaksTheRackRuleIsNotSafe(t *testing.T) {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Rack: rack, Alive: true})
 	}
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
-	c := model.NewCluster(d, s)
-	topics := model.SelectTopics(d, s)
-	place(c, topics, &report.Report{})
-	topics[0].After[0] = []state.BrokerID{0, 1} // as if placement had a bug
-	found := &report.Report{}
+	c := newClusterModel(d, s)
+	topics := selectTopics(d, s)
+	place(c, topics, &diagnostics{})
+	topics[0].after[0] = []state.BrokerID{0, 1} // as if placement had a bug
+	found := &diagnostics{}
 	verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
-	if !strings.Contains(fmt.Sprint(found.List), "breaks the rack rule") {
-		t.Errorf("it passes: %+v", found.List)
+	if !strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") {
+		t.Errorf("it passes: %+v", found.list)
 	}
 }
 
@@ -144,14 +142,14 @@ func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
 		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
 		d.Brokers = []config.Broker{{ID: 0, NoLeaders: true}}
 		d.Topics[0].Leaders = config.Leaders{Brokers: []state.BrokerID{1}, Required: true}
-		c := model.NewCluster(d, s)
-		topics := model.SelectTopics(d, s)
-		place(c, topics, &report.Report{})
-		topics[0].After[0] = replicas // as if placement had a bug
-		found := &report.Report{}
+		c := newClusterModel(d, s)
+		topics := selectTopics(d, s)
+		place(c, topics, &diagnostics{})
+		topics[0].after[0] = replicas // as if placement had a bug
+		found := &diagnostics{}
 		verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
-		if !strings.Contains(fmt.Sprint(found.List), problem) {
-			t.Errorf("%v: got %+v, want %q", replicas, found.List, problem)
+		if !strings.Contains(fmt.Sprint(found.list), problem) {
+			t.Errorf("%v: got %+v, want %q", replicas, found.list, problem)
 		}
 	}
 }

@@ -8,10 +8,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/planner/internal/model"
-	"ballast/planner/internal/report"
-	"ballast/planner/internal/topology"
 	"ballast/state"
 )
 
@@ -20,7 +18,7 @@ func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, [
 	out := *s
 	out.Brokers = slices.Clone(s.Brokers)
 	var ids []state.BrokerID
-	for _, b := range topology.FutureBrokers(d, s) {
+	for _, b := range futureBrokers(d, s) {
 		out.Brokers = append(out.Brokers, state.Broker{ID: b.ID, Rack: b.Rack, Alive: true})
 		ids = append(ids, b.ID)
 	}
@@ -30,30 +28,30 @@ func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, [
 }
 
 // checkWhatIf says which brokers a plan with Options.WhatIf assumes. That there are none is an error.
-func checkWhatIf(c *model.Cluster, assumed []state.BrokerID, r *report.Report) {
+func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	if len(assumed) == 0 {
-		r.Fail("what_if_no_brokers", "", config.Source{}, "-what-if has no new brokers to assume",
+		r.fail("what_if_no_brokers", "", diag.Source{}, "-what-if has no new brokers to assume",
 			`Declare each broker that you plan to add, for instance: broker "13" { rack = "r1" }`)
 		return
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers run."
-	if c.Declared.Balance == nil {
+	if c.declared.Balance == nil {
 		detail += " To see them take over data, add: balance {}."
-	} else if c.Config.Balance == nil {
+	} else if c.config.Balance == nil {
 		detail += " To see them take over data, add -target balance."
 	}
 	if racks := newRacks(c, assumed); len(racks) > 0 {
 		detail += fmt.Sprintf(" No existing broker is in %s %s.", english.PluralWord(len(racks), "rack", ""), phrase.List("%q", racks))
 	}
-	if rackless := c.Rackless(c.Indexes(assumed)); len(rackless) > 0 && len(c.UsedRacks()) > 0 {
-		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.UsedRacks()[0])
+	if rackless := c.rackless(c.indexes(assumed)); len(rackless) > 0 && len(c.usedRacks()) > 0 {
+		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.usedRacks()[0])
 	}
-	r.Warn("what_if", "", config.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
+	r.warn("what_if", "", diag.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
 }
 
 // newRacks returns the racks that have only assumed brokers. A typo there would change the forecast.
-func newRacks(c *model.Cluster, assumed []state.BrokerID) []string {
-	return slices.DeleteFunc(c.UsedRacks(), func(rack string) bool {
-		return slices.ContainsFunc(c.Brokers, func(b topology.Broker) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) })
+func newRacks(c *clusterModel, assumed []state.BrokerID) []string {
+	return slices.DeleteFunc(c.usedRacks(), func(rack string) bool {
+		return slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -13,9 +14,9 @@ import (
 // those of no team.
 type AccessChange struct {
 	config.Grantee
-	Source      config.Source `json:"source"`
-	Grants      []state.ACL   `json:"grants,omitempty"`
-	Revocations []state.ACL   `json:"revocations,omitempty"`
+	Source      diag.Source `json:"source"`
+	Grants      []state.ACL `json:"grants,omitempty"`
+	Revocations []state.ACL `json:"revocations,omitempty"`
 }
 
 // AccessAddress returns "principal.User:app", or "team.payments.principal.User:app".

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"ballast/config"
 	"ballast/config/diag"
 	"ballast/state"
 )
@@ -24,7 +23,7 @@ type Change struct {
 	Topic             string         `json:"topic"`
 	TopicID           string         `json:"topic_id,omitempty"` // of the existing topic; "" if it is unknown
 	Action            Action         `json:"action"`
-	Source            *config.Source `json:"source,omitempty"`
+	Source            *diag.Source   `json:"source,omitempty"`
 	Partitions        *BeforeAfter   `json:"partitions,omitempty"`
 	ReplicationFactor *BeforeAfter   `json:"replication_factor,omitempty"`
 	Config            []ConfigChange `json:"config,omitempty"`

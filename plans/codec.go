@@ -18,7 +18,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
-	"ballast/internal/parallel"
+	"ballast/internal/lists"
 )
 
 // MaxDocument is the largest plan document that Decode reads, in bytes.
@@ -156,7 +156,7 @@ func Digest(p *Plan) string {
 	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
 	var texts [64]bytes.Buffer
 	for batch := range slices.Chunk(p.Changes, len(texts)) {
-		parallel.For(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(decisionOf(batch[i])) })
+		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(decisionOf(batch[i])) })
 		for i := range batch {
 			_, _ = texts[i].WriteTo(h)
 		}

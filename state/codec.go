@@ -16,7 +16,7 @@ import (
 	jsonv2 "github.com/go-json-experiment/json" // encoding/json/v2 from Go 1.27 on
 	"github.com/go-json-experiment/json/jsontext"
 
-	"ballast/internal/parallel"
+	"ballast/internal/lists"
 )
 
 // Format and Version are in the header of each snapshot document.
@@ -136,7 +136,7 @@ func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 	s := doc.withoutTopics()
 	s.Topics = append(s.Topics, make([]Topic, len(doc.Topics))...)
 	errs := make([]error, len(doc.Topics))
-	parallel.For(len(doc.Topics), func(i int) { s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options) })
+	lists.InParallel(len(doc.Topics), func(i int) { s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options) })
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}

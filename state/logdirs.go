@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"slices"
 	"unique"
-
-	"ballast/internal/diskspace"
 )
 
 // LogDirRate is the broker config that limits all moves between its log dirs together, in
@@ -137,7 +135,7 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 
 // NearlyFull reports whether the volume is known to have less free space than its diskspace.Reserve.
 func (d LogDir) NearlyFull() bool {
-	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < diskspace.Reserve(d.Total.Bytes)
+	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < DiskReserve(d.Total.Bytes)
 }
 
 // LogDirOf returns the path of the broker's replica of a partition, or "" if it is unknown.

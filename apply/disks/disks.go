@@ -13,7 +13,6 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/session"
 	"ballast/apply/step"
-	"ballast/internal/diskspace"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -194,7 +193,7 @@ func (d *Disks) minFreeBytes(c *Claim) int64 {
 }
 
 func (d *Disks) withHeadroom(bytes int64) int64 {
-	return diskspace.Needed(bytes, d.job.Limits.DiskHeadroom)
+	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
 }
 
 // Unclaimed returns the free space of a log dir that no copy in flight and no replica out of sync needs.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/allocation"
-	"ballast/cmd/ballast/internal/render/calculators"
+	"ballast/calculators/allocation"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -62,7 +62,7 @@ func runAllocate(c *cli.Context) error {
 			"Nothing is random: classic starts at the leader of partition 0. Leave out -draws.")
 	}
 	d := allocation.Make(r)
-	if err := printDocument(c, d, calculators.Allocation); err != nil {
+	if err := printDocument(c, d, render.Allocation); err != nil {
 		return err
 	}
 	if len(d.Diagnostics) > 0 {

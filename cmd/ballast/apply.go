@@ -10,13 +10,12 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/event"
-	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/shell"
-	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/files"
+	"ballast/internal/phrase"
 	"ballast/state/sandbox"
+	"ballast/workflow"
 )
 
 func applyCommand() *cli.Command {
@@ -70,8 +69,9 @@ var (
 
 // applyRun is one run of `ballast apply`.
 type applyRun struct {
-	*flow.Apply
-	c *cli.Context
+	c   *cli.Context
+	ws  *workflow.Workspace
+	run *workflow.Apply
 }
 
 func runApply(c *cli.Context) error {
@@ -79,21 +79,23 @@ func runApply(c *cli.Context) error {
 		return err
 	}
 	dir, file, err := planArgument(c)
-	r := &applyRun{c: c, Apply: &flow.Apply{Planning: newPlanning(c, dir), Request: flow.ApplyRequest{
+	ws := newWorkspace(c, dir)
+	r := &applyRun{c: c, ws: ws, run: workflow.NewApply(ws, workflow.ApplyRequest{
 		ExpectDigest: c.String("expect-digest"),
 		Speed:        c.Float64("speed"),
 		Link:         linkOf(c),
 		Execute:      executePlan,
 		StartCluster: startRehearsalCluster,
-	}}}
-	defer r.Close()
+	})}
+	defer r.run.Close()
+	defer ws.Close()
 	if err != nil {
 		return r.endRefused(err)
 	}
 	if err := checkApplyFlags(c, file); err != nil {
 		return r.endRefused(err)
 	}
-	r.Options.RepairFlags = repairFlags(c, file)
+	ws.Options.RepairFlags = repairFlags(c, file)
 	if c.Bool("changed") {
 		return r.applyChanged()
 	}
@@ -110,12 +112,12 @@ func (r *applyRun) execute(file string) (apply.Result, error) {
 	if err := r.prepare(file); err != nil {
 		return apply.Result{}, err
 	}
-	if err := r.UseJournal(r.c.Context); err != nil {
+	if err := r.run.UseJournal(r.c.Context); err != nil {
 		return apply.Result{}, err
 	}
-	result, err := runInterruptibly(r.c, r.Workspace, eventOptions(r.c), r.applyPlan)
+	result, err := runInterruptibly(r.c, r.ws, eventOptions(r.c), r.applyPlan)
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
-		refusal.Next = "Plan again, review the new plan, and apply it: " + r.PlanAgain(file)
+		refusal.Next = "Plan again, review the new plan, and apply it: " + r.run.PlanAgain(file)
 	}
 	return result, err
 }
@@ -125,40 +127,42 @@ func (r *applyRun) prepare(file string) error {
 	c := r.c
 	switch {
 	case c.Bool("resume"):
-		return r.UseJournalsPlan(c.Context)
+		return r.run.UseJournalsPlan(c.Context)
 	case file != "":
-		return r.UseSavedPlan(c.Context, file)
+		return r.run.UseSavedPlan(c.Context, file)
 	}
-	if err := r.showNewPlan(r.MakePlanToApply); err != nil || r.Plan.Empty() || r.IsRehearsal() || c.Bool("auto-approve") {
+	if err := r.run.StartRehearsal(); err != nil {
 		return err
 	}
-	return confirm(c, "Apply this plan to cluster "+strconv.Quote(r.Plan.Cluster.ID)+"?")
+	err := r.showNewPlan(workflow.PlanToApply(c.Context, r.ws))
+	if err != nil || r.run.Plan.Empty() || r.run.IsRehearsal() || c.Bool("auto-approve") {
+		return err
+	}
+	return confirm(c, "Apply this plan to cluster "+strconv.Quote(r.run.Plan.Cluster.ID)+"?")
 }
 
-// showNewPlan plans from the configuration, shows the plan, and checks it.
-func (r *applyRun) showNewPlan(makePlan func(context.Context)) error {
+// showNewPlan gives the run a plan that was just made, shows it, and checks it.
+func (r *applyRun) showNewPlan(planned workflow.Planned) error {
 	c := r.c
-	if err := r.PlanNow(c.Context, makePlan); err != nil {
-		return err
+	r.run.UseNewPlan(planned.Plan)
+	if planned.Snapshot == nil {
+		printErrors(c, r.ws.Loaded, planned.Plan)
+		return diag.ErrShown
 	}
-	if r.Snapshot == nil {
-		printErrors(c, r.Planning)
-		return failure.ErrShown
-	}
-	if err := printNewPlan(c, r.Plan); err != nil {
+	if err := printNewPlan(c, r.run.Plan); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer)
-	printErrors(c, r.Planning)
-	return r.CheckPlan()
+	printErrors(c, r.ws.Loaded, planned.Plan)
+	return r.run.CheckPlan()
 }
 
 // applyPlan applies the plan, or the journal's.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
 	if env.Holder.Commit = r.c.String("commit"); env.Holder.Commit == "" {
-		env.Holder.Commit = r.Commit(r.c.Context)
+		env.Holder.Commit = r.ws.Commit(r.c.Context)
 	}
-	return r.Run(ctx, r.options(ctx, env))
+	return r.run.Run(ctx, r.options(ctx, env))
 }
 
 // options returns those options of a run that come from the command line and its terminal.
@@ -194,9 +198,9 @@ func throttleOf(c *cli.Context) *config.Throttle {
 // warnOfLocalJournal warns once the run has started that another machine cannot
 // continue it, if it runs without a terminal and no journal is declared.
 func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
-	declared := r.Loaded.Desired.Journal.Source != (config.Source{})
-	interactive := terminal.Is(r.c.App.Reader) || terminal.Is(r.c.App.ErrWriter)
-	if interactive || declared || r.IsRehearsal() {
+	declared := r.ws.Loaded.Desired.Journal.Source != (diag.Source{})
+	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
+	if interactive || declared || r.run.IsRehearsal() {
 		return next
 	}
 	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +
@@ -234,7 +238,7 @@ func checkApplyFlags(c *cli.Context, file string) error {
 			"The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
 	case file != "" && hasTargets:
 		return fail("-target cannot be used with a PLAN_FILE",
-			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", shell.Word(file))
+			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", phrase.ShellWord(file))
 	}
 	return checkChangedFlags(c, file)
 }

@@ -8,18 +8,17 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
-	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/config/diag"
+	"ballast/workflow"
 )
 
 // applyChanged is `ballast apply -changed`.
 func (r *applyRun) applyChanged() error {
 	c := r.c
 	began := time.Now() // -max-duration includes the wait for the lock
-	m := &flow.Merge{Apply: r.Apply, Since: c.String("since"), Lock: r.lock}
-	if err := r.showNewPlan(m.MakePlan); err != nil {
+	planned, m := workflow.PlanMerge(c.Context, r.ws, workflow.MergeOptions{Since: c.String("since"), Lock: r.lock})
+	if err := r.showNewPlan(planned); err != nil {
 		return r.endRefused(err)
 	}
 	// The notes come before the run, which can take hours, or be killed.
@@ -29,10 +28,10 @@ func (r *applyRun) applyChanged() error {
 	if err := m.SaveCursor(c.Context); err != nil {
 		return r.endRefused(err)
 	}
-	result, refused := runInterruptibly(c, r.Workspace, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.Result, error) {
+	result, refused := runInterruptibly(c, r.ws, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.Result, error) {
 		o := r.options(ctx, env)
 		o.Began = began
-		return m.Run(ctx, o)
+		return r.run.Run(ctx, m.RunOptions(o))
 	})
 	unsettled := m.Settle(context.WithoutCancel(c.Context), result, refused)
 	if refused != nil { // nothing was written, but the keys are open now
@@ -45,16 +44,16 @@ func (r *applyRun) applyChanged() error {
 
 // lock takes the journal's lock, and returns what earlier runs have left.
 func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
-	holder := flow.Holder(r.c.Command.Name)
+	holder := workflow.Holder(r.c.Command.Name)
 	holder.Commit = commit
 	memory, err := apply.Lock(ctx, apply.Env{
-		Journal:     r.Journal,
-		Events:      runs.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
+		Journal:     r.ws.Journal,
+		Events:      render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
 		Holder:      holder,
 		LockTimeout: apply.LockTimeoutWithin(r.c.Duration("lock-timeout"), r.c.Duration("max-duration")),
 	})
 	if ctx.Err() != nil {
-		return nil, failure.Interrupted()
+		return nil, diag.Interrupted()
 	}
 	return memory, err
 }

@@ -6,27 +6,27 @@ import (
 	"io"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/cmd/ballast/internal/render"
+	"ballast/config/diag"
+	"ballast/internal/files"
 )
 
 // This file reports how an apply has ended.
 
 // end reports how a run has ended, and returns its exit code.
 func (r *applyRun) end(result apply.Result) error {
-	if r.IsRehearsal() {
+	if r.run.IsRehearsal() {
 		result.CanResume = false
 		result.CanCancel = false
 	}
-	return afterWrites(r.c, result.Exit, r.writeReport(result, r.LeftOut()), r.printResult(result), r.LeftOut())
+	return afterWrites(r.c, result.Exit, r.writeReport(result, r.run.LeftOut()), r.printResult(result), r.run.LeftOut())
 }
 
 // endRefused reports why nothing was written. Every refusal replaces the file of -report, which
 // could otherwise show the success of an earlier run.
 func (r *applyRun) endRefused(reason error) error {
 	printError(r.c.App, reason)
-	if errors.Is(reason, failure.ErrShown) {
+	if errors.Is(reason, diag.ErrShown) {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}
 	if err := r.writeReport(apply.Result{Exit: apply.ExitRefused}, reason); err != nil {
@@ -38,11 +38,11 @@ func (r *applyRun) endRefused(reason error) error {
 // printResult prints how the run ended.
 func (r *applyRun) printResult(result apply.Result) error {
 	c := r.c
-	if err := runs.Result(c.App.Writer, result, textOptions(c)); err != nil {
+	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
 		return err
 	}
-	if r.IsRehearsal() {
-		fmt.Fprintln(c.App.Writer, runs.RehearsalSummary(result))
+	if r.run.IsRehearsal() {
+		fmt.Fprintln(c.App.Writer, render.RehearsalSummary(result))
 	}
 	return nil
 }
@@ -50,6 +50,6 @@ func (r *applyRun) printResult(result apply.Result) error {
 // writeReport writes the file of -report.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
-		return runs.Report(w, r.Plan, result, failed, textOptions(r.c))
+		return render.Report(w, r.run.Plan, result, failed, textOptions(r.c))
 	})
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/failure"
 	"ballast/config/habits"
+	"ballast/internal/phrase"
 )
 
 // reorderArgs puts a command line into the order that the cli library needs: the
@@ -149,7 +149,7 @@ func unknownCommand(c *cli.Context) error {
 		names = append(names, command.Name)
 	}
 	name := c.Args().First()
-	hint := hintOr(habits.Command, name, failure.DidYouMean("`ballast %s`", name, names))
+	hint := hintOr(habits.Command, name, phrase.DidYouMeanAs("`ballast %s`", name, names))
 	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hint)
 }
 
@@ -210,7 +210,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	for _, f := range command.Flags {
 		names = append(names, f.Names()[0])
 	}
-	hint := hintOr(habits.Flag, name, failure.DidYouMean("-%s", name, names))
+	hint := hintOr(habits.Flag, name, phrase.DidYouMeanAs("-%s", name, names))
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
 		"%s`ballast help %s` lists its flags.", hint, command.Name)
 }

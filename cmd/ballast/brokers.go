@@ -5,10 +5,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
+	"ballast/internal/files"
 	"ballast/state"
+	"ballast/workflow"
 )
 
 // This file has the brokers that size and allocate use: those of a live cluster, of a
@@ -58,7 +58,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	switch source {
 	case "brokers":
 		snap, err := assumedBrokers(c)
-		return flow.NoConfiguration(), snap, err
+		return workflow.NoConfiguration(), snap, err
 	case "snapshot":
 		if _, err := files.Configuration(pathArgument(c)); err != nil && c.NArg() > 0 {
 			return nil, nil, err

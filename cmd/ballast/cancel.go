@@ -8,12 +8,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/cmd/ballast/internal/render/runs"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/plans"
 	"ballast/state"
+	"ballast/workflow"
 )
 
 func cancelCommand() *cli.Command {
@@ -50,23 +48,23 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	printed := runs.CancelResult(c.App.Writer, result, textOptions(c))
+	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
 	closed, err := ws.CloseStartedKeys(context.WithoutCancel(c.Context))
 	return afterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.
-func confirmCancel(c *cli.Context, ws *flow.Workspace) error {
+func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
 	moves, err := ws.Client.Reassignments(c.Context)
 	if err != nil && !state.IsDenial(err) { // then it cancels none
-		return flow.ReadError(c.Context, err)
+		return workflow.ReadError(c.Context, err)
 	}
 	snap, err := ws.Client.Snapshot(c.Context)
 	if err != nil {
-		return flow.ReadError(c.Context, err)
+		return workflow.ReadError(c.Context, err)
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
@@ -84,14 +82,14 @@ func confirmCancel(c *cli.Context, ws *flow.Workspace) error {
 		if memory.HasMove(m.Topic, m.Partition) || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", wording.MoveWords(m), wording.Initiator(memory.HasMove(m.Topic, m.Partition)))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(memory.HasMove(m.Topic, m.Partition)))
 	}
 	for _, m := range dirMoves {
 		ours := memory.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), wording.Initiator(ours))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?",

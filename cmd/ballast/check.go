@@ -3,9 +3,9 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/check"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/report/check"
+	"ballast/workflow"
 )
 
 func checkCommand() *cli.Command {
@@ -62,7 +62,7 @@ func runCheck(c *cli.Context) error {
 }
 
 // checkReport checks the live cluster, or the snapshot of -snapshot.
-func checkReport(c *cli.Context, ws *flow.Workspace, o check.Options) (*check.Report, error) {
+func checkReport(c *cli.Context, ws *workflow.Workspace, o check.Options) (*check.Report, error) {
 	if c.String("snapshot") == "" {
 		return ws.Check(c.Context, o, c.Duration("wait"))
 	}

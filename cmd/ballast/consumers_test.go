@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/cmd/ballast/internal/consumers"
+	"ballast/calculators/consumers"
 	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"

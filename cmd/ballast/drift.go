@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/drift"
-	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/plans"
+	"ballast/internal/files"
+	"ballast/report/drift"
+	"ballast/workflow"
 )
 
 func driftCommand() *cli.Command {
@@ -42,21 +42,11 @@ func runDrift(c *cli.Context) error {
 	if err := errors.Join(files.Metrics.Check(c.String("metrics")), checkSource(c)); err != nil {
 		return err
 	}
-	m := newPlanning(c, pathArgument(c))
-	defer m.Close()
-	m.ReadACLs = true
-	m.MakePlan(c.Context)
-	if m.Snapshot != nil {
-		d := drift.Comparable(m.Loaded.Desired, m.Snapshot)
-		if d != m.Loaded.Desired {
-			m.Plan = m.PlanWithin(c.Context, d, plans.Scope{})
-		}
-		m.BlameTeams(c.Context, d)
-	}
-	r := drift.Make(toolName(), m.Plan, m.Snapshot, m.Loaded.Desired)
-	r.ExcusePending(m.PendingKeys(c.Context), time.Now())
-	printWithSource(c, m.Loaded, r.Diagnostics)
-	if m.Snapshot == nil {
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
+	r, compared := workflow.Drift(c.Context, ws)
+	printWithSource(c, ws.Loaded, r.Diagnostics)
+	if !compared {
 		// The metrics keep the time of the last success, so that alerts can use its age.
 		if c.Bool("json") {
 			if err := printJSON(c, r); err != nil {
@@ -64,12 +54,6 @@ func runDrift(c *cli.Context) error {
 			}
 		}
 		return exit(exitError)
-	}
-	r.AddOwners(m.Loaded.Desired, m.Snapshot, targets(c))
-	if unfinished, runs := m.UnfinishedPlan(c.Context); runs {
-		r.ExcuseWorkOf(unfinished)
-	} else if unfinished != nil {
-		r.SuggestResume(unfinished)
 	}
 	err := printDocument(c, r, render.Drift)
 	if err := errors.Join(err, writeMetrics(c, r, err == nil)); err != nil {

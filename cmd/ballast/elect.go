@@ -9,11 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/elections"
-	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow"
 )
 
 func electCommand() *cli.Command {
@@ -43,9 +42,9 @@ func runElect(c *cli.Context) error {
 	}
 	snap, err := ws.Client.Metadata(c.Context, nil)
 	if err != nil {
-		return flow.ReadError(c.Context, err)
+		return workflow.ReadError(c.Context, err)
 	}
-	chosen, err := elections.ChooseTopics(snap, c.StringSlice("topic"))
+	chosen, err := workflow.ChooseTopics(snap, c.StringSlice("topic"))
 	if err != nil {
 		return err
 	}
@@ -58,13 +57,13 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, runs.ElectResult(c.App.Writer, result, textOptions(c)))
+	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
 // confirmElections shows the partitions that other replicas lead and asks for
 // confirmation. It returns how many preferred leaders can be elected.
 func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bool) (int, error) {
-	electable, blocked := elections.Describe(snap, chosen)
+	electable, blocked := render.Elections(snap, chosen)
 	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
 	}

@@ -6,11 +6,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/terminal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/workflow"
 )
 
 // Exit codes, which scripts depend on.
@@ -28,7 +27,7 @@ func (e exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // fail returns a failure. The arguments are for the detail.
 func fail(summary, detail string, args ...any) error {
-	return failure.New(summary, detail, args...)
+	return diag.Fail(summary, detail, args...)
 }
 
 // printError prints an error and returns its exit code.
@@ -39,17 +38,17 @@ func printError(app *cli.App, err error) int {
 		return exitDone
 	case errors.As(err, &code):
 		return int(code)
-	case errors.Is(err, failure.ErrShown):
+	case errors.Is(err, diag.ErrShown):
 		return exitError
 	}
 	loaded := &config.Loaded{}
-	if f, ok := errors.AsType[*failure.Error](err); ok && f.Loaded != nil {
-		loaded = f.Loaded
+	if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok && ws.Loaded != nil {
+		loaded = ws.Loaded
 	}
-	d := failure.Diagnostic(err, "")
+	d := diag.FromError(err, "")
 	d.Summary = completeCommands(app, d.Summary)
 	d.Detail = completeCommands(app, d.Detail)
 	// Lines are not wrapped: they can have commands to copy.
-	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: terminal.UsesColor(app.ErrWriter)})
+	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
 }

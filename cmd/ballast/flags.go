@@ -11,8 +11,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/failure"
 	"ballast/config/units"
+	"ballast/internal/phrase"
 )
 
 // envVarsOf returns the environment variable of a flag: BALLAST_ and its name.
@@ -99,7 +99,7 @@ func checkChoice(flag, text string, valid []string) error {
 	if text == "" || slices.Contains(valid, text) {
 		return nil
 	}
-	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", failure.DidYouMean("%s", text, valid), english.WordSeries(valid, "or"))
+	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", phrase.DidYouMeanAs("%s", text, valid), english.WordSeries(valid, "or"))
 }
 
 // between refuses numbers outside a range.

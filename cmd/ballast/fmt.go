@@ -9,10 +9,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/internal/files"
 	"ballast/internal/phrase"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
-	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/state"
 )
 
@@ -52,5 +52,5 @@ func runHistory(c *cli.Context) error {
 			Runs:      state.NotNil(past),
 		})
 	}
-	return runs.History(c.App.Writer, ws.Journal.Name(), past, textOptions(c))
+	return render.History(c.App.Writer, ws.Journal.Name(), past, textOptions(c))
 }

@@ -8,13 +8,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/importer"
+	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow"
 )
 
 func importCommand() *cli.Command {
@@ -77,7 +77,7 @@ func runImport(c *cli.Context) error {
 }
 
 // addBlocks writes new files for what is not declared yet.
-func addBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o importer.Options) error {
+func addBlocks(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, o importer.Options) error {
 	dir, loaded := ws.Options.Dir, ws.Loaded
 	skipInvalidNames(c, snap)
 	result := importer.Write(loaded.Desired, snap, o)
@@ -105,7 +105,7 @@ func addBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o impor
 }
 
 // updateBlocks writes live values into the files of a configuration.
-func updateBlocks(c *cli.Context, ws *flow.Workspace, snap *state.Snapshot, o importer.Options) error {
+func updateBlocks(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, o importer.Options) error {
 	dir, loaded := ws.Options.Dir, ws.Loaded
 	switch want := loaded.Desired.Cluster.ClusterID; {
 	case len(loaded.Desired.Files) == 0:

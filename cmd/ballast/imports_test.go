@@ -13,22 +13,24 @@ import (
 // layers lists the packages of the module with the ones that they may import.
 // docs/architecture.md has a picture of it.
 var layers = map[string]string{
-	"cmd/ballast":                 "cmd/ballast/internal cmd/ballast/internal/connect cmd/ballast/internal/flow config config/importer config/hclfile config/habits plans planner planner/kafkaplacer planner/consumer planner/sizing apply apply/event apply/journal apply/temporary state state/sandbox status merge merge/git",
-	"cmd/ballast/internal":        "cmd/ballast/internal config config/hclfile findings plans planner planner/kafkaplacer planner/consumer planner/sizing planner/placement planner/schedule apply apply/event apply/journal apply/temporary apply/throttle state status merge merge/git",
-	"config":                      "config/hclfile config/internal config/internal/budget config/habits config/policyvars state",
+	"cmd/ballast":                 "cmd/ballast/internal workflow internal/files report calculators config config/importer config/hclfile config/habits plans planner apply apply/event apply/journal apply/temporary state state/sandbox",
+	"cmd/ballast/internal":        "cmd/ballast/internal report calculators config findings plans planner planner/schedule apply apply/event apply/journal apply/temporary state merge",
+	"workflow":                    "report internal/files apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/kafka/connection state/kafka/credentials state/sandbox merge merge/git",
+	"report":                      "apply/journal apply/temporary apply/throttle config findings plans state",
+	"calculators":                 "calculators config config/hclfile plans planner planner/placement state",
+	"internal/files":              "config/hclfile plans state",
+	"internal/benchmarks":         "",
+	"config":                      "config/hclfile config/internal config/habits state",
 	"config/importer":             "config config/hclfile state",
-	"planner":                     "planner/internal planner/internal/replay planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/logdirs planner/placement config state",
+	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
 	"findings":                    "plans config state",
 	"plans":                       "planner/schedule config state",
 	"internal/phrase":             "",
-	"planner/placement":           "planner/placement/internal",
+	"planner/placement":           "planner/placement/internal state",
 	"planner/placement/internal":  "planner/placement/internal",
 	"planner/logdirs":             "state",
-	"planner/schedule":            "",
-	"planner/kafkaplacer":         "state",
-	"planner/consumer":            "state",
-	"planner/sizing":              "state planner/placement",
-	"apply":                       "apply/kinds apply/moves apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary apply/throttle config plans state status",
+	"planner/schedule":            "state",
+	"apply":                       "apply/kinds apply/moves apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary apply/throttle config plans state report",
 	"apply/kinds":                 "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
 	"apply/moves":                 "apply/delay apply/throttle apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans planner/schedule state",
 	"apply/internal/fixture":      "apply/settings apply/disks apply/health apply/step apply/session apply/event apply/journal apply/temporary config plans state",
@@ -39,10 +41,7 @@ var layers = map[string]string{
 	"apply/session":               "apply/delay apply/event apply/journal apply/temporary config plans state",
 	"apply/event":                 "apply/throttle plans state",
 	"internal/wildcard":           "",
-	"internal/diskspace":          "",
-	"internal/rackspread":         "",
 	"internal/lists":              "",
-	"status":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"merge":                       "apply/journal config plans state",
 	"merge/git":                   "merge config config/hclfile",
 	"apply/journal":               "apply/temporary apply/throttle plans state",
@@ -58,37 +57,22 @@ var layers = map[string]string{
 	"internal/checker/harness":    "internal/checker apply apply/event plans state",
 	"internal/busytest":           "",
 	"internal/runtests":           "",
-	"internal/parallel":           "",
 	"internal/wait":               "",
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
 
 	// The parts of config do not import it.
-	"config/hclfile":         "config/internal config/internal/budget",
-	"config/internal":        "config/internal config/internal/budget state",
-	"config/internal/budget": "",
-	"config/habits":          "",
-	"config/policyvars":      "",
-	"config/topicconfig":     "state",
-	"config/specialtopics":   "",
-	"config/units":           "",
-	"config/diag":            "",
-
-	// The stages of the planner share the packages that follow them here, and do not import each other.
-	"planner/internal":          "planner/internal/space planner/internal/model planner/internal/topology planner/internal/report findings plans planner/placement planner/schedule config config/policyvars state",
-	"planner/internal/replay":   "planner/internal/model planner/internal/topology plans state",
-	"planner/internal/space":    "planner/internal/model planner/internal/topology planner/placement planner/schedule state",
-	"planner/internal/model":    "planner/internal/topology planner/internal/report plans planner/placement config state",
-	"planner/internal/topology": "config state",
-	"planner/internal/report":   "plans config state",
-
-	// Of the packages below cmd/ballast/internal, only these two reach a cluster.
-	"cmd/ballast/internal/flow":    "cmd/ballast/internal cmd/ballast/internal/connect apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/sandbox merge merge/git",
-	"cmd/ballast/internal/connect": "cmd/ballast/internal config state/kafka state/kafka/connection state/kafka/credentials",
+	"config/hclfile":       "config/internal",
+	"config/internal":      "",
+	"config/habits":        "",
+	"config/topicconfig":   "state",
+	"config/specialtopics": "",
+	"config/units":         "",
+	"config/diag":          "",
 }
 
 // everywhere lists the packages that all others may import.
-const everywhere = "internal/phrase internal/lists internal/parallel internal/wildcard internal/diskspace internal/rackspread config/diag config/units config/topicconfig config/specialtopics"
+const everywhere = "internal/phrase internal/lists internal/wildcard config/diag config/units config/topicconfig config/specialtopics"
 
 // libraries lists packages and modules that only a few packages may import. A name that
 // ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.
@@ -139,6 +123,9 @@ func TestImports(t *testing.T) {
 // layer returns a package's name in layers.
 func layer(importPath string) string {
 	name := strings.TrimPrefix(importPath, "ballast/")
+	if top, _, _ := strings.Cut(name, "/"); top == "report" || top == "calculators" {
+		return top
+	}
 	parent, _, isInternal := strings.Cut(name, "/internal/")
 	if _, listed := layers[name]; !listed && isInternal {
 		return parent + "/internal"
@@ -159,7 +146,7 @@ func TestArchitectureIsTrue(t *testing.T) {
 			t.Errorf("%s is not in %s", m[1], m[2])
 		}
 	}
-	path := regexp.MustCompile("`((?:apply|cmd|config|docs|internal|merge|planner|plans|state|status)/[a-z_/.]+)`")
+	path := regexp.MustCompile("`((?:apply|calculators|cmd|config|docs|internal|merge|planner|plans|report|state|workflow)/[a-z_/.]+)`")
 	for _, m := range path.FindAllStringSubmatch(string(doc), -1) {
 		if _, err := os.Stat(filepath.Join("../..", m[1])); err != nil {
 			t.Error(err)

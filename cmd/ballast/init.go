@@ -6,10 +6,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/connect"
-	"ballast/cmd/ballast/internal/files"
 	"ballast/config"
+	"ballast/internal/files"
 	"ballast/internal/phrase"
+	"ballast/workflow"
 )
 
 func initCommand() *cli.Command {
@@ -28,7 +28,7 @@ func runInit(c *cli.Context) error {
 	ws := newWorkspace(c, pathArgument(c))
 	var block config.Cluster
 	if flags := ws.Options.Connect; flags.NameCluster() {
-		client, err := connect.Dial(c.Context, flags, &config.Desired{})
+		client, err := workflow.Dial(c.Context, flags, &config.Desired{})
 		if err != nil {
 			return err
 		}

@@ -10,13 +10,13 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/event"
-	"ballast/cmd/ballast/internal/allocation"
-	"ballast/cmd/ballast/internal/check"
-	"ballast/cmd/ballast/internal/consumers"
-	"ballast/cmd/ballast/internal/drift"
+	"ballast/calculators/allocation"
+	"ballast/calculators/consumers"
+	"ballast/calculators/sizing"
 	"ballast/planner"
-	"ballast/planner/sizing"
 	"ballast/plans"
+	"ballast/report/check"
+	"ballast/report/drift"
 )
 
 var snakeCase = regexp.MustCompile(`^[a-z][a-z0-9]*(_[a-z0-9]+)*$`)

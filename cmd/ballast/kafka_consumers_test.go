@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/cmd/ballast/internal/consumers"
+	"ballast/calculators/consumers"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"

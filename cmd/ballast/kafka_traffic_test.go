@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
+	"ballast/workflow"
 )
 
 // workload is a topic with a producer and consumer groups.
@@ -140,7 +140,7 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 
 func (s *story) isSteady(workloads []*workload) bool {
 	const mostLag = 30 // records
-	snap, unknown, err := flow.ReadWithOffsets(s.Context(), s.client)
+	snap, unknown, err := workflow.ReadWithOffsets(s.Context(), s.client)
 	if err != nil || len(unknown) > 0 {
 		return false
 	}

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/cmd/ballast/internal/drift"
 	"ballast/internal/wait"
 	"ballast/plans"
+	"ballast/report/drift"
 	"ballast/state/clustertest/realkafka"
 )
 

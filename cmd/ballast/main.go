@@ -10,8 +10,6 @@ import (
 	"slices"
 	"syscall"
 
-	"ballast/cmd/ballast/internal/terminal"
-
 	"github.com/urfave/cli/v2"
 )
 
@@ -95,7 +93,7 @@ func newApp() *cli.App {
 // run runs the command line and returns the exit code. The first signal ends the
 // context of the command, a second one ends the program.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
-	out, errOut = terminal.WithoutCICommands(out), terminal.WithoutCICommands(errOut)
+	out, errOut = withoutCICommands(out), withoutCICommands(errOut)
 	app := newApp()
 	app.Reader = in
 	app.Writer = out

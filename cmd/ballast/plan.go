@@ -11,15 +11,15 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/shell"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/files"
+	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/plans"
+	"ballast/workflow"
 )
 
 func planCommand() *cli.Command {
@@ -58,42 +58,42 @@ func runPlan(c *cli.Context) error {
 	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c), checkWhatIf(c)); err != nil {
 		return err
 	}
-	m := newPlanning(c, pathArgument(c))
-	defer m.Close()
-	m.Options.WhatIf = c.Bool("what-if")
-	m.Options.Config.Offline = m.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
+	ws := newWorkspace(c, pathArgument(c))
+	defer ws.Close()
+	ws.Options.WhatIf = c.Bool("what-if")
+	ws.Options.Config.Offline = ws.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
+	var planned workflow.Planned
 	if base := c.String("base"); base != "" {
-		m.Review(c.Context, base)
+		planned = workflow.Review(c.Context, ws, base)
 	} else {
-		m.MakePlan(c.Context)
-		m.LeaveOutTeams(c.Context)
+		planned = workflow.Plan(c.Context, ws)
 	}
 	if c.String("explain") != "" {
-		return explain(c, m)
+		return explain(c, ws.Loaded, planned)
 	}
-	if m.Snapshot != nil {
-		if err := files.Plan.Write(c.App.Writer, out, func(w io.Writer) error { return writePlan(w, m.Plan) }); err != nil {
+	if planned.Snapshot != nil {
+		if err := files.Plan.Write(c.App.Writer, out, func(w io.Writer) error { return writePlan(w, planned.Plan) }); err != nil {
 			return err
 		}
 	}
-	if err := printNewPlan(c, m.Plan); err != nil {
+	if err := printNewPlan(c, planned.Plan); err != nil {
 		return err
 	}
 	if formatOf(c) != formatText {
-		printDiagnostics(c, m) // the plan goes to a file or a program
-	} else if m.Plan.Errored {
+		printWithSource(c, ws.Loaded, planned.Plan.Diagnostics) // the plan goes to a file or a program
+	} else if planned.Plan.Errored {
 		fmt.Fprintln(c.App.ErrWriter) // between the summary and the errors
-		printErrors(c, m)
+		printErrors(c, ws.Loaded, planned.Plan)
 	}
-	if out != "" && m.Snapshot != nil {
-		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(m, out))
+	if out != "" && planned.Snapshot != nil {
+		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(ws, planned.Plan, out))
 	} else if out != "" {
 		fmt.Fprintf(c.App.ErrWriter, "\nNo plan was made, so %s was not written.\n", strconv.Quote(out))
 	}
 	switch {
-	case m.Plan.Errored:
+	case planned.Plan.Errored:
 		return exit(exitError)
-	case c.Bool("detailed-exitcode") && (!m.Plan.Empty() || len(m.Plan.ReviewedKeys()) > 0):
+	case c.Bool("detailed-exitcode") && (!planned.Plan.Empty() || len(planned.Plan.ReviewedKeys()) > 0):
 		return exit(exitChanges)
 	}
 	return nil
@@ -106,15 +106,10 @@ func printNewPlan(c *cli.Context, p *plans.Plan) error {
 	return printPlan(c, p, o)
 }
 
-// printDiagnostics prints the plan's errors and warnings on standard error.
-func printDiagnostics(c *cli.Context, m *flow.Planning) {
-	printWithSource(c, m.Loaded, m.Plan.Diagnostics)
-}
-
 // printErrors prints the plan's errors on standard error.
-func printErrors(c *cli.Context, m *flow.Planning) {
+func printErrors(c *cli.Context, loaded *config.Loaded, p *plans.Plan) {
 	isWarning := func(d diag.Diagnostic) bool { return d.Severity != diag.SeverityError }
-	printWithSource(c, m.Loaded, slices.DeleteFunc(slices.Clone(m.Plan.Diagnostics), isWarning))
+	printWithSource(c, loaded, slices.DeleteFunc(slices.Clone(p.Diagnostics), isWarning))
 }
 
 // printWithSource prints diagnostics with their source lines. Without -full, it prints equal
@@ -129,16 +124,16 @@ func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnos
 }
 
 // nextAfterSaving says what to do with a saved plan.
-func nextAfterSaving(m *flow.Planning, file string) string {
+func nextAfterSaving(ws *workflow.Workspace, p *plans.Plan, file string) string {
 	switch {
-	case m.Plan.Errored && len(m.Plan.LeftOut) == 0:
-		return "It has errors and cannot be applied. To see it again: " + shell.Line("ballast", "show", file)
-	case m.Plan.Empty():
-		return "To see it again: " + shell.Line("ballast", "show", file)
-	case len(plans.Unconfirmed(m.Plan)) > 0:
+	case p.Errored && len(p.LeftOut) == 0:
+		return "It has errors and cannot be applied. To see it again: " + phrase.ShellLine("ballast", "show", file)
+	case p.Empty():
+		return "To see it again: " + phrase.ShellLine("ballast", "show", file)
+	case len(plans.Unconfirmed(p)) > 0:
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
 	}
-	return "To apply exactly this plan: " + m.SuggestApplyOf(file)
+	return "To apply exactly this plan: " + ws.SuggestApplyOf(file)
 }
 
 // checkWhatIf refuses to save a plan for brokers that do not exist.
@@ -166,18 +161,18 @@ func checkExplain(c *cli.Context) error {
 }
 
 // explain prints the reasons for the placement of one partition.
-func explain(c *cli.Context, m *flow.Planning) error {
-	if m.Snapshot == nil {
-		printErrors(c, m)
+func explain(c *cli.Context, loaded *config.Loaded, planned workflow.Planned) error {
+	if planned.Snapshot == nil {
+		printErrors(c, loaded, planned.Plan)
 		return exit(exitError)
 	}
 	topic, partition, err := planner.ParsePartition(c.String("explain"))
 	if err != nil {
 		return fail("Invalid -explain", "%v", err)
 	}
-	e, err := planner.Explain(m.Loaded.Desired, m.Snapshot, m.Planner, topic, partition)
+	e, err := workflow.Explain(loaded.Desired, planned, topic, partition)
 	if err != nil {
-		printErrors(c, m)
+		printErrors(c, loaded, planned.Plan)
 		return fail("Cannot explain this partition", "%v", err)
 	}
 	return printDocument(c, e, render.Explanation)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/reassignment"
 	"ballast/config"
 	"ballast/config/hclfile"
+	"ballast/internal/files"
+	"ballast/plans"
 )
 
 func reassignmentCommand() *cli.Command {
@@ -47,7 +47,7 @@ func runReassignment(c *cli.Context) error {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: log_dirs has only the targets of copies between brokers. "+
 			"The plan's moves between log dirs are left out: use `ballast apply` for them.")
 	}
-	return reassignment.Of(p).Encode(c.App.Writer)
+	return plans.ReassignmentOf(p).Encode(c.App.Writer)
 }
 
 func printPins(c *cli.Context, file string) error {
@@ -56,7 +56,7 @@ func printPins(c *cli.Context, file string) error {
 		return err
 	}
 	defer f.Close()
-	d, err := reassignment.Decode(f)
+	d, err := plans.DecodeReassignment(f)
 	if err != nil {
 		return fail("Cannot use the reassignment", "%s: %v", file, err)
 	}

@@ -11,13 +11,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/config/units"
+	"ballast/internal/files"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/workflow"
 )
 
 func sandboxCommand() *cli.Command {
@@ -103,8 +103,8 @@ func checkLoopback(listen string) error {
 
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
-	if speed := c.Float64("speed"); !(speed > 0 && speed <= flow.MaxSpeed) {
-		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. 1 is real time.", flow.MaxSpeed)
+	if speed := c.Float64("speed"); !(speed > 0 && speed <= workflow.MaxSpeed) {
+		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. 1 is real time.", workflow.MaxSpeed)
 	}
 	file := c.String("snapshot")
 	if file == "" {

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"ballast/cmd/ballast/internal/allocation"
-	"ballast/cmd/ballast/internal/consumers"
-	"ballast/cmd/ballast/internal/drift"
-	"ballast/cmd/ballast/internal/inventory"
-	"ballast/planner/sizing"
+	"ballast/calculators/allocation"
+	"ballast/calculators/consumers"
+	"ballast/calculators/sizing"
 	"ballast/plans"
+	"ballast/report/drift"
+	"ballast/report/topics"
 )
 
 // schemaNode is the part of a JSON schema that the test reads.
@@ -32,7 +32,7 @@ type schemaNode struct {
 func TestSchemasHaveEveryField(t *testing.T) {
 	for name, document := range map[string]any{
 		"plan":       plans.Plan{},
-		"topics":     inventory.Report{},
+		"topics":     topics.Report{},
 		"drift":      drift.Report{},
 		"consumers":  consumers.Document{},
 		"allocation": allocation.Document{},

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
+	"ballast/internal/files"
 )
 
 func showCommand() *cli.Command {

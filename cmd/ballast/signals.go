@@ -12,23 +12,23 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
-	"ballast/cmd/ballast/internal/failure"
-	"ballast/cmd/ballast/internal/flow"
-	"ballast/cmd/ballast/internal/render/runs"
+	"ballast/cmd/ballast/internal/render"
+	"ballast/config/diag"
+	"ballast/workflow"
 )
 
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
 func runInterruptibly[T any](
-	c *cli.Context, ws *flow.Workspace, o runs.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+	c *cli.Context, ws *workflow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {
-	events := runs.NewEvents(c.App.ErrWriter, o)
+	events := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
 		Cluster:     ws.Client,
 		Journal:     ws.Journal,
 		Stop:        c.Done(),
 		Events:      events.Event,
-		Holder:      flow.Holder(c.Command.Name),
+		Holder:      workflow.Holder(c.Command.Name),
 		LockTimeout: c.Duration("lock-timeout"),
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))
@@ -39,7 +39,7 @@ func runInterruptibly[T any](
 	// Ctrl-C also ends the tee in `ballast apply 2>&1 | tee log`. The run must still clean up.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if c.Err() != nil {
-		return result, failure.Interrupted()
+		return result, diag.Interrupted()
 	}
 	go func() {
 		for _, react := range []func(){events.Interrupted, cancel} {
@@ -56,7 +56,7 @@ func runInterruptibly[T any](
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
 	case errors.Is(err, context.Canceled): // after the first write, a run returns a result instead
-		err = failure.Interrupted()
+		err = diag.Interrupted()
 	}
 	events.End(result, err)
 	return result, err

@@ -9,11 +9,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/allocation"
-	"ballast/cmd/ballast/internal/render/calculators"
-	"ballast/cmd/ballast/internal/topicsize"
+	"ballast/calculators/allocation"
+	"ballast/calculators/sizing"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/config/units"
-	"ballast/planner/sizing"
 )
 
 func sizeCommand() *cli.Command {
@@ -63,11 +62,11 @@ func runSize(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := topicsize.Make(in, loaded.Desired, snap, &t, c.Duration("retention"))
+	r, err := sizing.ForTopic(in, loaded.Desired, snap, &t, c.Duration("retention"))
 	if err != nil {
 		return err
 	}
-	if err := printDocument(c, r, calculators.Size); err != nil {
+	if err := printDocument(c, r, render.Size); err != nil {
 		return err
 	}
 	if !c.IsSet("producer-rate") || !c.IsSet("consumer-rate") {
@@ -75,7 +74,7 @@ func runSize(c *cli.Context) error {
 			"Measure your clients, then set -producer-rate and -consumer-rate.")
 	}
 	if r.Broken > 0 {
-		return fail(english.Plural(r.Broken, "limit is exceeded", "limits are exceeded"), "%s", calculators.BrokenLimits(r))
+		return fail(english.Plural(r.Broken, "limit is exceeded", "limits are exceeded"), "%s", render.BrokenLimits(r))
 	}
 	return nil
 }

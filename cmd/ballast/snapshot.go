@@ -7,9 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/files"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/state"
 )

@@ -8,12 +8,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/terminal"
 	"ballast/internal/phrase"
-	"ballast/status"
+	"ballast/report/status"
+	"ballast/workflow"
 )
 
 func statusCommand() *cli.Command {
@@ -69,7 +68,7 @@ func runStatus(c *cli.Context) error {
 	if err := ws.Open(c.Context); err != nil {
 		return err
 	}
-	from := status.Source{Cluster: flow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Declarations()}
+	from := status.Source{Cluster: workflow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Declarations()}
 	if c.Bool("watch") {
 		return watchStatus(c, from)
 	}
@@ -80,12 +79,12 @@ func runStatus(c *cli.Context) error {
 		}
 	}
 	if err != nil {
-		return flow.ReadError(c.Context, err)
+		return workflow.ReadError(c.Context, err)
 	}
 	return printStatus(c, r)
 }
 
-func savedStatus(c *cli.Context, ws *flow.Workspace) error {
+func savedStatus(c *cli.Context, ws *workflow.Workspace) error {
 	if c.Bool("watch") {
 		return fail("-watch and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
@@ -100,7 +99,7 @@ func savedStatus(c *cli.Context, ws *flow.Workspace) error {
 // cannot be read for a while.
 func watchStatus(c *cli.Context, from status.Source) error {
 	every := cmp.Or(c.Duration("every"), watchEvery)
-	clearsScreen := terminal.Is(c.App.Writer) && formatOf(c) == formatText
+	clearsScreen := isTerminal(c.App.Writer) && formatOf(c) == formatText
 	var previous *status.Report
 	for c.Err() == nil {
 		r, err := status.Read(c.Context, from, previous)

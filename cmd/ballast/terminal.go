@@ -8,10 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/failure"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/runs"
-	"ballast/cmd/ballast/internal/terminal"
+	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/phrase"
 )
@@ -21,8 +20,8 @@ func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.
 
 func streamOptions(c *cli.Context, stream io.Writer) layout.Options {
 	return layout.Options{
-		Width:            terminal.Width(stream),
-		Color:            terminal.UsesColor(stream),
+		Width:            terminalWidth(stream),
+		Color:            usesColor(stream),
 		Full:             c.Bool("full"),
 		Quiet:            c.Bool("quiet"),
 		CompleteCommands: func(advice string) string { return completeCommands(c.App, advice) },
@@ -36,11 +35,11 @@ func diagnosticOptions(c *cli.Context) hclfile.PrintOptions {
 }
 
 // eventOptions returns the options for a run's events on standard error.
-func eventOptions(c *cli.Context) runs.EventOptions {
+func eventOptions(c *cli.Context) render.EventOptions {
 	isJSON := c.String("log-format") == formatJSON
-	return runs.EventOptions{
+	return render.EventOptions{
 		Options: streamOptions(c, c.App.ErrWriter),
-		Bar:     terminal.Is(c.App.ErrWriter) && !isJSON,
+		Bar:     isTerminal(c.App.ErrWriter) && !isJSON,
 		JSON:    isJSON,
 	}
 }
@@ -56,7 +55,7 @@ func confirm(c *cli.Context, question string) error {
 
 // ask asks a question on the terminal and reports whether the answer is "yes".
 func ask(c *cli.Context, question string) (bool, error) {
-	if !terminal.Is(c.App.Reader) {
+	if !isTerminal(c.App.Reader) {
 		instead := "-auto-approve"
 		if findFlag(c.Command, "changed") != nil {
 			instead += ", or -changed to apply what was merged"
@@ -76,7 +75,7 @@ func ask(c *cli.Context, question string) (bool, error) {
 	case yes := <-answered:
 		return yes, nil
 	case <-c.Done():
-		return false, failure.Interrupted()
+		return false, diag.Interrupted()
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
-	"ballast/status"
+	"ballast/report/status"
+	"ballast/workflow"
 )
 
 func throttleCommand() *cli.Command {
@@ -48,7 +48,7 @@ func runThrottle(c *cli.Context) error {
 }
 
 // clearThrottles removes the throttles that the user chooses.
-func clearThrottles(c *cli.Context, ws *flow.Workspace) error {
+func clearThrottles(c *cli.Context, ws *workflow.Workspace) error {
 	o := eventOptions(c)
 	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
 	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]status.Throttle, error) {

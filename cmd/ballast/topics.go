@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/inventory"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/report/topics"
 	"ballast/state"
 )
 
@@ -54,7 +54,7 @@ func runTopics(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := inventory.Make(ws.Loaded.Desired, snap, inventory.Options{
+	r, err := topics.Make(ws.Loaded.Desired, snap, topics.Options{
 		Tool:    toolName(),
 		Globs:   c.StringSlice("topic"),
 		Team:    c.String("team"),

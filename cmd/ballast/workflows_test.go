@@ -18,8 +18,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/internal/lists"
+	"ballast/workflow"
 )
 
 // This file runs the jobs of the example repository as GitHub and GitLab would.
@@ -44,8 +44,8 @@ type job struct {
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
 type runner func(f *forge, ctx context.Context, j job) (string, int)
 
-// workflow is the part of a GitHub workflow that the tests read.
-type workflow struct {
+// githubWorkflow is the part of a GitHub workflow that the tests read.
+type githubWorkflow struct {
 	Permissions map[string]string
 	Jobs        map[string]struct {
 		Concurrency struct{ Group string }
@@ -74,7 +74,7 @@ func readAction(t *testing.T) (a action) {
 func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 	steps := readAction(t).Runs.Steps
 	for _, name := range []string{"review", "apply", "manual", "drift"} {
-		var w workflow
+		var w githubWorkflow
 		parseYAML(t, exampleWorkflows+name+".yml", &w)
 		if w.Permissions == nil || len(w.Permissions) > 0 {
 			t.Errorf("workflow %s has the permissions %v, want none", name, w.Permissions)
@@ -108,7 +108,7 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 // An input that nobody has reviewed reaches only a job whose environment can require an approval.
 func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
 	for _, name := range []string{"review", "apply", "manual", "drift"} {
-		var w workflow
+		var w githubWorkflow
 		parseYAML(t, exampleWorkflows+name+".yml", &w)
 		takesInputs := strings.Contains(read(exampleWorkflows+name+".yml"), "inputs.")
 		if environment := w.Jobs[name].Environment; takesInputs != strings.HasSuffix(environment, "-manual") {
@@ -135,7 +135,7 @@ type githubJob struct {
 
 // github is the runner for GitHub Actions.
 func (f *forge) github(ctx context.Context, j job) (string, int) {
-	var w workflow
+	var w githubWorkflow
 	parseYAML(f.T, exampleWorkflows+j.name+".yml", &w)
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
@@ -180,7 +180,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			for name, input := range a.Inputs {
 				inner["inputs."+name] = cmp.Or(with[name], input.Default)
 			}
-			inner["inputs.traffic"], inner["inputs.var-file"] = flow.NoTraffic, g.varFile
+			inner["inputs.traffic"], inner["inputs.var-file"] = workflow.NoTraffic, g.varFile
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
@@ -294,7 +294,7 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
 	for _, include := range pipeline.Include {
 		if include.Inputs["dir"] == dir {
-			maps.Copy(include.Inputs, map[string]string{"traffic": flow.NoTraffic, "metrics-dir": inputs["metrics-dir"], "var-file": inputs["var-file"]})
+			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"], "var-file": inputs["var-file"]})
 			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
 		}
 	}

@@ -8,28 +8,26 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/connect"
-	"ballast/cmd/ballast/internal/flow"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/cmd/ballast/internal/render/runs"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/workflow"
 )
 
-// This file turns flags into the options of package flow, and shows what it reports.
+// This file turns flags into the options of package workflow, and shows what it reports.
 
 // workspaceKey is the key in the app's metadata of the workspace that suggested commands repeat.
 const workspaceKey = "workspace"
 
 // newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
-func newWorkspace(c *cli.Context, dir string) *flow.Workspace {
-	ws := &flow.Workspace{View: view{c}, Options: flow.Options{
+func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
+	ws := &workflow.Workspace{View: view{c}, Options: workflow.Options{
 		Tool:           toolName(),
 		Dir:            dir,
 		Config:         config.Options{Vars: c.StringSlice("var"), VarFiles: c.StringSlice("var-file"), Env: os.LookupEnv},
-		Connect:        connect.Flags{Bootstrap: splitList(c.String("bootstrap")), CommandConfig: c.String("command-config")},
+		Connect:        workflow.ConnectFlags{Bootstrap: splitList(c.String("bootstrap")), CommandConfig: c.String("command-config")},
 		LocalJournal:   c.String("local-journal"),
 		Snapshot:       c.String("snapshot"),
 		MaxSnapshotAge: c.Duration("max-snapshot-age"),
@@ -44,14 +42,9 @@ func newWorkspace(c *cli.Context, dir string) *flow.Workspace {
 	return ws
 }
 
-// newPlanning is newWorkspace for a command that plans.
-func newPlanning(c *cli.Context, dir string) *flow.Planning {
-	return &flow.Planning{Workspace: newWorkspace(c, dir)}
-}
-
 // openWorkspace opens the cluster and the journal of the configuration in a directory. Of the
 // other blocks, it reads only those of the given kinds.
-func openWorkspace(c *cli.Context, dir string, kinds ...string) (*flow.Workspace, error) {
+func openWorkspace(c *cli.Context, dir string, kinds ...string) (*workflow.Workspace, error) {
 	ws := newWorkspace(c, dir)
 	ws.NeedOnly(kinds...)
 	if err := ws.Open(c.Context); err != nil {
@@ -63,13 +56,13 @@ func openWorkspace(c *cli.Context, dir string, kinds ...string) (*flow.Workspace
 
 // completeCommands adds this run's flags and directory to the commands in advice.
 func completeCommands(app *cli.App, advice string) string {
-	if ws, ok := app.Metadata[workspaceKey].(*flow.Workspace); ok {
+	if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok {
 		return ws.CompleteCommands(advice)
 	}
 	return advice
 }
 
-// view is the flow.View on standard error.
+// view is the workflow.View on standard error.
 type view struct{ c *cli.Context }
 
 func (v view) Notice(text string) { fmt.Fprintln(v.c.App.ErrWriter, text) }
@@ -78,8 +71,8 @@ func (v view) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
 	loaded.Print(v.c.App.ErrWriter, diags, diagnosticOptions(v.c))
 }
 
-func (v view) PolicyFailures(loaded *config.Loaded, diags []diag.Diagnostic) {
-	v.Diagnostics(loaded, render.MergeSimilar(diags))
+func (v view) GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
+	printWithSource(v.c, loaded, diags)
 }
 
 func (v view) Resuming(p *plans.Plan) {
@@ -87,5 +80,5 @@ func (v view) Resuming(p *plans.Plan) {
 }
 
 func (v view) Wait(ctx context.Context, why string, length time.Duration) error {
-	return runs.Wait(ctx, v.c.App.ErrWriter, why, length, eventOptions(v.c))
+	return render.Wait(ctx, v.c.App.ErrWriter, why, length, eventOptions(v.c))
 }

@@ -20,6 +20,20 @@ const (
 	SeverityWarning Severity = "warning"
 )
 
+// Source is a line of a configuration. It is zero for something that is not declared.
+type Source struct {
+	File string `json:"file"`
+	Line int    `json:"line"` // from 1
+}
+
+// Place returns "FILE:LINE".
+func (s Source) Place() string { return fmt.Sprintf("%s:%d", s.File, s.Line) }
+
+// Range returns the range for a diagnostic about the whole line.
+func (s Source) Range() hcl.Range {
+	return hcl.Range{Filename: s.File, Start: hcl.Pos{Line: s.Line}}
+}
+
 // Diagnostic is an error or a warning that a person can act on. Plans hold
 // them; Loaded.Print shows them with their source lines.
 type Diagnostic struct {

@@ -44,7 +44,7 @@ type Result struct {
 	Warnings   []diag.Diagnostic
 }
 
-func (r *Result) warn(at config.Source, summary, detail string) {
+func (r *Result) warn(at diag.Source, summary, detail string) {
 	r.Warnings = append(r.Warnings, diag.Diagnostic{
 		Severity: diag.SeverityWarning,
 		Summary:  summary,

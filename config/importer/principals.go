@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -20,7 +21,7 @@ func (o *Options) selectsAccess(team string) bool {
 // hasACLs reports whether the ACLs of a snapshot are known, and warns if they were refused.
 func (r *Result) hasACLs(s *state.Snapshot) bool {
 	if s.Access != nil && s.Access.Unreadable != "" {
-		r.warn(config.Source{}, "The ACLs could not be read, and are left out", s.Access.Unreadable)
+		r.warn(diag.Source{}, "The ACLs could not be read, and are left out", s.Access.Unreadable)
 		return false
 	}
 	return s.Access != nil && s.Access.Authorizer
@@ -73,7 +74,7 @@ func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot
 
 func (r *Result) listACLs(lines []string, which string) {
 	if len(lines) > 0 {
-		r.warn(config.Source{}, "Left alone: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
+		r.warn(diag.Source{}, "Left alone: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
 	}
 }
 
@@ -89,7 +90,7 @@ func namesIn(activity config.Activity, acls []state.ACL) []string {
 }
 
 // principalEdits adds the edits after which the principal blocks grant the live ACLs.
-func (r *Result) principalEdits(d *config.Desired, s *state.Snapshot, o Options, byBlock map[config.Source][]edit) {
+func (r *Result) principalEdits(d *config.Desired, s *state.Snapshot, o Options, byBlock map[diag.Source][]edit) {
 	if len(d.Principals) == 0 || !r.hasACLs(s) {
 		return
 	}

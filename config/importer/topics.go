@@ -15,7 +15,6 @@ import (
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/internal/rackspread"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -126,7 +125,7 @@ func (r racks) uneven(t *state.Topic) []int32 {
 	}
 	var out []int32
 	for i := range t.Partitions {
-		if !rackspread.IsEven(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live) {
+		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live) {
 			out = append(out, t.Partitions[i].ID)
 		}
 	}

@@ -23,7 +23,7 @@ import (
 // only literals. Each value that it cannot write is a warning at its line.
 func Update(l *config.Loaded, s *state.Snapshot, o Options) Result {
 	var r Result
-	byBlock := map[config.Source][]edit{}
+	byBlock := map[diag.Source][]edit{}
 	declarationOf := declarer(s, &l.Desired.Cluster)
 	for i := range l.Desired.Topics {
 		want := &l.Desired.Topics[i]
@@ -43,9 +43,9 @@ type edit struct {
 	subject   string // such as `topic "orders"`
 	path      string // as in config.Topic.Lines
 	value     cty.Value
-	rules     []state.ACL   // instead of a value, for allow and deny blocks
-	inherited bool          // defaults have a value, so null must be written out
-	at        config.Source // of the declared value
+	rules     []state.ACL // instead of a value, for allow and deny blocks
+	inherited bool        // defaults have a value, so null must be written out
+	at        diag.Source // of the declared value
 }
 
 // topicEdits compares a declaration with the live topic.
@@ -97,13 +97,13 @@ func (r *Result) topicEdits(d *config.Desired, want *config.Topic, live *topic) 
 }
 
 // updateFile adds a file to the result if the edits of its blocks change it.
-func (r *Result) updateFile(name, text string, byBlock map[config.Source][]edit) {
+func (r *Result) updateFile(name, text string, byBlock map[diag.Source][]edit) {
 	file := File{Name: name}
 	var updated strings.Builder
 	copied := 0 // bytes of text that updated already covers
 	for _, b := range parse(name, text).Blocks {
 		before := text[b.Range().Start.Byte:b.Range().End.Byte]
-		after := r.updateBlock(b, before, byBlock[config.Source{File: name, Line: b.TypeRange.Start.Line}])
+		after := r.updateBlock(b, before, byBlock[diag.Source{File: name, Line: b.TypeRange.Start.Line}])
 		if after != before {
 			updated.WriteString(text[copied:b.Range().Start.Byte] + after)
 			copied = b.Range().End.Byte
@@ -119,7 +119,7 @@ func (r *Result) updateFile(name, text string, byBlock map[config.Source][]edit)
 	}
 	var diags []diag.Diagnostic
 	if file.Text, diags = hclfile.Format(name, []byte(updated.String()+text[copied:])); len(diags) > 0 {
-		r.warn(config.Source{File: name}, "Cannot update a file", "Its comments and line breaks are too unusual. Edit it by hand.")
+		r.warn(diag.Source{File: name}, "Cannot update a file", "Its comments and line breaks are too unusual. Edit it by hand.")
 		return
 	}
 	r.Files = append(r.Files, file)
@@ -137,7 +137,7 @@ func (r *Result) updateBlock(b *hclsyntax.Block, text string, edits []edit) stri
 		block := b.Range()
 		isInBlock := at.File == block.Filename && at.Line > block.Start.Line && at.Line <= block.End.Line
 		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isInBlock {
-			at = config.Source{File: block.Filename, Line: a.SrcRange.Start.Line}
+			at = diag.Source{File: block.Filename, Line: a.SrcRange.Start.Line}
 		}
 		r.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
 			e.liveValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")

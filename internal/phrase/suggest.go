@@ -1,6 +1,7 @@
 package phrase
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,6 +35,15 @@ func Nearest(given string, candidates []string) string {
 // it, or returns "".
 func DidYouMean(given string, candidates []string) string {
 	return Suggestion(Nearest(given, candidates))
+}
+
+// DidYouMeanAs is DidYouMean for the start of a text, with a format for the name such as "-%s".
+func DidYouMeanAs(format, given string, candidates []string) string {
+	nearest := Nearest(given, candidates)
+	if nearest == "" {
+		return ""
+	}
+	return fmt.Sprintf("Did you mean "+format+"? ", nearest)
 }
 
 // Suggestion is DidYouMean for a name that is already chosen, or "".

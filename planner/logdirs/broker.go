@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"ballast/internal/diskspace"
 	"ballast/state"
 )
 
@@ -62,7 +61,7 @@ func (r *Replica) put(d *Dir) {
 // room returns the size of the largest copy that fits into a log dir once the replicas that
 // go to other brokers have left. Moves between log dirs never wait for one another's space.
 func (b *Broker) room(d *Dir) int64 {
-	return diskspace.LargestCopy(d.Total-d.Used-d.vacated, b.Headroom)
+	return state.LargestCopy(d.Total-d.Used-d.vacated, b.Headroom)
 }
 
 // choose returns the best log dir for a copy, or nil if it fits into none. One that has room

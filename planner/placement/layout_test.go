@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ballast/planner/kafkaplacer"
+	"ballast/calculators/allocation/kafkaplacer"
 	"ballast/state"
 )
 

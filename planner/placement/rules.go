@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"ballast/internal/rackspread"
+	"ballast/state"
 )
 
 // anyRank is a leader rank that every broker meets.
@@ -106,7 +106,7 @@ func (m *model) hasOwnRules(p *Partition) bool {
 
 // EvenBound returns how many of rf replicas each of some racks holds in an even spread.
 func EvenBound(rf, racks int16) Bound {
-	least, most := rackspread.Even(int(rf), int(racks))
+	least, most := state.EvenSpread(int(rf), int(racks))
 	return Bound{Lo: int16(least), Hi: int16(most)}
 }
 

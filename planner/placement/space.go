@@ -3,7 +3,7 @@ package placement
 import (
 	"slices"
 
-	"ballast/internal/diskspace"
+	"ballast/state"
 )
 
 // disk is the space on a broker under the placement so far, in bytes.
@@ -83,7 +83,7 @@ func (m *model) occupy(p *partition, b int16, bytes int64) {
 // pressureAtEnd grades a disk after the plan, if it gets so many more bytes.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
-	case d.Disk == nil || free >= diskspace.Reserve(d.Capacity):
+	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
 		return plentyFree
 	case free >= d.Capacity/100*criticalPercent:
 		return low
@@ -107,7 +107,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
-	needed := diskspace.Needed(p.bytes(), m.Headroom)
+	needed := state.DiskNeeded(p.bytes(), m.Headroom)
 	inOneDirectory := max(d.Free, d.freeAtEnd) - d.Scattered
 	switch {
 	case needed > min(d.freeAtEnd, inOneDirectory):

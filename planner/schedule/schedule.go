@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"ballast/internal/diskspace"
+	"ballast/state"
 )
 
 // None is the source of a move without a live leader.
@@ -151,7 +151,7 @@ func (w *Window) Add(m *Move) {
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
-	reserved := diskspace.Needed(m.remaining()+m.Skipped, w.Headroom)
+	reserved := state.DiskNeeded(m.remaining()+m.Skipped, w.Headroom)
 	isSmall := w.isSmall(m)
 	for _, b := range m.To {
 		w.in[b].add(m.Source, m, isSmall)
@@ -259,7 +259,7 @@ func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 // brokerWithoutSpace returns the first receiver that lacks the disk space for a move, or None.
 func (w *Window) brokerWithoutSpace(m *Move) int32 {
 	for _, b := range m.To {
-		if w.free[b] >= 0 && w.free[b] < diskspace.Needed(m.Space(), w.Headroom) {
+		if w.free[b] >= 0 && w.free[b] < state.DiskNeeded(m.Space(), w.Headroom) {
 			return b
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/calculators/consumers"
 	"ballast/internal/wait"
-	"ballast/planner/consumer"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
@@ -40,18 +40,18 @@ func TestGroupsInApacheKafka(t *testing.T) {
 }
 
 // balancers are a client's assignors, under the names of Kafka's.
-var balancers = map[consumer.Assignor]kgo.GroupBalancer{
-	consumer.Range:             kgo.RangeBalancer(),
-	consumer.RoundRobin:        kgo.RoundRobinBalancer(),
-	consumer.Sticky:            kgo.StickyBalancer(),
-	consumer.CooperativeSticky: kgo.CooperativeStickyBalancer(),
+var balancers = map[consumers.Assignor]kgo.GroupBalancer{
+	consumers.Range:             kgo.RangeBalancer(),
+	consumers.RoundRobin:        kgo.RoundRobinBalancer(),
+	consumers.Sticky:            kgo.StickyBalancer(),
+	consumers.CooperativeSticky: kgo.CooperativeStickyBalancer(),
 }
 
 // groups checks that groups which a client has joined are read as they are, and
 // that what is predicted for a growth is what they get.
 func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, ...string) error) {
 	c := dial(t, bootstrap)
-	for _, a := range consumer.Assignors {
+	for _, a := range consumers.Assignors {
 		t.Run(string(a), func(t *testing.T) {
 			topic, name := "gt-"+string(a), "group-"+string(a)
 			create(t, c, topic, 5, awaitTopics)
@@ -73,26 +73,26 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 }
 
 // grows adds partitions, and compares the group's new assignment with the prediction.
-func grows(t *testing.T, c *kafka.Client, topic string, a consumer.Assignor, now state.Group) {
+func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, now state.Group) {
 	t.Helper()
-	predicted := consumer.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
+	predicted := consumers.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
 	errs, err := c.AddPartitions(t.Context(), []state.NewPartitions{{Topic: topic, Count: 8, Assignments: [][]state.BrokerID{{1}, {2}, {3}}}})
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
 	after := stable(t, c, now.Name, 8)
-	want, got := consumer.Assignment{}, consumer.Present(&after)
+	want, got := consumers.Assignment{}, consumers.Present(&after)
 	for _, x := range predicted.Members {
 		want[x.ID] = x.After
 	}
-	if a == consumer.Range || a == consumer.RoundRobin {
+	if a == consumers.Range || a == consumers.RoundRobin {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("predicted, but not so: %s", diff)
 		}
 		return
 	}
 	lost := 0
-	for _, x := range consumer.Compare(&now, got) {
+	for _, x := range consumers.Compare(&now, got) {
 		lost += len(x.Lost)
 	}
 	if g, w := lost, len(predicted.Moved); g != w {
@@ -111,7 +111,7 @@ func others(t *testing.T, c *kafka.Client) {
 			found = append(found, l.Name)
 		}
 	}
-	for _, a := range consumer.Assignors {
+	for _, a := range consumers.Assignors {
 		if !slices.Contains(found, "group-"+string(a)) {
 			t.Errorf("the empty group of %s is not in %+v", a, list)
 		}

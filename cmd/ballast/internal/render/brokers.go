@@ -11,11 +11,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // This file has the tables of brokers, for plans and for status.
@@ -53,7 +52,7 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 // writeFoldedBrokers writes how many brokers were left out, and what they have in common.
 func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
-		t.Line("  … %s %s; -full shows all", wording.More(n, "broker"), which)
+		t.Line("  … %s %s; -full shows all", More(n, "broker"), which)
 	}
 }
 
@@ -83,7 +82,7 @@ func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 		before := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.Before.Usage, b.Before.Usage) }).Before
 		after := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.After.Usage, b.After.Usage) }).After
 		if m.value(before.Usage) != nil {
-			parts = append(parts, m.head+" "+wording.Arrow(m.text(before.Usage), m.text(after.Usage)))
+			parts = append(parts, m.head+" "+Arrow(m.text(before.Usage), m.text(after.Usage)))
 		}
 	}
 	if len(parts) > 0 {
@@ -154,21 +153,21 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
-	add(layout.Left("rack").Optional(1), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
-	add(layout.Left("replicas"), func(b row) any { return wording.ArrowInt(b.Before.Replicas, b.After.Replicas) })
+	add(layout.Left("rack").Optional(1), func(b row) any { return QuoteIfNeeded(b.Rack) })
+	add(layout.Left("replicas"), func(b row) any { return ArrowInt(b.Before.Replicas, b.After.Replicas) })
 	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
 		add(layout.Right("peak").Optional(5), func(b row) any { return b.Peak.Replicas })
 	}
-	add(layout.Left("leaders"), func(b row) any { return wording.ArrowInt(b.Before.Leaders, b.After.Leaders) })
+	add(layout.Left("leaders"), func(b row) any { return ArrowInt(b.Before.Leaders, b.After.Leaders) })
 	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(layout.Left("data").Optional(2), func(b row) any { return wording.Arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
+		add(layout.Left("data").Optional(2), func(b row) any { return Arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
 	}
 	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
 		add(layout.Right("peak").Optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
 	}
 	for _, m := range measures {
 		if anyRow(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
-			add(layout.Left(m.head), func(b row) any { return wording.Arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
+			add(layout.Left(m.head), func(b row) any { return Arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
 		}
 	}
 	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
@@ -236,7 +235,7 @@ func statusBrokerTable(list []status.Broker) (t layout.Table) {
 	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
-	add(layout.Left("rack"), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
+	add(layout.Left("rack"), func(b row) any { return QuoteIfNeeded(b.Rack) })
 	add(layout.Left("state"), func(b row) any {
 		if b.Alive {
 			return "alive"

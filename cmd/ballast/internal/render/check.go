@@ -6,10 +6,9 @@ import (
 	"io"
 	"slices"
 
-	"ballast/cmd/ballast/internal/check"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
+	"ballast/report/check"
 )
 
 // Check writes why a check fails, and who takes over the leaders, and then the verdict.
@@ -25,7 +24,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		reasons := phrase.Count(len(r.Reasons), "reason")
 		writeLeaderChanges(t, r.Leaders)
 		if p := r.Busiest; p != nil {
-			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, wording.PerSecond(p.NetworkOut)))
+			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, PerSecond(p.NetworkOut)))
 			t.Blank()
 		}
 		switch stops := len(r.Without) > 0; {
@@ -46,7 +45,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 func writeFinding(t *layout.Writer, colour layout.Style, prefix string, f check.Finding) {
 	t.Painted(colour, "", "  ", prefix+f.Summary)
 	if len(f.Partitions) > 0 {
-		t.Wrapped("  ", t.List(wording.PartitionNames(f.Partitions)))
+		t.Wrapped("  ", t.List(PartitionNames(f.Partitions)))
 	}
 	if f.Detail != "" {
 		t.Wrapped("  ", f.Detail)
@@ -64,11 +63,11 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	type row = check.LeaderChange
 	var rows layout.Table
 	layout.AddColumn(&rows, busiest[:n], layout.Right("broker"), func(b row) any { return int32(b.Broker) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return wording.QuoteIfNeeded(b.Rack) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return wording.ArrowInt(b.Before, b.After) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return QuoteIfNeeded(b.Rack) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return ArrowInt(b.Before, b.After) })
 	if busiest[0].OutAfter != nil {
 		layout.AddColumn(&rows, busiest[:n],
-			layout.Left("sends"), func(b row) any { return wording.Arrow(wording.PerSecond(*b.OutBefore), wording.PerSecond(*b.OutAfter)) })
+			layout.Left("sends"), func(b row) any { return Arrow(PerSecond(*b.OutBefore), PerSecond(*b.OutAfter)) })
 	}
 	t.Line("These brokers would take over:")
 	t.Table("  ", rows)

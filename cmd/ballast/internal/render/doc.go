@@ -6,5 +6,5 @@
 // plan_text.go, plan_markdown.go and plan_html.go lay them out.
 // status.go is about live clusters. brokers.go has the tables of brokers for both plans and status.
 //
-// Packages runs and calculators have the other views. All write through package layout.
+// events.go and result.go show a run. Each other command has the file of its name. All write through package layout.
 package render

@@ -7,18 +7,17 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/cmd/ballast/internal/drift"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/report/drift"
 	"ballast/state"
 )
 
 // Drift writes a drift report: lasting differences first, then temporary ones.
 func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), wording.Timestamp(r.Cluster.TakenAt))
+		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
 		t.Blank()
 		writeBriefNotices(t, r.Warnings)
 		writeDifferences(t, "Lasting differences", r.Durable, layout.Yellow)
@@ -121,7 +120,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	t.Line("%s:", t.CompleteAdvice("Merged, but pending (`ballast apply -changed` continues)"))
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
-		t.Line("  %s, open for %s: %s", t.Paint(layout.Yellow, key.Words()), wording.Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
+		t.Line("  %s, open for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
 	}
 	t.Folded("  ", len(keys)-n, "key")
 	t.Blank()

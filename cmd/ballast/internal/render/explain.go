@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/planner"
 )
 
@@ -22,7 +21,7 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
 		t.Line("%s: %s -> %s%s",
-			wording.PartitionName(e.Topic, e.Partition), replicas(t, e.Before, e.After, "-",
+			PartitionName(e.Topic, e.Partition), replicas(t, e.Before, e.After, "-",
 				layout.Red), replicas(t, e.After, e.Before, "+", layout.Green), why)
 		t.Blank()
 		if e.Serves != "" {
@@ -64,5 +63,5 @@ func inRack(rack string) string {
 	if rack == "" {
 		return ""
 	}
-	return " in " + wording.QuoteIfNeeded(rack)
+	return " in " + QuoteIfNeeded(rack)
 }

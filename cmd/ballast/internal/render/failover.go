@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -25,9 +24,9 @@ func failoverWords(t *plans.Takeover) string {
 	}
 	changes := false
 	change := func(before, after *state.Peak) string {
-		was, is := wording.PerSecond(before.NetworkOut), wording.PerSecond(after.NetworkOut)
+		was, is := PerSecond(before.NetworkOut), PerSecond(after.NetworkOut)
 		changes = changes || was != is
-		return wording.Arrow(was, is)
+		return Arrow(was, is)
 	}
 	words := "The busiest broker sends " + change(before.Broker, after.Broker) + " if a broker fails"
 	if before.Rack != nil && after.Rack != nil {
@@ -45,9 +44,9 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 		return nil
 	}
 	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))
-	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), wording.PerSecond(f.Broker.NetworkOut))
+	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), PerSecond(f.Broker.NetworkOut))
 	if p := f.Rack; p != nil {
-		rows.Add("rack "+wording.QuoteIfNeeded(p.FailedRack), int32(p.Broker), wording.PerSecond(p.NetworkOut))
+		rows.Add("rack "+QuoteIfNeeded(p.FailedRack), int32(p.Broker), PerSecond(p.NetworkOut))
 	}
 	return []layout.TitledTable{{Title: "After the worst failure", Table: rows}}
 }

@@ -6,11 +6,10 @@ import (
 	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // This file has the log dirs of brokers that have several, for plans and for status.
@@ -30,7 +29,7 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 		} else if m.Cause == plans.BalanceAddress {
 			reason = "balance"
 		}
-		moves.Add(int32(m.Broker), wording.PartitionName(m.Topic, m.Partition), wording.Arrow(m.From, m.To), sizeWords(m.Bytes), reason)
+		moves.Add(int32(m.Broker), PartitionName(m.Topic, m.Partition), Arrow(m.From, m.To), sizeWords(m.Bytes), reason)
 	}
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Left("used"), layout.Left("disk"))
 	for _, b := range p.Brokers {
@@ -42,8 +41,8 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 				dirs.Add(int32(b.ID), d.Path, "failed", "")
 				continue
 			}
-			used := wording.Arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
-			dirs.Add(int32(b.ID), d.Path, used, wording.Arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
+			used := Arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
+			dirs.Add(int32(b.ID), d.Path, used, Arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
 		}
 	}
 	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: "Log dirs", Table: dirs})
@@ -117,7 +116,7 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
-		moves.Add(int32(m.Broker), wording.PartitionName(m.Topic, m.Partition), wording.Arrow(m.From, m.To), progress, wording.Initiator(m.Ours))
+		moves.Add(int32(m.Broker), PartitionName(m.Topic, m.Partition), Arrow(m.From, m.To), progress, Initiator(m.Ours))
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)
@@ -139,5 +138,5 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 
 // LogDirMoveWords describes a move between log dirs.
 func LogDirMoveWords(m plans.LogDirMove) string {
-	return fmt.Sprintf("%s on broker %d to %q", wording.PartitionName(m.Topic, m.Partition), m.Broker, m.To)
+	return fmt.Sprintf("%s on broker %d to %q", PartitionName(m.Topic, m.Partition), m.Broker, m.To)
 }

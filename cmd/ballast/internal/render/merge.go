@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/merge"
 	"ballast/plans"
 )
@@ -47,7 +46,7 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {
 		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= layout.FoldTopics && !o.Full {
-			return append(lines, "  … and "+wording.More(len(keys)-i, "key"))
+			return append(lines, "  … and "+More(len(keys)-i, "key"))
 		}
 		line := keyLine(&k)
 		if k.Loss != "" {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/plans"
@@ -122,7 +121,7 @@ func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 		}
 		for _, d := range same {
 			if d.Topic == first {
-				also := "The same applies to " + wording.More(len(others), "topic") + ": " + otherTopicNames(d, others)
+				also := "The same applies to " + More(len(others), "topic") + ": " + otherTopicNames(d, others)
 				d.Detail = strings.TrimSpace(d.Detail + "\n" + also)
 				out = append(out, d)
 			}
@@ -149,7 +148,7 @@ func mergeKey(d diag.Diagnostic) string {
 
 // otherTopicNames names the other topics of a notice. Those that lose data are never left out.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	return layout.Options{Full: tone(d) == "loss"}.List(wording.CollapseSequences(topics))
+	return layout.Options{Full: tone(d) == "loss"}.List(CollapseSequences(topics))
 }
 
 // writeNotice writes an error or a warning with its place and what to do.

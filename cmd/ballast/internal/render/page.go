@@ -16,8 +16,8 @@ import (
 
 	"ballast/config/diag"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 //go:embed html/page.html

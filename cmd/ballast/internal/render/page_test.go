@@ -16,8 +16,8 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 func pageOf(t *testing.T, p *plans.Plan) string {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -144,14 +143,14 @@ func namesWithSizes(alike []plans.Change, mark func(name string) string) []strin
 		names[i] = c.Topic
 	}
 	if len(alike) == 1 || copiedBytes(alike[0].Assignments) == 0 {
-		names = wording.CollapseSequences(names)
+		names = CollapseSequences(names)
 		for i := range names {
 			names[i] = mark(names[i])
 		}
 		return names
 	}
 	for i, c := range alike {
-		names[i] = mark(wording.QuoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
+		names[i] = mark(QuoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
 	}
 	return names
 }
@@ -162,7 +161,7 @@ func moreTopics(changes []plans.Change) string {
 	for i := range changes {
 		bytes += copiedBytes(changes[i].Assignments)
 	}
-	return wording.More(len(changes), "topic") + sizeSuffix(bytes)
+	return More(len(changes), "topic") + sizeSuffix(bytes)
 }
 
 // changeWords describes a change, or several of the same kind, in one line without the
@@ -196,7 +195,7 @@ func settings(c plans.Change) (out [][2]string) {
 		add("replication factor", numberChange(c.Action, c.ReplicationFactor))
 	}
 	for _, k := range c.Config {
-		add(wording.QuoteIfNeeded(k.Name), configWords(k))
+		add(QuoteIfNeeded(k.Name), configWords(k))
 	}
 	return out
 }
@@ -209,7 +208,7 @@ func numberChange(action plans.Action, n *plans.BeforeAfter) string {
 	case plans.Delete:
 		return strconv.Itoa(n.Before)
 	default:
-		return wording.ArrowInt(n.Before, n.After)
+		return ArrowInt(n.Before, n.After)
 	}
 }
 
@@ -229,7 +228,7 @@ var reasonWords = map[plans.Reason]string{
 }
 
 func reasonWord(r plans.Reason) string {
-	return cmp.Or(reasonWords[r], wording.QuoteIfNeeded(string(r)))
+	return cmp.Or(reasonWords[r], QuoteIfNeeded(string(r)))
 }
 
 // assignmentWords returns what a partition copies, its leader if that changes, and
@@ -240,7 +239,7 @@ func assignmentWords(c plans.Change, a plans.Assignment) string {
 		parts = append(parts, "copies "+phrase.Bytes(*a.Bytes))
 	}
 	if len(a.Before) > 0 && a.LeaderBefore != a.LeaderAfter {
-		parts = append(parts, "leader "+wording.Arrow(wording.LeaderName(a.LeaderBefore), wording.LeaderName(a.LeaderAfter)))
+		parts = append(parts, "leader "+Arrow(LeaderName(a.LeaderBefore), LeaderName(a.LeaderAfter)))
 	}
 	for _, r := range a.Reasons {
 		shownByTopic := r == plans.ReasonReplicationFactor && c.ReplicationFactor != nil

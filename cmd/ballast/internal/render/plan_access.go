@@ -2,7 +2,6 @@ package render
 
 import (
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -43,8 +42,8 @@ func accessWork(p *plans.Plan) []string {
 	grants, revocations := plans.ChangedACLs(p.Access)
 	lost, undenied := plans.SplitDenials(revocations)
 	granted, denied := plans.SplitDenials(grants)
-	return wording.NonEmpty(wording.CountIfAny("revokes %s", len(lost), "ACL"), wording.CountIfAny("adds %s", len(denied), "DENY rule"),
-		wording.CountIfAny("grants %s", len(granted), "ACL"), wording.CountIfAny("removes %s", len(undenied), "DENY rule"))
+	return NonEmpty(CountIfAny("revokes %s", len(lost), "ACL"), CountIfAny("adds %s", len(denied), "DENY rule"),
+		CountIfAny("grants %s", len(granted), "ACL"), CountIfAny("removes %s", len(undenied), "DENY rule"))
 }
 
 func revokesAccess(p *plans.Plan) bool {
@@ -83,7 +82,7 @@ func (b *markdown) access(verb string, lists []accessList) {
 	}
 	for i, list := range lists {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", verb, wording.More(len(lists)-i, "principal"))
+			b.line("- **%s** %s in the details", verb, More(len(lists)-i, "principal"))
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))

@@ -9,7 +9,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -121,27 +120,27 @@ func toCopy(p *plans.Plan) string {
 }
 
 func timeWords(e plans.Estimate, a config.Apply) string {
-	s := "about " + wording.Seconds(e.Seconds)
+	s := "about " + Seconds(e.Seconds)
 	switch {
 	case e.UnknownSizes > 0 && e.Bytes == 0:
 		return "unknown, since the sizes of partitions are not known"
 	case e.UnknownSizes > 0:
-		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", wording.Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
+		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
 	case a.BytesPerSecond > 0:
-		s += " at " + wording.PerSecond(a.BytesPerSecond) + " per broker"
+		s += " at " + PerSecond(a.BytesPerSecond) + " per broker"
 	default:
-		s += " without a throttle, if each broker copies " + wording.PerSecond(schedule.Unthrottled)
+		s += " without a throttle, if each broker copies " + PerSecond(schedule.Unthrottled)
 	}
 	if e.BottleneckBroker != nil {
 		s += fmt.Sprintf("; broker %d is the busiest", *e.BottleneckBroker)
 	}
 	if e.WriteRate > 0 {
-		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", wording.PerSecond(e.WriteRate))
+		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", PerSecond(e.WriteRate))
 	}
 	if e.RestoredSeconds > 0 {
-		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", wording.Seconds(e.RestoredSeconds))
+		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", Seconds(e.RestoredSeconds))
 	}
 	return s
 }
@@ -164,7 +163,7 @@ func copiesWords(p *plans.Plan) string {
 func balanceWords(b *plans.Balance) string {
 	var parts []string
 	for _, m := range b.Measures {
-		change := wording.Arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
+		change := Arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
 	words := fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))

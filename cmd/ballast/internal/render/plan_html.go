@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -17,8 +16,8 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Verdict: heading(p),
 		Summary: Summary(p),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
-		Taken:   wording.Timestamp(p.Cluster.TakenAt),
-		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + wording.QuoteIfNeeded(p.Cluster.ID),
+		Taken:   Timestamp(p.Cluster.TakenAt),
+		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + QuoteIfNeeded(p.Cluster.ID),
 		Facts:   facts(p),
 		Notices: notices(p),
 		Access:  accessTable(p),
@@ -49,7 +48,7 @@ func planTiles(p *plans.Plan) (tiles []layout.Fact) {
 	add(s.TopicsUpdate > 0, "to change", phrase.Count(s.TopicsUpdate, "topic"))
 	add(s.TopicsDelete > 0, "to delete", phrase.Count(s.TopicsDelete, "topic"))
 	add(s.BytesToCopy > 0 || p.Estimate.UnknownSizes > 0, "to copy", toCopy(p))
-	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+wording.Seconds(p.Estimate.Seconds))
+	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+Seconds(p.Estimate.Seconds))
 	return tiles
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/plans"
 )
@@ -36,7 +35,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
 	b.review(p)
 	b.line("%s. Cluster %s as of %s.\n",
-		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), wording.Timestamp(p.Cluster.TakenAt))
+		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), Timestamp(p.Cluster.TakenAt))
 	revocations, grants := accessLists(p)
 	b.access("Revokes from", revocations)
 	list := notices(p)
@@ -92,7 +91,7 @@ func (b *markdown) review(p *plans.Plan) {
 func (b *markdown) notices(list []diag.Diagnostic) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
-			b.line("- **%s**", wording.More(len(list)-i, "warning")+" in the details")
+			b.line("- **%s**", More(len(list)-i, "warning")+" in the details")
 			b.folded = true
 			break
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/sergi/go-diff/diffmatchpatch"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -72,7 +71,7 @@ func blockDiff(blocks []config.BlockChange) []string {
 
 // outsideWords says in one line what is outside the scope of a plan, or returns "".
 func outsideWords(p *plans.Plan) string {
-	found := wording.NonEmpty(wording.CountIfAny("%s", p.Outside.Drifted, "difference"), wording.CountIfAny("%s", p.Outside.Errors, "error"))
+	found := NonEmpty(CountIfAny("%s", p.Outside.Drifted, "difference"), CountIfAny("%s", p.Outside.Errors, "error"))
 	if len(found) == 0 {
 		return ""
 	}
@@ -110,7 +109,7 @@ func title(p *plans.Plan) string {
 	}
 	parts = append(parts, causeWords(p)...)
 	if p.Estimate.Bytes > 0 {
-		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+wording.Seconds(p.Estimate.Seconds))
+		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+Seconds(p.Estimate.Seconds))
 	}
 	if len(parts) > 0 {
 		return strings.Join(parts, ", ")

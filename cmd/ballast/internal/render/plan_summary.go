@@ -9,7 +9,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -20,9 +19,9 @@ import (
 // clusterWords names a cluster by its name, if it has one, and its id.
 func clusterWords(c plans.Cluster) string {
 	if c.Name == "" {
-		return wording.QuoteIfNeeded(c.ID)
+		return QuoteIfNeeded(c.ID)
 	}
-	return wording.QuoteIfNeeded(c.Name) + " (" + wording.QuoteIfNeeded(c.ID) + ")"
+	return QuoteIfNeeded(c.Name) + " (" + QuoteIfNeeded(c.ID) + ")"
 }
 
 // heading returns the title of a plan as a heading.
@@ -77,8 +76,8 @@ func Changes(p *plans.Plan) string {
 			lost++
 		}
 	}
-	does := append(wording.NonEmpty(wording.CountIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
-	does = append(does, wording.NonEmpty(wording.CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
+	does := append(NonEmpty(CountIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {
 		if b.Cordons != nil && *b.Cordons {
@@ -96,12 +95,12 @@ func Changes(p *plans.Plan) string {
 
 // workWords says what is done to existing topics. The size is that of all copies, or "".
 func workWords(s plans.Summary, size string) []string {
-	return wording.NonEmpty(
-		wording.CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
-		wording.CountIfAny("removes %s", s.ReplicasRemoved, "replica"),
-		wording.CountIfAny("adds %s", s.PartitionsAdded, "partition"),
-		wording.CountIfAny("moves %s", s.LeadersMoved, "leader"),
-		wording.CountIfAny("changes %s", s.ConfigsChanged, "config"),
+	return NonEmpty(
+		CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
+		CountIfAny("removes %s", s.ReplicasRemoved, "replica"),
+		CountIfAny("adds %s", s.PartitionsAdded, "partition"),
+		CountIfAny("moves %s", s.LeadersMoved, "leader"),
+		CountIfAny("changes %s", s.ConfigsChanged, "config"),
 	)
 }
 

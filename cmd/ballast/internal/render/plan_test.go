@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/plans"
@@ -38,14 +37,14 @@ func sample() *plans.Plan {
 		Optimality: plans.Optimality{ReplicaCopies: plans.BoundedCount{Planned: 1, LowerBound: 1}},
 		Changes: []plans.Change{
 			{
-				Topic: "audit", Action: plans.Create, Source: &config.Source{File: "topics.hcl", Line: 12},
+				Topic: "audit", Action: plans.Create, Source: &diag.Source{File: "topics.hcl", Line: 12},
 				Partitions:        &plans.BeforeAfter{After: 1},
 				ReplicationFactor: &plans.BeforeAfter{After: 3},
 				Config:            []plans.ConfigChange{{Name: "retention.ms", After: ptr("1000"), AfterSource: state.SourceTopic}},
 				Assignments:       []plans.Assignment{{After: []state.BrokerID{1, 3, 5}, LeaderBefore: -1, LeaderAfter: 1, Reasons: []plans.Reason{plans.ReasonNew}}},
 			},
 			{
-				Topic: "orders", Action: plans.Update, Source: &config.Source{File: "topics.hcl", Line: 3},
+				Topic: "orders", Action: plans.Update, Source: &diag.Source{File: "topics.hcl", Line: 3},
 				ReplicationFactor: &plans.BeforeAfter{Before: 2, After: 3},
 				Config:            []plans.ConfigChange{{Name: "min.insync.replicas", Before: ptr("1"), BeforeSource: state.SourceDefault, After: ptr("2"), AfterSource: state.SourceTopic}},
 				Assignments: []plans.Assignment{
@@ -159,7 +158,7 @@ func attacked() *plans.Plan {
 	p.InFlight = []plans.InFlight{{Topic: hostile}}
 	for i := range p.Changes {
 		c := &p.Changes[i]
-		c.Topic, c.Source = hostile, &config.Source{File: hostile}
+		c.Topic, c.Source = hostile, &diag.Source{File: hostile}
 		for j := range c.Config {
 			c.Config[j] = plans.ConfigChange{Name: hostile, Before: ptr(hostile), BeforeSource: hostile, After: ptr(hostile), AfterSource: hostile}
 		}
@@ -266,7 +265,7 @@ func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 
 func TestDurationsHaveTwoUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0s", 59: "59s", 60: "1m", 90: "1m30s", 3600: "1h", 19200: "5h20m", 360000: "4d4h"} {
-		if got := wording.Seconds(n); got != want {
+		if got := Seconds(n); got != want {
 			t.Errorf("Seconds(%d) = %q, want %q", n, got, want)
 		}
 	}

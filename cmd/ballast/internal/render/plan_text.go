@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -30,7 +29,7 @@ func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 			destructive++
 		}
 		if !o.Quiet && !p.Empty() {
-			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), wording.Timestamp(p.Cluster.TakenAt))
+			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), Timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
 		writeRevocations(t, p)
@@ -170,7 +169,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
-		t.Line("      … %s%s; -full shows all", wording.More(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+		t.Line("      … %s%s; -full shows all", More(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
 	}
 }
 
@@ -193,7 +192,7 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	t.Line("Moves already in progress:")
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		t.Line("  %s: %s (started by %s)", wording.PartitionName(m.Topic, m.Partition), wording.MoveChange(m.Adding, m.Removing), wording.Initiator(m.Ours))
+		t.Line("  %s: %s (started by %s)", PartitionName(m.Topic, m.Partition), MoveChange(m.Adding, m.Removing), Initiator(m.Ours))
 	}
 	t.Folded("  ", len(moves)-n, "move")
 	t.Blank()

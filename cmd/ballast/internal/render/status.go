@@ -10,19 +10,18 @@ import (
 	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // Status writes the state of a live cluster for a terminal: problems first.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s at %s", wording.QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
+		t.Line("Cluster %s at %s", QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
 		t.Blank()
 		for _, n := range statusNotices(d, o) {
 			writeNotice(t, n)
@@ -71,7 +70,7 @@ func backlogNotices(p *status.Progress, o layout.Options) []diag.Diagnostic {
 		return nil
 	}
 	summary := phrase.Count(len(p.Pace.Behind), "move") + " not catching up with the leader"
-	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.List(wording.PartitionNames(p.Pace.Behind)))}
+	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.List(PartitionNames(p.Pace.Behind)))}
 }
 
 // findingNotices returns the findings. With Full, those about health name all their partitions.
@@ -89,7 +88,7 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	out := slices.Clone(d.Findings)
 	for i, f := range out {
 		if list := partitions[f.Code]; len(list) > 0 {
-			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.List(wording.PartitionNames(list)), 1)
+			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.List(PartitionNames(list)), 1)
 		}
 	}
 	return out
@@ -170,15 +169,15 @@ func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 		if rate == nil {
 			return "unknown"
 		}
-		return approximately(p.Approximate) + wording.PerSecond(*rate)
+		return approximately(p.Approximate) + PerSecond(*rate)
 	}
-	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return wording.PartitionName(p.Topic, p.Partition) })
+	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return PartitionName(p.Topic, p.Partition) })
 	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
 		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateWords(p, p.WriteRate) })
 		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateWords(p, p.ReadRate) })
 	}
-	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return wording.LeaderName(p.Leader) })
+	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return LeaderName(p.Leader) })
 	return t
 }
 
@@ -214,15 +213,15 @@ func writeMoves(t *layout.Writer, moves []status.Move) {
 	)
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		name := wording.PartitionName(m.Topic, m.Partition)
-		change := wording.MoveChange(m.Adding, m.Removing)
+		name := PartitionName(m.Topic, m.Partition)
+		change := MoveChange(m.Adding, m.Removing)
 		for _, c := range m.Copies {
-			rows.Add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), wording.Initiator(m.Ours))
+			rows.Add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
 			name = ""
 			change = ""
 		}
 		if len(m.Copies) == 0 {
-			rows.Add(name, change, "", "", "", "", wording.Initiator(m.Ours))
+			rows.Add(name, change, "", "", "", "", Initiator(m.Ours))
 		}
 	}
 	t.Table("  ", rows)
@@ -256,14 +255,14 @@ func measuredRate(bytes *float64) string {
 	if bytes == nil {
 		return ""
 	}
-	return wording.PerSecond(int64(*bytes))
+	return PerSecond(int64(*bytes))
 }
 
 func secondsLeft(seconds *float64) string {
 	if seconds == nil {
 		return ""
 	}
-	return wording.Seconds(int64(*seconds))
+	return Seconds(int64(*seconds))
 }
 
 // unreadWords name parts of a cluster that could not be read, before the topic or broker.
@@ -283,12 +282,12 @@ var unreadWords = map[string]string{
 
 // Unread names a part of a cluster that could not be read.
 func Unread(u state.Unread) string {
-	words := cmp.Or(unreadWords[u.What], wording.QuoteIfNeeded(u.What))
+	words := cmp.Or(unreadWords[u.What], QuoteIfNeeded(u.What))
 	switch {
 	case u.Name == "":
 		return words
 	case u.What == "topic", u.What == "topic_config":
 		return words + " " + strconv.Quote(u.Name)
 	}
-	return words + " " + wording.QuoteIfNeeded(u.Name)
+	return words + " " + QuoteIfNeeded(u.Name)
 }

@@ -7,12 +7,11 @@ import (
 	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 // StatusHTML writes the state of a live cluster as one web page: its brokers now,
@@ -29,7 +28,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
 		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), failoverTable(d.Failover), heavyPartitions(d)),
-		Footer:   tool + ", cluster " + wording.QuoteIfNeeded(d.ClusterID),
+		Footer:   tool + ", cluster " + QuoteIfNeeded(d.ClusterID),
 	}
 	if len(d.Moves) > 0 {
 		v.Heading = "The cluster now, and after its moves"
@@ -98,7 +97,7 @@ func (d *pageData) addMove(m status.Move) pagePartition {
 	if len(before) > 0 {
 		d.addAssignment(plans.Assignment{Partition: m.Partition, Before: before, After: m.Target, LeaderBefore: before[0], Bytes: &size})
 	}
-	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(wording.Initiator(m.Ours), m.Copies))}
+	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(Initiator(m.Ours), m.Copies))}
 }
 
 // progressOf returns the bytes that copies have done, their size, and the seconds left for the slowest.
@@ -121,7 +120,7 @@ func copyWords(first string, copies []status.Copy) string {
 		first += ", " + phrase.Bytes(done) + " of " + phrase.Bytes(size)
 	}
 	if left > 0 {
-		first += ", " + wording.Seconds(left) + " left"
+		first += ", " + Seconds(left) + " left"
 	}
 	return first
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/status"
+	"ballast/report/status"
 )
 
 func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {

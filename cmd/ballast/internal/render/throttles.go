@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/report/status"
 	"ballast/state"
-	"ballast/status"
 )
 
 func writeThrottles(t *layout.Writer, list []status.Throttle) {
@@ -31,9 +30,9 @@ func writeThrottles(t *layout.Writer, list []status.Throttle) {
 func throttleTable(o layout.Options, list []status.Throttle) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	describe := func(value string, same []status.Throttle) {
-		out.Add(wording.QuoteIfNeeded(same[0].Name), value, wording.Initiator(same[0].Ours), throttledResources(o, same))
+		out.Add(QuoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), throttledResources(o, same))
 	}
-	for _, kind := range lists.GroupBy(list, func(t status.Throttle) string { return t.Name + wording.Initiator(t.Ours) }) {
+	for _, kind := range lists.GroupBy(list, func(t status.Throttle) string { return t.Name + Initiator(t.Ours) }) {
 		values := lists.GroupBy(kind, func(t status.Throttle) string { return t.Value })
 		if o.ShownCount(len(values), layout.FoldSimilar) < len(values) {
 			describe(valueRange(kind), kind)
@@ -67,13 +66,13 @@ func valueRange(kind []status.Throttle) string {
 		}
 		rates = append(rates, rate)
 	}
-	return wording.PerSecond(slices.Min(rates)) + " to " + wording.PerSecond(slices.Max(rates))
+	return PerSecond(slices.Min(rates)) + " to " + PerSecond(slices.Max(rates))
 }
 
 // ThrottleValue returns the value of a throttle, with rates in readable units.
 func ThrottleValue(name, text string) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && !strings.HasSuffix(name, ".replicas") {
-		return wording.PerSecond(n) // 0 stops all copies
+		return PerSecond(n) // 0 stops all copies
 	}
 	return configValue(&text)
 }
@@ -86,5 +85,5 @@ func Resource(r state.ConfigResource) string {
 	case r.Name == "":
 		return "all brokers"
 	}
-	return "broker " + wording.QuoteIfNeeded(r.Name)
+	return "broker " + QuoteIfNeeded(r.Name)
 }

@@ -6,15 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/cmd/ballast/internal/inventory"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/findings"
 	"ballast/internal/phrase"
+	"ballast/report/topics"
 )
 
 // Topics writes the topics of a cluster, or their sums by team.
-func Topics(w io.Writer, r *inventory.Report, o layout.Options) error {
+func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		rows, notes := topicTable(o, r.Topics)
 		if r.Teams != nil {
@@ -26,11 +25,11 @@ func Topics(w io.Writer, r *inventory.Report, o layout.Options) error {
 			wide.Table("", rows)
 			t.Blank()
 		}
-		sum := inventory.Sum(r.Topics)
-		if len(r.Topics) > 0 && !slices.ContainsFunc(r.Topics, func(t inventory.Topic) bool { return t.Writes != nil }) {
+		sum := topics.Sum(r.Topics)
+		if len(r.Topics) > 0 && !slices.ContainsFunc(r.Topics, func(t topics.Topic) bool { return t.Writes != nil }) {
 			notes = append(notes, "Traffic is unknown; -traffic measures it.")
 		}
-		for _, note := range append(notes, wording.NonEmpty(wording.CountIfAny("Left out: %s whose traffic is unknown.", r.Unmeasured, "topic"))...) {
+		for _, note := range append(notes, NonEmpty(CountIfAny("Left out: %s whose traffic is unknown.", r.Unmeasured, "topic"))...) {
 			t.Wrapped("", note)
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
@@ -43,15 +42,15 @@ func Topics(w io.Writer, r *inventory.Report, o layout.Options) error {
 
 // topicTable returns a row for each topic, without the columns that say nothing. Principals that can
 // use all of several topics are in the notes instead.
-func topicTable(o layout.Options, list []inventory.Topic) (t layout.Table, notes []string) {
-	type row = inventory.Topic
+func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
+	type row = topics.Topic
 	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
 		if shown == nil || slices.ContainsFunc(list, shown) {
 			layout.AddColumn(&t, list, c, cell)
 		}
 	}
-	add(layout.Left("topic"), nil, func(r row) any { return wording.QuoteIfNeeded(r.Name) })
-	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return wording.QuoteIfNeeded(r.Team) })
+	add(layout.Left("topic"), nil, func(r row) any { return QuoteIfNeeded(r.Name) })
+	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return QuoteIfNeeded(r.Team) })
 	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
@@ -78,12 +77,12 @@ func topicTable(o layout.Options, list []inventory.Topic) (t layout.Table, notes
 	return t, notes
 }
 
-func commonPrincipals(list []inventory.Topic, of func(inventory.Topic) []string) []string {
+func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []string {
 	if len(list) < 2 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(of(list[0])), func(p string) bool {
-		return slices.ContainsFunc(list, func(t inventory.Topic) bool { return !slices.Contains(of(t), p) })
+		return slices.ContainsFunc(list, func(t topics.Topic) bool { return !slices.Contains(of(t), p) })
 	})
 }
 
@@ -99,12 +98,12 @@ func rateOrUnknown(bytes *int64) string {
 	if bytes == nil {
 		return "unknown"
 	}
-	return wording.PerSecond(*bytes)
+	return PerSecond(*bytes)
 }
 
-func teamTable(list []inventory.Team) (t layout.Table) {
-	type row = inventory.Team
-	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return wording.QuoteIfNeeded(r.Name) })
+func teamTable(list []topics.Team) (t layout.Table) {
+	type row = topics.Team
+	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return QuoteIfNeeded(r.Name) })
 	layout.AddColumn(&t, list, layout.Right("topics"), func(r row) any { return r.Topics })
 	layout.AddColumn(&t, list, layout.Right("partitions").Optional(1), func(r row) any { return r.Partitions })
 	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })

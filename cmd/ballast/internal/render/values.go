@@ -8,7 +8,6 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/sergi/go-diff/diffmatchpatch"
 
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -41,7 +40,7 @@ func valueWithSource(name string, v *string, source state.ConfigSource) string {
 		}
 	}
 	if source != state.SourceTopic && source != "" {
-		notes = append(notes, wording.QuoteIfNeeded(string(source)))
+		notes = append(notes, QuoteIfNeeded(string(source)))
 	}
 	if len(notes) == 0 {
 		return configValue(v)
@@ -58,7 +57,7 @@ func configValue(v *string) string {
 	case runewidth.StringWidth(*v) > 3*longValue:
 		return fmt.Sprintf("%s… (%d characters)", strconv.Quote(runewidth.Truncate(*v, 3*longValue, "")), len([]rune(*v)))
 	}
-	return wording.QuoteIfNeeded(*v)
+	return QuoteIfNeeded(*v)
 }
 
 // inlineDiff shows two long values as one: [-removed-], {+added+}, and equal

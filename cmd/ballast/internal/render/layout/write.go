@@ -9,7 +9,6 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/mitchellh/go-wordwrap"
 
-	"ballast/cmd/ballast/internal/render/wording"
 	"ballast/internal/phrase"
 )
 
@@ -160,7 +159,7 @@ func (o Options) List(names []string) string {
 // Folded writes how many items were left out, if any.
 func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
-		t.Line("%s… %s; -full shows all", indent, wording.More(n, noun))
+		t.Line("%s… %s; -full shows all", indent, phrase.Count(n, "more "+noun))
 	}
 }
 

@@ -1,0 +1,111 @@
+package allocation
+
+import (
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// loadsOf returns what each broker holds.
+func loadsOf(partitions replicas) map[state.BrokerID]Load {
+	out := map[state.BrokerID]Load{}
+	for _, list := range partitions {
+		for i, b := range list {
+			load := out[b]
+			load.Replicas++
+			if i == 0 {
+				load.Leaders++
+			}
+			out[b] = load
+		}
+	}
+	return out
+}
+
+// figures returns how even a placement of the topic is.
+func figures(r *Request, d *Document, topic replicas) *Figures {
+	f := spread(d.Brokers, loadsOf(topic))
+	f.UnevenRacks = unevenRacks(d.Brokers, topic[d.Existing:])
+	var others replicas
+	for i := range r.Snapshot.Topics {
+		if t := &r.Snapshot.Topics[i]; t.Name != r.Topic.Name {
+			others = append(others, replicasOf(t)...)
+		}
+	}
+	if len(others) > 0 {
+		all := spread(d.Brokers, loadsOf(append(others, topic...)))
+		f.AllReplicas = &all.Replicas
+		f.AllLeaders = &all.Leaders
+	}
+	return f
+}
+
+// spread returns how evenly brokers are loaded.
+func spread(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
+	f := &Figures{}
+	weights := 0
+	sum := 0
+	var replicas, leaders []int
+	for _, b := range brokers {
+		load := loads[b.ID]
+		switch {
+		case b.Eligible:
+			weights += b.Weight
+			sum += load.Replicas
+			replicas = append(replicas, load.Replicas)
+			leaders = append(leaders, load.Leaders)
+			if load.Replicas == 0 {
+				f.Unused++
+			}
+		case !b.Alive:
+			f.Dead += load.Replicas
+		case b.Drain:
+			f.Draining += load.Replicas
+		default:
+			f.Outside += load.Replicas
+		}
+	}
+	f.Replicas = spanOf(replicas)
+	f.Leaders = spanOf(leaders)
+	for _, b := range brokers {
+		if b.Eligible {
+			share := float64(sum*b.Weight) / float64(weights)
+			f.AboveShare = max(f.AboveShare, float64(loads[b.ID].Replicas)-share)
+		}
+	}
+	return f
+}
+
+func spanOf(list []int) Span {
+	if len(list) == 0 {
+		return Span{}
+	}
+	return Span{Least: slices.Min(list), Most: slices.Max(list)}
+}
+
+// unevenRacks counts the partitions with too few or too many replicas in a rack. It
+// returns nil if an eligible broker has no rack.
+func unevenRacks(brokers []Broker, partitions replicas) *int {
+	rackOf := map[state.BrokerID]string{}
+	racks := map[string]bool{}
+	for _, b := range brokers {
+		rackOf[b.ID] = b.Rack
+		if b.Eligible && b.Rack == "" {
+			return nil
+		}
+		if b.Eligible {
+			racks[b.Rack] = true
+		}
+	}
+	if len(racks) == 0 {
+		return nil
+	}
+	n := 0
+	for _, list := range partitions {
+		if !state.IsEvenSpread(lists.Map(list, func(b state.BrokerID) string { return rackOf[b] }), racks) {
+			n++
+		}
+	}
+	return &n
+}

@@ -1,0 +1,35 @@
+package allocation
+
+import (
+	"cmp"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/state"
+)
+
+// Topic returns the declaration of a topic, or the defaults. For the name "" that is a new topic. Its
+// replication factor is the given one, or for 0 the declared one, the present one, or 3.
+func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (config.Topic, error) {
+	if name == "" {
+		name = "new-topic"
+		for snap.Topic(name) != nil || d.Topic(name) != nil {
+			name += "-1"
+		}
+	}
+	if err := config.CheckTopicName(name); err != nil {
+		return config.Topic{}, diag.Fail("Invalid -topic "+strconv.Quote(name), "%v.", err)
+	}
+	t := d.Defaults
+	if declared := d.Topic(name); declared != nil {
+		t = *declared
+	}
+	present := 0
+	if live := snap.Topic(name); live != nil && len(live.Partitions) > 0 {
+		present = len(live.Partitions[0].Target())
+	}
+	t.Name = name
+	t.ReplicationFactor = cmp.Or(factor, t.ReplicationFactor, present, 3)
+	return t, nil
+}

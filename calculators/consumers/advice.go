@@ -1,0 +1,38 @@
+package consumers
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/state"
+)
+
+// advice returns what would improve a group, judged by its own numbers. own is its
+// assignor, or "" if the coordinator assigns; spread is how its partitions are
+// spread after the plan.
+func advice(g *state.Group, own Assignor, spread Spread) []string {
+	out := []string{}
+	if len(g.Members) < 2 {
+		return out
+	}
+	first := subscription(&g.Members[0])
+	same := !slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), first) })
+	uneven := own == Range && len(first) > 1 && spread.Most-spread.Least > 1
+	switch {
+	case !same:
+		out = append(out, "Members subscribe to different topics. "+
+			"Use one group per set of topics, so that a change to one does not rebalance the others.")
+	case uneven:
+		out = append(out, fmt.Sprintf("range gives the first members more of each topic: %d partitions, others have %d. "+
+			"Use cooperative-sticky.", spread.Most, spread.Least))
+	case own != "" && own != CooperativeSticky:
+		out = append(out, "Use cooperative-sticky. Only partitions that move then pause during a rebalance.")
+	}
+	if spread.Idle > 0 {
+		out = append(out, fmt.Sprintf("%d of %d members are idle. Run fewer members, or add partitions.", spread.Idle, len(g.Members)))
+	}
+	return out
+}
+
+// subscription returns the topics of a member, sorted.
+func subscription(m *state.GroupMember) []string { return slices.Sorted(slices.Values(m.Topics)) }

@@ -1,0 +1,155 @@
+package consumers
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"ballast/state"
+)
+
+// list is partitions as the cases write them.
+type list []struct {
+	Topic      string  `json:"topic"`
+	Partitions []int32 `json:"partitions"`
+}
+
+func (l list) partitions() (out []state.TopicPartition) {
+	for _, t := range l {
+		for _, p := range t.Partitions {
+			out = append(out, state.TopicPartition{Topic: t.Topic, Partition: p})
+		}
+	}
+	return out
+}
+
+type lists map[string]list
+
+func (l lists) assignment() Assignment {
+	out := Assignment{}
+	for id, list := range l {
+		out[id] = list.partitions()
+	}
+	return out
+}
+
+// kafkaCase is an answer of Kafka's own class.
+type kafkaCase struct {
+	Assignor    Assignor         `json:"assignor"`
+	Kind        string           `json:"kind"`
+	Description string           `json:"description"`
+	Topics      map[string]int32 `json:"topics"`
+	Members     []struct {
+		ID         string   `json:"id"`
+		InstanceID string   `json:"instance_id"`
+		Topics     []string `json:"topics"`
+		Owned      list     `json:"owned"`
+		Generation int32    `json:"generation"`
+	} `json:"members"`
+	Assignment     lists `json:"assignment"`
+	Target         lists `json:"target"`
+	FirstRound     lists `json:"first_round"`
+	Revoked        lists `json:"revoked"`
+	Rounds         int   `json:"rounds"` // of cooperative-sticky
+	OrderSensitive bool  `json:"order_sensitive"`
+}
+
+func (c *kafkaCase) members() (out []member) {
+	for _, m := range c.Members {
+		out = append(out, member{state.GroupMember{ID: m.ID, InstanceID: m.InstanceID, Topics: m.Topics, Assigned: m.Owned.partitions()}, m.Generation})
+	}
+	return out
+}
+
+// snapshotOf has topics with these numbers of partitions.
+func snapshotOf(topics map[string]int32) *state.Snapshot {
+	s := &state.Snapshot{}
+	for name, n := range topics {
+		s.Topics = append(s.Topics, state.Topic{Name: name, Partitions: make([]state.Partition, n)})
+	}
+	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
+	return s
+}
+
+func kafkaCases(t *testing.T) (cases []kafkaCase) {
+	t.Helper()
+	for _, file := range []string{"testdata/assignors.json", "testdata/static.json"} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var d struct{ Cases []kafkaCase }
+		if err := json.Unmarshal(text, &d); err != nil {
+			t.Fatal(err)
+		}
+		cases = append(cases, d.Cases...)
+	}
+	return cases
+}
+
+func TestAssignAnswersAsKafkaDoes(t *testing.T) {
+	for _, c := range kafkaCases(t) {
+		t.Run(fmt.Sprintf("%s/%s", c.Assignor, c.Kind), func(t *testing.T) {
+			members := c.members()
+			got, rebalances := assign(c.Assignor, members, snapshotOf(c.Topics))
+			if want := max(1, c.Rounds); rebalances != want {
+				t.Errorf("%s: %d rebalances, with Kafka %d", c.Description, rebalances, want)
+			}
+			want := c.Assignment.assignment()
+			if c.OrderSensitive { // of a hash map: only how many each has and how many move is sure
+				if diff := cmp.Diff(counts(want), counts(got)); diff != "" {
+					t.Errorf("%s: %s", c.Description, diff)
+				}
+				if w, n := moves(members, want), moves(members, got); w != n {
+					t.Errorf("%s: %d partitions move, with Kafka %d", c.Description, n, w)
+				}
+				return
+			}
+			same(t, c.Description, want, got)
+			if c.Assignor != CooperativeSticky {
+				return
+			}
+			g := newGroup(members, snapshotOf(c.Topics))
+			owners := g.sticky()
+			same(t, c.Description+": target", c.Target.assignment(), g.assignment(owners))
+			g.withhold(owners)
+			first := g.assignment(owners)
+			same(t, c.Description+": first rebalance", c.FirstRound.assignment(), first)
+			revoked := Assignment{}
+			for _, m := range members {
+				if list := without(sorted(m.Assigned), first[m.ID]); len(list) > 0 {
+					revoked[m.ID] = list
+				}
+			}
+			same(t, c.Description+": revoked", c.Revoked.assignment(), revoked)
+		})
+	}
+}
+
+func same(t *testing.T, what string, want, got Assignment) {
+	t.Helper()
+	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("%s: %s", what, diff)
+	}
+}
+
+func counts(a Assignment) map[int]int {
+	out := map[int]int{}
+	for _, list := range a {
+		out[len(list)]++
+	}
+	return out
+}
+
+func moves(members []member, after Assignment) (n int) {
+	for _, m := range members {
+		n += len(without(sorted(m.Assigned), after[m.ID]))
+	}
+	return n
+}

@@ -1,0 +1,127 @@
+package consumers
+
+import (
+	"slices"
+
+	"ballast/state"
+)
+
+// Forecast is what members get from an assignor at the next rebalance.
+type Forecast struct {
+	Assignor Assignor `json:"assignor"`
+	Own      bool     `json:"own"` // it is the group's own
+	// Rebalances until the result is reached. cooperative-sticky needs a second one
+	// to move partitions.
+	Rebalances int                    `json:"rebalances"`
+	After      Spread                 `json:"after"`
+	Moved      []state.TopicPartition `json:"moved"` // to another member
+	Added      []state.TopicPartition `json:"added"` // that no member has now
+	Gone       []state.TopicPartition `json:"gone"`  // that no member has afterwards
+	Members    []Change               `json:"members"`
+}
+
+// Change is how the partitions of one member change. Its lists are sorted.
+type Change struct {
+	ID     string                 `json:"id"`
+	Before []state.TopicPartition `json:"before"`
+	After  []state.TopicPartition `json:"after"`
+	Gained []state.TopicPartition `json:"gained"` // After without Before
+	Lost   []state.TopicPartition `json:"lost"`   // Before without After
+}
+
+// Spread is how evenly partitions are spread over members.
+type Spread struct {
+	Partitions int `json:"partitions"` // that members have
+	Least      int `json:"least"`      // that one member has
+	Most       int `json:"most"`
+	Idle       int `json:"idle"` // members that have none
+}
+
+// Assignment has each member's partitions, by topic and number.
+type Assignment map[string][]state.TopicPartition
+
+// Predict predicts the next rebalance of a group if the cluster has the topics of a
+// snapshot: all present members join again with what they have.
+func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
+	members := make([]member, len(g.Members))
+	for i, m := range g.Members {
+		members[i].GroupMember = m
+	}
+	after, rebalances := assign(a, members, s)
+	f := &Forecast{Assignor: a, Rebalances: rebalances, After: SpreadOf(after), Moved: []state.TopicPartition{}, Members: Compare(g, after)}
+	ownedBefore := union(Present(g))
+	ownedAfter := union(after)
+	f.Added = without(ownedAfter, ownedBefore)
+	f.Gone = without(ownedBefore, ownedAfter)
+	for _, c := range f.Members {
+		f.Moved = append(f.Moved, without(c.Lost, f.Gone)...)
+	}
+	f.Moved = sorted(f.Moved)
+	return f
+}
+
+// Present returns the present assignment of a group.
+func Present(g *state.Group) Assignment {
+	out := Assignment{}
+	for i := range g.Members {
+		out[g.Members[i].ID] = sorted(g.Members[i].Assigned)
+	}
+	return out
+}
+
+// SpreadOf returns how even an assignment is.
+func SpreadOf(a Assignment) Spread {
+	var s Spread
+	first := true
+	for _, list := range a {
+		n := len(list)
+		s.Partitions += n
+		s.Most = max(s.Most, n)
+		if first || n < s.Least {
+			s.Least = n
+			first = false
+		}
+		if n == 0 {
+			s.Idle++
+		}
+	}
+	return s
+}
+
+// Compare returns how a group changes with an assignment, in the order of its members.
+func Compare(g *state.Group, after Assignment) []Change {
+	out := []Change{}
+	for i := range g.Members {
+		c := Change{ID: g.Members[i].ID, Before: sorted(g.Members[i].Assigned), After: sorted(after[g.Members[i].ID])}
+		c.Gained = without(c.After, c.Before)
+		c.Lost = without(c.Before, c.After)
+		out = append(out, c)
+	}
+	return out
+}
+
+// union returns all assigned partitions.
+func union(a Assignment) (all []state.TopicPartition) {
+	for _, list := range a {
+		all = append(all, list...)
+	}
+	return sorted(all)
+}
+
+// sorted returns a sorted copy, which is never nil.
+func sorted(list []state.TopicPartition) []state.TopicPartition {
+	out := append([]state.TopicPartition{}, list...)
+	slices.SortFunc(out, state.TopicPartition.Compare)
+	return out
+}
+
+// without returns the elements of a that are not in b. Both are sorted.
+func without(a, b []state.TopicPartition) []state.TopicPartition {
+	out := []state.TopicPartition{}
+	for _, tp := range a {
+		if _, in := slices.BinarySearchFunc(b, tp, state.TopicPartition.Compare); !in {
+			out = append(out, tp)
+		}
+	}
+	return out
+}

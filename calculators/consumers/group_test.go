@@ -1,0 +1,115 @@
+package consumers
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"ballast/state"
+)
+
+func TestAnEmptyGroupHasNothing(t *testing.T) {
+	for _, a := range Assignors {
+		if got, _ := assign(a, nil, snapshotOf(map[string]int32{"t": 3})); len(got) != 0 {
+			t.Errorf("%s: %v", a, got)
+		}
+	}
+}
+
+// Whatever members subscribe to and have: each partition of a topic that
+// somebody reads has one reader, who subscribes to it; and where all subscribe
+// alike, sticky ones have floor or ceil of an even share.
+func TestEveryPartitionHasOneReaderWhoSubscribes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		topics, members := drawGroup(t)
+		for _, a := range Assignors {
+			got, _ := assign(a, members, snapshotOf(topics))
+			checkReaders(t, a, topics, members, got)
+		}
+	})
+}
+
+func drawGroup(t *rapid.T) (map[string]int32, []member) {
+	topics, names := map[string]int32{}, []string{"gone"}
+	for i := range rapid.IntRange(1, 4).Draw(t, "topics") {
+		name := fmt.Sprintf("t%d", i)
+		topics[name] = rapid.Int32Range(1, 7).Draw(t, "partitions")
+		names = append(names, name)
+	}
+	alike := rapid.Bool().Draw(t, "alike")
+	var members []member
+	for i := range rapid.IntRange(1, 5).Draw(t, "members") {
+		m := member{state.GroupMember{ID: fmt.Sprintf("m%d", i), Topics: names}, rapid.Int32Range(-1, 2).Draw(t, "generation")}
+		if !alike {
+			m.Topics = rapid.SliceOfDistinct(rapid.SampledFrom(names), rapid.ID).Draw(t, "subscribes")
+		}
+		members = append(members, m)
+	}
+	for i := range members {
+		for _, name := range names {
+			for p := range int32(8) {
+				if rapid.IntRange(0, 3).Draw(t, "owns") == 0 {
+					members[i].Assigned = append(members[i].Assigned, state.TopicPartition{Topic: name, Partition: p})
+				}
+			}
+		}
+	}
+	return topics, members
+}
+
+func checkReaders(t *rapid.T, a Assignor, topics map[string]int32, members []member, got Assignment) {
+	read := map[string]bool{}
+	subscribes := map[string]map[string]bool{}
+	for _, m := range members {
+		subscribes[m.ID] = map[string]bool{}
+		for _, name := range m.Topics {
+			subscribes[m.ID][name] = true
+			read[name] = true
+		}
+	}
+	want, readers := 0, map[state.TopicPartition]string{}
+	for name, n := range topics {
+		if read[name] {
+			want += int(n)
+		}
+	}
+	for id, list := range got {
+		for _, tp := range list {
+			if other, taken := readers[tp]; taken || !subscribes[id][tp.Topic] || tp.Partition >= topics[tp.Topic] {
+				t.Fatalf("%s: %s has %v, %s too", a, id, tp, other)
+			}
+			readers[tp] = id
+		}
+	}
+	if len(readers) != want {
+		t.Fatalf("%s: %d of %d partitions are read", a, len(readers), want)
+	}
+}
+
+func TestTheOrderOfMembersDoesNotMatter(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		topics, members := drawGroup(t)
+		shuffled := rapid.Permutation(members).Draw(t, "shuffled")
+		for _, a := range Assignors {
+			first, _ := assign(a, members, snapshotOf(topics))
+			second, _ := assign(a, shuffled, snapshotOf(topics))
+			if diff := cmp.Diff(first, second); diff != "" {
+				t.Fatal(a, diff)
+			}
+		}
+	})
+}
+
+func TestCompareReportsGainedAndLostPartitions(t *testing.T) {
+	g := &state.Group{Members: []state.GroupMember{{ID: "b", Assigned: tps("t", 2)}, {ID: "a", Assigned: tps("t", 1, 0)}}}
+	got := Compare(g, Assignment{"a": tps("t", 3, 0)})
+	want := []Change{
+		{ID: "b", Before: tps("t", 2), After: tps("t"), Gained: tps("t"), Lost: tps("t", 2)},
+		{ID: "a", Before: tps("t", 0, 1), After: tps("t", 0, 3), Gained: tps("t", 3), Lost: tps("t", 1)},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -1,0 +1,101 @@
+package consumers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// Cluster has the consumer groups.
+type Cluster interface {
+	ListGroups(context.Context) ([]state.GroupListing, []state.Unread, error)
+	DescribeGroups(context.Context, []state.GroupListing) ([]state.Group, []error, error)
+}
+
+// ReadGroups adds groups to a reading: those that match globs, otherwise those that the plan
+// affects or that do not read some partitions yet, and all without a plan. It reports
+// whether a group that is named in globs could not be read.
+func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
+	resized := Resized(r.Before, r.After)
+	listed, unread, err := client.ListGroups(ctx)
+	if err != nil {
+		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
+	}
+	r.Unread = unread
+	chosen, err := matchGroups(globs, listed)
+	if err != nil {
+		return false, err
+	}
+	groups, errs, err := client.DescribeGroups(ctx, chosen)
+	if err != nil {
+		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
+	}
+	for i := range groups {
+		g := &groups[i]
+		unread := errs[i]
+		mayReadResized := len(resized) > 0 && (unread != nil || IsAffected(g, resized))
+		affected := mayReadResized || (unread == nil && HasUnassigned(g, r.Before))
+		if len(globs) == 0 && r.Plan != "" && !affected {
+			continue
+		}
+		if unread != nil && slices.Contains(globs, g.Name) {
+			missed = true
+		}
+		r.Groups = append(r.Groups, *g)
+		r.Errors = append(r.Errors, explainUnread(g.Name, unread, listed))
+	}
+	return missed, nil
+}
+
+// matchGroups returns the groups that match globs, or all without globs. It keeps names
+// that are not listed: the right to list a group can be missing.
+func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
+	if len(globs) == 0 {
+		return listed, nil
+	}
+	var out []state.GroupListing
+	for _, l := range listed {
+		if wildcard.MatchAny(globs, l.Name) {
+			out = append(out, l)
+		}
+	}
+	for _, glob := range globs {
+		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }); {
+		case found:
+		case strings.ContainsAny(glob, "*?"):
+			return nil, diag.Fail("No consumer group matches "+strconv.Quote(glob),
+				"You can describe %s. `ballast consumers -group '*'` shows all.", phrase.Count(len(listed), "group"))
+		default:
+			out = append(out, state.GroupListing{Name: glob})
+		}
+	}
+	return out, nil
+}
+
+// explainUnread adds advice to the error of a group.
+func explainUnread(name string, err error, listed []state.GroupListing) error {
+	var answer *state.Error
+	switch {
+	case !errors.As(err, &answer):
+		return err
+	case answer.Code == kerr.GroupIDNotFound.Code:
+		names := make([]string, len(listed))
+		for i, l := range listed {
+			names[i] = l.Name
+		}
+		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", phrase.DidYouMeanAs("%q", name, names))
+	case answer.Code == kerr.GroupAuthorizationFailed.Code:
+		return errors.New("GROUP_AUTHORIZATION_FAILED: reading it needs Describe on the group")
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package consumers
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Reading is what a document is made from.
+type Reading struct {
+	Tool          string
+	Plan          string // its digest, or ""
+	Before, After *state.Snapshot
+	Groups        []state.Group
+	Errors        []error    // by group
+	Assignors     []Assignor // to predict; nil: each group's own
+	Unread        []state.Unread
+}
+
+// Make returns the document of a reading.
+func Make(r *Reading) *Document {
+	d := &Document{
+		Format:    Format,
+		Version:   Version,
+		Tool:      r.Tool,
+		ClusterID: r.Before.ClusterID,
+		Plan:      r.Plan,
+		Topics:    state.NotNil(Resized(r.Before, r.After)),
+		Groups:    []Group{},
+		Unread:    state.NotNil(r.Unread),
+	}
+	for i := range r.Groups {
+		g := Group{
+			Group:      r.Groups[i].Name,
+			Members:    []state.GroupMember{},
+			Unassigned: []state.TopicPartition{},
+			Missing:    []string{},
+			Forecasts:  []Forecast{},
+			Notes:      []string{},
+			Advice:     []string{},
+		}
+		if err := r.Errors[i]; err != nil {
+			g.Error = err.Error()
+		} else {
+			r.describe(&g, r.Groups[i], d.Topics)
+		}
+		d.Groups = append(d.Groups, g)
+	}
+	slices.SortFunc(d.Groups, func(a, b Group) int { return cmp.Compare(a.Group, b.Group) })
+	return d
+}
+
+// describe fills in a group and its forecasts.
+func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
+	out.Type = g.Type
+	out.ProtocolType = g.ProtocolType
+	out.State = g.State
+	out.Assignor = g.Assignor
+	// In this order static members keep their place when they restart.
+	g.Members = slices.SortedStableFunc(slices.Values(g.Members), CompareMembers)
+	for _, m := range g.Members {
+		m.Topics = state.NotNil(m.Topics)
+		m.Assigned = state.NotNil(m.Assigned)
+		out.Members = append(out.Members, m)
+	}
+	if why := obstacle(&g); why != "" {
+		out.Notes = append(out.Notes, why)
+		return
+	}
+	now := SpreadOf(Present(&g))
+	out.Now = &now
+	out.Unassigned, out.Missing = unassigned(&g, r.Before)
+	r.predict(out, &g, resized)
+}
+
+// predict adds the requested forecasts, or why they are missing, and advice.
+func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
+	own, why := ownAssignor(g)
+	assignors := r.Assignors
+	if assignors == nil && own != "" {
+		assignors = []Assignor{own}
+	} else if assignors == nil {
+		out.Notes = append(out.Notes, why)
+	}
+	spread := *out.Now
+	for _, a := range assignors {
+		if why := unpredictable(a, g, r.After); why != "" {
+			if !slices.Contains(out.Notes, why) {
+				out.Notes = append(out.Notes, why)
+			}
+			continue
+		}
+		f := Predict(a, g, r.After)
+		f.Own = a == own
+		if f.Own {
+			spread = f.After
+		}
+		out.Forecasts = append(out.Forecasts, *f)
+	}
+	if slices.ContainsFunc(out.Forecasts, func(f Forecast) bool { return !f.Own }) {
+		out.Notes = append(out.Notes, "This is not the group's own assignor. "+
+			"Changing it needs a restart of all members, and only static members then keep their partitions.")
+	}
+	var deleted []string
+	for _, t := range resized {
+		if t.After == 0 && reads(g, t.Topic) {
+			deleted = append(deleted, t.Topic)
+		}
+	}
+	if len(deleted) > 0 && len(out.Forecasts) > 0 {
+		names := phrase.List("%s", deleted)
+		out.Notes = append(out.Notes, "Members still read topics that the plan deletes: "+names+". Stop or change them first.")
+	}
+	out.Advice = advice(g, own, spread)
+}
+
+// reads reports whether a member subscribes to a topic, or has a partition of it.
+func reads(g *state.Group, topic string) bool {
+	return slices.ContainsFunc(g.Members, func(m state.GroupMember) bool {
+		hasPartition := slices.ContainsFunc(m.Assigned, func(tp state.TopicPartition) bool { return tp.Topic == topic })
+		return hasPartition || slices.Contains(m.Topics, topic)
+	})
+}
+
+// IsAffected reports whether a change of topics can affect a group: a member reads
+// one of them, or its topics are unknown.
+func IsAffected(g *state.Group, topics []Topic) bool {
+	unknown := slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" })
+	if unknown && g.ProtocolType == state.ConsumerProtocol {
+		return true
+	}
+	return slices.ContainsFunc(topics, func(t Topic) bool { return reads(g, t.Topic) })
+}
+
+// HasUnassigned reports whether nobody reads some partitions, because members do not know
+// them yet.
+func HasUnassigned(g *state.Group, s *state.Snapshot) bool {
+	if obstacle(g) != "" {
+		return false
+	}
+	partitions, _ := unassigned(g, s)
+	return len(partitions) > 0
+}
+
+// unassigned returns the partitions of subscribed topics that no member has now, and the
+// subscribed topics that do not exist.
+func unassigned(g *state.Group, s *state.Snapshot) (out []state.TopicPartition, missing []string) {
+	out = []state.TopicPartition{}
+	missing = []string{}
+	names := map[string]bool{}
+	assigned := map[state.TopicPartition]bool{}
+	for i := range g.Members {
+		for _, name := range g.Members[i].Topics {
+			names[name] = true
+		}
+		for _, tp := range g.Members[i].Assigned {
+			assigned[tp] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		t := s.Topic(name)
+		if t == nil {
+			missing = append(missing, name)
+			continue
+		}
+		for p := range int32(len(t.Partitions)) {
+			if tp := (state.TopicPartition{Topic: name, Partition: p}); !assigned[tp] {
+				out = append(out, tp)
+			}
+		}
+	}
+	return out, missing
+}

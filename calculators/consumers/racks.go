@@ -1,0 +1,61 @@
+package consumers
+
+import (
+	"math"
+	"slices"
+
+	"ballast/state"
+)
+
+// LooksAtRacks reports whether an assignor would consider racks (KIP-881,
+// AbstractPartitionAssignor.useRackAwareAssignment). Predict cannot predict that.
+// roundrobin never does, range looks at each topic, and the sticky assignors look at all
+// topics together.
+func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
+	reportsRack := func(m state.GroupMember) bool { return m.Rack != "" }
+	if a == RoundRobin || !slices.ContainsFunc(g.Members, reportsRack) {
+		return false
+	}
+	memberRacks := map[string]bool{}
+	topics := []string{}
+	for i := range g.Members {
+		memberRacks[g.Members[i].Rack] = true
+		topics = append(topics, g.Members[i].Topics...)
+	}
+	slices.Sort(topics)
+	topics = slices.Compact(topics)
+	rackOf := map[state.BrokerID]string{}
+	for i := range s.Brokers {
+		rackOf[s.Brokers[i].ID] = s.Brokers[i].Rack
+	}
+	if a == Range {
+		return slices.ContainsFunc(topics, func(name string) bool { return racksMatter(memberRacks, rackOf, s, name) })
+	}
+	return racksMatter(memberRacks, rackOf, s, topics...)
+}
+
+// racksMatter reports whether members are in racks with replicas of these topics, and some
+// partitions do not have replicas in all of the topics' racks.
+func racksMatter(memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
+	all := map[string]bool{}
+	shared := false
+	fewest := math.MaxInt
+	for _, name := range topics {
+		t := s.Topic(name)
+		if t == nil {
+			continue
+		}
+		for i := range t.Partitions {
+			racks := map[string]bool{}
+			for _, id := range t.Partitions[i].Replicas {
+				if rack := rackOf[id]; rack != "" {
+					racks[rack] = true
+					all[rack] = true
+					shared = shared || memberRacks[rack]
+				}
+			}
+			fewest = min(fewest, len(racks))
+		}
+	}
+	return shared && fewest < len(all)
+}

@@ -1,0 +1,195 @@
+package sizing
+
+import (
+	"math"
+	"slices"
+
+	"ballast/state"
+)
+
+const (
+	// DefaultMaxReplicas is the rule of thumb for replicas per broker in Confluent's
+	// "Apache Kafka Supports 200K Partitions Per Cluster" (2018).
+	DefaultMaxReplicas = 4000
+
+	maxInRequest   = 10_000        // partitions that a controller creates per request
+	segmentBytes   = 1 << 30       // default of segment.bytes
+	segmentSeconds = 7 * 24 * 3600 // default of segment.ms, in seconds
+)
+
+// brokerLimit is a limit of each broker.
+type brokerLimit struct {
+	code      string
+	unit      Unit
+	unchecked string // why no broker is checked, or ""
+	missing   string // why a broker without a known limit is not checked
+	// measure returns what a broker would carry with its share, or nil if its limit is unknown.
+	measure func(b *Broker, s share) *Measure
+}
+
+// brokerLimits returns the limits of brokers in the order in which they are shown.
+func brokerLimits(in *Input, r *Report) []brokerLimit {
+	noNetwork := ""
+	if in.Network == 0 {
+		noNetwork = "the network bandwidth of brokers is not given"
+	}
+	w := workload{Input: in, rate: r.ratePerPartition()}
+	return []brokerLimit{
+		{code: "replicas", unit: Replicas, measure: w.replicas},
+		{code: "network_in", unit: BytesPerSecond, measure: w.networkIn, unchecked: noNetwork},
+		{code: "network_out", unit: BytesPerSecond, measure: w.networkOut, unchecked: noNetwork},
+		{code: "disk", unit: Bytes, measure: w.disk, missing: "the free disk space of some brokers is unknown"},
+	}
+}
+
+// workload turns a broker's share of the topic into load.
+type workload struct {
+	*Input
+	rate float64 // bytes per second that producers write to one partition
+}
+
+func (w workload) replicas(b *Broker, s share) *Measure {
+	return &Measure{Value: int64(b.Replicas) + s.replicas, Limit: int64(w.MaxReplicas)}
+}
+
+func (w workload) networkIn(_ *Broker, s share) *Measure {
+	return &Measure{Value: roundUp(w.rate * float64(s.replicas)), Limit: w.usableBandwidth()}
+}
+
+// networkOut counts each record once for every consumer group and every follower.
+func (w workload) networkOut(_ *Broker, s share) *Measure {
+	sent := w.rate * float64(s.leaders) * float64(w.Groups+s.followers)
+	return &Measure{Value: roundUp(sent), Limit: w.usableBandwidth()}
+}
+
+func (w workload) usableBandwidth() int64 {
+	return int64(float64(w.Network) / 100 * float64(100-w.NetworkHeadroom))
+}
+
+// disk measures the log dir with the least free space. It gets as many replicas as the others,
+// since Kafka puts a new replica into the log dir with the fewest partitions.
+func (w workload) disk(b *Broker, s share) *Measure {
+	free, dirs, known := smallestLogDir(b.LogDirs)
+	if !known {
+		return nil
+	}
+	// Kafka deletes whole segments, so up to one more than the retention stays.
+	replicaSize := w.rate*float64(w.Retention) + min(segmentBytes, w.rate*segmentSeconds)
+	needed := state.DiskNeeded(replicaSize*float64(ceilDiv(s.replicas, dirs)), w.DiskHeadroom)
+	return &Measure{Value: roundUp(needed), Limit: free + b.Held/dirs}
+}
+
+// smallestLogDir returns the free space of the fullest log dir that accepts replicas, and
+// the number of such log dirs.
+func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
+	for _, d := range list {
+		if !d.AcceptsReplicas() {
+			continue
+		}
+		if !d.Usable.Known {
+			return 0, 0, false
+		}
+		dirs++
+		if dirs == 1 || d.Usable.Bytes < free {
+			free = d.Usable.Bytes
+		}
+	}
+	return free, dirs, dirs > 0
+}
+
+// ratePerPartition is what producers write to one partition, in bytes per second.
+func (r *Report) ratePerPartition() float64 { return float64(r.Demand) / float64(r.Partitions) }
+
+// roundUp rounds up, except for the error of binary fractions.
+func roundUp(f float64) int64 { return int64(math.Ceil(min(f, math.MaxInt64/2) - 1e-6)) }
+
+// checks compares the report with all limits.
+func checks(in *Input, r *Report) []Check {
+	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}}}
+	for _, l := range brokerLimits(in, r) {
+		out = append(out, l.check(in, r))
+	}
+	added := &Measure{Value: int64(r.Partitions - r.Existing), Limit: maxInRequest}
+	out = append(out, Check{Code: "request", Unit: Partitions, Alive: added})
+	if in.Consumers > 0 {
+		most := ceilDiv(int64(r.Partitions), int64(in.Consumers)) // partitions of one member
+		busiest := &Measure{Value: roundUp(r.ratePerPartition() * float64(most)), Limit: in.ConsumerRate}
+		out = append(out, Check{Code: "consumers", Unit: BytesPerSecond, Alive: busiest})
+	}
+	for i := range out {
+		switch c := &out[i]; {
+		case c.Alive.isBroken() || c.Dead.isBroken():
+			c.Verdict = Broken
+		case c.Unchecked != "":
+			c.Verdict = Unchecked
+		default:
+			c.Verdict = OK
+		}
+	}
+	return out
+}
+
+// check compares all brokers with a limit: with all alive, and with the one dead
+// whose replicas hurt the others most.
+func (l *brokerLimit) check(in *Input, r *Report) Check {
+	c := Check{Code: l.code, Unit: l.unit, Unchecked: l.unchecked}
+	if l.unchecked != "" {
+		return c
+	}
+	c.Alive = l.worst(in, r, in.Brokers)
+	for i := range in.Brokers {
+		if m := l.worst(in, r, afterFailure(in.Brokers, i)); m.isTighterThan(c.Dead) {
+			m.Failed = &in.Brokers[i].ID
+			c.Dead = m
+		}
+	}
+	switch {
+	case slices.ContainsFunc(in.Brokers, func(b Broker) bool { return l.measure(&b, share{}) == nil }):
+		c.Unchecked = l.missing
+	case c.Alive == nil:
+		c.Unchecked = "the replicas do not fit on the brokers"
+	}
+	return c
+}
+
+// worst returns the measure of the broker that is nearest to its limit, or furthest
+// above it; nil if no broker can be measured.
+func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
+	rf := min(in.RF, len(brokers))
+	shares, ok := spread(brokers, byRack(brokers), r.Partitions, rf)
+	if !in.Spread || !ok { // after a failure, a rack can have too few brokers
+		shares, ok = spread(brokers, asOneRack(brokers), r.Partitions, rf)
+	}
+	if !ok || in.RF > len(in.Brokers) {
+		return nil
+	}
+	var worst *Measure
+	for i := range brokers {
+		if m := l.measure(&brokers[i], shares[i]); m.isTighterThan(worst) {
+			m.Broker = &brokers[i].ID
+			worst = m
+		}
+	}
+	return worst
+}
+
+func (m *Measure) isBroken() bool { return m != nil && m.Value > m.Limit }
+
+// isTighterThan reports whether a measure is nearer to its limit than another. Any measure is
+// tighter than nil.
+func (m *Measure) isTighterThan(other *Measure) bool {
+	if m == nil || other == nil {
+		return m != nil
+	}
+	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
+}
+
+// afterFailure returns the brokers that are left if one is dead. They share its replicas of
+// other topics.
+func afterFailure(brokers []Broker, dead int) []Broker {
+	left := slices.Delete(slices.Clone(brokers), dead, dead+1)
+	for i := range left {
+		left[i].Replicas += int(ceilDiv(int64(brokers[dead].Replicas), int64(len(left))))
+	}
+	return left
+}

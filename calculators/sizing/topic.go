@@ -1,0 +1,77 @@
+package sizing
+
+import (
+	"fmt"
+	"time"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/planner"
+	"ballast/state"
+)
+
+// ForTopic sizes a topic for the brokers that can hold it. The report's HCL declares the retention,
+// unless that is 0.
+func ForTopic(in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration) (*Report, error) {
+	addEligibleBrokers(&in, d, snap, t)
+	r, err := Make(in)
+	if err != nil {
+		return nil, diag.Fail("Cannot size the topic", "%v.", err)
+	}
+	r.HCL = topicBlock(r, retention)
+	return r, nil
+}
+
+// addEligibleBrokers adds the brokers that can hold the topic, with their load.
+func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *config.Topic) {
+	in.Topic = t.Name
+	in.RF = t.ReplicationFactor
+	in.DiskHeadroom = d.Apply.DiskHeadroom
+	byID := map[state.BrokerID]*Broker{}
+	eligible := planner.Eligible(d, snap, t)
+	in.Brokers = make([]Broker, len(eligible))
+	in.Spread = t.Replicas.RackSpread != config.SpreadNone
+	for i, e := range eligible {
+		in.Brokers[i] = Broker{ID: e.ID, Rack: e.Rack, Weight: e.Weight}
+		if b := snap.Broker(e.ID); b != nil {
+			in.Brokers[i].LogDirs = b.LogDirs
+		}
+		byID[e.ID] = &in.Brokers[i]
+		in.Spread = in.Spread && e.Rack != ""
+	}
+	for i := range snap.Topics {
+		other := &snap.Topics[i]
+		if other.Name == t.Name {
+			in.Existing = len(other.Partitions)
+		}
+		for j := range other.Partitions {
+			tallyReplicas(byID, &other.Partitions[j], other.Name == t.Name)
+		}
+	}
+}
+
+// tallyReplicas adds a partition's replicas to what brokers hold, of this topic or of others.
+func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, own bool) {
+	for _, id := range p.Target() {
+		switch b := byID[id]; {
+		case b == nil:
+		case own:
+			b.Held += p.Size.Bytes
+		default:
+			b.Replicas++
+		}
+	}
+}
+
+// topicBlock returns the topic in HCL.
+func topicBlock(r *Report, retention time.Duration) string {
+	configs := ""
+	if retention > 0 {
+		configs = fmt.Sprintf("config = { \"retention.ms\" = %d }\n", retention.Milliseconds())
+	}
+	const layout = "topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = %d\n%s}\n"
+	minISR := max(1, r.RF-1)
+	text, _ := hclfile.Format("size.hcl", fmt.Appendf(nil, layout, r.Topic, r.Partitions, r.RF, minISR, configs))
+	return string(text)
+}

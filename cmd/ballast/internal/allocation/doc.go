@@ -1,5 +1,0 @@
-// Package allocation compares Kafka's own placement of partitions with ballast's, for
-// `ballast allocate`. Kafka's allocators are in planner/kafkaplacer.
-//
-// Start at Make in allocation.go. document.go has the JSON document.
-package allocation

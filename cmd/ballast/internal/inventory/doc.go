@@ -1,3 +1,0 @@
-// Package inventory lists the topics of a cluster with their sizes, teams and users, for the
-// command topics. It does no I/O.
-package inventory

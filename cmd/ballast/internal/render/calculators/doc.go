@@ -1,2 +1,0 @@
-// Package calculators shows the answers of size, allocate and consumers, one file for each.
-package calculators

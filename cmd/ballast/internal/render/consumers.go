@@ -1,0 +1,228 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/calculators/allocation"
+	"ballast/calculators/consumers"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+const (
+	foldMembers = 24 // members of a group
+	foldRanges  = 4  // ranges of partitions of a member
+)
+
+// Consumers writes which member of a group reads what, now and after a plan.
+func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("Cluster %s", QuoteIfNeeded(d.ClusterID))
+		writeResized(t, d)
+		for _, u := range d.Unread {
+			t.Painted(layout.Yellow, "", "  ", fmt.Sprintf("Warning: broker %s did not return its consumer groups: %s", u.Name, u.Reason))
+		}
+		switch {
+		case len(d.Groups) > 0:
+		case d.Plan == "":
+			t.Line("No consumer groups found that you can describe.")
+		case len(d.Topics) > 0:
+			t.Line("No consumer group that you can describe is affected.")
+		}
+		for i := range d.Groups {
+			t.Blank()
+			writeGroup(t, &d.Groups[i])
+		}
+	})
+}
+
+// ConsumersMarkdown writes the same as a comment for a pull request.
+func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
+	var text bytes.Buffer
+	if err := Consumers(&text, d, layout.Options{Width: 120}); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, "### Consumer groups\n\n"+layout.Fenced("text", text.String(), layout.MarkdownLimit-100))
+	return err
+}
+
+// writeResized writes the topics whose number of partitions the plan changes.
+func writeResized(t *layout.Writer, d *consumers.Document) {
+	switch {
+	case d.Plan == "":
+		t.Line("No plan: this is what the next rebalance gives with the present topics.")
+	case len(d.Topics) == 0 && len(d.Groups) == 0:
+		t.Line("The plan adds or deletes no partitions. To see a group anyway: -group NAME")
+	case len(d.Topics) == 0:
+		t.Line("The plan adds or deletes no partitions.")
+	default:
+		t.Line("The plan changes the partitions of:")
+	}
+	for _, x := range d.Topics {
+		switch {
+		case x.Before == 0:
+			t.Line("  %s: %d, new topic", QuoteIfNeeded(x.Topic), x.After)
+		case x.After == 0:
+			t.Line("  %s: %d, deleted", QuoteIfNeeded(x.Topic), x.Before)
+		default:
+			t.Line("  %s: %d -> %d", QuoteIfNeeded(x.Topic), x.Before, x.After)
+		}
+	}
+}
+
+func writeGroup(t *layout.Writer, g *consumers.Group) {
+	var parts []string
+	for _, p := range []string{string(g.Type), g.State, g.Assignor} {
+		if p != "" {
+			parts = append(parts, QuoteIfNeeded(p))
+		}
+	}
+	if g.Error == "" {
+		parts = append(parts, phrase.Count(len(g.Members), "member"))
+	}
+	t.Line("%s", t.Paint(layout.Bold, strings.TrimSuffix("Group "+strconv.Quote(g.Group)+": "+strings.Join(parts, ", "), ": ")))
+	if g.Error != "" {
+		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
+		return
+	}
+	if len(g.Forecasts) == 0 && g.Now != nil {
+		writePresentMembers(t, g)
+		t.Line("  Now: %s.", spreadWords(*g.Now))
+	}
+	for i := range g.Forecasts {
+		writeForecast(t, g, &g.Forecasts[i])
+	}
+	if len(g.Unassigned) > 0 {
+		t.Wrapped("  ", "Not read by any member: "+partitionRanges(t, g.Unassigned)+".")
+	}
+	if len(g.Missing) > 0 {
+		t.Wrapped("  ", "Subscribed topics that do not exist: "+t.List(g.Missing)+".")
+	}
+	for _, note := range g.Notes {
+		t.Wrapped("  ", note)
+	}
+	for _, a := range g.Advice {
+		t.Wrapped("  ", "Advice: "+a)
+	}
+}
+
+func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) {
+	if !f.Own {
+		t.Line("  With assignor %s:", QuoteIfNeeded(string(f.Assignor)))
+	}
+	writeForecastMembers(t, g, f.Members)
+	t.Line("  Now:   %s.", spreadWords(*g.Now))
+	t.Line("  After: %s.", spreadWords(f.After))
+	colour := layout.Plain
+	if len(f.Moved) > 0 {
+		colour = layout.Yellow
+	}
+	changes := NonEmpty(CountIfAny("%s", len(f.Added), "new partition"), CountIfAny("%s removed", len(f.Gone), "partition"))
+	moves := english.Plural(len(f.Moved), "partition moves", "partitions move") + " to another member"
+	t.Painted(colour, "  ", "  ", strings.Join(append([]string{moves}, changes...), ", ")+".")
+	switch {
+	case len(f.Moved)+len(f.Added)+len(f.Gone) == 0:
+		t.Line("  No member is affected.")
+	case f.Assignor == "cooperative-sticky": // KIP-429
+		t.Line("  Only partitions that move pause during the rebalance (%s).", phrase.Count(f.Rebalances, "rebalance"))
+	default:
+		t.Line("  All members pause during the rebalance, because this assignor is eager.")
+	}
+}
+
+func spreadWords(s consumers.Spread) string {
+	words := fmt.Sprintf("%s, %s per member",
+		phrase.Count(s.Partitions, "partition"), rangeWords(&allocation.Span{Least: s.Least, Most: s.Most}))
+	if s.Idle > 0 {
+		words += ", " + english.Plural(s.Idle, "member is idle", "members are idle")
+	}
+	return words
+}
+
+// writePresentMembers writes what each member reads.
+func writePresentMembers(t *layout.Writer, g *consumers.Group) {
+	rows := layout.NewTable(layout.Left("member"), layout.Right("now"), layout.Left("reads now").Optional(1))
+	names := memberNames(g, t.Full)
+	n := t.ShownCount(len(g.Members), foldMembers)
+	for _, m := range g.Members[:n] {
+		rows.Add(names[m.ID], len(m.Assigned), partitionRanges(t, m.Assigned))
+	}
+	t.Table("  ", rows)
+	t.Folded("  ", len(g.Members)-n, "member")
+}
+
+// writeForecastMembers writes what each member reads now, and after the next rebalance.
+func writeForecastMembers(t *layout.Writer, g *consumers.Group, changes []consumers.Change) {
+	rows := layout.NewTable(
+		layout.Left("member"), layout.Right("now"), layout.Right("after"), layout.Right("gains"), layout.Right("loses"),
+		layout.Left("reads now").Optional(2), layout.Left("reads after").Optional(1),
+	)
+	names := memberNames(g, t.Full)
+	n := t.ShownCount(len(changes), foldMembers)
+	for _, c := range changes[:n] {
+		rows.Add(names[c.ID], len(c.Before), len(c.After), len(c.Gained), len(c.Lost),
+			partitionRanges(t, c.Before), partitionRanges(t, c.After))
+	}
+	t.Table("  ", rows)
+	t.Folded("  ", len(changes)-n, "member")
+}
+
+// memberNames names static members by their instance id and others by their id,
+// without most of its UUID.
+func memberNames(g *consumers.Group, full bool) map[string]string {
+	names := map[string]string{}
+	for _, m := range g.Members {
+		switch {
+		case m.InstanceID != "":
+			names[m.ID] = QuoteIfNeeded(m.InstanceID) + " (static)"
+		case full:
+			names[m.ID] = QuoteIfNeeded(m.ID)
+		default:
+			names[m.ID] = QuoteIfNeeded(uuidEnd.ReplaceAllString(m.ID, "…"))
+		}
+	}
+	return names
+}
+
+// uuidEnd matches a UUID at the end of a name, after its first 8 digits.
+var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// partitionRanges returns partitions by topic, with ranges: "orders 0-2,5; audit 1".
+func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
+	var parts []string
+	for i := 0; i < len(list); {
+		end := i + 1
+		for end < len(list) && list[end].Topic == list[i].Topic && list[end].Partition == list[end-1].Partition+1 {
+			end++
+		}
+		run := strconv.Itoa(int(list[i].Partition))
+		if end-i > 1 {
+			run += "-" + strconv.Itoa(int(list[end-1].Partition))
+		}
+		switch {
+		case i == 0:
+			run = QuoteIfNeeded(list[i].Topic) + " " + run
+		case list[i-1].Topic == list[i].Topic:
+			run = "," + run
+		default:
+			run = "; " + QuoteIfNeeded(list[i].Topic) + " " + run
+		}
+		parts = append(parts, run)
+		i = end
+	}
+	if len(parts) > foldRanges && !t.Full {
+		parts = append(parts[:foldRanges], " …")
+	}
+	if len(parts) == 0 {
+		return "-"
+	}
+	return strings.Join(parts, "")
+}

@@ -1,0 +1,36 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Elections describes the partitions that are not led by their preferred leader:
+// those whose preferred leader can be elected, and the others with the reason.
+func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
+	for _, t := range snap.Topics {
+		if !chosen[t.Name] {
+			continue
+		}
+		for _, p := range t.Partitions {
+			if !p.NeedsElection() {
+				continue
+			}
+			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
+			preferred := p.Replicas[0]
+			switch b := snap.Broker(preferred); {
+			case b == nil || !b.Alive:
+				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because broker %d is down", p.Leader, preferred))
+			case !slices.Contains(p.ISR, preferred):
+				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because the replica on broker %d is out of sync",
+					p.Leader, preferred))
+			default:
+				electable = append(electable, name+fmt.Sprintf("leader %d -> %d", p.Leader, preferred))
+			}
+		}
+	}
+	return electable, blocked
+}

@@ -1,0 +1,283 @@
+package render
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/mattn/go-runewidth"
+	"github.com/schollz/progressbar/v3"
+
+	"ballast/apply/event"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+)
+
+// EventOptions say how the events of a run are shown.
+type EventOptions struct {
+	layout.Options
+	Bar  bool // show progress as a bar, for terminals
+	JSON bool // write each event as a line of JSON
+}
+
+// Events shows what a run does: a bar on a terminal, and a line per event that is not routine.
+type Events struct {
+	EventOptions
+	mu           sync.Mutex
+	w            io.Writer
+	bar          *progressbar.ProgressBar
+	lastProgress time.Time // when progress was last written, in the run's own time
+	lastHolds    string    // the reasons to wait that were last written
+	restored     int       // throttle values, summed up at the end
+	routine      int       // routine events so far
+	throttled    bool      // the first throttle was shown. Progress sums up its changes
+	written      bool      // whether any line was written
+}
+
+// NewEvents returns a view that writes to w.
+func NewEvents(w io.Writer, o EventOptions) *Events { return &Events{EventOptions: o, w: w} }
+
+// Event shows one event.
+func (v *Events) Event(e event.Event) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	isProgress := e.Kind == event.Progressed
+	colour, isImportant := eventColours[e.Kind]
+	switch {
+	case isProgress && v.Bar:
+		v.moveBar(e)
+		return
+	case isProgress && !v.isProgressDue(e):
+		return
+	case v.Quiet && !isImportant:
+		return
+	case e.Kind == event.ThrottleSet && !v.showsThrottle():
+		return
+	case isRoutine(e) && !v.showsRoutine(e.At):
+		return
+	case !isProgress:
+		v.lastProgress = time.Time{} // the next progress is due at once
+	}
+	if v.JSON {
+		e.At = e.At.UTC()
+		v.encode(e)
+		return
+	}
+	message := e.Message
+	holds := ""
+	switch e.Kind {
+	case event.Done, event.Stopped:
+		return // the result says it
+	case event.ThrottleRestored:
+		v.restored += len(e.Throttles)
+		return
+	case event.Progressed:
+		message = progressWords(e)
+	case event.Warning:
+		message = "Warning: " + v.CompleteAdvice(message)
+	case event.GateWaiting:
+		message, holds = v.waiting(e)
+	default:
+	}
+	v.line(e.At, colour, message)
+	fmt.Fprint(v.w, holds)
+}
+
+// line writes a line with its time, above the bar.
+func (v *Events) line(at time.Time, colour layout.Style, message string) {
+	v.clear()
+	v.written = true
+	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) {
+		t.Line("%s  %s", t.Paint(layout.Dim, at.UTC().Format(time.TimeOnly)), t.Paint(colour, message))
+	})
+}
+
+// routineKinds are the events of moves that go as planned. Progress sums them up.
+var routineKinds = []event.Kind{
+	event.Submitted,
+	event.Adopted,
+	event.Already,
+	event.StepDone,
+	event.Elected,
+	event.ThrottleSet,
+}
+
+func isRoutine(e event.Event) bool {
+	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
+}
+
+// showsThrottle reports whether to write that a throttle was set. Lists change with every move, and
+// rates up to once a second, so a text log shows only the first.
+func (v *Events) showsThrottle() bool {
+	isFirst := !v.throttled
+	v.throttled = true
+	return isFirst || v.JSON || v.Full
+}
+
+// routineLines is how many routine events a text log shows. That is enough for a small run.
+const routineLines = 30
+
+// showsRoutine counts a routine event, and reports whether to write it.
+func (v *Events) showsRoutine(at time.Time) bool {
+	v.routine++
+	switch {
+	case v.JSON || v.Full:
+		return true
+	case v.Bar:
+		return false
+	case v.routine == routineLines+1:
+		v.line(at, layout.Dim, "From here on, only progress and exceptions are shown; -full shows every move")
+	}
+	return v.routine <= routineLines
+}
+
+const interrupted event.Kind = "interrupted"
+
+// eventColours has the events that are shown with -quiet, too.
+var eventColours = map[event.Kind]layout.Style{
+	event.Failed:       layout.Red,
+	event.Stopped:      layout.Red,
+	event.Done:         layout.Green,
+	event.Drained:      layout.Bold,
+	interrupted:        layout.Yellow,
+	event.Warning:      layout.Yellow,
+	event.GateWaiting:  layout.Yellow,
+	event.Deferred:     layout.Yellow,
+	event.ThrottleLeft: layout.Yellow,
+	event.MinISRHeld:   layout.Yellow,
+}
+
+// waiting returns what the run waits for: everything if that is new, otherwise
+// only for how long.
+func (v *Events) waiting(e event.Event) (message, holds string) {
+	var b strings.Builder
+	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeHolds(t, "            ", e.Holds) })
+	message = "Waiting"
+	holds = b.String()
+	if holds == v.lastHolds {
+		message = "Still waiting"
+		holds = ""
+	} else {
+		v.lastHolds = holds
+	}
+	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), holds
+}
+
+// writeHolds writes each reason to wait once, with the partitions that it concerns, and
+// what to do.
+func writeHolds(t *layout.Writer, indent string, list []event.Hold) {
+	reasons := lists.GroupBy(list, func(h event.Hold) [2]string { return [2]string{h.Why, h.Do} })
+	n := t.ShownCount(len(reasons), layout.FoldItems)
+	for i, holds := range reasons[:n] {
+		var names []string
+		for _, h := range holds {
+			if h.Topic != "" {
+				names = append(names, PartitionName(h.Topic, h.Partition))
+			}
+		}
+		line := holds[0].Why
+		if len(names) > 0 {
+			line = t.List(names) + ": " + line
+		}
+		t.Wrapped(indent, line)
+		if i+1 == n || reasons[i+1][0].Do != holds[0].Do {
+			t.Advice(indent+"  ", holds[0].Do)
+		}
+	}
+	t.Folded(indent, len(reasons)-n, "reason")
+}
+
+func (v *Events) encode(document any) {
+	_ = json.NewEncoder(layout.Visible(v.w)).Encode(document)
+}
+
+// Interrupted confirms the first interrupt.
+func (v *Events) Interrupted() {
+	v.Event(event.Event{
+		At:      time.Now(),
+		Kind:    interrupted,
+		Message: "Stopping. Moves in progress continue. To end immediately, interrupt again.",
+	})
+}
+
+// End writes the result as the last line of JSON events. Text has the result on standard
+// output: then End removes the bar, sums up, and leaves a line before the result.
+func (v *Events) End(result any, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.JSON && err == nil {
+		v.encode(struct {
+			At     time.Time `json:"at"`
+			Event  string    `json:"event"`
+			Result any       `json:"result"`
+		}{At: time.Now().UTC(), Event: "result", Result: result})
+	}
+	v.clear()
+	v.bar = nil
+	if v.restored > 0 {
+		fmt.Fprintf(v.w, "          Restored %s.\n", phrase.Count(v.restored, "throttle value"))
+	}
+	if v.written {
+		fmt.Fprintln(v.w)
+	}
+}
+
+func (v *Events) clear() {
+	if v.bar != nil {
+		_ = v.bar.Clear()
+	}
+}
+
+// isProgressDue reports whether to write progress now: every 5 seconds, and less often the
+// longer a run takes.
+func (v *Events) isProgressDue(e event.Event) bool {
+	interval := max(5*time.Second, time.Duration(e.Progress.Elapsed/20*float64(time.Second)))
+	if !v.lastProgress.IsZero() && e.At.Sub(v.lastProgress) < interval {
+		return false
+	}
+	v.lastProgress = e.At
+	return true
+}
+
+// progressWords adds the time that is left to the message of a progress event.
+func progressWords(e event.Event) string {
+	if p := e.Progress; p.Left >= 1 && p.MovesDone < p.Moves {
+		return e.Message + ", about " + Seconds(int64(p.Left)) + " left"
+	}
+	return e.Message
+}
+
+func (v *Events) moveBar(e event.Event) {
+	p := e.Progress
+	done := int64(p.MovesDone)
+	total := int64(p.Moves)
+	if p.Bytes > 0 {
+		done = p.BytesDone
+		total = p.Bytes
+	}
+	if total <= 0 {
+		return
+	}
+	barWidth := max(10, min(30, v.LineWidth()-90)) // the words come first
+	if v.bar == nil || v.bar.GetMax64() != total {
+		v.clear()
+		v.bar = progressbar.NewOptions64(total,
+			progressbar.OptionSetWriter(v.w),
+			progressbar.OptionSetWidth(barWidth),
+			progressbar.OptionSetPredictTime(false),
+			progressbar.OptionSetElapsedTime(false),
+			progressbar.OptionShowDescriptionAtLineEnd(),
+			progressbar.OptionSetRenderBlankState(true),
+			progressbar.OptionUseANSICodes(v.Color),
+		)
+	}
+	// A line that wraps cannot be redrawn, and would scroll.
+	const aroundBar = len(" 100% ||    ")
+	v.bar.Describe(runewidth.Truncate(progressWords(e), v.LineWidth()-barWidth-aroundBar, "…"))
+	_ = v.bar.Set64(min(done, total-1)) // a full bar would end itself
+}

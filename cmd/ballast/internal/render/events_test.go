@@ -1,0 +1,88 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/state"
+)
+
+// waiting returns an event with two reasons to wait, one of them for twelve partitions.
+func waiting(waited float64) event.Event {
+	var holds []event.Hold
+	for p := range int32(12) {
+		holds = append(holds, event.Hold{Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
+	}
+	holds = append(holds, event.Hold{Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
+	return event.Event{Kind: event.GateWaiting, At: time.Unix(0, 0), Holds: holds, Waited: waited, Timeout: 1800,
+		Message: "Waiting: " + strings.Repeat("long ", 60)}
+}
+
+func TestReasonsToWaitAreShownOnce(t *testing.T) {
+	var b strings.Builder
+	v := NewEvents(&b, EventOptions{})
+	v.Event(waiting(0))
+	v.Event(waiting(30))
+	v.Event(waiting(60))
+	want := `00:00:00  Waiting, 0s of at most 30m
+            orders-0, orders-1, orders-2, orders-3, orders-4, orders-5, orders-6, orders-7,
+            orders-8, orders-9 and 2 more: out of sync on broker 3
+              Start broker 3.
+            broker 4 is down
+              Start broker 4.
+00:00:00  Still waiting, 30s of at most 30m
+00:00:00  Still waiting, 1m of at most 30m
+`
+	if b.String() != want {
+		t.Errorf("got:\n%s\nwant:\n%s", b.String(), want)
+	}
+}
+
+func TestALaterReasonToWaitIsShown(t *testing.T) {
+	var b strings.Builder
+	v := NewEvents(&b, EventOptions{})
+	v.Event(waiting(0))
+	other := waiting(30)
+	other.Holds = other.Holds[12:]
+	v.Event(other)
+	if got := strings.Count(b.String(), "broker 4 is down"); got != 2 {
+		t.Errorf("told %d times:\n%s", got, b.String())
+	}
+}
+
+// A drain of thousands of partitions fits on a screen, and always ends with its verdict.
+func TestRoutineEventsAreFolded(t *testing.T) {
+	for o, want := range map[*EventOptions]int{
+		{Bar: true}:                            1,
+		{Options: layout.Options{Quiet: true}}: 1,
+		{}:                                     routineLines + 2,
+		{Options: layout.Options{Full: true}}:  1001,
+		{JSON: true}:                           1001,
+	} {
+		var b strings.Builder
+		v := NewEvents(&b, *o)
+		for range 1000 {
+			v.Event(event.Event{Kind: event.StepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
+		}
+		v.Event(event.Event{Kind: event.Drained, Message: "Broker 3 is not safe to stop"})
+		if got := strings.Count(b.String(), "\n"); got != want || !strings.Contains(b.String(), "not safe to stop") {
+			t.Errorf("%+v: %d lines, want %d with the verdict", o, got, want)
+		}
+	}
+}
+
+func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
+	for full, want := range map[bool]int{false: 1, true: 3} {
+		var out strings.Builder
+		view := NewEvents(&out, EventOptions{Options: layout.Options{Full: full}})
+		for range 3 {
+			view.Event(event.Event{Kind: event.ThrottleSet, Message: "Throttle set", Throttles: []event.ThrottleChange{{}}})
+		}
+		if got := strings.Count(out.String(), "Throttle set"); got != want {
+			t.Errorf("with -full %v: %d lines, want %d", full, got, want)
+		}
+	}
+}

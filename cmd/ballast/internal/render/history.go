@@ -1,0 +1,68 @@
+package render
+
+import (
+	"io"
+	"regexp"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// History writes the runs of a journal, each with its result, its author and its changes.
+func History(w io.Writer, journalName string, runs []journal.Run, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		for _, run := range runs {
+			writeRun(t, run)
+		}
+		t.Line("%s in %s.", phrase.Count(len(runs), "run"), journalName)
+	})
+}
+
+var resultColours = map[journal.Result]layout.Style{
+	journal.Done:       layout.Green,
+	journal.Running:    layout.Bold,
+	journal.Incomplete: layout.Yellow,
+	journal.Cancelled:  layout.Yellow,
+	journal.Stopped:    layout.Red,
+	journal.Aborted:    layout.Red,
+}
+
+// hashTail matches a hash, and captures the beginning by which people know it.
+var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
+
+func writeRun(t *layout.Writer, r journal.Run) {
+	result := string(r.Result)
+	if r.Ended.After(r.Started) {
+		result += " after " + Elapsed(r.Ended.Sub(r.Started).Seconds())
+	}
+	who := QuoteIfNeeded(r.User) + " on " + QuoteIfNeeded(r.Host)
+	t.Line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.Paint(resultColours[r.Result], result))
+	if r.Reason != "" {
+		t.Wrapped("  reason:  ", r.Reason)
+	}
+	if len(r.Plan.LeftOut) > 0 {
+		t.Wrapped("  without: ", phrase.List("%s", r.Plan.LeftOut)+" (has errors, conflicts, or stays open)")
+	}
+	source := "plan " + r.Plan.Digest
+	if r.Commit != "" {
+		source = "commit " + r.Commit + ", " + source
+	}
+	if !t.Full {
+		source = hashTail.ReplaceAllString(source, "$1")
+	}
+	t.Wrapped("  from:    ", source)
+	if n := len(r.Plan.Addresses); n > 0 {
+		shown := r.Plan.Addresses[:t.ShownCount(n, layout.FoldNames)]
+		t.Wrapped("  changes: ", phrase.Fold(shown, n, func(a plans.Address) string { return string(a) }))
+		if rest := r.Plan.AddressCount - len(shown); rest > 0 {
+			t.Line("           … %s", More(rest, "address"))
+		}
+	}
+	if planned := countWords(r.Plan.Summary); planned != "" {
+		t.Wrapped("  planned: ", planned)
+	}
+	t.Blank()
+}

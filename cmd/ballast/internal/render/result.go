@@ -1,0 +1,270 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// Result writes how a run of apply ended. If it stopped early, that is what is left,
+// what continues, and what to type next.
+func Result(w io.Writer, r apply.Result, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		done := countWords(r.Counts)
+		switch {
+		case r.Exit != apply.ExitDone:
+			writeStopped(t, r)
+		case done != "":
+			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+done+".")
+		case len(r.Applied) > 0:
+			t.Paragraph(layout.Green, "Done.")
+		default:
+			t.Paragraph(layout.Green, "Nothing to do.")
+		}
+		if r.WriteDelay != nil && r.Exit == apply.ExitDone {
+			t.Wrapped("", r.WriteDelay.String())
+		}
+		if already := countWords(r.Already); already != "" {
+			t.Wrapped("", "Already as planned: "+already+".")
+		}
+	})
+}
+
+// runTime says how long the runs of a plan have worked.
+func runTime(r apply.Result) string {
+	if r.Earlier < 1 {
+		return Elapsed(r.Elapsed)
+	}
+	return Elapsed(r.Elapsed) + " (" + Elapsed(r.Earlier) + " of it in earlier runs)"
+}
+
+// countWords says what was done, or "" if that is nothing.
+func countWords(s plans.Summary) string {
+	size := ""
+	if s.BytesToCopy > 0 {
+		size = " (" + phrase.Bytes(s.BytesToCopy) + ")"
+	}
+	return strings.Join(NonEmpty(
+		CountIfAny("%s created", s.TopicsCreate, "topic"),
+		CountIfAny("%s changed", s.TopicsUpdate, "topic"),
+		CountIfAny("%s deleted", s.TopicsDelete, "topic"),
+		CountIfAny("%s copied"+size, s.ReplicasAdded, "replica"),
+		CountIfAny("%s removed", s.ReplicasRemoved, "replica"),
+		CountIfAny("%s added", s.PartitionsAdded, "partition"),
+		CountIfAny("%s moved", s.LeadersMoved, "leader"),
+		CountIfAny("%s changed", s.ConfigsChanged, "config"),
+		CountIfAny("%s moved between log dirs", s.LogDirMoves, "replica"),
+		CountIfAny("%s changed", s.CordonsChanged, "cordon"),
+		CountIfAny("%s granted", s.ACLsGranted, "ACL"),
+		CountIfAny("%s revoked", s.ACLsRevoked, "ACL"),
+	), ", ")
+}
+
+func writeStopped(t *layout.Writer, r apply.Result) {
+	t.Paragraph(layout.Red, "Stopped: "+r.Reason)
+	if done := countWords(r.Counts); done != "" {
+		t.Wrapped("  ", "Done so far, in "+runTime(r)+": "+done+".")
+	}
+	if r.Moves.All > 0 {
+		t.Line("  %d of %s finished.", r.Moves.Done, phrase.Count(r.Moves.All, "move"))
+	}
+	if r.WriteDelay != nil {
+		t.Wrapped("  ", r.WriteDelay.String())
+	}
+	longest := 0.0
+	shown := map[string]bool{}
+	for _, h := range r.Holds {
+		longest = max(longest, h.Seconds)
+		shown[h.Why] = true
+	}
+	if longest >= 1 {
+		t.Line("  Blocked for %s by:", Seconds(int64(longest)))
+	} else if len(r.Holds) > 0 {
+		t.Line("  Blocked by:")
+	}
+	writeHolds(t, "    ", r.Holds)
+	if n := t.ShownCount(len(r.InFlight), layout.FoldItems); n > 0 {
+		t.Line("  Moves that continue:")
+		for _, m := range r.InFlight[:n] {
+			t.Line("    %s", MoveWords(m))
+		}
+		t.Folded("    ", len(r.InFlight)-n, "move")
+	}
+	if len(r.LogDirMoves) > 0 {
+		moves := phrase.Fold(r.LogDirMoves, t.ShownCount(len(r.LogDirMoves), layout.FoldSimilar), LogDirMoveWords)
+		t.Wrapped("  ", "Moves between log dirs that continue: "+moves)
+	}
+	if n := len(r.Throttles); n > 0 {
+		t.Line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle value stays", "throttle values stay"))
+	}
+	writeHeldMinISR(t, r.HeldMinISR)
+	writeUndone(t, "Not started", r.Left, shown)
+	writeUndone(t, "Postponed", r.Deferred, shown)
+	writeUndone(t, "Failed", r.Failed, shown)
+	writeNextCommands(t, r)
+}
+
+// writeNextCommands writes what to type after a run has stopped.
+func writeNextCommands(t *layout.Writer, r apply.Result) {
+	if r.CanResume || r.CanCancel {
+		t.Blank()
+	}
+	switch {
+	case !r.CanResume:
+	case r.JournalLost:
+		t.Advice("", "To check the lock:   ballast status")
+		t.Advice("", "If nobody has it:    ballast apply -resume")
+	case r.Outdated:
+		t.Advice("", "To plan again:       ballast plan")
+	default:
+		t.Advice("", "To continue:         ballast apply -resume")
+	}
+	if r.CanCancel {
+		t.Advice("", "To cancel the moves: ballast cancel")
+	}
+}
+
+// writeHeldMinISR writes the topics whose min.insync.replicas is still lowered.
+func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
+	n := t.ShownCount(len(holds), layout.FoldItems)
+	for _, h := range holds[:n] {
+		why := ""
+		if h.Why != "" {
+			why = " (" + h.Why + ")"
+		}
+		t.Wrapped("  ", fmt.Sprintf("min.insync.replicas of topic %q stays lowered%s. "+
+			"The next run restores it. To do that by hand, once all replicas are in sync:", h.Topic, why))
+		t.Advice("    ", h.Undo)
+	}
+	t.Folded("  ", len(holds)-n, "topic")
+}
+
+// writeUndone writes parts of a plan that were not done, and why, unless that is already shown.
+func writeUndone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
+	if len(items) == 0 {
+		return
+	}
+	t.Line("  %s:", title)
+	n := t.ShownCount(len(items), layout.FoldItems)
+	for _, l := range items[:n] {
+		line := undoneWords(t, l)
+		if l.Why != "" && !shown[l.Why] {
+			line += ": " + t.CompleteAdvice(l.Why)
+		}
+		t.Wrapped("    - ", line)
+	}
+	t.Folded("    ", len(items)-n, "item")
+}
+
+func undoneWords(t *layout.Writer, l apply.Left) string {
+	names := make([]string, len(l.Partitions))
+	for i, p := range l.Partitions {
+		names[i] = PartitionName(l.Topic, p)
+	}
+	what := t.List(names)
+	if len(names) == 0 {
+		what = "topic " + strconv.Quote(l.Topic)
+	}
+	if l.Topic == "" {
+		what = l.Address.Words()
+	}
+	return strings.TrimSpace(StepVerb(l.Kind) + " " + what)
+}
+
+// CancelResult writes which moves were cancelled, and which were not.
+func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		names := ""
+		if len(r.Canceled) > 0 {
+			names = " (" + t.List(PartitionNames(r.Canceled)) + ")"
+		}
+		t.Wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.",
+			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
+		if n := len(r.Throttles); n > 0 {
+			t.Wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
+				t.CompleteAdvice(", because a move continues or a broker is down. Run `ballast cancel` again afterwards."))
+		}
+		if n := len(r.Others); n > 0 {
+			t.Advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+
+				". To cancel them, too: ballast cancel -all")
+		}
+		if n := len(r.Unordered); n > 0 {
+			t.Wrapped("", english.Plural(n, "partition can have", "partitions can have")+
+				" another preferred leader than before, because another tool started the move.")
+		}
+		writeHeldMinISR(t, r.HeldMinISR)
+		writeUndone(t, "Not cancelled", r.Refused, nil)
+		writeReason(t, r.Reason)
+	})
+}
+
+// ElectResult writes how many preferred leaders were elected, and which were not.
+func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
+		writeUndone(t, "Not elected", r.Left, nil)
+		if len(r.Left) > 0 {
+			t.Wrapped("", t.CompleteAdvice("Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again."))
+		}
+		writeReason(t, r.Reason)
+	})
+}
+
+func writeReason(t *layout.Writer, reason string) {
+	if reason != "" {
+		t.Paragraph(layout.Red, "Stopped: "+reason)
+	}
+}
+
+// Report writes how a run of apply ended as Markdown, for a comment or the summary of
+// a job. The plan can be nil. Failed is the error of a run that was refused, wholly or in part.
+func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.Options) error {
+	title := "Applied"
+	switch {
+	case r.Exit == apply.ExitStopped:
+		title = "Stopped part way"
+	case r.Exit == apply.ExitDone && failed != nil:
+		title = "Applied in part"
+	case failed != nil:
+		title = "Refused: nothing was written"
+	}
+	var b, result bytes.Buffer
+	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
+	if p != nil && p.Cluster.ID != "" {
+		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n",
+			layout.Code(p.Digest), layout.EscapeMarkdown(p.Cluster.Name), layout.EscapeMarkdown(p.Cluster.ID), layout.EscapeMarkdown(Changes(p)))
+	}
+	if failed != nil {
+		result.WriteString(phrase.Safe(o.CompleteAdvice(failed.Error())) + "\n\n")
+	}
+	if failed == nil || r.Exit != apply.ExitRefused {
+		if err := Result(&result, r, layout.Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {
+			return err
+		}
+	}
+	b.WriteString(layout.Fenced("text", strings.TrimSpace(result.String()), layout.MarkdownLimit))
+	_, err := b.WriteTo(w)
+	return err
+}
+
+// RehearsalSummary says what a rehearsal means for the real cluster.
+func RehearsalSummary(result apply.Result) string {
+	what := "take"
+	length := "less than a second"
+	if result.Exit != apply.ExitDone {
+		what = "stop like this after"
+	}
+	if n := int64(result.Elapsed + 0.5); n > 0 {
+		length = "about " + Seconds(n)
+	}
+	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
+}

@@ -1,0 +1,45 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/plans"
+)
+
+func TestReportsSayHowLongTheRunTook(t *testing.T) {
+	for exit, want := range map[apply.Exit]string{apply.ExitStopped: "Done so far, in 5m: 1 topic changed.", apply.ExitDone: "Done in 5m: 1 topic changed."} {
+		var b strings.Builder
+		r := apply.Result{Exit: exit, Reason: "interrupted", Elapsed: 300, Counts: plans.Summary{TopicsUpdate: 1}}
+		if err := Report(&b, &plans.Plan{}, r, nil, layout.Options{}); err != nil || !strings.Contains(b.String(), want) {
+			t.Errorf("it does not say %q: %v\n%s", want, err, b.String())
+		}
+	}
+}
+
+func TestCommandsToCopyAreNotWrapped(t *testing.T) {
+	undo := "kafka-configs --alter --entity-type topics --entity-name orders --delete-config min.insync.replicas"
+	r := apply.Result{Exit: apply.ExitStopped, HeldMinISR: []apply.HeldMinISR{{Topic: "orders", Undo: undo}}}
+	var b strings.Builder
+	if err := Result(&b, r, layout.Options{Width: 60}); err != nil || !strings.Contains(b.String(), undo) {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}
+
+func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
+	for want, r := range map[string]apply.Result{
+		"ballast apply -resume":         {},
+		"ballast plan":                  {Outdated: true},
+		"ballast status":                {JournalLost: true},
+		"5m (4m of it in earlier runs)": {Elapsed: 300, Earlier: 240, Counts: plans.Summary{TopicsUpdate: 1}},
+	} {
+		r.Exit = apply.ExitStopped
+		r.CanResume = true
+		var b strings.Builder
+		if err := Result(&b, r, layout.Options{}); err != nil || !strings.Contains(b.String(), want) {
+			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package render
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/schollz/progressbar/v3"
+
+	"ballast/apply"
+)
+
+// Wait waits for a while and says why: with a progress bar on a terminal, and otherwise in one
+// line. A JSON log gets nothing. It returns the error of ctx if that ends first.
+func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o EventOptions) error {
+	const frame = 200 * time.Millisecond
+	text := fmt.Sprintf("%s for %s", what, Seconds(int64(length.Seconds())))
+	if !o.Bar {
+		if !o.JSON && !o.Quiet {
+			fmt.Fprintln(w, text+".")
+		}
+		return apply.WallClock{}.Sleep(ctx, length)
+	}
+	bar := progressbar.NewOptions64(length.Milliseconds(),
+		progressbar.OptionSetWriter(w),
+		progressbar.OptionSetDescription(text),
+		progressbar.OptionSetWidth(max(10, min(30, o.LineWidth()/4))),
+		progressbar.OptionClearOnFinish(),
+	)
+	defer bar.Close()
+	for start := time.Now(); time.Since(start) < length; {
+		_ = bar.Set64(time.Since(start).Milliseconds())
+		if err := (apply.WallClock{}).Sleep(ctx, frame); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+// Package wording has durations, rates, changes and names in the words that all views use.
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// PerSecond returns a rate, such as "50 MB/s".
+func PerSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
+
+// Seconds returns a duration in its two largest units, such as "5h20m".
+func Seconds(n int64) string {
+	d := time.Duration(n) * time.Second
+	words := d.String()
+	switch {
+	case d >= 48*time.Hour:
+		words = fmt.Sprintf("%dd%dh", n/86400, n%86400/3600)
+	case d >= time.Hour:
+		words = d.Truncate(time.Minute).String()
+	}
+	return withoutZeros.Replace(words)
+}
+
+// withoutZeros removes the smaller units of a duration if they are 0.
+var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
+
+// Elapsed returns how long a run took.
+func Elapsed(seconds float64) string {
+	if seconds < 1 {
+		return "under a second"
+	}
+	return Seconds(int64(seconds))
+}
+
+// Timestamp returns a time of a document, to the second.
+func Timestamp(rfc3339 string) string {
+	t, err := time.Parse(time.RFC3339Nano, rfc3339)
+	if err != nil {
+		return QuoteIfNeeded(rfc3339)
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+// More returns a number of things that are not shown: "28 more partitions".
+func More(n int, noun string) string { return phrase.Count(n, "more "+noun) }
+
+// CountIfAny puts a counted noun into a format: "copies %s" gives "copies 3 replicas". It
+// returns "" if n is 0.
+func CountIfAny(format string, n int, noun string) string {
+	if n <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(format, phrase.Count(n, noun))
+}
+
+// NonEmpty returns the texts that are not "".
+func NonEmpty(texts ...string) []string {
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+}
+
+// CollapseSequences shortens names that differ in a number at the end and follow one
+// another: "topic-001 … topic-300 (300)".
+func CollapseSequences(names []string) (out []string) {
+	for i := 0; i < len(names); {
+		end := i + 1
+		for end < len(names) && names[end] == nextName(names[end-1]) {
+			end++
+		}
+		if end-i > 2 {
+			out = append(out, fmt.Sprintf("%s … %s (%d)", QuoteIfNeeded(names[i]), QuoteIfNeeded(names[end-1]), end-i))
+		} else {
+			for _, name := range names[i:end] {
+				out = append(out, QuoteIfNeeded(name))
+			}
+		}
+		i = end
+	}
+	return out
+}
+
+// nextName returns a name with the next number at its end, or "" if it has none.
+func nextName(name string) string {
+	prefix := strings.TrimRight(name, "0123456789")
+	n, err := strconv.ParseUint(name[len(prefix):], 10, 64)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s%0*d", prefix, len(name)-len(prefix), n+1)
+}
+
+// Arrow returns a value before and after, or one if they are equal.
+func Arrow(before, after string) string {
+	if before == after {
+		return after
+	}
+	return before + " -> " + after
+}
+
+// ArrowInt is Arrow for numbers.
+func ArrowInt(before, after int) string { return Arrow(strconv.Itoa(before), strconv.Itoa(after)) }
+
+// LeaderName returns the id of a leader, or "none".
+func LeaderName(id state.BrokerID) string {
+	if id == state.NoLeader {
+		return "none"
+	}
+	return strconv.Itoa(int(id))
+}
+
+// PartitionName names a partition as Kafka does: orders-0.
+func PartitionName(topic string, partition int32) string {
+	return QuoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
+}
+
+// PartitionNames is PartitionName for a list.
+func PartitionNames(list []state.TopicPartition) []string {
+	names := make([]string, len(list))
+	for i, tp := range list {
+		names[i] = QuoteIfNeeded(tp.String())
+	}
+	return names
+}
+
+// MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
+func MoveWords(m state.OngoingReassignment) string {
+	return PartitionName(m.Topic, m.Partition) + ": " + MoveChange(m.Adding, m.Removing)
+}
+
+// MoveChange is MoveWords without the partition.
+func MoveChange(adding, removing []state.BrokerID) string {
+	var parts []string
+	if len(adding) > 0 {
+		parts = append(parts, "adds "+phrase.Brokers(adding))
+	}
+	if len(removing) > 0 {
+		parts = append(parts, "removes "+phrase.Brokers(removing))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
+}
+
+// Initiator names who started a move or set a throttle.
+func Initiator(ours bool) string {
+	if ours {
+		return "ballast"
+	}
+	return "another tool"
+}
+
+// QuoteIfNeeded quotes a name only if it could be misread without quotes.
+func QuoteIfNeeded(name string) string {
+	switch {
+	case name == "":
+		return "-"
+	case strings.IndexFunc(name, func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }) >= 0:
+		return strconv.Quote(name)
+	}
+	return name
+}

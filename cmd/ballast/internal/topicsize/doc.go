@@ -1,3 +1,0 @@
-// Package topicsize makes the report of `ballast size`. It gives a cluster to package sizing, which
-// does the calculation.
-package topicsize

@@ -1,0 +1,168 @@
+package config
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/internal/budget"
+)
+
+// functionCosts are paid before a call, by functions whose result or work can be far
+// larger than their arguments.
+var functionCosts = map[string]func(args []cty.Value) int{
+	"replace": func(args []cty.Value) int {
+		return strings.Count(budget.TextOf(args[0]), budget.TextOf(args[1])) * len(budget.TextOf(args[2])) / budget.BytesPerUnit
+	},
+	"split": func(args []cty.Value) int {
+		return budget.ExpressionCost * strings.Count(budget.TextOf(args[1]), budget.TextOf(args[0]))
+	},
+	"join": func(args []cty.Value) int { return budget.CostOf(args[0]) * countElements(args[1:]...) },
+	"indent": func(args []cty.Value) int {
+		return strings.Count(budget.TextOf(args[1]), "\n") * maxPadding / budget.BytesPerUnit
+	},
+	"distinct":  func(args []cty.Value) int { return countElements(args[0]) * countElements(args[0]) },
+	"format":    formatCost,
+	"parseint":  func(args []cty.Value) int { return budget.CostOf(args[0]) * budget.CostOf(args[0]) },
+	"tolist":    conversionCost,
+	"toset":     conversionCost,
+	"csvdecode": func(args []cty.Value) int { return budget.ExpressionCost * len(budget.TextOf(args[0])) },
+	"trim": func(args []cty.Value) int {
+		return budget.CostOf(args[0]) * budget.CostOf(args[1]) / budget.ExpressionCost
+	},
+	"setunion":        setCost,
+	"setintersection": setCost,
+	"setsubtract":     setCost,
+	"formatlist": func(args []cty.Value) int {
+		row := slices.Clone(args)
+		for i, arg := range row {
+			row[i] = largestElement(arg)
+		}
+		return countElements(args[1:]...) * formatCost(row)
+	},
+	"setproduct": func(args []cty.Value) int {
+		rows := 1
+		rowCost := 0
+		for _, arg := range args {
+			rows = min(rows*countElements(arg), maxCombinations)
+			rowCost += budget.CostOf(largestElement(arg))
+		}
+		return rows * rowCost
+	},
+}
+
+// conversionCost is the cost of finding one type for all elements of a tuple.
+func conversionCost(args []cty.Value) int {
+	const comparisonsPerUnit = 40
+	if !args[0].Type().IsTupleType() {
+		return 0
+	}
+	return countElements(args[0])*countElements(args[0])/comparisonsPerUnit + budget.UnificationCost(args[0])
+}
+
+// setCost is the cost of combining sets: cty hashes and sorts each element several times.
+func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countElements(args...) }
+
+// formatCost is the cost of format: each verb can repeat the largest argument, or pad it.
+func formatCost(args []cty.Value) int {
+	layout := budget.TextOf(args[0])
+	verbCost := budget.CostOf(largestElement(cty.TupleVal(args[1:])))
+	if len(layout) > maxPadding { // the padding of a short layout is paid with its result
+		verbCost += maxPadding / budget.BytesPerUnit
+	}
+	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost
+}
+
+// asElements returns the elements of a collection, or else the value alone.
+func asElements(v cty.Value) []cty.Value {
+	if v.IsNull() || !v.IsKnown() || !v.CanIterateElements() {
+		return []cty.Value{v}
+	}
+	return v.AsValueSlice()
+}
+
+func countElements(values ...cty.Value) (n int) {
+	for _, v := range values {
+		n += len(asElements(v))
+	}
+	return n
+}
+
+func largestElement(v cty.Value) cty.Value {
+	largest := cty.Zero
+	for _, element := range asElements(v) {
+		if budget.CostOf(element) >= budget.CostOf(largest) {
+			largest = element
+		}
+	}
+	return largest
+}
+
+// Limits of single functions.
+const (
+	maxPadding      = 1000    // spaces, of format and indent
+	maxCombinations = 100_000 // of setproduct
+)
+
+var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
+
+func checkFormat(args []cty.Value) error {
+	if len(args) > 0 && widthPattern.MatchString(budget.TextOf(args[0])) {
+		return errors.New("a width or precision can have three digits, and cannot be *")
+	}
+	return nil
+}
+
+func checkIndent(args []cty.Value) error {
+	n := args[0]
+	if n.IsKnown() && !n.IsNull() && n.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
+		return fmt.Errorf("the limit is %d spaces", maxPadding)
+	}
+	return nil
+}
+
+func checkJSON(args []cty.Value) error {
+	depth := 0
+	decoder := json.NewDecoder(strings.NewReader(budget.TextOf(args[0])))
+	decoder.UseNumber()
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return nil // the function reports it
+		}
+		switch t := token.(type) {
+		case json.Delim:
+			if t == '[' || t == '{' {
+				depth++
+			} else {
+				depth--
+			}
+		case json.Number:
+			if err := budget.CheckText(string(t)); err != nil {
+				return err
+			}
+		}
+		if depth > budget.MaxValueDepth {
+			return fmt.Errorf("the JSON is nested more than %d levels deep", budget.MaxValueDepth)
+		}
+	}
+}
+
+func checkProduct(args []cty.Value) error {
+	n := 1
+	for _, a := range args {
+		if a.IsNull() || !a.IsKnown() || !a.CanIterateElements() {
+			return nil
+		}
+		n *= max(1, a.LengthInt())
+		if n > maxCombinations {
+			return fmt.Errorf("the limit is %d combinations", maxCombinations)
+		}
+	}
+	return nil
+}

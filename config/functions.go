@@ -1,0 +1,200 @@
+package config
+
+import (
+	"errors"
+	"maps"
+	"math"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/ext/tryfunc"
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
+	"github.com/zclconf/go-cty/cty/function/stdlib"
+
+	"ballast/config/internal/budget"
+	"ballast/config/units"
+)
+
+// standardFunctions come from cty. Those that could exhaust the memory or the
+// stack are limited.
+var standardFunctions = map[string]function.Function{
+	"abs":             stdlib.AbsoluteFunc,
+	"can":             tryfunc.CanFunc,
+	"ceil":            stdlib.CeilFunc,
+	"chomp":           stdlib.ChompFunc,
+	"chunklist":       stdlib.ChunklistFunc,
+	"coalesce":        stdlib.CoalesceFunc,
+	"coalescelist":    stdlib.CoalesceListFunc,
+	"compact":         stdlib.CompactFunc,
+	"concat":          stdlib.ConcatFunc,
+	"contains":        stdlib.ContainsFunc,
+	"csvdecode":       stdlib.CSVDecodeFunc,
+	"distinct":        stdlib.DistinctFunc,
+	"element":         stdlib.ElementFunc,
+	"flatten":         stdlib.FlattenFunc,
+	"floor":           stdlib.FloorFunc,
+	"join":            stdlib.JoinFunc,
+	"jsonencode":      stdlib.JSONEncodeFunc,
+	"keys":            stdlib.KeysFunc,
+	"length":          stdlib.LengthFunc,
+	"log":             stdlib.LogFunc,
+	"lookup":          stdlib.LookupFunc,
+	"lower":           stdlib.LowerFunc,
+	"max":             stdlib.MaxFunc,
+	"merge":           stdlib.MergeFunc,
+	"min":             stdlib.MinFunc,
+	"parseint":        stdlib.ParseIntFunc,
+	"pow":             stdlib.PowFunc,
+	"range":           stdlib.RangeFunc,
+	"regex":           stdlib.RegexFunc,
+	"regexall":        stdlib.RegexAllFunc,
+	"regexreplace":    stdlib.RegexReplaceFunc,
+	"replace":         stdlib.ReplaceFunc,
+	"reverse":         stdlib.ReverseListFunc,
+	"setintersection": stdlib.SetIntersectionFunc,
+	"setsubtract":     stdlib.SetSubtractFunc,
+	"setunion":        stdlib.SetUnionFunc,
+	"signum":          stdlib.SignumFunc,
+	"slice":           stdlib.SliceFunc,
+	"sort":            stdlib.SortFunc,
+	"split":           stdlib.SplitFunc,
+	"strlen":          stdlib.StrlenFunc,
+	"strrev":          stdlib.ReverseFunc,
+	"substr":          stdlib.SubstrFunc,
+	"title":           stdlib.TitleFunc,
+	"tobool":          stdlib.MakeToFunc(cty.Bool),
+	"tolist":          stdlib.MakeToFunc(cty.List(cty.DynamicPseudoType)),
+	"tomap":           stdlib.MakeToFunc(cty.Map(cty.DynamicPseudoType)),
+	"toset":           stdlib.MakeToFunc(cty.Set(cty.DynamicPseudoType)),
+	"tostring":        stdlib.MakeToFunc(cty.String),
+	"trim":            stdlib.TrimFunc,
+	"trimprefix":      stdlib.TrimPrefixFunc,
+	"trimspace":       stdlib.TrimSpaceFunc,
+	"trimsuffix":      stdlib.TrimSuffixFunc,
+	"try":             tryfunc.TryFunc,
+	"upper":           stdlib.UpperFunc,
+	"values":          stdlib.ValuesFunc,
+	"zipmap":          stdlib.ZipmapFunc,
+
+	"format":     withCheck(stdlib.FormatFunc, checkFormat),
+	"formatlist": withCheck(stdlib.FormatListFunc, checkFormat),
+	"indent":     withCheck(stdlib.IndentFunc, checkIndent),
+	"jsondecode": withCheck(stdlib.JSONDecodeFunc, checkJSON),
+	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), func(args []cty.Value) error { return budget.CheckText(budget.TextOf(args[0])) }),
+	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
+}
+
+// pureFunctions returns all functions of the language but file and env. Their calls are paid from a budget.
+func pureFunctions(b *budget.Budget) map[string]function.Function {
+	out := map[string]function.Function{
+		"partitions_for": partitionsFor,
+		"startswith":     stringPredicate(strings.HasPrefix),
+		"endswith":       stringPredicate(strings.HasSuffix),
+		"sum":            sum,
+	}
+	maps.Copy(out, standardFunctions)
+	for name, cost := range functionCosts {
+		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
+	}
+	for name, call := range budget.RegexCalls {
+		out[name] = withCost(out[name], func(args []cty.Value) error { return b.SpendOnRegex(call, args) })
+	}
+	return out
+}
+
+func stringPredicate(test func(s, part string) bool) function.Function {
+	return function.New(&function.Spec{
+		Params: []function.Parameter{{Name: "text", Type: cty.String}, {Name: "part", Type: cty.String}},
+		Type:   function.StaticReturnType(cty.Bool),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			return cty.BoolVal(test(args[0].AsString(), args[1].AsString())), nil
+		},
+	})
+}
+
+// partitionsFor returns how many partitions a target throughput needs. The slower one of
+// producer and consumer limits each partition.
+var partitionsFor = function.New(&function.Spec{
+	Params: []function.Parameter{
+		{Name: "target", Type: cty.DynamicPseudoType},
+		{Name: "producer", Type: cty.DynamicPseudoType},
+		{Name: "consumer", Type: cty.DynamicPseudoType},
+	},
+	Type: function.StaticReturnType(cty.Number),
+	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+		var rates [3]float64
+		for i, arg := range args {
+			rate, err := asRate(arg)
+			if err != nil {
+				return cty.NilVal, function.NewArgError(i, err)
+			}
+			if rate <= 0 {
+				return cty.NilVal, function.NewArgErrorf(i, "the rate must be more than 0")
+			}
+			rates[i] = rate
+		}
+		const roundingError = 1e-9 // must not add a partition
+		const maxExactInteger = 1 << 53
+		perPartition := min(rates[1], rates[2])
+		partitions := math.Ceil(rates[0]/perPartition - roundingError)
+		return cty.NumberFloatVal(min(partitions, maxExactInteger)), nil
+	},
+})
+
+// asRate takes a number, or a rate such as "50MB/s", which it returns in bytes per second.
+func asRate(v cty.Value) (float64, error) {
+	if number, err := convertValue[float64](v, cty.Number, "a number"); err == nil {
+		return number, nil
+	}
+	text, err := asText(v)
+	if err != nil {
+		return 0, err
+	}
+	rate, err := units.ParseRate(text)
+	return float64(rate), err
+}
+
+var sum = function.New(&function.Spec{
+	Params: []function.Parameter{{Name: "list", Type: cty.List(cty.Number)}},
+	Type:   function.StaticReturnType(cty.Number),
+	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+		total := cty.Zero
+		for _, n := range args[0].AsValueSlice() {
+			if n.IsNull() {
+				return cty.NilVal, errors.New("an element is null")
+			}
+			total = total.Add(n)
+		}
+		return total, nil
+	},
+})
+
+// withCheck returns a function that checks its arguments first.
+func withCheck(f function.Function, check func([]cty.Value) error) function.Function {
+	return function.New(&function.Spec{
+		Params:   f.Params(),
+		VarParam: f.VarParam(),
+		Type: func(args []cty.Value) (cty.Type, error) {
+			if err := check(args); err != nil {
+				return cty.NilType, err
+			}
+			return f.ReturnTypeForValues(args)
+		},
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return f.Call(args) },
+	})
+}
+
+// withCost is withCheck for a check that is expensive itself: it runs once per call.
+func withCost(f function.Function, pay func([]cty.Value) error) function.Function {
+	return function.New(&function.Spec{
+		Params:   f.Params(),
+		VarParam: f.VarParam(),
+		Type:     function.StaticReturnType(cty.DynamicPseudoType),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			if err := pay(args); err != nil {
+				return cty.NilVal, err
+			}
+			return f.Call(args)
+		},
+	})
+}

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+)
+
+// PolicyEdit is an element of plan.edits: one value that a plan changes.
+type PolicyEdit struct{ Address, Field, Item, Before, After string }
+
+// PolicyEdits is the list plan.edits. It can be very long, so it is built once, and only if a
+// policy uses it.
+type PolicyEdits struct {
+	All  iter.Seq[PolicyEdit]
+	list *cty.Value
+}
+
+// editAllowance is added to the budget of a policy for each edit that it can read.
+const editAllowance = 1_000
+
+var editType = cty.Object(map[string]cty.Type{
+	"address": cty.String, "field": cty.String, "item": cty.String, "before": cty.String, "after": cty.String,
+})
+
+// AddTo puts the list into the variables of a policy, and returns the budget for reading it.
+func (e *PolicyEdits) AddTo(variables map[string]cty.Value) (allowance int) {
+	if e.list == nil {
+		var elements []cty.Value
+		for edit := range e.All {
+			elements = append(elements, cty.ObjectVal(map[string]cty.Value{
+				"address": cty.StringVal(edit.Address),
+				"field":   cty.StringVal(edit.Field),
+				"item":    cty.StringVal(edit.Item),
+				"before":  cty.StringVal(edit.Before),
+				"after":   cty.StringVal(edit.After),
+			}))
+		}
+		e.list = new(cty.ListValEmpty(editType))
+		if len(elements) > 0 {
+			e.list = new(cty.ListVal(elements))
+		}
+	}
+	setEdits(variables, *e.list)
+	return e.list.LengthInt() * editAllowance
+}
+
+func setEdits(variables map[string]cty.Value, list cty.Value) {
+	plan := variables["plan"].AsValueMap()
+	plan["edits"] = list
+	variables["plan"] = cty.ObjectVal(plan)
+}
+
+// usesEdits reports whether an expression can read plan.edits, also through plan as a whole.
+func usesEdits(e hclsyntax.Expression) bool {
+	return slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool {
+		if t.RootName() != "plan" || len(t) == 1 {
+			return t.RootName() == "plan"
+		}
+		attribute, isAttribute := t[1].(hcl.TraverseAttr)
+		return !isAttribute || attribute.Name == "edits"
+	})
+}

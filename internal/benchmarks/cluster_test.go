@@ -1,0 +1,130 @@
+package benchmarks
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"ballast/calculators/allocation/kafkaplacer"
+	"ballast/state"
+)
+
+// Cluster is a generated cluster. Kafka's own allocator placed its topics, before
+// some of its brokers were added.
+type Cluster struct {
+	Racks      []int // brokers in each rack
+	New        int   // percent of each rack's brokers that hold nothing yet
+	Topics     int
+	Partitions int // in each topic
+	RF         int
+	Striped    bool // placed by KRaft's allocator, not by that of ZooKeeper clusters
+	Traffic    bool // topics differ widely in their rates, readers and retention
+}
+
+// brokerDisk is far more than a broker holds, so that disks never matter.
+const brokerDisk = 20_000_000_000_000
+
+// Snapshot generates the cluster, the same one each time.
+func (c Cluster) Snapshot() (*state.Snapshot, error) {
+	s := &state.Snapshot{ClusterID: "benchmark-000000000001", TakenAt: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
+	var used []state.Broker
+	for rack, n := range c.Racks {
+		for i := range n {
+			b := broker(rack, i)
+			s.Brokers = append(s.Brokers, b)
+			if !c.isNew(rack, i) {
+				used = append(used, b)
+			}
+		}
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for i := range c.Topics {
+		lists, err := c.place(used, random)
+		if err != nil {
+			return nil, err
+		}
+		s.Topics = append(s.Topics, c.topic(i, lists, random))
+	}
+	return s, nil
+}
+
+// isNew reports whether a broker was added after the topics were placed.
+func (c Cluster) isNew(rack, position int) bool {
+	n := c.Racks[rack]
+	return position >= n-n*c.New/100
+}
+
+// share returns how many replicas and leaders a broker of a rack has if all brokers
+// have as many as the rack rule allows. A rack that is small compared with the others
+// holds one replica of each partition, and its brokers cannot have more than that.
+func (c Cluster) share(rack int) (replicas, leaders float64) {
+	brokers := 0
+	partitions := float64(c.Topics * c.Partitions)
+	for _, n := range c.Racks {
+		brokers += n
+	}
+	most := (c.RF + len(c.Racks) - 1) / len(c.Racks)
+	replicas = min(partitions*float64(c.RF)/float64(brokers), partitions*float64(most)/float64(c.Racks[rack]))
+	return replicas, partitions / float64(brokers)
+}
+
+func (c Cluster) place(brokers []state.Broker, random *rand.Rand) ([][]state.BrokerID, error) {
+	if c.Striped {
+		return kafkaplacer.Striped{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Seed: random.Int64()}.Place()
+	}
+	n := len(brokers)
+	return kafkaplacer.Classic{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Start: random.IntN(n), Shift: random.IntN(n)}.Place()
+}
+
+// BrokerID returns the id of a broker: 1000 times the rack, from 1, plus its position.
+func BrokerID(rack, position int) state.BrokerID {
+	return state.BrokerID(1000*(rack+1) + position)
+}
+
+func broker(rack, position int) state.Broker {
+	id := BrokerID(rack, position)
+	return state.Broker{
+		ID: id, Rack: fmt.Sprintf("r%d", rack+1), Host: fmt.Sprintf("kafka-%d", id), Port: 9092, Alive: true,
+		LogDirs: []state.LogDir{{Path: "/data", Total: state.KnownSize(brokerDisk), Usable: state.KnownSize(brokerDisk / 2)}},
+		Config:  map[string]state.ConfigValue{},
+	}
+}
+
+// TopicName returns the name of a topic by its number.
+func TopicName(i int) string { return fmt.Sprintf("topic-%05d", i) }
+
+// topic makes a topic of these lists. Sizes are around 1 GB, and a few are far larger.
+func (c Cluster) topic(i int, lists [][]state.BrokerID, random *rand.Rand) state.Topic {
+	t := state.Topic{
+		Name: TopicName(i),
+		Config: map[string]state.ConfigValue{
+			"min.insync.replicas": {Value: fmt.Sprint(max(c.RF-1, 1)), Source: state.SourceTopic},
+			"cleanup.policy":      {Value: "delete", Source: state.SourceDefault},
+			"retention.ms":        {Value: "604800000", Source: state.SourceDefault},
+		},
+	}
+	for id, list := range lists {
+		size := state.KnownSize(int64(1e9 * math.Exp(random.NormFloat64())))
+		t.Partitions = append(t.Partitions, state.Partition{ID: int32(id), Replicas: list, ISR: slices.Clone(list), Leader: list[0], Size: size})
+	}
+	if c.Traffic {
+		addTraffic(&t, random)
+	}
+	return t
+}
+
+// addTraffic gives a topic log-normal rates, up to four readers, and up to five days of data.
+func addTraffic(t *state.Topic, random *rand.Rand) {
+	rate := 1000 * math.Exp(2*random.NormFloat64())
+	readers := random.Int64N(5)
+	retention := int64(3600) << random.IntN(8)
+	for i := range t.Partitions {
+		written := int64(min(1e6, rate*math.Exp(random.NormFloat64()/2)))
+		p := &t.Partitions[i]
+		p.WriteRate = state.KnownRate(written)
+		p.ReadRate = state.KnownRate(written * readers)
+		p.Size = state.KnownSize(written * retention)
+	}
+}

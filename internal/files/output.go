@@ -1,0 +1,187 @@
+package files
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Output is a kind of document that a command writes to the file of a flag. It
+// never replaces a file of another kind, and replaces files only as a whole.
+type Output struct {
+	flag   string // that names the file
+	kind   string // the kind of document, with its article
+	mode   os.FileMode
+	prefix *regexp.Regexp // matches the beginning of such documents
+}
+
+// The kinds of documents.
+var (
+	Plan = Output{
+		flag:   "-out",
+		kind:   "a plan",
+		mode:   0o600,
+		prefix: regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-plan"`),
+	}
+	Snapshot = Output{
+		flag:   "-out",
+		kind:   "a snapshot",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"ballast-snapshot"`),
+	}
+	Metrics = Output{
+		flag:   "-metrics",
+		kind:   "a metrics file",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^# HELP ballast_`),
+	}
+	Report = Output{
+		flag:   "-report",
+		kind:   "a report",
+		mode:   0o644,
+		prefix: regexp.MustCompile(`^<!-- ballast-apply -->`),
+	}
+)
+
+// StandardOutput is the file name for standard output.
+const StandardOutput = "/dev/stdout"
+
+// Check reports, before any work is done, why the file cannot be written. The
+// empty name stands for no file.
+func (o Output) Check(file string) error {
+	if file == "" || file == StandardOutput {
+		return nil
+	}
+	name := o.flag + " " + strconv.Quote(file)
+	ext := strings.ToLower(filepath.Ext(file))
+	info, err := os.Stat(file)
+	switch exists := err == nil; {
+	case file == "-":
+		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
+	case ext == ".hcl" || ext == ".hclvars":
+		return diag.Fail(name+" would overwrite configuration", "Nothing was written. Use a name for %s that does not end in %s.", o.kind, ext)
+	case exists && info.IsDir():
+		return diag.Fail(name+" is a directory", "Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
+	case exists && !info.Mode().IsRegular():
+		return nil
+	case exists && info.Size() > 0:
+		if same, err := o.MatchesFile(file); err != nil {
+			return o.cannotWrite(file, err)
+		} else if !same {
+			return diag.Fail(name+" already exists and is not "+o.kind, "It was not changed. Use another name, or remove it first.")
+		}
+	}
+	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // write needs such a file, too
+	if err != nil {
+		return o.cannotWrite(file, err)
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
+
+// MatchesFile reports whether a file is such a document.
+func (o Output) MatchesFile(file string) (bool, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	return o.prefix.MatchReader(bufio.NewReader(f)), nil
+}
+
+// Write writes a document, which encode produces. It does nothing if the name is empty.
+func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) error) error {
+	if file == StandardOutput {
+		return encode(stdout)
+	}
+	if err := o.Check(file); err != nil || file == "" {
+		return err
+	}
+	if err := replaceFile(file, o.mode, encode); err != nil {
+		return o.cannotWrite(file, err)
+	}
+	return nil
+}
+
+func (o Output) cannotWrite(file string, err error) error {
+	if dir := filepath.Dir(file); errors.Is(err, fs.ErrNotExist) {
+		return diag.Fail("Directory "+strconv.Quote(dir)+" of "+o.flag+" not found",
+			"Nothing was written. Create it with: mkdir -p %s", phrase.ShellWord(dir))
+	}
+	if path, ok := errors.AsType[*os.PathError](err); ok {
+		err = path.Err
+	}
+	return diag.Fail("Cannot write "+o.flag+" "+strconv.Quote(file), "%v.", err)
+}
+
+// replaceFile writes a regular file, or the one that a link points to. The old
+// content stays until the new file is complete. Devices are written to directly.
+func replaceFile(file string, mode os.FileMode, encode func(io.Writer) error) error {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		device, err := os.OpenFile(file, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(encode(device), device.Close())
+	}
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target
+	}
+	return state.ReplaceFile(file, mode, encode)
+}
+
+// Rewrite replaces the text of a file, and keeps its permissions.
+func Rewrite(file string, text []byte) error {
+	info, err := os.Stat(file)
+	if err == nil {
+		err = replaceFile(file, info.Mode().Perm(), func(w io.Writer) error {
+			_, err := w.Write(text)
+			return err
+		})
+	}
+	if err != nil {
+		return diag.Fail("Cannot write "+strconv.Quote(file), "%v", err)
+	}
+	return nil
+}
+
+// Create creates a file and its directory. It never changes an existing file.
+func Create(file string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return diag.Fail("Cannot write the configuration", "%v", err)
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if errors.Is(err, fs.ErrExist) {
+		return diag.Fail(strconv.Quote(file)+" already exists", "It was not changed. Move it, or use another directory: ballast init DIR")
+	}
+	if err == nil {
+		_, err = f.Write(text)
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		return diag.Fail("Cannot write the configuration", "%v", err)
+	}
+	return nil
+}
+
+// UnusedName returns the path for an imported file in a directory. Its name gets a number if
+// there already is such a file.
+func UnusedName(dir, name string) string {
+	path := filepath.Join(dir, name)
+	for n := 1; ; n++ {
+		if _, err := os.Lstat(path); err != nil {
+			return path // it does not exist, or writing says what is wrong
+		}
+		path = filepath.Join(dir, filepath.Dir(name), fmt.Sprintf("imported-%d-%s", n, filepath.Base(name)))
+	}
+}

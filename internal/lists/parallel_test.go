@@ -1,0 +1,16 @@
+package lists
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestEachNumberGetsOneCall(t *testing.T) {
+	for _, n := range []int{0, 1, 2, 1000} {
+		calls := make([]int, n)
+		InParallel(n, func(i int) { calls[i]++ })
+		if !slices.Equal(calls, slices.Repeat([]int{1}, n)) {
+			t.Errorf("%d: %v", n, calls)
+		}
+	}
+}

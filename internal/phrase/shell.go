@@ -1,0 +1,27 @@
+// Package shell quotes the words of commands that messages suggest.
+package phrase
+
+import (
+	"regexp"
+	"strings"
+)
+
+// simpleWord matches words that a shell does not change.
+var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
+
+// ShellWord quotes a word for a POSIX shell, if needed.
+func ShellWord(text string) string {
+	if simpleWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(Safe(text), "'", `'\''`) + "'"
+}
+
+// ShellLine quotes words and joins them.
+func ShellLine(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = ShellWord(word)
+	}
+	return strings.Join(quoted, " ")
+}

@@ -1,0 +1,39 @@
+package planner
+
+import (
+	"ballast/plans"
+	"ballast/state"
+)
+
+// brokerTable compares the brokers before and after the plan.
+func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
+	out := make([]plans.Broker, len(topo.brokers))
+	loadsBefore := brokerLoads(topo, before)
+	loadsAfter := brokerLoads(topo, after)
+	for i := range topo.brokers {
+		b := &topo.brokers[i]
+		out[i] = plans.Broker{ID: b.ID, Rack: b.Rack, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i]}
+	}
+	return out
+}
+
+// brokerLoads returns what each broker holds once all moves in flight have ended.
+func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
+	out := make([]plans.Load, len(topo.brokers))
+	for i := range s.Topics {
+		for j := range s.Topics[i].Partitions {
+			p := &s.Topics[i].Partitions[j]
+			for k, b := range p.Target() {
+				load := &out[topo.broker(b).index]
+				load.Replicas++
+				if p.Size.Known {
+					load.Bytes += p.Size.Bytes
+				}
+				if k == 0 {
+					load.Leaders++
+				}
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,129 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"ballast/config/topicconfig"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// configResolver finds the effective values of topic configs: a topic's override, or else the value
+// that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
+type configResolver struct {
+	inheritance *state.Inheritance
+	fixed       []string // overrides that the cluster never removes
+}
+
+// newConfigResolver returns a resolver with the defaults that a snapshot shows.
+func newConfigResolver(s *state.Snapshot) configResolver {
+	return configResolver{inheritance: state.NewInheritance(s), fixed: s.NotOffered.ConfigResets}
+}
+
+// value returns the effective value of a key, or false if it is unknown.
+func (r configResolver) value(configs map[string]state.ConfigValue, key string) (string, bool) {
+	if configs == nil {
+		return "", false
+	}
+	v, known := configs[key]
+	if !known {
+		v, known = r.inheritance.Inherited(key)
+	}
+	return v.Value, known
+}
+
+// valueOrDefault is like Value, but assumes Kafka's default for a key that no topic shows. That is a
+// guess, so it must never prove that a change is safe.
+func (r configResolver) valueOrDefault(configs map[string]state.ConfigValue, key string) string {
+	v, known := r.value(configs, key)
+	if !known && configs != nil {
+		info, _ := topicconfig.KnownKey(key)
+		return info.Default
+	}
+	return v
+}
+
+// minISR returns min.insync.replicas, or 0 if the configs are unreadable.
+func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
+	return topicconfig.IntValue(r.valueOrDefault(configs, state.MinISRConfig))
+}
+
+// declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
+func (r configResolver) declaredMinISR(t *topicModel) int { return r.minISR(r.after(t, r.changes(t))) }
+
+// changes returns the changes of a topic's overrides, sorted by name. A topic block declares all
+// overrides, so others are reset unless they belong to another tool.
+func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
+	unreadable := t.live != nil && t.live.Config == nil
+	if !t.hasSettings() || unreadable {
+		return nil
+	}
+	var out []plans.ConfigChange
+	live := orEmpty(t.live).Config
+	for key, value := range t.want.Config {
+		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
+		now, known := live[key]
+		if known {
+			set.Before = &now.Value
+			set.BeforeSource = now.Source
+		} else if t.live == nil {
+			now, known = r.inheritance.Inherited(key)
+		}
+		same := known && topicconfig.SameValue(key, now.Value, value)
+		set.Pins = same && now.Source != state.SourceTopic
+		if !same || set.Pins {
+			out = append(out, set)
+		}
+	}
+	for key, now := range live {
+		_, isDeclared := t.want.Config[key]
+		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic {
+			continue
+		}
+		if topicconfig.IsForeignKey(key, t.ignoredKeys()) || slices.Contains(r.fixed, key) {
+			continue
+		}
+		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}
+		if inherited, known := r.inheritance.Inherited(key); known {
+			reset.After = &inherited.Value
+			reset.AfterSource = inherited.Source
+		}
+		out = append(out, reset)
+	}
+	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// after returns a topic's configs after some changes.
+func (r configResolver) after(t *topicModel, changes []plans.ConfigChange) map[string]state.ConfigValue {
+	live := map[string]state.ConfigValue{}
+	if t.live != nil {
+		live = t.live.Config
+	}
+	steps := make([]plans.StepConfig, len(changes))
+	for i := range changes {
+		steps[i] = changes[i].Step()
+	}
+	return r.afterStep(live, steps)
+}
+
+// afterStep returns a topic's configs after a step. It does not modify its arguments.
+func (r configResolver) afterStep(configs map[string]state.ConfigValue, changes []plans.StepConfig) map[string]state.ConfigValue {
+	if len(changes) == 0 {
+		return configs
+	}
+	out := make(map[string]state.ConfigValue, len(configs)+len(changes))
+	maps.Copy(out, configs)
+	for _, change := range changes {
+		if change.After != nil {
+			out[change.Name] = state.ConfigValue{Value: *change.After, Source: state.SourceTopic}
+		} else if inherited, known := r.inheritance.Inherited(change.Name); known {
+			out[change.Name] = inherited
+		} else {
+			delete(out, change.Name)
+		}
+	}
+	return out
+}

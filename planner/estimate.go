@@ -1,0 +1,288 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/schedule"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// move is the reassignment of an existing partition, as package schedule sees it.
+type move struct {
+	schedule.Move
+	topic      *topicModel
+	assignment *plans.Assignment
+}
+
+// simulation is how apply would schedule the moves of a plan if nothing went wrong.
+type simulation struct {
+	moves   []*move
+	brokers []schedule.Broker // before the first move
+	schedule.Simulation
+}
+
+// simulateMoves schedules the moves of the topics' changes as apply would.
+func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
+	sim := &simulation{moves: scheduledMoves(c.topology, topics), brokers: scheduleBrokers(c, topics)}
+	scheduled := make([]*schedule.Move, len(sim.moves))
+	for i, m := range sim.moves {
+		scheduled[i] = &m.Move
+	}
+	for _, i := range schedule.Handovers(scheduled, len(sim.brokers), c.config.Apply.BytesPerSecond) {
+		scheduled[i].Source = scheduled[i].Successor
+	}
+	addExistingThrottles(c, sim)
+	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
+	return sim
+}
+
+// scheduledMoves returns the moves of a plan in the order in which they start: partitions that
+// lack replicas first, then the largest.
+func scheduledMoves(topo *topology, topics []*topicModel) []*move {
+	// A large plan sorts faster if the keys are next to each other, and without a stable sort.
+	type key struct {
+		rank     schedule.Rank
+		position int
+		move     *move
+	}
+	assignments := 0
+	for _, t := range topics {
+		assignments += len(t.assignments())
+	}
+	keys := make([]key, 0, assignments)
+	for _, t := range topics {
+		moves := movesOf(topo, t)
+		for i := range moves {
+			keys = append(keys, key{moves[i].Rank(), len(keys), &moves[i]})
+		}
+	}
+	slices.SortFunc(keys, func(a, b key) int { return cmp.Or(a.rank.Compare(b.rank), a.position-b.position) })
+	return lists.Map(keys, func(k key) *move { return k.move })
+}
+
+func movesOf(topo *topology, t *topicModel) []move {
+	out := make([]move, 0, len(t.assignments()))
+	for i := range t.assignments() {
+		if a := &t.change.Assignments[i]; len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
+			out = append(out, newMove(topo, t, a))
+		}
+	}
+	return out
+}
+
+func newMove(topo *topology, t *topicModel, a *plans.Assignment) move {
+	p := &t.live.Partitions[a.Partition]
+	m := schedule.Move{
+		Bytes:     -1,
+		Source:    schedule.None,
+		Successor: schedule.None,
+		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
+		Live:      topo.countOnline(p, a.Before),
+		WriteRate: p.WriteRate.BytesPerSecond,
+	}
+	brokers := make([]int32, 0, max(len(a.Before), len(a.After)))
+	without := func(list, other []state.BrokerID) []int32 {
+		first := len(brokers)
+		for _, id := range list {
+			if !slices.Contains(other, id) {
+				brokers = append(brokers, int32(topo.broker(id).index))
+			}
+		}
+		return slices.Clip(brokers[first:])
+	}
+	m.To, m.From = without(a.After, a.Before), without(a.Before, a.After)
+	m.Urgent = topo.countOnline(p, a.After) > m.Live
+	if p.Size.Known {
+		m.Bytes = p.CopySize().Bytes
+		m.Skipped = p.Size.Bytes - m.Bytes
+	}
+	if topo.broker(p.Leader).Alive {
+		m.Source = int32(topo.broker(p.Leader).index)
+		if next, exists := p.Successor(a.After, func(id state.BrokerID) bool { return topo.broker(id).Alive }); exists {
+			m.Successor = int32(topo.broker(next).index)
+		}
+	}
+	return move{Move: m, topic: t, assignment: a}
+}
+
+// addExistingThrottles limits the speed of brokers that have a throttle which apply does not
+// replace, such as one that another tool has left.
+func addExistingThrottles(c *clusterModel, sim *simulation) {
+	replacesIn := c.config.Apply.BytesPerSecond > 0
+	replacesOut := replacesIn && c.config.Apply.ThrottleSide == config.BothSides
+	for _, m := range sim.moves {
+		for _, to := range m.To {
+			if !replacesIn {
+				receiver := &sim.brokers[to]
+				receiver.In = max(receiver.In, m.existingThrottle(&c.brokers[to], state.FollowerRate, state.FollowerList))
+			}
+			if !replacesOut && m.Source != schedule.None {
+				sender := &sim.brokers[m.Source]
+				sender.Out = max(sender.Out, m.existingThrottle(&c.brokers[m.Source], state.LeaderRate, state.LeaderList))
+			}
+		}
+	}
+}
+
+// existingThrottle returns the bytes per second to which a broker limits the move, or 0. A rate
+// applies only to the replicas in the topic's list (KIP-73).
+func (m *move) existingThrottle(b *brokerModel, rateKey, listKey string) int64 {
+	rate := b.Config[rateKey].Value
+	if rate == "" {
+		return 0
+	}
+	throttled := strings.Split(strings.ReplaceAll(m.topic.live.Config[listKey].Value, " ", ""), ",")
+	replica := fmt.Sprintf("%d:%d", m.assignment.Partition, b.ID)
+	if !slices.Contains(throttled, "*") && !slices.Contains(throttled, replica) {
+		return 0
+	}
+	return int64(topicconfig.IntValue(rate))
+}
+
+// addTransfers adds to the broker table the bytes that each broker sends and receives, and its peak load.
+func addTransfers(table []plans.Broker, sim *simulation) {
+	for _, m := range sim.moves {
+		if m.Bytes < 0 {
+			continue
+		}
+		for _, to := range m.To {
+			table[to].BytesIn += m.Bytes
+			if m.Source != schedule.None {
+				table[m.Source].BytesOut += m.Bytes
+			}
+		}
+	}
+	for i := range table {
+		b := &table[i]
+		b.Peak = plans.Load{
+			Bytes:    max(b.Before.Bytes+sim.Peak[i], b.After.Bytes),
+			Replicas: max(b.Before.Replicas+sim.Copies[i], b.After.Replicas),
+			Leaders:  max(b.Before.Leaders, b.After.Leaders),
+		}
+	}
+}
+
+// movesPerSecond is how many partitions without data Kafka moves per second.
+const movesPerSecond = 200
+
+// estimateDuration returns how long the moves between brokers take. Call addTransfers first.
+func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
+	seconds := max(sim.Seconds, electionSeconds(p))
+	seconds += slowStartSeconds(p, sim)
+	overheadSeconds := len(sim.moves) / movesPerSecond
+	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
+	for _, m := range sim.moves {
+		if m.Live < len(m.assignment.Before) {
+			out.RestoredSeconds = int64(math.Ceil(sim.Restored))
+		}
+		if len(m.To) == 0 {
+			continue
+		}
+		out.WriteRate += m.WriteRate
+		if m.Bytes < 0 {
+			out.UnknownSizes++
+		}
+	}
+	var mostBytes int64
+	for i := range p.Brokers {
+		b := &p.Brokers[i]
+		out.Bytes += b.BytesIn
+		if bytes := max(b.BytesIn, b.BytesOut); bytes > mostBytes {
+			mostBytes = bytes
+			out.BottleneckBroker = &b.ID
+		}
+	}
+	return out
+}
+
+// slowStartSeconds returns the time that apply loses on a cluster with producers. It measures their
+// write delay first, and then raises the rate step by step.
+func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
+	const baseline, ramp = 1.5, 8
+	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
+	if p.Apply.BytesPerSecond == 0 || p.Apply.MaxWriteDelay == 0 || !slices.ContainsFunc(sim.moves, isWritten) {
+		return 0
+	}
+	return baseline + min(ramp, ramp*sim.Seconds)
+}
+
+// warnSlowCopies warns of copies that may never catch up with the producers of their partitions.
+func warnSlowCopies(c *clusterModel, sim *simulation, r *diagnostics) {
+	throttle := c.config.Apply.BytesPerSecond
+	var names []string
+	var busiest *move
+	for _, m := range sim.moves {
+		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {
+			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
+			if busiest == nil || m.WriteRate > busiest.WriteRate {
+				busiest = m
+			}
+		}
+	}
+	if busiest == nil {
+		return
+	}
+	writes := phrase.Bytes(busiest.WriteRate)
+	needed := max(schedule.NeededThrottle(busiest.WriteRate), throttle)
+	r.warn("copy_too_slow", busiest.topic.name, diag.Source{},
+		fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", names)),
+		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
+			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
+			writes, phrase.Bytes(busiest.WriteRate+needed), phrase.Bytes(needed)))
+}
+
+// mayNeverCatchUp reports whether producers write too fast for the copies of a move. A throttle
+// that apply does not replace is not raised for them.
+func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
+	isTooLow := func(rate int64) bool { return rate > 0 && rate <= m.WriteRate }
+	if m.Source != schedule.None && isTooLow(sim.brokers[m.Source].Out) {
+		return true
+	}
+	if throttle > 0 {
+		return throttle < schedule.NeededThrottle(m.WriteRate)
+	}
+	return slices.ContainsFunc(m.To, func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) })
+}
+
+// electionSeconds returns the sum of the pauses between the plan's batches of elections.
+func electionSeconds(p *plans.Plan) float64 {
+	elections := 0
+	for _, change := range p.Changes {
+		for _, a := range change.Assignments {
+			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
+				elections++
+			}
+		}
+	}
+	pauses := max(elections-1, 0) / max(p.Apply.Elections.Count, 1)
+	return float64(pauses) * float64(p.Apply.Elections.Every)
+}
+
+// estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They follow the
+// other moves, one at a time on each broker.
+func estimateLogDirMoves(c *clusterModel, p *plans.Plan) {
+	seconds := map[state.BrokerID]float64{}
+	longest := 0.0
+	for _, m := range p.LogDirMoves {
+		if m.Bytes == nil {
+			p.Estimate.UnknownSizes++
+			continue
+		}
+		writeRate := c.snapshot.Partition(m.TopicPartition).WriteRate.BytesPerSecond
+		seconds[m.Broker] += schedule.CopySeconds(*m.Bytes, p.Apply.BytesPerSecond, writeRate)
+		longest = max(longest, seconds[m.Broker])
+		p.Estimate.Bytes += *m.Bytes
+		p.Estimate.WriteRate += writeRate
+	}
+	p.Estimate.Seconds += int64(math.Ceil(longest))
+}

@@ -1,0 +1,23 @@
+package planner
+
+import (
+	"ballast/config"
+	"ballast/findings"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// compareFailover returns what happens if any one broker, or any one rack, fails after the plan. It
+// is nil if fewer than two brokers are alive.
+func compareFailover(d *config.Desired, before, after *state.Snapshot) *plans.Takeover {
+	most, failed := before.MostLeaders(after)
+	if failed == state.NoLeader {
+		return nil
+	}
+	mostBefore, _ := before.MostLeaders(before)
+	out := &plans.Takeover{MostLeadersAfter: most, MostLeadersBefore: mostBefore, WorstBroker: failed}
+	out.BrokerLoss, out.RackLoss = findings.WorstFailures(d, after)
+	out.TrafficBefore = before.Failover(before)
+	out.TrafficAfter = before.Failover(after)
+	return out
+}

@@ -1,0 +1,193 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// addPolicyFailures evaluates all policies on the finished plan: for each declared or deleted topic as
+// it is after the plan, or once if a policy is about the whole plan.
+func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
+		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
+		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
+	})
+	r.list = append(r.list, evaluatePolicies(c, topics, p, after)...)
+	warnUnusedPolicies(c.config, r)
+	for _, t := range topics {
+		losesData := t.change != nil && t.change.LosesData()
+		if t.role == roleDeclared && t.want.AllowDataLoss && !losesData {
+			r.warn("consent_unused", t.name, t.source("allow_data_loss"),
+				fmt.Sprintf("Topic %q has allow_data_loss = true, but nothing needs it", t.name),
+				"Remove the line. Otherwise a later change can delete records without new consent.")
+		}
+	}
+}
+
+// evaluatePolicies returns the diagnostics of all policies for a plan and some of its topics.
+func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot) (out []diag.Diagnostic) {
+	totals := policyPlan(p)
+	for i := range c.config.Policies {
+		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
+			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)
+		}
+	}
+	for _, t := range topics {
+		var input *config.PolicyInput // costly, so it is built only if a policy applies
+		for i := range c.config.Policies {
+			policy := &c.config.Policies[i]
+			if policy.OfPlan || !policy.Applies(t.name) {
+				continue
+			}
+			if input == nil {
+				input = &config.PolicyInput{Topic: policyTopic(c, t, after.Topic(t.name)), Change: policyChange(t), Plan: totals}
+			}
+			failures := policy.Evaluate(*input)
+			if len(failures) > 0 && !p.Scope.Has(plans.TopicAddress(t.name)) && alreadyFails(c, t, policy) {
+				continue // that is drift, and must not stop a drain
+			}
+			for _, d := range failures {
+				if d.Code != "policy" && d.Topic != "" {
+					d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
+				}
+				out = append(out, d)
+			}
+		}
+	}
+	return out
+}
+
+// appliesToPlan reports whether a policy matches one of the topics, or an edit of the plan. Only a
+// policy for all topics matches the edits that belong to none, such as those of ACLs.
+func appliesToPlan(policy *config.Policy, topics []*topicModel, p *plans.Plan) bool {
+	for e := range p.Edits() {
+		if slices.Contains(policy.Topics, "*") || (e.Topic() != "" && policy.Applies(e.Topic())) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(topics, func(t *topicModel) bool { return policy.Applies(t.name) })
+}
+
+// policyPlan returns the variable plan of policies.
+func policyPlan(p *plans.Plan) config.PolicyPlan {
+	return config.PolicyPlan{
+		BytesToCopy:     p.Summary.BytesToCopy + p.LogDirBytes(),
+		Seconds:         p.Estimate.Seconds,
+		TopicsCreate:    p.Summary.TopicsCreate,
+		TopicsUpdate:    p.Summary.TopicsUpdate,
+		TopicsDelete:    p.Summary.TopicsDelete,
+		PartitionsAdded: p.Summary.PartitionsAdded,
+		ReplicasAdded:   p.Summary.ReplicasAdded,
+		ReplicasRemoved: p.Summary.ReplicasRemoved,
+		LeadersMoved:    p.Summary.LeadersMoved,
+		ACLsGranted:     p.Summary.ACLsGranted,
+		ACLsRevoked:     p.Summary.ACLsRevoked,
+		CordonsChanged:  p.Summary.CordonsChanged,
+		LogDirMoves:     p.Summary.LogDirMoves,
+		Edits: &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
+			for e := range p.Edits() {
+				if !yield(config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {
+					return
+				}
+			}
+		}},
+	}
+}
+
+// alreadyFails reports whether a topic fails a policy without any change.
+func alreadyFails(c *clusterModel, t *topicModel, policy *config.Policy) bool {
+	unchanged := *t
+	unchanged.change = nil
+	return len(policy.Evaluate(config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: policyChange(&unchanged)})) > 0
+}
+
+// policyTopic returns the variable topic of policies: the topic after the plan, or before its deletion.
+func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.PolicyTopic {
+	if after == nil {
+		after = orEmpty(t.live)
+	}
+	out := config.PolicyTopic{
+		Name:              t.name,
+		Team:              c.config.TeamOf(t.name),
+		Partitions:        len(after.Partitions),
+		ReplicationFactor: after.ReplicationFactor(),
+		Keyed:             t.want != nil && t.want.Keyed,
+		Config:            map[string]string{},
+		ReplicasPerRack:   map[string]int{},
+	}
+	if c.snapshot.NotOffered.Replicas && t.want != nil {
+		out.ReplicationFactor = c.declaredFactor(t)
+	}
+	for i := range after.Partitions {
+		for _, b := range after.Partitions[i].Target() {
+			if rack := c.broker(b).Rack; rack != "" {
+				out.ReplicasPerRack[rack]++
+			}
+		}
+	}
+	for key, v := range after.Config {
+		out.Config[key] = v.Value
+	}
+	for _, key := range topicconfig.KnownKeys() {
+		if v, ok := c.configs.value(after.Config, key); ok {
+			out.Config[key] = v
+		}
+	}
+	out.MinInsyncReplicas = topicconfig.IntValue(out.Config[state.MinISRConfig])
+	return out
+}
+
+// policyChange returns the variable change of policies.
+func policyChange(t *topicModel) config.PolicyChange {
+	out := config.PolicyChange{Action: "none", ConfigBefore: map[string]string{}}
+	if t.live != nil {
+		out.PartitionsBefore = len(t.live.Partitions)
+		out.ReplicationFactorBefore = usualFactor(t.live)
+		for key, v := range t.live.Config {
+			out.ConfigBefore[key] = v.Value
+		}
+	}
+	if t.change == nil {
+		return out
+	}
+	var s plans.Summary
+	s.Add(t.change.Edits())
+	out.Action = string(t.change.Action)
+	out.Bytes = s.BytesToCopy
+	out.PartitionsAdded = s.PartitionsAdded
+	out.ReplicasAdded = s.ReplicasAdded
+	out.ReplicasRemoved = s.ReplicasRemoved
+	out.LeadersMoved = s.LeadersMoved
+	out.DeletesRecords = t.change.Action == plans.Delete || t.change.LosesData()
+	for _, k := range t.change.Config {
+		out.Configs = append(out.Configs, k.Name)
+	}
+	for _, r := range t.change.Risks {
+		out.Risks = append(out.Risks, r.Code)
+	}
+	return out
+}
+
+// warnUnusedPolicies warns of policies that match no topic, perhaps because of a typo.
+func warnUnusedPolicies(d *config.Desired, r *diagnostics) {
+	if slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Broken }) {
+		return // its topics are unknown
+	}
+	for i := range d.Policies {
+		p := &d.Policies[i]
+		matchesDeclared := slices.ContainsFunc(d.Topics, func(t config.Topic) bool { return p.Applies(t.Name) })
+		matchesAbsent := slices.ContainsFunc(d.Absent, func(t config.AbsentTopic) bool { return p.Applies(t.Name) })
+		if p.OfPlan || slices.Contains(p.Topics, "*") || matchesDeclared || matchesAbsent {
+			continue
+		}
+		r.warn("policy_unused", "", p.Source, fmt.Sprintf("Policy %q matches no topic", p.Name),
+			fmt.Sprintf("No declared topic matches %s. Correct its topics, or remove the policy.", phrase.List("%q", p.Topics)))
+	}
+}

@@ -1,0 +1,139 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config/specialtopics"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// This file finds the names and configs that Kafka would refuse, so that they fail in the review
+// and not after the merge.
+
+// checkConfigKeys reports declared configs that the brokers do not have. That is an error
+// only if the snapshot has the complete list.
+func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
+	complete := c.snapshot.TopicConfigKeys
+	for _, key := range slices.Sorted(maps.Keys(t.want.Config)) {
+		if _, shown := orEmpty(t.live).Config[key]; shown || slices.Contains(complete, key) {
+			continue
+		}
+		at := t.source("config." + key)
+		summary := fmt.Sprintf("Unknown config %q of topic %q", key, t.name)
+		advice := "Remove the line."
+		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
+			advice = fmt.Sprintf("Did you mean %q?", meant)
+		}
+		if c.snapshot.LacksConfig(key) {
+			t.reject("not_offered", at, fmt.Sprintf("The cluster does not offer %s, which topic %q declares", key, t.name),
+				"No topic shows that config, so it would have no effect. Remove the line.")
+		} else if complete != nil {
+			t.reject("config_key_unknown", at, summary, "The brokers of this cluster have no such topic config. "+advice)
+		} else if seemsToLack(c, key) {
+			r.warn("config_key_unknown", t.name, at,
+				summary,
+				"Only some releases of Kafka have it, and no topic of the snapshot shows it. To be sure, take a new snapshot.")
+		}
+	}
+}
+
+// seemsToLack reports whether a config of some releases of Kafka is probably missing in
+// this cluster. Package config has warned of the keys that no release has.
+func seemsToLack(c *clusterModel, key string) bool {
+	if _, current := topicconfig.KnownKey(key); current {
+		shown := c.shownKeys()
+		return shown != nil && !slices.Contains(shown, key)
+	}
+	_, inherited := c.configs.inheritance.Inherited(key)
+	return topicconfig.IsRemovedKey(key) && !inherited
+}
+
+// checkConfigConflicts reports changes after which a topic's configs do not fit together.
+// The states between steps need no check, since one step changes all keys that matter here.
+func checkConfigConflicts(c *clusterModel, t *topicModel) {
+	changes := c.configs.changes(t)
+	if len(changes) == 0 {
+		return
+	}
+	configs := plans.NewConfigTransition(t.live, changes, c.configs.inheritance)
+	for _, conflict := range state.ConfigConflicts(configs.After, configs.Before.Is(state.RemoteStorage, true)) {
+		t.reject("config_conflict", t.source("config."+conflict.Key),
+			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
+			conflict.Advice)
+	}
+	lacksTiering := func(b state.Broker) bool { return b.Config[state.TieredStorageConfig].Value == "false" }
+	if configs.After.Is(state.RemoteStorage, true) && slices.ContainsFunc(c.snapshot.Brokers, lacksTiering) {
+		t.reject("config_conflict", t.source("config."+state.RemoteStorage),
+			fmt.Sprintf("Topic %q cannot use tiered storage in this cluster", t.name),
+			"Set "+state.TieredStorageConfig+" on all brokers first, or remove "+state.RemoteStorage+".")
+	}
+}
+
+// checkRefusal reports the reason for which the brokers have refused a topic's change, if any.
+func checkRefusal(t *topicModel, reason string) {
+	if reason != "" {
+		t.reject("refused_by_kafka", t.source(""), fmt.Sprintf("Kafka would refuse the change of topic %q", t.name),
+			"The brokers answered a trial with "+reason)
+	}
+}
+
+// checkCollisions refuses new topics whose names differ from that of an existing one only in '.' and
+// '_'. Kafka refuses them, since their metrics would have the same name (Topic.hasCollision).
+func checkCollisions(c *clusterModel, topics []*topicModel) {
+	isNew := func(t *topicModel) bool { return t.live == nil && t.role == roleDeclared }
+	if !slices.ContainsFunc(topics, isNew) {
+		return
+	}
+	existing := map[string]string{}
+	for i := range c.snapshot.Topics {
+		name := c.snapshot.Topics[i].Name
+		existing[strings.ReplaceAll(name, ".", "_")] = name
+	}
+	for _, t := range topics {
+		if other, collides := existing[strings.ReplaceAll(t.name, ".", "_")]; collides && isNew(t) {
+			t.reject("topic_name_collision", t.source(""), fmt.Sprintf("Topic %q collides with the existing topic %q", t.name, other),
+				"Kafka does not allow names that differ only in '.' and '_'. Choose another name, or delete the other topic first.")
+		}
+	}
+}
+
+// checkKafkasOwn refuses to create, delete or grow a topic of the brokers, or to end its compaction.
+func checkKafkasOwn(t *topicModel) {
+	if !specialtopics.IsKafkasOwn(t.name) {
+		return
+	}
+	kind, _ := specialtopics.Of(t.name)
+	refuse := func(attribute, what, detail string) {
+		t.reject("internal_topic", t.source(attribute), fmt.Sprintf("Topic %q belongs to Kafka and %s", t.name, what), detail)
+	}
+	switch {
+	case t.role == roleAbsent:
+		refuse("", "cannot be deleted", kind.LostRecords+" Remove the absent_topic block.")
+	case t.live == nil:
+		refuse("", "does not exist yet",
+			"The brokers create it with the right settings when a client first needs it. Remove the block until then.")
+	case t.partitionCount() > len(t.live.Partitions):
+		refuse("partitions", "cannot get more partitions",
+			fmt.Sprintf("%s Remove the line, or declare partitions = %d.", kind.MorePartitions, len(t.live.Partitions)))
+	case kind.Compacted && strings.Contains(t.want.Config[state.CleanupPolicy], "delete"):
+		refuse("config."+state.CleanupPolicy, "must stay compacted", kind.LostRecords+" Remove cleanup.policy from the block.")
+	}
+}
+
+// checkHostedFactor refuses another replication factor for a topic whose replicas the cluster places.
+func checkHostedFactor(c *clusterModel, t *topicModel) {
+	if t.live == nil || t.want.ReplicationFactor == 0 {
+		return
+	}
+	if live := c.snapshot.HostedFactor(t.live); live > 0 && live != t.want.ReplicationFactor {
+		t.reject("needs_placement", t.source("replication_factor"),
+			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
+			fmt.Sprintf("With place_replicas = false, ballast moves no replicas. Declare replication_factor = %d.", live))
+	}
+}

@@ -1,0 +1,164 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/plans"
+	"ballast/state"
+)
+
+// replay applies steps to a snapshot in memory, without modifying it. It assumes that all goes
+// well: moves end with every live replica in sync, and elections succeed.
+type replay struct {
+	start    *state.Snapshot
+	topology *topology
+	configs  configResolver
+	changed  map[string]*state.Topic // copies; nil for a deleted topic
+}
+
+// newReplay begins with the state after all moves in flight.
+func newReplay(s *state.Snapshot, topo *topology) *replay {
+	r := &replay{start: s, topology: topo, configs: newConfigResolver(s), changed: map[string]*state.Topic{}}
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		for j := range t.Partitions {
+			if p := &t.Partitions[j]; p.InFlight() {
+				r.setReplicas(&r.mutableTopic(t.Name).Partitions[j], p.Target())
+			}
+		}
+	}
+	return r
+}
+
+// topic returns a topic after the steps so far, or nil. Do not change it.
+func (r *replay) topic(name string) *state.Topic {
+	if t, ok := r.changed[name]; ok {
+		return t
+	}
+	return r.start.Topic(name)
+}
+
+// mutableTopic returns a copy of a topic that can be changed, or nil.
+func (r *replay) mutableTopic(name string) *state.Topic {
+	t, ok := r.changed[name]
+	if !ok && r.topic(name) != nil {
+		clone := *r.topic(name)
+		clone.Partitions = slices.Clone(clone.Partitions)
+		t = &clone
+		r.changed[name] = &clone
+	}
+	return t
+}
+
+// apply carries out as much of a step as it can. It returns why the rest is impossible, or "".
+func (r *replay) apply(s *plans.Step) (problem string) {
+	if s.Topic == "" {
+		return ""
+	}
+	t := r.mutableTopic(s.Topic)
+	if t == nil && s.Kind != plans.CreateTopic {
+		return "the topic does not exist"
+	}
+	switch s.Kind {
+	case plans.CreateTopic:
+		if t != nil {
+			problem = "the topic exists"
+		}
+		t = &state.Topic{Name: s.Topic, Config: r.configs.afterStep(map[string]state.ConfigValue{}, s.Config)}
+		r.changed[s.Topic] = t
+		r.addPartitions(t, s.Moves)
+		addUnplaced(t, s)
+	case plans.AddPartitions:
+		problem = r.addPartitions(t, s.Moves)
+		addUnplaced(t, s)
+	case plans.SetConfig:
+		t.Config = r.configs.afterStep(t.Config, s.Config)
+	case plans.DeleteTopic:
+		r.changed[s.Topic] = nil
+	case plans.Reassign, plans.ElectLeaders:
+		for _, m := range s.Moves {
+			if int(m.Partition) >= len(t.Partitions) {
+				problem = fmt.Sprintf("partition %d does not exist", m.Partition)
+				continue
+			}
+			p := &t.Partitions[m.Partition]
+			if !slices.Equal(p.Replicas, m.Before) {
+				problem = fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Replicas, m.Before)
+			}
+			if s.Kind == plans.Reassign {
+				r.setReplicas(p, m.After)
+			} else if slices.Contains(p.ISR, p.Replicas[0]) {
+				p.Leader = p.Replicas[0]
+			}
+		}
+	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke: // no replica list or config changes
+	}
+	return problem
+}
+
+// addPartitions adds partitions that the topic does not have yet.
+func (r *replay) addPartitions(t *state.Topic, moves []plans.Move) (problem string) {
+	for _, m := range moves {
+		if int(m.Partition) != len(t.Partitions) {
+			problem = fmt.Sprintf("partition %d does not follow the %d that exist", m.Partition, len(t.Partitions))
+			continue
+		}
+		p := state.Partition{ID: m.Partition, Leader: state.NoLeader, Size: state.KnownSize(0)}
+		r.setReplicas(&p, m.After)
+		t.Partitions = append(t.Partitions, p)
+	}
+	return problem
+}
+
+// addUnplaced adds the partitions whose brokers the cluster chooses. Their replicas get negative
+// ids, which no broker has.
+func addUnplaced(t *state.Topic, s *plans.Step) {
+	if s.Partitions == nil {
+		return
+	}
+	replicas := make([]state.BrokerID, cmp.Or(s.ReplicationFactor, usualFactor(t), 1))
+	for i := range replicas {
+		replicas[i] = state.NoLeader - 1 - state.BrokerID(i)
+	}
+	for id := len(t.Partitions); id < s.Partitions.After; id++ {
+		p := state.Partition{ID: int32(id), Replicas: replicas, ISR: replicas, Leader: replicas[0], Size: state.KnownSize(0)}
+		t.Partitions = append(t.Partitions, p)
+	}
+}
+
+// setReplicas puts a partition on brokers. The leader stays if it can, or else is the first that
+// is alive (KIP-455).
+func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
+	p.Replicas = on
+	p.ISR = on
+	p.Adding = nil
+	p.Removing = nil
+	p.ELR = nil
+	if len(p.Offline) > 0 || slices.ContainsFunc(on, func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }) {
+		p.ISR = r.topology.online(p, on)
+		p.Offline = state.Without(on, p.ISR)
+	}
+	if len(p.ISR) == 0 {
+		p.Leader = state.NoLeader
+	} else if !slices.Contains(p.ISR, p.Leader) {
+		p.Leader = p.ISR[0]
+	}
+}
+
+// snapshot returns the cluster after all steps so far.
+func (r *replay) snapshot() *state.Snapshot {
+	out := *r.start
+	out.Topics = slices.DeleteFunc(slices.Clone(out.Topics), func(t state.Topic) bool {
+		_, isChanged := r.changed[t.Name]
+		return isChanged
+	})
+	for _, t := range r.changed {
+		if t != nil {
+			out.Topics = append(out.Topics, *t)
+		}
+	}
+	slices.SortFunc(out.Topics, func(a, b state.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return &out
+}

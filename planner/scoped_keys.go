@@ -1,0 +1,100 @@
+package planner
+
+import (
+	"maps"
+	"strconv"
+
+	"ballast/config"
+	"ballast/plans"
+)
+
+// This file limits a plan to the keys of its scope. All other keys keep their live values, also
+// within a topic that changes.
+
+// topicKeys are the keys of an existing topic that are in a scope by keys.
+type topicKeys struct {
+	configs           map[string]bool
+	factor            map[int32]bool // the partitions that get the declared replication factor
+	replicas, leaders bool           // the rules
+}
+
+// limitToKeys takes the values that are outside of the scope out of a topic's declaration. A new
+// topic gets all of them.
+func limitToKeys(scope plans.Scope, t *topicModel) {
+	if !scope.ByKeys || !t.hasSettings() || t.live == nil {
+		return
+	}
+	has := func(field plans.Field, item string) bool { return scope.HasKey(plans.TopicKey(t.name, field, item)) }
+	t.keys = &topicKeys{
+		configs:  map[string]bool{},
+		factor:   map[int32]bool{},
+		replicas: has(plans.FieldReplicas, ""),
+		leaders:  has(plans.FieldLeaders, ""),
+	}
+	for _, key := range scope.KeysOf(plans.TopicAddress(t.name)) {
+		if key.Field == plans.FieldConfig {
+			t.keys.configs[key.Item] = true
+		}
+	}
+	for _, p := range t.live.Partitions {
+		if has(plans.FieldReplicationFactor, "") || has(plans.FieldReplicationFactor, strconv.Itoa(int(p.ID))) {
+			t.keys.factor[p.ID] = true
+		}
+	}
+	want := *t.want
+	want.Config = maps.Clone(want.Config)
+	maps.DeleteFunc(want.Config, func(name, _ string) bool { return !t.keys.configs[name] })
+	if !has(plans.FieldPartitions, "") {
+		want.Partitions = 0
+	}
+	if len(t.keys.factor) == 0 {
+		want.ReplicationFactor = 0
+	}
+	if t.keys.leaders && !t.keys.replicas && len(t.keys.factor) == 0 {
+		want.Replicas.Balance = config.BalanceKeep
+	}
+	t.want = &want
+}
+
+// changesConfig reports whether the scope has a config of the topic.
+func (t *topicModel) changesConfig(name string) bool { return t.keys == nil || t.keys.configs[name] }
+
+// changesFactor reports whether an existing partition gets the declared replication factor, if there is one.
+func (t *topicModel) changesFactor(partition int32) bool {
+	return t.keys == nil || t.keys.factor[partition]
+}
+
+// startsMoves reports whether the topic's own declaration can change existing partitions.
+func (t *topicModel) startsMoves() bool {
+	return t.choosesOrder() || (t.hasSettings() && len(t.keys.factor) > 0)
+}
+
+// choosesOrder reports whether the topic's rules decide the leaders of its existing partitions.
+func (t *topicModel) choosesOrder() bool {
+	return t.hasSettings() && (t.keys == nil || t.keys.replicas || t.keys.leaders)
+}
+
+// choosesBrokers reports whether the topic's rules decide the brokers of an existing partition.
+func (t *topicModel) choosesBrokers(partition int32) bool {
+	return t.hasSettings() && (t.keys == nil || t.keys.replicas || t.keys.factor[partition])
+}
+
+// grows reports whether the plan adds partitions to the topic, or creates it.
+func (t *topicModel) grows() bool { return t.partitionCount() > len(t.livePartitions()) }
+
+// brokerWithin returns a broker's block without what is outside of a scope.
+func brokerWithin(scope plans.Scope, b config.Broker) config.Broker {
+	has := func(field plans.Field, logDir string) bool { return scope.HasKey(plans.BrokerKey(b.ID, field, logDir)) }
+	b.Drain = b.Drain && has(plans.FieldDrain, "")
+	b.Undrain = b.Undrain && has(plans.FieldDrain, "")
+	b.Dead = b.Dead && has(plans.FieldDead, "")
+	b.NoLeaders = b.NoLeaders && has(plans.FieldLeaders, "")
+	var dirs config.LogDirs
+	for _, dir := range b.LogDirs {
+		if has(plans.FieldDrain, dir.Path) || has(plans.FieldDead, dir.Path) {
+			dirs = append(dirs, dir)
+		}
+	}
+	b.LogDirs = dirs
+	return b
+}

@@ -1,0 +1,75 @@
+package planner
+
+import (
+	"slices"
+
+	"ballast/config"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// newScopedModel returns the cluster and its topics as a plan with a scope sees them.
+func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*clusterModel, []*topicModel) {
+	c := newClusterModel(withinScope(d, scope), s)
+	c.scope = scope
+	c.declared = d
+	for _, block := range d.Brokers {
+		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
+		b.closed = b.closed || ((block.Drain || block.Dead) && !within.Drain && !within.Dead)
+		b.noNewLeaders = block.NoLeaders && !within.NoLeaders
+		isInScope := func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }
+		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), isInScope))
+	}
+	topics := selectTopics(c.config, s)
+	for _, t := range topics {
+		if !scope.Has(plans.TopicAddress(t.name)) {
+			leaveOut(c, t)
+		}
+		limitToKeys(scope, t)
+	}
+	return c, topics
+}
+
+// withinScope returns a configuration without the drains, leader changes and balance that
+// are outside of a scope.
+func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
+	within := *d
+	if !scope.Has(plans.BalanceAddress) {
+		within.Balance = nil
+	}
+	within.Brokers = slices.Clone(d.Brokers)
+	for i := range within.Brokers {
+		within.Brokers[i] = brokerWithin(scope, d.Brokers[i])
+	}
+	return &within
+}
+
+// leaveOut keeps a topic's own declaration from starting anything. Brokers and the balance
+// can still move its replicas, within its rules.
+func leaveOut(c *clusterModel, t *topicModel) {
+	if !t.hasSettings() && t.role != roleAbsent {
+		return
+	}
+	t.outOfScope = true
+	if len(t.errors) > 0 {
+		t.errors = nil
+		t.role = roleBroken
+		return
+	}
+	onChangedBroker := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
+		return c.scope.Has(plans.BrokerAddress(b.ID)) && t.live.HasReplicasOn(b.ID)
+	})
+	switch {
+	case t.live == nil || (!onChangedBroker && c.config.Balance == nil):
+		t.role = roleUnmanaged
+		t.want = nil
+	case t.role == roleAbsent:
+		t.role = roleLeavesDraining
+	default:
+		rules := *t.want
+		rules.Partitions = 0
+		rules.ReplicationFactor = 0
+		t.role = rolePassive
+		t.want = &rules
+	}
+}

@@ -1,8 +1,0 @@
-// Package sizing calculates how many partitions a throughput needs, and whether
-// the brokers can carry them. It assumes an even placement and uses only its
-// input: no clock and no cluster.
-//
-// Read report.go first: it has the input, the result and Make. partitions.go
-// counts partitions, share.go spreads them over brokers, and checks.go compares
-// the result with the limits of Kafka and of the brokers.
-package sizing

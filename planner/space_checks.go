@@ -1,0 +1,138 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/planner/schedule"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// failDiskFull reports the first broker that lacks the disk space for its copies, in any order of
+// the moves.
+func failDiskFull(c *clusterModel, topics []*topicModel, sim *simulation, r *diagnostics) {
+	full := firstFullBroker(sim, c.config.Apply.DiskHeadroom)
+	if full == schedule.None {
+		return
+	}
+	b := &c.brokers[full]
+	var bytes int64
+	var names []string
+	var heldInRack []*topicModel
+	for _, m := range sim.moves {
+		if m.Space() > 0 && slices.Contains(m.To, full) {
+			bytes += m.Space()
+			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
+			if !slices.Contains(heldInRack, m.topic) && onlyRackRulePrevents(c, m, b) {
+				heldInRack = append(heldInRack, m.topic)
+			}
+		}
+	}
+	r.fail("disk_full", "", diag.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID),
+		fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers.%s",
+			describeFree(spaceOf(c, b), diskUses(c.topology, topics)[full]), phrase.Bytes(bytes), c.config.Apply.DiskHeadroom,
+			phrase.List("%s", names), fewerRacksAdvice(b, heldInRack)))
+}
+
+// firstFullBroker returns the index of a broker that blocks a move for lack of space, or schedule.None.
+func firstFullBroker(sim *simulation, headroom float64) int32 {
+	for _, i := range sim.Blocked {
+		m := sim.moves[i]
+		for _, to := range m.To {
+			if free := sim.Free[to]; free >= 0 && free < state.DiskNeeded(m.Space(), headroom) {
+				return to
+			}
+		}
+	}
+	return schedule.None
+}
+
+// describeFree says how much space a broker has now, and what is already on its way there.
+func describeFree(space brokerSpace, use diskUse) string {
+	if !space.free.Known {
+		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.capacity-use.held))
+	}
+	words := fmt.Sprintf("It has %s free", phrase.Bytes(space.free.Bytes))
+	if after, _ := space.freeAfterArrivals(use); after < space.free.Bytes {
+		words += fmt.Sprintf(" and must still fetch %s for the replicas that it has", phrase.Bytes(space.free.Bytes-after))
+	}
+	return words
+}
+
+// onlyRackRulePrevents reports whether a copy could go to a broker in another rack without the rack rule.
+func onlyRackRulePrevents(c *clusterModel, m *move, receiver *brokerModel) bool {
+	p := &m.topic.rules.Partitions[m.assignment.Partition]
+	inOtherRack := func(at int16) bool {
+		return c.brokers[at].Rack != receiver.Rack && !slices.Contains(m.assignment.After, c.brokers[at].ID)
+	}
+	hasRule := rackBounds(c.topology, m.topic, p, int(p.RF)) != nil
+	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.rules.Eligible, inOtherRack)
+}
+
+// fewerRacksAdvice says how some topics can do without the rack of a full broker, or returns "".
+func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
+	if len(topics) == 0 {
+		return ""
+	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.name)
+	}
+	slices.Sort(names)
+	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q. To place them in fewer racks for now, "+
+		"declare replicas { rack_spread = \"none\" } in defaults, or for %s.", full.Rack, phrase.List("%q", names))
+	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want == nil }) {
+		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
+	}
+	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want != nil && t.want.Replicas.PerRack != nil }) {
+		advice += " Remove their per_rack, too."
+	}
+	return advice
+}
+
+// checkDisks adds a risk to each topic that copies to a broker with little disk space at its peak,
+// and warns of brokers whose disk space is unknown.
+func checkDisks(c *clusterModel, topics []*topicModel, table []plans.Broker, sim *simulation, r *diagnostics) {
+	lowSpace := map[state.BrokerID]string{}
+	var unknown []state.BrokerID
+	for i := range table {
+		b := &table[i]
+		free := sim.brokers[i].Free
+		growth := b.Peak.Bytes - b.Before.Bytes
+		reserve := state.DiskReserve(spaceOf(c, &c.brokers[i]).capacity)
+		switch {
+		case b.BytesIn == 0:
+		case free < 0:
+			unknown = append(unknown, b.ID)
+		case sim.Tight[i] || free-growth < reserve:
+			lowSpace[b.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more.",
+				b.ID, phrase.Bytes(free), phrase.Bytes(growth))
+		}
+	}
+	for _, t := range topics {
+		for _, id := range receivers(t.assignments()) {
+			if message, isLow := lowSpace[id]; isLow {
+				risk := plans.Risk{Code: "disk_headroom", Severity: diag.SeverityWarning, Message: message}
+				t.change.Risks = append(t.change.Risks, risk)
+			}
+		}
+	}
+	if len(unknown) > 0 {
+		r.warn("disk_unchecked", "", diag.Source{}, "Unknown free disk space on "+phrase.Brokers(unknown),
+			"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")
+	}
+}
+
+// receivers returns the brokers that get copies of known size, sorted.
+func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
+	for _, a := range assignments {
+		if a.Bytes != nil {
+			ids = append(ids, state.Without(a.After, a.Before)...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

@@ -1,0 +1,286 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/specialtopics"
+	"ballast/internal/wildcard"
+	"ballast/planner/placement"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// topicModel is a topic on its way through the planner.
+type topicModel struct {
+	// Set by selectTopics and newScopedModel.
+	name       string
+	role       topicRole
+	live       *state.Topic        // nil if it does not exist
+	want       *config.Topic       // its block, or the rules for undeclared topics; nil without either
+	absent     *config.AbsentTopic // nil without an absent_topic block
+	outOfScope bool                // its declaration is outside of the scope
+	keys       *topicKeys          // nil if the scope has its whole declaration
+
+	// Set by validate. Later stages can add errors.
+	errors     []diag.Diagnostic // the plan does not change a topic with errors
+	awaitsRack bool              // its rules name a rack that may be down, so its replicas stay
+
+	// Set by place.
+	topicPlacement
+
+	// Set by changes.
+	configs map[string]state.ConfigValue // after the plan; nil if they are unreadable
+	change  *plans.Change                // nil if nothing changes
+}
+
+// topicRole is what a plan can do with a topic.
+type topicRole int
+
+const (
+	roleUnmanaged       topicRole = iota // undeclared or outside of the scope: it only counts as load
+	roleDeclared                         // follows its topic block
+	roleLeavesDraining                   // undeclared: only leaves draining and dead brokers
+	roleLeavesDead                       // undeclared: only leaves dead brokers and dead log dirs
+	roleFollowsDefaults                  // undeclared: follows config.Desired.UndeclaredRules
+	roleAbsent                           // must be deleted
+	roleBroken                           // its declaration has errors: it only counts as load
+	rolePassive                          // outside of the scope: drains and the balance move it, within its rules
+	roleJournal                          // ballast's journal: it does not count as load
+)
+
+// planned reports whether the plan places the topic's replicas.
+func (t *topicModel) planned() bool {
+	onlyLeavesBrokers := t.role == roleLeavesDraining || t.role == roleLeavesDead
+	return len(t.errors) == 0 && (t.hasSettings() || onlyLeavesBrokers || t.role == rolePassive)
+}
+
+// changeable reports whether the plan can change the topic. That includes topics whose replicas
+// stay, because their leaders must leave brokers with leaders = false.
+func (t *topicModel) changeable() bool {
+	onlyLeadersMove := t.role == roleUnmanaged || t.role == roleJournal
+	return t.planned() || (t.live != nil && onlyLeadersMove)
+}
+
+// hasSettings reports whether the plan brings the topic's replication factor and configs
+// in line with want.
+func (t *topicModel) hasSettings() bool {
+	return t.role == roleDeclared || t.role == roleFollowsDefaults
+}
+
+// livePartitions returns the partitions that exist now.
+func (t *topicModel) livePartitions() []state.Partition {
+	if t.live == nil {
+		return nil
+	}
+	return t.live.Partitions
+}
+
+// assignments returns the partitions that the plan changes or adds.
+func (t *topicModel) assignments() []plans.Assignment {
+	if t.change == nil {
+		return nil
+	}
+	return t.change.Assignments
+}
+
+// reject reports an error of a topic, which the plan then does not change.
+func (t *topicModel) reject(code string, at diag.Source, summary, detail string) {
+	t.errors = append(t.errors, newDiagnostic(diag.SeverityError, code, t.name, at, summary, detail))
+}
+
+// source returns the line that declares an attribute, or for "" the first line of the block.
+func (t *topicModel) source(attribute string) diag.Source {
+	switch {
+	case t.want != nil:
+		return t.want.At(attribute)
+	case t.absent != nil:
+		return t.absent.Source
+	}
+	return diag.Source{}
+}
+
+// selectTopics returns every topic, live or declared, with its role, sorted by name.
+func selectTopics(d *config.Desired, s *state.Snapshot) []*topicModel {
+	known := map[string]*topicModel{}
+	find := func(name string) *topicModel {
+		if known[name] == nil {
+			known[name] = &topicModel{name: name}
+		}
+		return known[name]
+	}
+	for i := range s.Topics {
+		find(s.Topics[i].Name).live = &s.Topics[i]
+	}
+	for i := range d.Topics {
+		t := find(d.Topics[i].Name)
+		t.role = roleDeclared
+		t.want = &d.Topics[i]
+	}
+	for i := range d.Absent {
+		t := find(d.Absent[i].Name)
+		t.role = roleAbsent
+		t.absent = &d.Absent[i]
+	}
+	for _, name := range d.Broken {
+		find(name).role = roleBroken
+	}
+	out := make([]*topicModel, 0, len(known))
+	for _, t := range known {
+		t.assignRole(d)
+		out = append(out, t)
+	}
+	slices.SortFunc(out, func(a, b *topicModel) int { return cmp.Compare(a.name, b.name) })
+	return out
+}
+
+// assignRole sets the role of the journal or of an undeclared topic.
+func (t *topicModel) assignRole(d *config.Desired) {
+	isJournal := d.Journal.Topic != "" && t.name == d.Journal.Topic
+	switch {
+	case isJournal:
+		t.role = roleJournal
+	case t.role == roleUnmanaged && d.IsOfBrokenTeam(t.name):
+		t.role = roleBroken
+	case t.role == roleUnmanaged && !wildcard.MatchAny(d.Unmanaged.Exclude, t.name):
+		t.useUndeclaredRules(d)
+	}
+	if (t.role == roleUnmanaged || t.role == roleJournal) && t.onDeadBroker(d) {
+		t.role = roleLeavesDead
+	}
+	if isJournal && slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) }) {
+		t.role = roleLeavesDraining
+	}
+}
+
+// onDeadBroker reports whether a topic has a replica on a broker that is dead for good, or
+// that has such a log dir.
+func (t *topicModel) onDeadBroker(d *config.Desired) bool {
+	return slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) })
+}
+
+// useUndeclaredRules applies the unmanaged block and the rules by pattern to an undeclared topic.
+func (t *topicModel) useUndeclaredRules(d *config.Desired) {
+	t.want, t.errors = d.UndeclaredRules(t.name)
+	switch {
+	case t.want != nil:
+		t.role = roleFollowsDefaults
+	case d.Unmanaged.Replicas == config.UnmanagedDrain:
+		t.role = roleLeavesDraining
+	}
+}
+
+// isDeleted reports whether the plan deletes the topic, if it exists.
+func (t *topicModel) isDeleted() bool { return t.role == roleAbsent && len(t.errors) == 0 }
+
+// partitionCount returns how many partitions a topic has after the plan.
+func (t *topicModel) partitionCount() int {
+	n := len(t.livePartitions())
+	if t.role == roleDeclared {
+		n = max(n, t.want.Partitions)
+	}
+	return n
+}
+
+// factor returns a topic's replication factor after the plan: the declared one, or else
+// the one that most of its partitions have.
+func (t *topicModel) factor() int {
+	if t.want != nil && t.want.ReplicationFactor > 0 {
+		return t.want.ReplicationFactor
+	}
+	return usualFactor(t.live)
+}
+
+// newFactor returns the replication factor of new partitions. If none is declared, it is
+// that of partition 0, as Kafka demands.
+func (t *topicModel) newFactor() int {
+	if t.want == nil || (t.want.ReplicationFactor > 0 && t.changesFactor(0)) || len(t.livePartitions()) == 0 {
+		return t.factor()
+	}
+	if pin, ok := t.want.Replicas.Pin[0]; ok && (t.keys == nil || t.choosesBrokers(0)) {
+		return len(pin)
+	}
+	return len(t.live.Partitions[0].Target())
+}
+
+// usualFactor returns the number of replicas that most partitions have, the larger one if
+// two are as frequent; 0 for a topic that does not exist.
+func usualFactor(t *state.Topic) (usual int) {
+	partitionsWith := map[int]int{}
+	for i := range orEmpty(t).Partitions {
+		partitionsWith[len(t.Partitions[i].Target())]++
+	}
+	for _, factor := range slices.Sorted(maps.Keys(partitionsWith)) {
+		if partitionsWith[factor] >= partitionsWith[usual] {
+			usual = factor
+		}
+	}
+	return usual
+}
+
+// orEmpty returns a topic without partitions and configs instead of nil.
+func orEmpty(t *state.Topic) *state.Topic {
+	if t == nil {
+		return &state.Topic{}
+	}
+	return t
+}
+
+// partitionName returns a name such as "orders-3".
+func partitionName(topic string, p int32) string {
+	return state.TopicPartition{Topic: topic, Partition: p}.String()
+}
+
+// topicPlacement is the input and the result of placement for one topic.
+type topicPlacement struct {
+	rules         *placement.Topic           // nil if the topic does not count as load
+	eligibleIn    []int16                    // by rack: the number of eligible brokers
+	leavesCordons map[int32]bool             // by partition, see leaveCordons
+	awaitsSync    map[int32][]state.BrokerID // by partition: the lagging replicas that it waits for, see awaitSync
+
+	after    [][]state.BrokerID           // by partition: its replicas after the plan
+	balanced map[int32]placement.Balanced // by partition: what the balance block changes
+	noRoom   []int16                      // brokers without the disk space for their share of the topic
+}
+
+// partitionsWhere names the partitions of a topic for which a condition holds.
+func (t *topicModel) partitionsWhere(holds func(partition int) bool) (names []string) {
+	for i := range t.after {
+		if holds(i) {
+			names = append(names, partitionName(t.name, int32(i)))
+		}
+	}
+	return names
+}
+
+// ignoredKeys returns the globs of undeclared overrides that stay. Kafka's own topics keep
+// all of theirs: the brokers set them when they create the topic.
+func (t *topicModel) ignoredKeys() []string {
+	switch {
+	case t.want == nil:
+		return nil
+	case specialtopics.IsKafkasOwn(t.name):
+		return []string{"*"}
+	}
+	return t.want.IgnoreConfig
+}
+
+// choosesLeaders reports whether the topic's leaders block asks for balance or a place.
+func (t *topicModel) choosesLeaders() bool {
+	if !t.choosesOrder() {
+		return false
+	}
+	leaders := &t.want.Leaders
+	return leaders.Balance == config.BalanceTopic || len(leaders.Racks)+len(leaders.Brokers) > 0
+}
+
+// pinWaits reports whether a partition is on the brokers of its pin, and one of them is down.
+func pinWaits(topo *topology, t *topicModel, partition int32) bool {
+	live := t.livePartitions()
+	pin := t.want.Replicas.Pin[partition]
+	isMet := int(partition) < len(live) && state.SameSet(live[partition].Target(), pin)
+	return isMet && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return topo.broker(id).isDown() })
+}

@@ -1,0 +1,215 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// topology is the brokers and racks of a cluster. Package placement knows both by their index in
+// these lists.
+type topology struct {
+	brokers []brokerModel // sorted by id: those in the snapshot, and those that only replica lists name
+	racks   []string      // sorted
+
+	byID state.ByBroker[*brokerModel]
+}
+
+// newTopology returns the brokers and racks of a snapshot, with what the configuration declares for them.
+func newTopology(d *config.Desired, s *state.Snapshot) *topology {
+	t := &topology{brokers: knownBrokers(s)}
+	for i := range t.brokers {
+		t.brokers[i].index = int16(i)
+		t.byID.Set(t.brokers[i].ID, &t.brokers[i])
+	}
+	for i := range d.Brokers {
+		if b := t.byID.Get(d.Brokers[i].ID); b != nil {
+			b.declare(&d.Brokers[i])
+		}
+	}
+	t.racks = knownRacks(d, t.brokers)
+	for i := range t.brokers {
+		t.brokers[i].rackIndex = t.rackIndex(t.brokers[i].Rack)
+	}
+	return t
+}
+
+// knownBrokers returns the brokers that are registered or have a replica, by id.
+func knownBrokers(s *state.Snapshot) []brokerModel {
+	known := map[state.BrokerID]brokerModel{}
+	for _, b := range s.Brokers {
+		known[b.ID] = brokerModel{Broker: b, weight: 1}
+	}
+	for _, p := range s.Partitions {
+		for _, id := range p.Replicas {
+			if _, ok := known[id]; !ok {
+				known[id] = brokerModel{Broker: state.Broker{ID: id, Unregistered: true}, weight: 1}
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(known), func(a, b brokerModel) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// knownRacks returns the racks that brokers are in or that a per_rack names, sorted.
+func knownRacks(d *config.Desired, brokers []brokerModel) []string {
+	racks := slices.Collect(maps.Keys(d.Defaults.Replicas.PerRack))
+	for i := range d.Topics {
+		racks = slices.AppendSeq(racks, maps.Keys(d.Topics[i].Replicas.PerRack))
+	}
+	for i := range d.Patterns {
+		racks = slices.AppendSeq(racks, maps.Keys(d.Patterns[i].Settings.Replicas.PerRack))
+	}
+	for i := range brokers {
+		racks = append(racks, brokers[i].Rack)
+	}
+	slices.Sort(racks)
+	return slices.DeleteFunc(slices.Compact(racks), func(rack string) bool { return rack == "" })
+}
+
+// broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
+func (t *topology) broker(id state.BrokerID) *brokerModel {
+	if b := t.byID.Get(id); b != nil {
+		return b
+	}
+	return &brokerModel{Broker: state.Broker{ID: id, Unregistered: true}}
+}
+
+// has reports whether a broker is registered or has a replica.
+func (t *topology) has(id state.BrokerID) bool { return t.byID.Get(id) != nil }
+
+// rackIndex returns a rack's index in racks, or len(racks).
+func (t *topology) rackIndex(rack string) int16 {
+	if i, ok := slices.BinarySearch(t.racks, rack); ok {
+		return int16(i)
+	}
+	return int16(len(t.racks))
+}
+
+// where returns the indexes of the brokers for which a condition holds.
+func (t *topology) where(holds func(b *brokerModel) bool) []int16 {
+	out := []int16{}
+	for i := range t.brokers {
+		if holds(&t.brokers[i]) {
+			out = append(out, int16(i))
+		}
+	}
+	return out
+}
+
+// ids returns the ids of brokers by their indexes.
+func (t *topology) ids(indexes []int16) []state.BrokerID {
+	out := make([]state.BrokerID, len(indexes))
+	for i, at := range indexes {
+		out[i] = t.brokers[at].ID
+	}
+	return out
+}
+
+// indexes is the reverse of ids. All brokers must be known.
+func (t *topology) indexes(ids []state.BrokerID) []int16 {
+	out := make([]int16, len(ids))
+	for i, id := range ids {
+		out[i] = t.broker(id).index
+	}
+	return out
+}
+
+// alive returns the brokers of a list that are alive, in its order.
+func (t *topology) alive(list []state.BrokerID) []state.BrokerID {
+	out := make([]state.BrokerID, 0, len(list))
+	for _, id := range list {
+		if t.broker(id).Alive {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// firstAlive returns the first live broker of a list, or else the first.
+func (t *topology) firstAlive(list []state.BrokerID) state.BrokerID {
+	for _, id := range list {
+		if t.broker(id).Alive {
+			return id
+		}
+	}
+	if len(list) == 0 {
+		return state.NoLeader
+	}
+	return list[0]
+}
+
+// usedRacks returns the racks that brokers are in.
+func (t *topology) usedRacks() []string {
+	return slices.DeleteFunc(slices.Clone(t.racks), func(rack string) bool {
+		return !slices.ContainsFunc(t.brokers, func(b brokerModel) bool { return b.Rack == rack })
+	})
+}
+
+// rackless returns the ids of the given brokers that have no rack.
+func (t *topology) rackless(indexes []int16) []state.BrokerID {
+	return t.ids(slices.DeleteFunc(slices.Clone(indexes), func(at int16) bool { return t.brokers[at].Rack != "" }))
+}
+
+// countRacks counts brokers by rack. One more entry at the end is for those without one.
+func (t *topology) countRacks(indexes []int16) []int16 {
+	out := make([]int16, len(t.racks)+1)
+	for _, at := range indexes {
+		out[t.brokers[at].rackIndex]++
+	}
+	return out
+}
+
+// online returns those of a partition's replicas in a list that can be in sync: their broker is
+// alive, and their log dir has not failed.
+func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.BrokerID {
+	return slices.DeleteFunc(slices.Clone(list), func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() })
+}
+
+// countOnline returns the length of what [Topology.Online] returns.
+func (t *topology) countOnline(p *state.Partition, list []state.BrokerID) (n int) {
+	for _, id := range list {
+		if t.broker(id).ReplicaState(p).Online() {
+			n++
+		}
+	}
+	return n
+}
+
+// byRack counts brokers for a message: `rack "r1": 2, rack "r2": 0`.
+func (t *topology) byRack(indexes []int16) string {
+	var parts []string
+	counts := t.countRacks(indexes)
+	for i, rack := range t.racks {
+		parts = append(parts, fmt.Sprintf("rack %q: %d", rack, counts[i]))
+	}
+	if n := counts[len(t.racks)]; n > 0 || len(parts) == 0 {
+		parts = append(parts, fmt.Sprintf("without a rack: %d", n))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// namesUnregistered reports whether a list has a broker that is not registered. Kafka refuses to
+// assign such a list, even if the replica is already there.
+func (t *topology) namesUnregistered(list []state.BrokerID) bool {
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return t.broker(id).Unregistered })
+}
+
+// listBrokers returns a sentence that names the registered brokers.
+func listBrokers(topo *topology) string {
+	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.where(func(b *brokerModel) bool { return !b.Unregistered }))) + "."
+}
+
+// futureBrokers returns the blocks of brokers that the cluster does not have yet. A block that
+// drains its broker or declares it dead is for one that has left.
+func futureBrokers(d *config.Desired, s *state.Snapshot) []config.Broker {
+	return slices.DeleteFunc(slices.Clone(d.Brokers), func(b config.Broker) bool {
+		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
+		return b.Drain || b.Dead || s.Broker(b.ID) != nil || slices.ContainsFunc(s.Topics, hasReplicas)
+	})
+}

@@ -1,0 +1,136 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// nameList is the racks and brokers that one rule of a topic names.
+type nameList struct {
+	rule        string // such as "replicas.racks"
+	source      diag.Source
+	racks       []string
+	brokers     []state.BrokerID
+	onlyLeaders bool // the rule does not restrict replicas
+}
+
+// checkNames reports racks and brokers in a topic's rules that the cluster does not have. In a rule
+// for replicas that is an error, so that a typo cannot move data. It is only a warning if a broker
+// block declares the name.
+func checkNames(c *clusterModel, t *topicModel, r *diagnostics) {
+	for _, names := range nameLists(c.config, t.want) {
+		for _, rack := range names.racks {
+			names.checkRack(c, t, rack, r)
+		}
+		for _, id := range names.brokers {
+			names.checkBroker(c, t, id, r)
+		}
+	}
+}
+
+func nameLists(d *config.Desired, want *config.Topic) []nameList {
+	perRack := slices.Sorted(maps.Keys(want.Replicas.PerRack))
+	perRack = slices.DeleteFunc(perRack, func(rack string) bool { return want.Replicas.PerRack[rack] == 0 })
+	lists := []nameList{
+		{rule: "replicas.racks", racks: want.Replicas.Racks},
+		{rule: "replicas.brokers", brokers: want.Replicas.Brokers},
+		{rule: "replicas.per_rack", racks: perRack},
+		{rule: "leaders.racks", racks: want.Leaders.Racks, onlyLeaders: true},
+		{rule: "leaders.brokers", brokers: want.Leaders.Brokers, onlyLeaders: true},
+	}
+	for i := range lists {
+		lists[i].source = want.At(lists[i].rule)
+	}
+	if class := classOf(d, want); class != nil {
+		rule := fmt.Sprintf("broker_class %q", class.Name)
+		lists = append(lists, nameList{rule: rule, source: class.Source, racks: class.Racks, brokers: class.Brokers})
+	}
+	return lists
+}
+
+const unknownNameAdvice = " The plan does not change the topic, since replicas could move to the wrong place. " +
+	"If the broker is new or down, declare it with a broker block."
+
+func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diagnostics) {
+	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Rack == rack })
+	switch {
+	case slices.Contains(c.usedRacks(), rack):
+	case isDeclared || n.onlyLeaders:
+		r.warn("rack_without_brokers", t.name, n.source,
+			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
+			listRacks(c.topology, rack))
+	case canAwaitRack(c.topology, t):
+		t.awaitsRack = true
+		r.warn("rack_down", t.name, n.source,
+			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
+			listRacks(c.topology, rack)+" Brokers with an unknown rack are down, so the topic's replicas do not move. "+
+				"To move them, declare these racks in broker blocks.")
+	default:
+		t.reject("no_such_rack", n.source,
+			fmt.Sprintf("Unknown rack %q in %s", rack, n.rule),
+			listRacks(c.topology, rack)+unknownNameAdvice)
+	}
+}
+
+func (n nameList) checkBroker(c *clusterModel, t *topicModel, id state.BrokerID, r *diagnostics) {
+	exists := c.has(id)
+	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.ID == id })
+	switch {
+	case exists:
+	case isDeclared || n.onlyLeaders:
+		r.warn("broker_not_registered", t.name, n.source,
+			fmt.Sprintf("%s names broker %d, which the cluster does not have", n.rule, id),
+			listBrokers(c.topology))
+	default:
+		t.reject("no_such_broker", n.source, fmt.Sprintf("Unknown broker %d in %s", id, n.rule),
+			listBrokers(c.topology)+unknownNameAdvice)
+	}
+}
+
+// listRacks lists the cluster's racks and suggests one.
+func listRacks(topo *topology, given string) string {
+	racks := topo.usedRacks()
+	if len(racks) == 0 {
+		return "No broker has a rack."
+	}
+	out := "The cluster's racks are " + phrase.List("%q", racks) + "."
+	if near := phrase.Nearest(given, racks); near != "" {
+		out += fmt.Sprintf(" Did you mean %q?", near)
+	}
+	return out
+}
+
+// canAwaitRack reports whether a rack that the cluster does not show can be that of a
+// broker that is down, and the topic needs no new replicas until it is back.
+func canAwaitRack(topo *topology, t *topicModel) bool {
+	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == usualFactor(t.live)
+	needsRebuild := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) })
+	canHaveRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
+	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, canHaveRack)
+}
+
+// warnFutureBrokers names the declared brokers in scope that the plan cannot use yet.
+func warnFutureBrokers(c *clusterModel, r *diagnostics) {
+	var ids []state.BrokerID
+	var at diag.Source
+	for _, b := range futureBrokers(c.declared, c.snapshot) {
+		if c.scope.Has(plans.BrokerAddress(b.ID)) || c.config.Balance != nil {
+			ids = append(ids, b.ID)
+			at = cmp.Or(at, b.Source)
+		}
+	}
+	if len(ids) > 0 {
+		r.warn("broker_not_registered", "", at,
+			fmt.Sprintf("The cluster does not have %s, so this plan places nothing there", phrase.Brokers(ids)),
+			"The cluster has "+phrase.Count(len(c.snapshot.Brokers), "broker")+". To see a plan with the declared ones, "+
+				"run `ballast plan -what-if`. If a broker is gone for good, remove its block.")
+	}
+}

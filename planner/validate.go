@@ -1,0 +1,348 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// validateTopics reports errors of the configuration that depend on the cluster. The plan
+// does not change a topic with errors.
+func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]string, r *diagnostics) {
+	checkTeamSizes(c, topics)
+	checkPlanSize(topics, r)
+	checkBrokers(c, r)
+	checkCollisions(c, topics)
+	warnFutureBrokers(c, r)
+	for _, t := range topics {
+		if !t.hasSettings() && t.role != roleAbsent {
+			continue
+		}
+		checkKafkasOwn(t)
+		switch {
+		case len(t.errors) > 0:
+		case t.live == nil && whyUnread(c.snapshot, "topic", t.name) != "":
+			t.reject("topic_hidden", t.source(""),
+				fmt.Sprintf("No permission to describe topic %q", t.name),
+				"ballast cannot see whether the topic exists, so the plan does not change it. Grant ballast's principal the right:\n"+
+					"  kafka-acls --add --allow-principal User:NAME --operation Describe --topic "+t.name)
+		case t.role == roleAbsent:
+			checkDeletion(c, t)
+		default:
+			checkNames(c, t, r)
+			checkPartitions(t)
+			checkConfigsReadable(c, t, r)
+			checkConfigKeys(c, t, r)
+			checkConfigConflicts(c, t)
+			checkRefusal(t, refused[t.name])
+			checkMinISR(c, t)
+			if c.config.Cluster.Hosted {
+				checkHostedFactor(c, t)
+			} else if t.startsMoves() || t.grows() {
+				checkPins(c, t)
+				checkPinnedMinISR(c, t)
+				checkRacks(c, t)
+			}
+		}
+	}
+}
+
+// whyUnread returns why a part of the snapshot is missing, or "" if it is not listed as missing.
+func whyUnread(s *state.Snapshot, what, name string) string {
+	for _, u := range s.Unread {
+		if u.What == what && u.Name == name {
+			return cmp.Or(u.Reason, "unknown reason")
+		}
+	}
+	return ""
+}
+
+// checkBrokers checks the broker blocks. A broker with replicas that ballast cannot see
+// must not drain: the plan would silently leave them there.
+func checkBrokers(c *clusterModel, r *diagnostics) {
+	for _, b := range c.config.Brokers {
+		live := c.broker(b.ID)
+		if why := whyUnread(c.snapshot, "replicas", strconv.Itoa(int(b.ID))); b.Drain && why != "" {
+			r.failAbout(plans.BrokerAddress(b.ID), "drain_hidden", b.Source,
+				fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
+				fmt.Sprintf("On broker %d, %s. "+
+					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
+					b.ID, why))
+		}
+		if !c.has(b.ID) && (b.Drain || b.Dead) {
+			r.warnAbout(plans.BrokerAddress(b.ID), "broker_not_registered", b.Source,
+				fmt.Sprintf("Broker %d is not part of the cluster", b.ID),
+				listBrokers(c.topology)+" If the broker is gone for good, remove its block.")
+		}
+		if b.Dead && live.Alive {
+			r.failAbout(plans.BrokerAddress(b.ID), "broker_alive", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
+				"Remove dead = true. To move its replicas away while it runs, declare drain = true.")
+		}
+		if b.Rack != "" && live.Rack != "" && b.Rack != live.Rack {
+			r.warnAbout(plans.BrokerAddress(b.ID), "rack_differs", b.Source,
+				fmt.Sprintf("Broker %d is in rack %q, not %q as declared", b.ID, live.Rack, b.Rack),
+				"The plan uses the cluster's rack. A declared rack only counts while the broker is down.")
+		}
+	}
+}
+
+// checkRacks reports a topic whose rack rule cannot be followed because brokers have no
+// rack.
+func checkRacks(c *clusterModel, t *topicModel) {
+	allPinned := len(t.want.Replicas.Pin) > 0 && len(t.want.Replicas.Pin) >= t.partitionCount()
+	if !t.planned() || allPinned {
+		return
+	}
+	if _, rackless := rackRule(c, t.want); len(rackless) > 0 {
+		t.reject("rack_missing", t.source("replicas.rack_spread"),
+			"Brokers without a rack: "+phrase.List("%d", rackless),
+			"Without racks for these brokers, the topic's replicas cannot be spread over racks. "+
+				"Set broker.rack on the brokers, or declare rack_spread = \"none\".")
+	}
+}
+
+// maxNewPartitions is the largest number of partitions that Kafka creates in one request.
+const maxNewPartitions = 10_000
+
+// maxNewReplicas limits the replicas of new partitions in one plan. It is as many as large
+// clusters have in all, and keeps a short configuration from exhausting the memory.
+const maxNewReplicas = 600_000
+
+// maxNewReplicasOfTeam is a team's share of maxNewReplicas. Topics that are merged but cannot be
+// created are placed again by every run, and all other teams wait for that.
+const maxNewReplicasOfTeam = maxNewReplicas / 20
+
+// newReplicas returns the topics that get partitions, and the number of their new replicas.
+func newReplicas(topics []*topicModel) (growing []*topicModel, replicas int) {
+	for _, t := range topics {
+		if added := t.partitionCount() - len(t.livePartitions()); added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
+			growing = append(growing, t)
+			replicas += added * max(t.newFactor(), 1)
+		}
+	}
+	return growing, replicas
+}
+
+// checkTeamSizes rejects the growing topics of each team that needs more than its share.
+func checkTeamSizes(c *clusterModel, topics []*topicModel) {
+	all, _ := newReplicas(topics)
+	byTeam := map[string][]*topicModel{}
+	for _, t := range all {
+		team := c.config.TeamOf(t.name)
+		byTeam[team] = append(byTeam[team], t)
+	}
+	for team, growing := range byTeam {
+		_, replicas := newReplicas(growing)
+		if team == "" || replicas <= maxNewReplicasOfTeam {
+			continue
+		}
+		for _, t := range growing {
+			t.reject("plan_too_large", t.source("partitions"), fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica")),
+				fmt.Sprintf("The limit is %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewer))
+		}
+	}
+}
+
+const createFewer = "Declare fewer partitions, or create the topics in several runs with -target."
+
+// checkPlanSize refuses a plan with too many new replicas, and leaves their topics out.
+func checkPlanSize(topics []*topicModel, r *diagnostics) {
+	growing, replicas := newReplicas(topics)
+	if replicas <= maxNewReplicas {
+		return
+	}
+	r.fail("plan_too_large", "", growing[0].source("partitions"),
+		fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
+		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewer))
+	for _, t := range growing {
+		t.role = roleBroken
+	}
+}
+
+// checkPartitions checks that Kafka can give the topic its declared number of partitions.
+func checkPartitions(t *topicModel) {
+	existing := len(t.livePartitions())
+	switch {
+	case t.live == nil && t.want.Partitions <= 0:
+		t.reject("partitions_missing", t.want.Source,
+			fmt.Sprintf("New topic %q has no number of partitions", t.name),
+			"Add partitions = N.")
+	case t.live == nil && t.want.ReplicationFactor <= 0:
+		t.reject("replication_factor_missing", t.want.Source, fmt.Sprintf("New topic %q has no replication factor", t.name),
+			"Add replication_factor = N to the topic or to defaults.")
+	case t.want.Partitions-existing > maxNewPartitions:
+		t.reject("partitions_too_many", t.source("partitions"),
+			fmt.Sprintf("Topic %q needs %d new partitions at once", t.name, t.want.Partitions-existing),
+			fmt.Sprintf("Kafka creates at most %d per request. Declare fewer, apply, and then raise the number again.",
+				maxNewPartitions))
+	case t.want.Partitions > 0 && t.want.Partitions < existing:
+		t.reject("partitions_lowered", t.source("partitions"),
+			fmt.Sprintf("Topic %q has %d partitions, but %d are declared", t.name, existing, t.want.Partitions),
+			fmt.Sprintf("Kafka cannot remove partitions. Declare partitions = %d or more. "+
+				"For fewer, create a new topic and copy the data.", existing))
+	}
+}
+
+// checkConfigsReadable reports configs that cannot be compared.
+func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
+	if t.role == roleFollowsDefaults && len(t.want.Config) == 0 {
+		return
+	}
+	keys := slices.Sorted(maps.Keys(t.want.Config))
+	if t.live != nil && t.live.Config == nil {
+		summary := fmt.Sprintf("The configs of topic %q could not be read", t.name)
+		if why := whyUnread(c.snapshot, "topic_config", t.name); why != "" {
+			summary += ": " + why
+		}
+		if len(keys) == 0 {
+			r.warn("config_unreadable", t.name, t.want.Source, summary, "It can have undeclared configs, which the plan does not change.")
+		} else {
+			t.reject("config_unreadable", t.source("config."+keys[0]),
+				summary,
+				"ballast cannot compare them with the declared configs, so the plan does not change this topic. "+
+					"Grant ballast's principal DescribeConfigs on the topic.")
+		}
+	}
+}
+
+// checkMinISR refuses fewer replicas than min.insync.replicas, with which producers
+// with acks=all fail. Kafka itself accepts that.
+func checkMinISR(c *clusterModel, t *topicModel) {
+	rf := t.factor()
+	if !t.planned() || !t.hasSettings() || rf == 0 {
+		return
+	}
+	minimum := c.configs.declaredMinISR(t)
+	attribute := "replication_factor"
+	_, declares := t.want.Config[state.MinISRConfig]
+	inheritsMore := !declares && t.live != nil && minimum > c.configs.minISR(t.live.Config) // its override goes
+	switch {
+	case c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0:
+		if inheritsMore && c.declaredFactor(t) < minimum {
+			t.reject("rf_below_min_isr", t.source(attribute),
+				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas", t.name, minimum),
+				"The cluster does not list them. Declare the topic's replication_factor, or keep its min_insync_replicas.")
+		}
+		return
+	case declares:
+		attribute = "config." + state.MinISRConfig
+	case !inheritsMore && (t.want.ReplicationFactor == 0 || rf >= orEmpty(t.live).ReplicationFactor()):
+		return // nothing in the declaration makes it worse
+	}
+	if minimum > rf {
+		t.reject("rf_below_min_isr", t.source(attribute),
+			fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, phrase.Count(rf, "replica"), minimum),
+			fmt.Sprintf("Producers with acks=all would fail. Declare min_insync_replicas = %d or less, or more replicas.", rf))
+	}
+}
+
+// checkPins checks the brokers and partitions that a topic pins replicas to.
+func checkPins(c *clusterModel, t *topicModel) {
+	if !t.planned() || t.role != roleDeclared {
+		return
+	}
+	at := t.source("replicas.pin")
+	n := t.partitionCount()
+	unusable := map[state.BrokerID][]string{} // partitions whose pins use the broker
+	for _, p := range slices.Sorted(maps.Keys(t.want.Replicas.Pin)) {
+		if int(p) >= n {
+			t.reject("pin_no_partition", at,
+				fmt.Sprintf("Topic %q pins partition %d, which does not exist", t.name, p),
+				fmt.Sprintf("It has partitions 0 to %d.", n-1))
+		}
+		if pinWaits(c.topology, t, p) {
+			continue
+		}
+		for _, b := range t.want.Replicas.Pin[p] {
+			if c.obstacle(t.want, c.broker(b)) != usable {
+				unusable[b] = append(unusable[b], partitionName(t.name, p))
+			}
+		}
+	}
+	for _, b := range slices.Sorted(maps.Keys(unusable)) {
+		advice := "Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class."
+		if c.broker(b).isRestarting() {
+			advice = waitAdvice([]state.BrokerID{b})
+		}
+		t.reject("pin_not_eligible", at,
+			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.obstacle(t.want, c.broker(b))),
+			advice)
+	}
+}
+
+// checkPinnedMinISR is checkMinISR for pins that remove replicas. Without a declared replication
+// factor, a pin can have any length.
+func checkPinnedMinISR(c *clusterModel, t *topicModel) {
+	if !t.planned() || len(t.want.Replicas.Pin) == 0 {
+		return
+	}
+	minISR := c.configs.declaredMinISR(t)
+	for _, p := range t.livePartitions() {
+		pin, isPinned := t.want.Replicas.Pin[p.ID]
+		if isPinned && len(pin) < len(p.Target()) && len(pin) < minISR {
+			t.reject("rf_below_min_isr", t.source("replicas.pin"),
+				fmt.Sprintf("Partition %s would have %s, but min.insync.replicas is %d",
+					partitionName(t.name, p.ID), phrase.Count(len(pin), "replica"), minISR),
+				"Pin it to more brokers, or lower min_insync_replicas.")
+			return
+		}
+	}
+}
+
+// checkDeletion checks the limits for deleting a topic that is declared absent. Apply checks them
+// again right before the deletion, and also refuses if the configs are unreadable then.
+func checkDeletion(c *clusterModel, t *topicModel) {
+	if t.live == nil {
+		return
+	}
+	held := t.live.Size()
+	a := t.absent
+	offersNoSizes := c.snapshot.Lacks(state.DescribeLogDirsAPI)
+	switch {
+	case offersNoSizes && !a.AllowUnknownSize && !t.live.HasNoRecords():
+		t.reject("absent_topic_size_unknown", a.Source,
+			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
+			"The cluster offers no sizes, and the topic's offsets do not show that it is empty. "+
+				"To delete it with all its records, set allow_unknown_size = true.")
+	case !held.Known && !offersNoSizes:
+		t.reject("absent_topic_size_unknown", a.Source,
+			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
+			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
+				"ballast needs Describe on the cluster (DescribeLogDirs).", a.MaxBytes))
+	case held.Bytes > a.MaxBytes:
+		t.reject("absent_topic_too_large", a.Source,
+			fmt.Sprintf("Topic %q is not empty (%s), so it will not be deleted", t.name, phrase.Bytes(held.Bytes)),
+			fmt.Sprintf("To delete it anyway, raise max_bytes from %d to %d or more.", a.MaxBytes, held.Bytes))
+	case t.live.HasRemoteData() && !a.AllowRemote:
+		t.reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
+			"max_bytes does not cover that data. To delete it, too, set allow_remote = true.")
+	}
+}
+
+// markWaitingPartitions refuses a min.insync.replicas above the replicas of a partition that
+// cannot get more, because it waits for a broker. apply could never set that value.
+func markWaitingPartitions(c *clusterModel, t *topicModel) {
+	if !t.planned() || !t.hasSettings() || t.live == nil {
+		return
+	}
+	for partition, replicas := range t.after {
+		down := state.Without(replicas, c.alive(replicas))
+		if len(down) == 0 {
+			continue
+		}
+		minISR := c.configs.declaredMinISR(t)
+		if minISR > c.configs.minISR(t.live.Config) && minISR > len(replicas) {
+			t.reject("rf_below_min_isr", t.source("config."+state.MinISRConfig),
+				fmt.Sprintf("Partition %s keeps %s, but min.insync.replicas would be %d",
+					partitionName(t.name, int32(partition)), phrase.Count(len(replicas), "replica"), minISR),
+				fmt.Sprintf("Broker %d is down, so producers with acks=all would fail. Start or drain that broker first.", down[0]))
+			return
+		}
+	}
+}

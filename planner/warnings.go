@@ -1,0 +1,214 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config/diag"
+	"ballast/config/specialtopics"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// warningRules are the checks of the plan as a whole, and of declarations that it cannot
+// fulfil. To add one, write a function and add it to the list.
+var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics){
+	warnNewPartitionFactor,
+	warnSinglePartition,
+	warnIncompleteDrains,
+	warnStayingPartitions,
+	warnLeaderPlaces,
+	warnLaggingLeaders,
+	warnAwaitedSync,
+	warnRequiredLeadersLost,
+	warnUnread,
+	warnUnknownSizes,
+	warnUnevenBytes,
+	warnNoRoom,
+	warnSmallRacks,
+	warnExistingThrottles,
+}
+
+// addWarnings reports the warnings of a plan whose summary and broker table are complete.
+func addWarnings(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
+	for _, rule := range warningRules {
+		rule(c, topics, p, r)
+	}
+}
+
+// addHostedWarnings is All for a cluster that places replicas itself.
+func addHostedWarnings(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
+	warnSinglePartition(c, topics, p, r)
+	warnUnread(c, topics, p, r)
+}
+
+// warnNewPartitionFactor warns if new partitions get another replication factor than most
+// existing ones.
+func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+	for _, t := range topics {
+		if !t.planned() || t.live == nil || t.partitionCount() == len(t.live.Partitions) {
+			continue
+		}
+		if t.newFactor() != t.factor() {
+			r.warn("growth_factor", t.name, t.source("partitions"),
+				fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
+					t.name, phrase.Count(t.newFactor(), "replica"), t.factor()),
+				"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
+		}
+	}
+}
+
+// isOfDownBroker reports whether something could not be read because its broker is down.
+func isOfDownBroker(s *state.Snapshot, u state.Unread) bool {
+	id, err := strconv.Atoi(u.Name)
+	isOfBroker := u.What == "broker_config" || u.What == "log_dirs"
+	if err != nil || !isOfBroker {
+		return false
+	}
+	b := s.Broker(state.BrokerID(id))
+	return b != nil && !b.Alive
+}
+
+// warnUnread warns of missing parts of the snapshot. Errors of the topics cover
+// missing topic configs.
+func warnUnread(c *clusterModel, _ []*topicModel, _ *plans.Plan, r *diagnostics) {
+	names := map[string][]string{}
+	why := map[string]string{}
+	for _, u := range c.snapshot.Unread {
+		if u.What != "topic_config" && u.What != "replicas" && !isOfDownBroker(c.snapshot, u) {
+			names[u.What] = append(names[u.What], u.Name)
+			why[u.What] = max(why[u.What], u.Reason)
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(names)) {
+		slices.Sort(names[what])
+		title := fmt.Sprintf("Could not read the %s of %s", strings.ReplaceAll(what, "_", " "), phrase.List("%q", names[what]))
+		switch what {
+		case "topic":
+			title = "No permission to describe some topics: " + phrase.List("%q", names[what])
+		case "reassignments":
+			if c.snapshot.DeniesMoves() {
+				why[what] += ". " + plans.HostedAdvice
+			}
+		case "metadata":
+			title = "Broker " + phrase.List("%s", names[what]) + " shows a different state of the cluster than another broker"
+		}
+		r.warn("unread", "", diag.Source{}, strings.TrimSuffix(title, ` of ""`), why[what]+".")
+	}
+}
+
+// warnUnknownSizes warns of copies of unknown size.
+func warnUnknownSizes(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+	copied := 0
+	for _, t := range topics {
+		for _, a := range t.assignments() {
+			if a.Copies() > 0 && a.Bytes == nil {
+				copied++
+			}
+		}
+	}
+	if copied > 0 {
+		r.warn("sizes_unknown", "", diag.Source{}, fmt.Sprintf("The size of %s to copy is unknown", phrase.Count(copied, "partition")),
+			"Estimates and disk space checks do not include unknown sizes.")
+	}
+}
+
+// unevenBytesPercent is the gap between the fullest and the emptiest broker that gets a warning.
+const unevenBytesPercent = 20
+
+// warnUnevenBytes points out the balance block if a plan evens out numbers of replicas and
+// leaves bytes uneven. If some topics are kept to some brokers, that is intended.
+func warnUnevenBytes(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
+	if p.Summary.ReplicasAdded == 0 || p.Balance != nil {
+		return
+	}
+	all := c.eligible(nil)
+	byCount := false
+	for _, t := range topics {
+		if t.planned() {
+			if len(t.rules.Eligible) < len(all) {
+				return
+			}
+			byCount = byCount || (t.rules.EvenReplicas && !t.rules.Passive)
+		}
+	}
+	if !byCount || len(all) == 0 {
+		return
+	}
+	var held []int64
+	for _, at := range all {
+		held = append(held, p.Brokers[at].After.Bytes/c.brokers[at].weight)
+	}
+	least := slices.Min(held)
+	most := slices.Max(held)
+	if (most-least)*100 > most*unevenBytesPercent {
+		r.warn("bytes_uneven", "", diag.Source{},
+			fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
+			"The plan balances the number of replicas. To balance bytes, too, add the block: balance { by = [\"disk\"] }")
+	}
+}
+
+// warnExistingThrottles warns of replication throttles that are already set on brokers that copy,
+// such as those that another tool has left.
+func warnExistingThrottles(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics) {
+	var found []string
+	addRate := func(b *brokerModel, key string) {
+		if rate := b.Config[key].Value; rate != "" {
+			found = append(found, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(topicconfig.IntValue(rate))), b.ID, key))
+		}
+	}
+	for i, row := range p.Brokers {
+		if row.BytesIn > 0 {
+			addRate(&c.brokers[i], state.FollowerRate)
+		}
+		if row.BytesOut > 0 {
+			addRate(&c.brokers[i], state.LeaderRate)
+		}
+	}
+	if len(found) > 0 {
+		r.warn("throttles_present", "", diag.Source{},
+			"Replication throttles are already set",
+			phrase.List("%s", found)+". Apply replaces them while it copies. "+
+				"Afterwards it removes those that an earlier apply has left, and restores the others. "+
+				"With throttle = \"none\" they stay, and the estimate counts with them. "+
+				"`ballast throttle clear` removes what is left over.")
+	}
+}
+
+// warnSinglePartition points to the line that gives a topic more than the one partition
+// that its owner needs. That line is often in defaults.
+func warnSinglePartition(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+	for _, t := range topics {
+		if t.change == nil || t.change.Partitions == nil || t.change.Partitions.After <= 1 {
+			continue
+		}
+		if kind, _ := specialtopics.Of(t.name); kind != nil && kind.SinglePartition {
+			r.warn("single_partition", t.name, t.source("partitions"),
+				fmt.Sprintf("Topic %q needs exactly one partition if it belongs to %s", t.name, kind.Owner),
+				"Declare partitions = 1 in its block.")
+		}
+	}
+}
+
+// warnNoRoom warns of topics with balance = "topic" that stay uneven for lack of disk space.
+func warnNoRoom(c *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+	names := make([][]string, len(c.brokers))
+	for _, t := range topics {
+		for _, at := range t.noRoom {
+			names[at] = append(names[at], t.name)
+		}
+	}
+	for at, list := range names {
+		if b := &c.brokers[at]; len(list) > 0 {
+			r.warn("no_room", "", b.source,
+				fmt.Sprintf("Broker %d has too little disk space for its share of %s", b.ID, phrase.Count(len(list), "topic")),
+				fmt.Sprintf("These stay uneven despite balance = \"topic\": %s. "+
+					"Free some space, or give the other brokers a higher weight.", phrase.List("%q", list)))
+		}
+	}
+}

@@ -1,0 +1,170 @@
+// Package reassignment reads and writes the JSON of kafka-reassign-partitions, for
+// teams that move replicas with Kafka's own tool.
+package plans
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"ballast/state"
+)
+
+// ReassignmentFile is the file that kafka-reassign-partitions reads with
+// --reassignment-json-file and prints with --generate.
+type ReassignmentFile struct {
+	Version    int                   `json:"version"` // 1
+	Partitions []ReassignedPartition `json:"partitions"`
+}
+
+// ReassignedPartition has the replicas of one partition, preferred leader first.
+type ReassignedPartition struct {
+	Topic     string           `json:"topic"`
+	Partition int32            `json:"partition"`
+	Replicas  []state.BrokerID `json:"replicas"`
+	LogDirs   []string         `json:"log_dirs,omitempty"` // one per replica: a path or "any"
+}
+
+// ReassignmentOf returns all existing partitions that a plan moves or reorders, with their
+// replicas after the plan. The tool cannot create partitions, so it leaves out new ones.
+func ReassignmentOf(p *Plan) ReassignmentFile {
+	d := ReassignmentFile{Version: 1, Partitions: []ReassignedPartition{}}
+	for _, c := range p.Changes {
+		for _, a := range c.Assignments {
+			exists := c.Action == Update && len(a.Before) > 0
+			if exists && !slices.Equal(a.Before, a.After) {
+				moved := ReassignedPartition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)}
+				d.Partitions = append(d.Partitions, moved)
+			}
+		}
+	}
+	return d
+}
+
+// anyLogDir lets Kafka choose the log dir of a new replica, and leaves others where they are.
+const anyLogDir = "any"
+
+// logDirsOf returns a log dir for each replica of an assignment, or nil if it chooses none.
+func logDirsOf(a Assignment) (paths []string) {
+	if len(a.LogDirs) == 0 {
+		return nil
+	}
+	for _, id := range a.After {
+		paths = append(paths, cmp.Or(a.LogDirs.On(id), anyLogDir))
+	}
+	return paths
+}
+
+// ChoosesLogDirs reports whether the document names any log dir. Pins cannot keep that.
+func (d ReassignmentFile) ChoosesLogDirs() bool {
+	return slices.ContainsFunc(d.Partitions, func(p ReassignedPartition) bool {
+		return slices.ContainsFunc(p.LogDirs, func(path string) bool { return path != anyLogDir })
+	})
+}
+
+// Encode writes the document.
+func (d ReassignmentFile) Encode(w io.Writer) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", " ")
+	return e.Encode(d)
+}
+
+// DecodeReassignment reads a document and checks it like Kafka.
+func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
+	var d ReassignmentFile
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return d, err
+	}
+	dec := json.NewDecoder(bytes.NewReader(text))
+	dec.DisallowUnknownFields()
+	if err := dec.Decode(&d); err != nil {
+		return d, fmt.Errorf("this is not the JSON of kafka-reassign-partitions: %w", err)
+	}
+	if _, err := dec.Token(); err != io.EOF {
+		return d, errors.New("there is more text after the document")
+	}
+	if err := checkNumbersPresent(text); err != nil {
+		return d, err
+	}
+	return d, d.check()
+}
+
+// checkNumbersPresent refuses numbers that are missing or null. A Document would have them as
+// partition 0 or broker 0.
+func checkNumbersPresent(text []byte) error {
+	var d struct {
+		Partitions []struct {
+			Partition *int32
+			Replicas  []*state.BrokerID
+		}
+	}
+	if err := json.Unmarshal(text, &d); err != nil {
+		return err
+	}
+	for i, p := range d.Partitions {
+		if p.Partition == nil || slices.Contains(p.Replicas, nil) {
+			return fmt.Errorf(`partitions[%d]: "partition" and each of "replicas" must be a number`, i)
+		}
+	}
+	return nil
+}
+
+func (d ReassignmentFile) check() error {
+	if d.Version != 1 {
+		return fmt.Errorf("version %d is not supported, only version 1", d.Version)
+	}
+	seen := map[state.TopicPartition]bool{}
+	for _, p := range d.Partitions {
+		tp := state.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		switch {
+		case p.Topic == "" || p.Partition < 0:
+			return fmt.Errorf("invalid partition %d of topic %q", p.Partition, p.Topic)
+		case seen[tp]:
+			return fmt.Errorf("%s is listed twice", tp)
+		case len(p.Replicas) == 0:
+			return fmt.Errorf("%s has no replicas", tp)
+		}
+		for i, b := range p.Replicas {
+			if b < 0 || slices.Contains(p.Replicas[:i], b) {
+				return fmt.Errorf("%s has invalid replicas %v: each broker can be listed once, and ids start at 0", tp, p.Replicas)
+			}
+		}
+		seen[tp] = true
+	}
+	return nil
+}
+
+// topicHeader opens a topic block, up to its pins.
+const topicHeader = `topic %q {
+  ignore_config = ["*"] # keeps the configs that the topic has
+
+  replicas {
+    pin = {
+`
+
+// Pins writes the document as HCL topic blocks that pin each partition to its
+// replicas. The caller must check the topic names: they are not escaped for HCL.
+func (d ReassignmentFile) Pins(w io.Writer) error {
+	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b ReassignedPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	var b strings.Builder
+	for i, p := range rows {
+		if i == 0 || rows[i-1].Topic != p.Topic {
+			fmt.Fprintf(&b, topicHeader, p.Topic)
+		}
+		fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", "))
+		if i == len(rows)-1 || rows[i+1].Topic != p.Topic {
+			b.WriteString("    }\n  }\n}\n")
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

@@ -1,0 +1,49 @@
+package plans
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestWhatKafkaRefusesIsRefused(t *testing.T) {
+	for document, want := range map[string]string{
+		``:                              "not the JSON",
+		`{"version":2,"partitions":[]}`: "version 2",
+		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[]}]}`:                                             "a-0 has no replicas",
+		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[1,1]}]}`:                                          "listed once",
+		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[-1]}]}`:                                           "ids start at 0",
+		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[1]},{"topic":"a","partition":0,"replicas":[2]}]}`: "listed twice",
+		`{"version":1,"partitions":[{"topic":"","partition":0,"replicas":[1]}]}`:                                             `of topic ""`,
+		`{"version":1,"partitions":[]} x`:                                                                                    "more text",
+		`{"version":1,"partitions":[],"extra":1}`:                                                                            "unknown field",
+	} {
+		if _, err := DecodeReassignment(strings.NewReader(document)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", document, err, want)
+		}
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add(`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[1,2],"log_dirs":["any","any"]}]}`)
+	f.Fuzz(func(t *testing.T, document string) {
+		d, err := DecodeReassignment(strings.NewReader(document))
+		if err != nil {
+			return
+		}
+		var b strings.Builder
+		if err := d.Encode(&b); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := DecodeReassignment(strings.NewReader(b.String())); err != nil {
+			t.Errorf("Decode fails on the output of Encode: %v\n%s", err, b.String())
+		}
+	})
+}
+
+func TestAMissingNumberIsNotZero(t *testing.T) {
+	for _, partition := range []string{`{"topic":"a","replicas":[1]}`, `{"topic":"a","partition":0,"replicas":[1,null]}`} {
+		if d, err := DecodeReassignment(strings.NewReader(`{"version":1,"partitions":[` + partition + `]}`)); err == nil {
+			t.Errorf("%s is read as %+v", partition, d.Partitions)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package check_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/report/check"
+	"ballast/state"
+)
+
+type ids = []state.BrokerID
+
+// scene has brokers 1 and 2 in rack a, 3 and 4 in rack b, and one partition on 1, 2 and 3
+// with a min ISR of 2.
+type scene struct {
+	check.Observation
+	check.Options
+	partition *state.Partition
+}
+
+func newScene() *scene {
+	s := &scene{}
+	s.Snapshot = &state.Snapshot{Topics: []state.Topic{{
+		Name:       "orders",
+		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
+		Partitions: []state.Partition{{Replicas: ids{1, 2, 3}, ISR: ids{1, 2, 3}, Leader: 1}},
+	}}}
+	for i, rack := range []string{"a", "a", "b", "b"} {
+		s.Snapshot.Brokers = append(s.Snapshot.Brokers, state.Broker{ID: state.BrokerID(i + 1), Rack: rack, Alive: true})
+	}
+	s.partition = &s.Snapshot.Topics[0].Partitions[0]
+	return s
+}
+
+type edit func(*scene)
+
+func stop(list ...state.BrokerID) edit   { return func(s *scene) { s.WithoutBrokers = list } }
+func stopRack(rack string) edit          { return func(s *scene) { s.WithoutRacks = []string{rack} } }
+func accept(glob string) edit            { return func(s *scene) { s.Accept = []string{glob} } }
+func on(list ...state.BrokerID) edit     { return func(s *scene) { s.partition.Replicas = list } }
+func isr(list ...state.BrokerID) edit    { return func(s *scene) { s.partition.ISR = list } }
+func adding(list ...state.BrokerID) edit { return func(s *scene) { s.partition.Adding = list } }
+func down(id state.BrokerID) edit        { return func(s *scene) { s.Snapshot.Broker(id).Alive = false } }
+
+func dead(id state.BrokerID) edit {
+	return func(s *scene) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
+}
+
+func unread(what, name string) edit {
+	return func(s *scene) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
+}
+
+func voters(caughtUp bool, list ...state.BrokerID) edit {
+	return func(s *scene) {
+		for _, id := range list {
+			s.Voters = append(s.Voters, state.Voter{ID: id, CaughtUp: caughtUp})
+		}
+	}
+}
+
+func TestReasons(t *testing.T) {
+	claim := func(name, want string, edits ...edit) {
+		t.Helper()
+		s := newScene()
+		for _, change := range edits {
+			change(s)
+		}
+		r, err := check.Make(s.Observation, s.Options)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		var codes []string
+		for _, f := range r.Reasons {
+			codes = append(codes, string(f.Code))
+		}
+		if got := strings.Join(codes, " "); got != want || r.OK != (want == "") {
+			t.Errorf("%s: ok is %t, with reasons %q, want %q", name, r.OK, got, want)
+		}
+	}
+	claim("healthy", "")
+	claim("one of three stops", "", stop(1))
+	claim("two of three stop", "cannot_survive", stopRack("a"))
+	claim("a replica lags", "lagging", isr(1, 2))
+	claim("a replica lags and another stops", "would_be_under_min_isr lagging", isr(1, 2), stop(1), accept("*"))
+	claim("too few in sync", "under_min_isr lagging", isr(1))
+	claim("a disk has failed", "lagging", func(s *scene) { s.partition.Offline = ids{3} })
+	claim("no leader", "offline", func(s *scene) { s.partition.Leader = state.NoLeader })
+
+	claim("one replica is writable", "", on(1), isr(1), stop(2))
+	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scene) { s.Snapshot.MinISRCapped = new(false) })
+	claim("the only replica stops", "cannot_survive", on(1), isr(1), stop(1), accept("other"))
+	claim("that is accepted", "", on(1), isr(1), stop(1), accept("ord*"))
+	claim("as many replicas as min ISR", "cannot_survive", on(1, 2), isr(1, 2), stop(2))
+	claim("accepting hides no other failure", "would_be_offline", down(3), dead(3), stopRack("a"), accept("*"))
+	claim("a copy does not lag", "", on(1, 2, 3, 4), adding(4), stop(1))
+	claim("but it counts for min ISR", "under_min_isr", on(1, 4), isr(1), adding(4))
+
+	claim("another broker is down", "broker_down", on(1, 2, 3, 4), down(4), stop(1))
+	claim("it is declared dead", "", on(1, 2, 3, 4), down(4), dead(4), stop(1))
+	claim("it has no replicas", "", down(4), stop(1))
+	claim("but it is a voter", "quorum_lost", voters(true, 1, 2, 4), down(4), stop(1))
+	claim("the broker itself is down", "", down(3), isr(1, 2), stop(3))
+	claim("a broker is silent", "broker_silent", unread("log_dirs", "3"), stop(1))
+	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
+
+	claim("configs are unknown", "unknown", func(s *scene) { s.Snapshot.Topics[0].Config = nil })
+	claim("topics are hidden", "unknown", unread("replicas", "1"))
+	claim("brokers disagree", "unknown", unread("metadata", "1"))
+	claim("the quorum is unknown", "unknown", func(s *scene) { s.VotersErr = errors.New("no answer") })
+
+	claim("one of three voters stops", "", voters(true, 1, 2, 4), stop(1))
+	claim("another voter is dead", "quorum_lost", voters(true, 1, 2, 4), down(4), dead(4), stop(1))
+	claim("another controller lags", "quorum_lost", voters(true, 7, 8), voters(false, 9), stop(7))
+	claim("half is not a majority", "quorum_lost", voters(true, 1, 2), stop(1))
+}
+
+func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
+	s := newScene()
+	s.partition.ISR = ids{3, 1}
+	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: ids{1}})
+	if want := []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}; err != nil || !slices.Equal(r.Leaders, want) {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+func TestATypoIsNotSafeToStop(t *testing.T) {
+	for _, typo := range []edit{stop(9), stopRack("c"), stopRack("")} {
+		s := newScene()
+		typo(s)
+		if _, err := check.Make(s.Observation, s.Options); err == nil {
+			t.Errorf("no error for %+v", s.Options)
+		}
+	}
+}
+
+func TestWaitingCannotAddReplicas(t *testing.T) {
+	s := newScene()
+	s.Snapshot.MinISRCapped = new(false)
+	on(1)(s)
+	isr(1)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.FailsPermanently() || !strings.Contains(r.Reasons[0].Detail, "-accept") {
+		t.Errorf("%+v", r.Reasons)
+	}
+	accept("orders")(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.OK {
+		t.Errorf("accepted: %+v", r.Reasons)
+	}
+}
+
+func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
+	s := newScene()
+	down(4)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
+		t.Errorf("%+v", r.Warnings)
+	}
+}

@@ -1,0 +1,198 @@
+package topics
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// Report is the topics document, as in docs/topics.schema.json. A figure that is unknown is nil.
+type Report struct {
+	Format    string    `json:"format"`
+	Version   int       `json:"version"`
+	Tool      string    `json:"tool"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	Topics    []Topic   `json:"topics"`         // the largest first
+	Teams     []Team    `json:"teams,omitzero"` // the largest first; nil without Options.ByTeam
+	// Unmeasured counts the topics that Options.Idle leaves out because their traffic is unknown.
+	Unmeasured int `json:"unmeasured,omitempty"`
+}
+
+// Load is the size and the traffic of one or more topics.
+type Load struct {
+	Partitions  int    `json:"partitions"`
+	Bytes       *int64 `json:"bytes,omitempty"`        // of one copy
+	StoredBytes *int64 `json:"stored_bytes,omitempty"` // of all replicas
+	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
+	Reads       *int64 `json:"read_bytes_per_second,omitempty"`
+}
+
+// Topic is one topic. Its lists are nil if they are unknown.
+type Topic struct {
+	Name              string `json:"name"`
+	Team              string `json:"team,omitempty"`
+	ReplicationFactor int    `json:"replication_factor"`
+	Load
+	Groups  []findings.Group `json:"groups,omitzero"`
+	Writers []string         `json:"writers,omitzero"` // principals that live ACLs allow
+	Readers []string         `json:"readers,omitzero"`
+}
+
+// Team is the sum of a team's listed topics. Those of no team have the name "".
+type Team struct {
+	Name   string `json:"name"`
+	Topics int    `json:"topics"`
+	Load
+}
+
+// Options select topics. A topic must pass all that are set.
+type Options struct {
+	Tool    string           // such as "ballast 0.1.0"
+	Globs   []string         // its name matches one of them
+	Team    string           // it belongs to this team
+	Brokers []state.BrokerID // it has a replica on one of them
+	Idle    bool             // it was measured, and nobody wrote or read it
+	ByTeam  bool             // also fill in Report.Teams
+}
+
+// Make lists the topics of a snapshot. It returns an error if the options name a team or a broker
+// that does not exist, or ask for idle topics without any measured traffic.
+func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
+	if err := o.check(d, s); err != nil {
+		return nil, err
+	}
+	r := &Report{Format: "ballast-topics", Version: 1, Tool: o.Tool, ClusterID: s.ClusterID, TakenAt: s.TakenAt.UTC(), Topics: []Topic{}}
+	var permissions *findings.Permissions
+	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
+		permissions = findings.NewPermissions(a.ACLs)
+	}
+	for i := range s.Topics {
+		if !o.selects(d, &s.Topics[i]) {
+			continue
+		}
+		t := describe(d, &s.Topics[i], permissions)
+		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0
+		switch {
+		case o.Idle && isUsed:
+		case o.Idle && (t.Writes == nil || t.Reads == nil):
+			r.Unmeasured++
+		default:
+			r.Topics = append(r.Topics, t)
+		}
+	}
+	if r.Unmeasured > 0 && !hasRates(s) {
+		return nil, errors.New("the traffic is unknown, so no topic is known to be idle\nMeasure it with -traffic")
+	}
+	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
+	if o.ByTeam {
+		r.Teams = byTeam(r.Topics)
+	}
+	return r, nil
+}
+
+func (o Options) check(d *config.Desired, s *state.Snapshot) error {
+	if o.Team != "" {
+		if _, err := d.Team(o.Team); err != nil {
+			return err
+		}
+	}
+	for _, id := range o.Brokers {
+		if s.Broker(id) == nil && s.Loads()[id].Replicas == 0 {
+			return fmt.Errorf("the cluster has no broker %d\n`ballast status` lists the brokers", id)
+		}
+	}
+	return nil
+}
+
+func (o Options) selects(d *config.Desired, t *state.Topic) bool {
+	return (len(o.Globs) == 0 || wildcard.MatchAny(o.Globs, t.Name)) &&
+		(o.Team == "" || d.TeamOf(t.Name) == o.Team) &&
+		(len(o.Brokers) == 0 || slices.ContainsFunc(o.Brokers, t.HasReplicasOn))
+}
+
+func hasRates(s *state.Snapshot) bool {
+	for _, p := range s.Partitions {
+		if p.WriteRate.Known {
+			return true
+		}
+	}
+	return false
+}
+
+// describe returns a topic's row. permissions is nil if the ACLs are unknown, or the cluster has none.
+func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissions) Topic {
+	users := findings.UsersOf(t)
+	size := t.Size()
+	var stored int64
+	for i := range t.Partitions {
+		stored += t.Partitions[i].Size.Bytes * int64(len(t.Partitions[i].Target()))
+	}
+	row := Topic{
+		Name:              t.Name,
+		Team:              d.TeamOf(t.Name),
+		ReplicationFactor: t.ReplicationFactor(),
+		Groups:            users.Groups,
+		Load: Load{
+			Partitions:  len(t.Partitions),
+			Bytes:       ifKnown(size.Bytes, size.Known),
+			StoredBytes: ifKnown(stored, size.Known),
+			Writes:      ifKnown(users.Writes.BytesPerSecond, users.Writes.Known),
+			Reads:       ifKnown(users.Reads.BytesPerSecond, users.Reads.Known),
+		},
+	}
+	if permissions != nil {
+		row.Writers = permissions.Allowed(state.OpWrite, t.Name)
+		row.Readers = permissions.Allowed(state.OpRead, t.Name)
+	}
+	return row
+}
+
+func ifKnown(n int64, known bool) *int64 {
+	if !known {
+		return nil
+	}
+	return &n
+}
+
+// valueOf returns -1 for a figure that is unknown.
+func valueOf(n *int64) int64 { return *cmp.Or(n, new(int64(-1))) }
+
+func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(a.Bytes)) }
+
+// Sum returns the load of some topics together. A figure is unknown if that of one topic is.
+func Sum(topics []Topic) Load {
+	add := func(a, b *int64) *int64 { return ifKnown(valueOf(a)+valueOf(b), a != nil && b != nil) }
+	zero := new(int64)
+	sum := Load{Bytes: zero, StoredBytes: zero, Writes: zero, Reads: zero}
+	for _, t := range topics {
+		sum = Load{
+			Partitions:  sum.Partitions + t.Partitions,
+			Bytes:       add(sum.Bytes, t.Bytes),
+			StoredBytes: add(sum.StoredBytes, t.StoredBytes),
+			Writes:      add(sum.Writes, t.Writes),
+			Reads:       add(sum.Reads, t.Reads),
+		}
+	}
+	return sum
+}
+
+func byTeam(topics []Topic) []Team {
+	members := map[string][]Topic{}
+	for _, t := range topics {
+		members[t.Team] = append(members[t.Team], t)
+	}
+	teams := []Team{}
+	for name, list := range members {
+		teams = append(teams, Team{Name: name, Topics: len(list), Load: Sum(list)})
+	}
+	slices.SortFunc(teams, func(a, b Team) int { return cmp.Or(largestFirst(a.Load, b.Load), cmp.Compare(a.Name, b.Name)) })
+	return teams
+}

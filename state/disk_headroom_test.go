@@ -1,0 +1,14 @@
+package state
+
+import "testing"
+
+func TestACopyNeedsItsHeadroomAndAtLeastItsSize(t *testing.T) {
+	for headroom, needed := range map[float64]int64{0: 1000, 1: 1000, 1.25: 1250} {
+		if got := DiskNeeded(int64(1000), headroom); got != needed {
+			t.Errorf("with a headroom of %g, 1000 bytes need %d, want %d", headroom, got, needed)
+		}
+		if got := LargestCopy(needed, headroom); got != 1000 {
+			t.Errorf("with a headroom of %g, %d bytes fit into %d, want 1000", headroom, got, needed)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+// Package connect opens the connection to a cluster, as its block and the flags describe it, and
+// explains why that failed.
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/state/kafka"
+)
+
+// Dial connects to the cluster of a configuration, or to the one of -bootstrap.
+func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client, error) {
+	o, err := connectionOptions(f, d.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	client, err := kafka.Dial(ctx, o)
+	if err != nil {
+		return nil, connectError(ctx, f, d, o.Bootstrap, err)
+	}
+	return client, nil
+}
+
+// CodeUnreachable is the code of the failure if no bootstrap address answers.
+const CodeUnreachable = "cluster_unreachable"
+
+// connectError explains why a connection failed.
+func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootstrap []string, err error) error {
+	var other *kafka.OtherClusterError
+	var unreachable *kafka.UnreachableError
+	switch {
+	case ctx.Err() != nil:
+		return diag.Interrupted()
+	case errors.As(err, &other):
+		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", "This is another cluster",
+			"The configuration is for cluster %s, but the brokers at %s belong to cluster %s. "+
+				"Nothing was written. Check the addresses, the cluster_id, and with -sandbox the snapshot.",
+			strconv.Quote(other.Want), phrase.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
+	case errors.As(err, &unreachable) && unreachable.Denied:
+		return diag.Fail("The cluster rejected the credentials", "%v", err)
+	case unreachable != nil && cmp.Or(f.CommandConfig, d.Cluster.PropertiesFile) != "":
+		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the cluster",
+			"%v\nCheck the addresses and the properties file. "+
+				"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks.", unreachable)
+	case unreachable != nil:
+		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the cluster",
+			"%v\nCheck the addresses, and that this machine can reach them.\nTo plan without a cluster: ballast plan -snapshot FILE",
+			unreachable)
+	}
+	return diag.Fail("Cannot use the cluster", "%v", err)
+}

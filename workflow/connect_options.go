@@ -1,0 +1,162 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
+	"ballast/state/kafka/credentials"
+)
+
+// ConnectFlags are what a command line says about the connection. They replace parts of a cluster block.
+type ConnectFlags struct {
+	Bootstrap     []string // HOST:PORT
+	CommandConfig string   // a file with Kafka's client properties
+	Embedded      bool     // the cluster is a sandbox of this process
+}
+
+// NameCluster reports whether a command can connect without a configuration.
+func (f ConnectFlags) NameCluster() bool {
+	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
+}
+
+// Block returns a cluster block for a new configuration in a directory. It connects
+// as the flags do.
+func (f ConnectFlags) Block(dir, id string) config.Cluster {
+	block := config.Cluster{
+		Bootstrap:      f.Bootstrap,
+		ClusterID:      id,
+		PropertiesFile: f.CommandConfig,
+	}
+	if name := filepath.Base(dir); clusterName.MatchString(name) {
+		block.Name = name
+	}
+	if block.PropertiesFile == "" || filepath.IsAbs(block.PropertiesFile) {
+		return block
+	}
+	block.PropertiesFile, _ = filepath.Abs(block.PropertiesFile)
+	dir, _ = filepath.Abs(dir)
+	if relative, err := filepath.Rel(dir, block.PropertiesFile); err == nil {
+		block.PropertiesFile = filepath.ToSlash(relative)
+	}
+	return block
+}
+
+// connectionOptions returns the options of a cluster block and the flags. A block with errors
+// is refused: the connection could lack its encryption.
+func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
+	if block.Broken {
+		return o, diag.Fail("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
+	}
+	if !f.Embedded { // an embedded cluster is local, and has no authentication
+		if o, err = securityOptions(f, block); err != nil {
+			return o, err
+		}
+		if o.Proxy, err = connection.ProxyFromEnvironment(); err != nil {
+			return o, diag.Fail("Cannot use the proxy", "%v.", err)
+		}
+	}
+	o.ClusterID = block.ClusterID
+	if len(f.Bootstrap) > 0 {
+		o.Bootstrap = f.Bootstrap
+	} else if block.Bootstrap != nil {
+		o.Bootstrap = block.Bootstrap
+	}
+	for _, a := range o.Bootstrap {
+		if err := config.CheckAddress(a); err != nil {
+			return o, diag.Fail("Invalid bootstrap address", "%v", err)
+		}
+	}
+	if len(o.Bootstrap) == 0 {
+		return o, diag.Fail("No cluster is configured",
+			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
+	}
+	return o, findRegion(&o, block)
+}
+
+// findRegion fills in the region that AWS_MSK_IAM needs.
+func findRegion(o *kafka.Options, block config.Cluster) error {
+	if o.SASL == nil || o.SASL.Mechanism != connection.AWSMSKIAM {
+		return nil
+	}
+	fromAddresses := connection.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
+	o.SASL.Region = cmp.Or(o.SASL.Region, fromAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	if o.SASL.Region != "" {
+		return nil
+	}
+	at := block.Source
+	if block.SASL != nil {
+		at = block.SASL.Source
+	}
+	return diag.FailAt(at, "region_unknown", "Unknown AWS region",
+		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. "+
+			"Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
+}
+
+// securityOptions returns the encryption and authentication: those of -command-config, or else
+// those of the cluster block. A properties file can also have addresses.
+func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
+	var at diag.Source
+	switch file := f.CommandConfig; {
+	case file != "":
+		o, err = credentials.ReadProperties("-command-config", file)
+	case block.PropertiesFile != "":
+		at = block.Source
+		o, err = credentials.ReadProperties("properties_file", block.PropertiesFile)
+	default:
+		o.SASL = saslOf(block.SASL)
+		o.TLS, err = tlsOf(block.TLS)
+		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
+			at = block.TLS.At(invalid.Setting)
+		}
+	}
+	if err != nil {
+		return o, diag.FailAt(at, "connection_file", "Cannot use the settings of the connection", "%s.", phrase.Safe(err.Error()))
+	}
+	return o, nil
+}
+
+func tlsOf(t *config.TLS) (*tls.Config, error) {
+	if t == nil {
+		return nil, nil
+	}
+	input := func(name, file, text string) credentials.Input {
+		if file != "" {
+			return credentials.Input{Setting: name + "_file", File: file}
+		}
+		return credentials.Input{Setting: name + "_pem", Text: text}
+	}
+	return credentials.TLS{
+		Authorities: input("ca", t.CAFile, t.CAPEM),
+		Certificate: input("cert", t.CertFile, t.CertPEM.Reveal()),
+		Key:         input("key", t.KeyFile, t.KeyPEM.Reveal()),
+		KeyPassword: credentials.Password{Setting: "key_password", Text: t.KeyPassword.Reveal()},
+		ServerName:  t.ServerName,
+	}.Config()
+}
+
+func saslOf(s *config.SASL) *connection.SASL {
+	if s == nil {
+		return nil
+	}
+	out := &connection.SASL{Mechanism: s.Mechanism, Username: s.Username, Password: s.Password.Reveal(), Region: s.Region}
+	if s.TokenFile != "" {
+		out.Token = credentials.TokenFile("token_file", s.TokenFile)
+	} else if s.Mechanism == config.SASLOAuthBearer {
+		out.Token = func(context.Context) (string, error) { return s.Token.Reveal(), nil }
+	}
+	return out
+}
+
+// clusterName matches the names of directories that can name their cluster. "." and ".." cannot.
+var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)

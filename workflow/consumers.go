@@ -1,0 +1,46 @@
+package workflow
+
+import (
+	"context"
+
+	"ballast/config/diag"
+	"ballast/internal/files"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// PlanForConsumers returns the plan whose effect on consumer groups is predicted, and the cluster
+// before it. It reads the plan from a file, or makes one if file is "". If the options name a cluster
+// and there is no configuration, the plan is nil.
+func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
+	onlyCluster := ws.Options.Connect.NameCluster() && !files.HasConfiguration(ws.Options.Dir)
+	if file == "" && !onlyCluster {
+		p, seen := planTargets(ctx, ws, extraReads{})
+		if p.Errored {
+			ws.View.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
+		}
+		if seen.snapshot == nil {
+			return nil, nil, diag.ErrShown
+		}
+		return p, seen.snapshot, nil
+	}
+	if file != "" {
+		if p, err = files.ReadPlan(file); err != nil {
+			return nil, nil, err
+		}
+	}
+	if err := ws.Connect(ctx); err != nil {
+		return nil, nil, err
+	}
+	if p != nil && p.Cluster.ID != ws.Client.ClusterID() {
+		return nil, nil, diag.Fail("The plan is for another cluster",
+			"It is for cluster %q, but the brokers belong to cluster %q. Check -config and -bootstrap.", p.Cluster.ID, ws.Client.ClusterID())
+	}
+	if p != nil && p.Errored {
+		ws.View.Notice("Warning: the plan has errors, so the prediction can be incomplete.")
+	}
+	if snap, err = ws.Client.Metadata(ctx, nil); err != nil {
+		return nil, nil, ReadError(ctx, err)
+	}
+	return p, snap, nil
+}

@@ -1,0 +1,65 @@
+package workflow
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/merge"
+	"ballast/merge/git"
+	"ballast/plans"
+	"ballast/report/drift"
+	"ballast/state"
+)
+
+// Drift compares the cluster, or the snapshot file, with the configuration. If either cannot be read,
+// the report has only the errors, and compared is false.
+func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) {
+	p, seen := planTargets(ctx, ws, extraReads{acls: true})
+	declared := ws.Loaded.Desired
+	if seen.snapshot != nil {
+		d := drift.Comparable(declared, seen.snapshot)
+		if d != declared {
+			p = seen.plan(ctx, d, plans.Scope{})
+		}
+		attributeErrors(ctx, seen, d, p)
+	}
+	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
+	r.ExcusePending(pendingKeys(ctx, ws, seen.snapshot, p.Scope), time.Now())
+	if seen.snapshot == nil {
+		return r, false
+	}
+	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
+	if unfinished, runs := ws.unfinishedPlan(ctx); runs {
+		r.ExcuseWorkOf(unfinished)
+	} else if unfinished != nil {
+		r.SuggestResume(unfinished)
+	}
+	return r, true
+}
+
+// pendingKeys returns the open keys of the observed cluster. If the directory is not in a
+// repository, those of all directories count. Without a journal it returns none.
+func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.OpenKey {
+	if ws.Journal == nil || snap == nil {
+		return nil
+	}
+	memory, _ := ws.ReadJournal(ctx) // the plan warns if this fails
+	if len(memory.Cursors) == 0 {
+		return nil
+	}
+	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
+	var open []journal.OpenKey
+	for _, dir := range slices.Sorted(maps.Keys(memory.Cursors)) {
+		if notInGit != nil || dir == checkout.Dir {
+			open = append(open, memory.Cursors[dir].Open...)
+		}
+	}
+	return slices.DeleteFunc(merge.Pending(open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
+		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
+		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
+	})
+}

@@ -1,0 +1,34 @@
+package workflow
+
+import (
+	"strconv"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// ChooseTopics returns the topics that match globs, or all without globs.
+func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error) {
+	chosen := map[string]bool{}
+	names := make([]string, len(snap.Topics))
+	for i, t := range snap.Topics {
+		names[i] = t.Name
+		chosen[t.Name] = len(globs) == 0
+	}
+	for _, glob := range globs {
+		found := false
+		for _, name := range names {
+			if wildcard.Match(glob, name) {
+				found = true
+				chosen[name] = true
+			}
+		}
+		if !found {
+			return nil, diag.Fail("No topic matches "+strconv.Quote(glob),
+				"%sCheck the name, or leave out -topic for all topics.", phrase.DidYouMeanAs("%q", glob, names))
+		}
+	}
+	return chosen, nil
+}

@@ -1,0 +1,141 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+	"strconv"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+)
+
+// OpenJournal opens the journal that the configuration declares, unless the options name
+// another. It writes nothing. p is the plan to apply, or nil.
+func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
+	declared := ws.Loaded.Desired.Journal
+	switch {
+	case ws.Options.LocalJournal != "":
+		return ws.openLocalJournal(ws.Options.LocalJournal)
+	case declared.Backend != config.KafkaJournal:
+		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
+		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
+	}
+	log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
+		Topic:  declared.Topic,
+		Avoid:  leavingBrokers(ws.Loaded.Desired, p),
+		Hosted: ws.Loaded.Desired.Cluster.Hosted || (p != nil && p.Hosted()),
+		Advice: ws.localJournalAdvice(),
+	})
+	if ctx.Err() != nil {
+		return diag.Interrupted()
+	}
+	if err != nil {
+		return diag.Fail("Cannot open the journal", "%v", err)
+	}
+	ws.setJournal(log)
+	return nil
+}
+
+func (ws *Workspace) openLocalJournal(dir string) error {
+	if _, err := os.Stat(dir); err != nil { // a lock would create it
+		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
+	}
+	log, err := journal.OpenFile(dir, ws.Client.ClusterID())
+	if err != nil {
+		return diag.Fail("Cannot open the journal", "%v", err)
+	}
+	ws.setJournal(log)
+	return nil
+}
+
+// setJournal replaces the journal that is open, if any.
+func (ws *Workspace) setJournal(log journal.Log) {
+	if ws.Journal != nil {
+		ws.Journal.Close()
+	}
+	ws.Journal = journal.Open(log, ws.Client.ClusterID())
+	ws.Journal.LimitRestores(ws.declaredMinISR())
+}
+
+// declaredMinISR returns the limit of restores. It reads the cluster at most once, and only if a topic
+// that should inherit its min ISR has a held override.
+func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
+	var inheritance *state.Inheritance
+	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
+		d := ws.Loaded.Desired
+		t := d.Topic(topic)
+		if t == nil && !d.Mentions(topic) {
+			t, _ = d.UndeclaredRules(topic)
+		}
+		if t == nil {
+			return state.ConfigValue{}, false
+		}
+		if value, isSet := t.Config[state.MinISRConfig]; isSet || topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
+		}
+		if inheritance == nil {
+			snap, err := ws.Client.Snapshot(ctx)
+			if err != nil {
+				return state.ConfigValue{}, false
+			}
+			inheritance = state.NewInheritance(snap)
+		}
+		return inheritance.Inherited(state.MinISRConfig)
+	}
+}
+
+// leavingBrokers returns the brokers that a configuration or a plan drains. The plan can be nil.
+func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
+	for _, b := range d.Brokers {
+		if b.Drain {
+			ids = append(ids, b.ID)
+		}
+	}
+	if p == nil {
+		return ids
+	}
+	for i := range p.Brokers {
+		if p.Brokers[i].Drains {
+			ids = append(ids, p.Brokers[i].ID)
+		}
+	}
+	return ids
+}
+
+// localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
+func (ws *Workspace) localJournalAdvice() string {
+	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.Options.RepairFlags)
+	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.Suggest("apply", flags...) +
+		"\nA local journal locks nobody out. First make sure that no other run is active"
+}
+
+// ReadJournal returns what the journal's records add up to. With an error, that is nothing.
+func (ws *Workspace) ReadJournal(ctx context.Context) (*journal.State, error) {
+	records, err := ws.Journal.Records(ctx)
+	return journal.Replay(records), err
+}
+
+// unfinishedPlan returns the plan of an apply that has not ended, and whether it still runs. It
+// returns nil if there is none, or if that is unknown.
+func (ws *Workspace) unfinishedPlan(ctx context.Context) (p *plans.Plan, runs bool) {
+	if ws.Journal == nil {
+		return nil, false
+	}
+	holder, err := ws.Journal.HeldBy(ctx)
+	if err != nil {
+		return nil, false
+	}
+	memory, err := ws.ReadJournal(ctx)
+	if err != nil || !memory.Unfinished() {
+		return nil, false
+	}
+	p, _ = memory.Begin.DecodePlan(ws.Journal.Name())
+	return p, p != nil && holder != nil
+}

@@ -1,0 +1,220 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/files"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+)
+
+// observation is the state that plans are made from. plan, apply, drift and consumers get it in
+// the same way, so that they see the same changes.
+type observation struct {
+	snapshot *state.Snapshot
+	options  planner.Options
+	client   *kafka.Client // nil if the snapshot comes from a file
+}
+
+// extraReads says what to read of a live cluster besides what the configuration needs.
+type extraReads struct {
+	acls          bool          // also if the configuration has no principal block
+	trafficWindow time.Duration // replaces the default, if the balance needs traffic and Options.Traffic is empty
+}
+
+// savedSnapshot is the result of reading the file of -snapshot.
+type savedSnapshot struct {
+	snapshot *state.Snapshot
+	warnings []diag.Diagnostic
+	err      error
+}
+
+// loadForPlan loads the configuration and the snapshot file at the same time: for thousands of
+// topics, both take about as long. It returns the planner's options.
+func (ws *Workspace) loadForPlan() planner.Options {
+	var reading sync.WaitGroup
+	if file := ws.Options.Snapshot; file != "" {
+		reading.Go(func() { ws.saved.snapshot, ws.saved.warnings, ws.saved.err = files.ReadSnapshot(file) })
+	}
+	ws.Load()
+	reading.Wait()
+	return planner.Options{
+		Tool:              ws.Options.Tool,
+		WhatIf:            ws.Options.WhatIf,
+		ConfigDiagnostics: slices.Clone(ws.Loaded.Diagnostics),
+	}
+}
+
+// openForPlan connects to the cluster and opens its journal, unless that is done.
+func (ws *Workspace) openForPlan(ctx context.Context) (err error) {
+	if ws.Client != nil {
+		return nil
+	}
+	if ws.Client, err = Dial(ctx, ws.Options.Connect, ws.Loaded.Desired); err != nil {
+		return diag.WithCode(CodeUnreachable, err)
+	}
+	return diag.WithCode("journal_unusable", ws.OpenJournal(ctx, nil))
+}
+
+// observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
+func observe(ctx context.Context, ws *Workspace, options planner.Options, extra extraReads) (observation, error) {
+	traffic, err := ws.TrafficMeter()
+	if err != nil {
+		return observation{}, diag.WithCode("traffic_invalid", err)
+	}
+	seen := observation{options: options}
+	if ws.Options.Snapshot != "" {
+		err = seen.readSaved(ws.saved, ws.Options.MaxSnapshotAge, traffic)
+	} else {
+		err = seen.readLive(ctx, ws, traffic, extra)
+	}
+	if err != nil {
+		return observation{}, err
+	}
+	seen.snapshot = ws.Loaded.Desired.Cluster.View(seen.snapshot)
+	return seen, nil
+}
+
+// readSaved checks the snapshot of -snapshot, and takes it. A maxAge of 0 allows any age.
+func (seen *observation) readSaved(saved savedSnapshot, maxAge time.Duration, t *TrafficMeter) error {
+	if saved.err != nil {
+		return diag.WithCode("snapshot_unreadable", saved.err)
+	}
+	if err := checkSnapshotAge(saved.snapshot, maxAge); err != nil {
+		return err
+	}
+	seen.snapshot = saved.snapshot
+	seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, saved.warnings...)
+	return diag.WithCode("traffic_invalid", t.measureSaved(saved.snapshot))
+}
+
+// readLive connects to the cluster and reads it. The snapshot does not show a min ISR that an apply
+// has lowered during a copy, so that a new plan does not reset it early.
+func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *TrafficMeter, extra extraReads) error {
+	if err := ws.openForPlan(ctx); err != nil {
+		return err
+	}
+	d := ws.Loaded.Desired
+	if ws.Options.Traffic == "" && needsTraffic(d, seen.options) && ws.Options.Sandbox == "" {
+		t.window = cmp.Or(extra.trafficWindow, defaultTrafficWindow)
+		t.optional = true
+	}
+	snap, err := ws.readCluster(ctx, t)
+	if err == nil {
+		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
+	}
+	if err == nil && (extra.acls || len(d.Principals) > 0) {
+		snap.Access, err = ws.Client.Access(ctx)
+	}
+	if err != nil {
+		return ReadError(ctx, err)
+	}
+	addGroups(ctx, ws.Client, d, snap)
+	memory, err := ws.ReadJournal(ctx)
+	if err != nil {
+		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
+			Severity: diag.SeverityWarning,
+			Code:     "journal_unreadable",
+			Summary:  "Cannot read the journal",
+			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),
+		})
+	}
+	seen.client = ws.Client
+	seen.options.Ours = memory.HasMove
+	seen.options.OursInLogDir = memory.HasLogDirMove
+	seen.snapshot = temporary.WithoutHolds(snap, memory.SortedSettings())
+	return nil
+}
+
+// addGroups reads the consumer groups of the topics that are declared absent or with more partitions,
+// so that the plan can name them. If that fails, they stay unknown.
+func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) {
+	affected := &state.Snapshot{} // shares its partitions with snap
+	for _, t := range snap.Topics {
+		want := d.Topic(t.Name)
+		grows := want != nil && want.Partitions > len(t.Partitions)
+		isAbsent := slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })
+		if (grows || isAbsent) && len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil {
+			affected.Topics = append(affected.Topics, t)
+		}
+	}
+	if len(affected.Topics) > 0 {
+		_, _ = client.AddOffsets(ctx, affected)
+	}
+}
+
+// declaredNames returns the names of all topics that must exist, or must be absent.
+func declaredNames(d *config.Desired) (names []string) {
+	for i := range d.Topics {
+		names = append(names, d.Topics[i].Name)
+	}
+	for i := range d.Absent {
+		names = append(names, d.Absent[i].Name)
+	}
+	return names
+}
+
+// readCluster reads the live or embedded cluster of a plan.
+func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter) (*state.Snapshot, error) {
+	if file := ws.Options.Sandbox; file != "" {
+		return readRehearsal(ctx, ws.Client, t, file)
+	}
+	return t.read(ctx, ws.Client)
+}
+
+// needsTraffic reports whether a plan balances by network.
+func needsTraffic(d *config.Desired, options planner.Options) bool {
+	if !d.Balance.Uses(config.ByNetwork) {
+		return false
+	}
+	scope, _ := planner.ScopeOf(d, &state.Snapshot{}, options) // for balance, live topics do not matter
+	return scope.Has(plans.BalanceAddress)
+}
+
+// readRehearsal reads an embedded cluster. It has its own clock, so the rates are those of the
+// snapshot that it started from.
+func readRehearsal(ctx context.Context, client *kafka.Client, t *TrafficMeter, file string) (*state.Snapshot, error) {
+	saved, _, err := files.ReadSnapshot(file)
+	if err == nil {
+		err = t.measureSaved(saved)
+	}
+	if err != nil {
+		return nil, err
+	}
+	snap, err := client.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for tp, p := range snap.Partitions {
+		if original := saved.Partition(tp); original != nil {
+			p.WriteRate = original.WriteRate
+			p.ReadRate = original.ReadRate
+		}
+	}
+	return snap, nil
+}
+
+// checkSnapshotAge refuses a snapshot that is older than the limit. 0 means no limit.
+func checkSnapshotAge(snap *state.Snapshot, limit time.Duration) error {
+	now := time.Now()
+	age := now.Sub(snap.TakenAt)
+	if limit == 0 || age.Abs() <= limit {
+		return nil
+	}
+	summary := "The snapshot is too old"
+	if age < 0 {
+		summary = "The snapshot is from the future"
+	}
+	return diag.FailAt(diag.Source{}, "snapshot_too_old", summary,
+		"It was taken at %s. Now it is %s, and -max-snapshot-age allows %s.\nTake a new one: ballast snapshot -out FILE",
+		snap.TakenAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), limit)
+}

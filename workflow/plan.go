@@ -1,0 +1,93 @@
+package workflow
+
+import (
+	"context"
+
+	"ballast/apply"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// Planned is a plan with the state that it was made from.
+type Planned struct {
+	Plan     *plans.Plan     // never nil; it contains the errors
+	Snapshot *state.Snapshot // nil if the configuration or the cluster could not be read
+
+	options planner.Options
+}
+
+// Plan loads the configuration, reads the snapshot file or the cluster, and plans the targets. If only
+// teams have errors, it leaves them out, so that the others can apply their changes.
+func Plan(ctx context.Context, ws *Workspace) Planned {
+	p, seen := planTargets(ctx, ws, extraReads{})
+	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
+}
+
+// PlanToApply is Plan for an apply. It also leaves out a team whose changes apply would refuse, such
+// as for missing consent.
+func PlanToApply(ctx context.Context, ws *Workspace) Planned {
+	p, seen := planTargets(ctx, ws, extraReads{})
+	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, func(p *plans.Plan) []diag.Diagnostic {
+		if p.Errored {
+			return errorsOf(p)
+		}
+		if errs := asDiagnostics(apply.CheckPlan(p)); len(errs) > 0 {
+			return errs
+		}
+		return refusalByCluster(ctx, ws, seen.snapshot, p)
+	}))
+}
+
+// Explain returns the reasons for the placement of one partition. The plan must have a Snapshot.
+func Explain(d *config.Desired, planned Planned, topic string, partition int32) (*planner.Explanation, error) {
+	return planner.Explain(d, planned.Snapshot, planned.options, topic, partition)
+}
+
+// planTargets loads, observes and plans. If one of the first two fails, the plan has the errors,
+// and the observation has no snapshot.
+func planTargets(ctx context.Context, ws *Workspace, extra extraReads) (*plans.Plan, observation) {
+	options := ws.loadForPlan()
+	options.Targets = ws.Options.Targets
+	d := ws.Loaded.Desired
+	if d == nil {
+		return planner.Errored(options, nil), observation{}
+	}
+	if ws.Options.Throttle != nil {
+		ws.declaredThrottle = new(d.Apply.Throttle)
+		d.Apply.Throttle = *ws.Options.Throttle
+	}
+	seen, err := observe(ctx, ws, options, extra)
+	if err != nil {
+		return unreadablePlan(options, err), seen
+	}
+	return seen.plan(ctx, d, plans.Scope{}), seen
+}
+
+// unreadablePlan returns the plan for a cluster that could not be observed.
+func unreadablePlan(options planner.Options, err error) *plans.Plan {
+	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
+}
+
+// plan makes a plan from the observed state. If the brokers would refuse the changes
+// of some topics, it plans again with these as errors.
+func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
+	options := seen.options
+	options.Scope = scope
+	p := planner.Make(d, seen.snapshot, options)
+	refused := seen.refusalsOf(ctx, p)
+	if len(refused) > 0 && seen.client.AddFixedOverrides(ctx, seen.snapshot) {
+		p = planner.Make(d, seen.snapshot, options)
+		refused = seen.refusalsOf(ctx, p)
+	}
+	if options.Refused = refused; len(refused) > 0 {
+		return planner.Make(d, seen.snapshot, options)
+	}
+	return p
+}
+
+func (seen observation) result(p *plans.Plan) Planned {
+	return Planned{Plan: p, Snapshot: seen.snapshot, options: seen.options}
+}

@@ -1,0 +1,151 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+)
+
+// refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics, partitions and
+// configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
+func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
+	if seen.client == nil || seen.options.WhatIf { // the cluster would refuse the brokers that it lacks
+		return nil
+	}
+	trial := trialOf(p)
+	refusals := seen.client.Refusals(ctx, trial)
+	maps.DeleteFunc(refusals, func(topic string, err error) bool {
+		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, changeOf(p, topic))
+	})
+	withoutBrokers := refusals
+	if len(refusals) > 0 && !p.Hosted() {
+		for i := range trial.Topics {
+			trial.Topics[i].Assignments = nil
+		}
+		for i := range trial.Partitions {
+			trial.Partitions[i].Assignments = nil
+		}
+		withoutBrokers = seen.client.Refusals(ctx, trial)
+	}
+	reasons := map[string]string{}
+	for topic, err := range refusals {
+		reasons[topic] = phrase.Safe(err.Error()) + "\n" + adviceFor(changeOf(p, topic), withoutBrokers[topic] == nil)
+	}
+	return reasons
+}
+
+// changeOf returns the change of a topic that a plan changes.
+func changeOf(p *plans.Plan, topic string) *plans.Change {
+	at, _ := slices.BinarySearchFunc(p.Changes, topic, func(c plans.Change, name string) int { return strings.Compare(c.Topic, name) })
+	return &p.Changes[at]
+}
+
+// adviceFor says what to do about a refused change.
+func adviceFor(change *plans.Change, onlyBrokersRefused bool) string {
+	if onlyBrokersRefused {
+		return "They accept it without a choice of brokers. " + plans.HostedAdvice + "."
+	}
+	advice := "Change the topic's block accordingly."
+	for _, k := range change.Config {
+		if k.Step().After == nil {
+			return advice + fmt.Sprintf(" To keep an override that the cluster sets itself, add: ignore_config = [%q]", k.Name)
+		}
+	}
+	return advice
+}
+
+// trialOf returns the changes of a plan that brokers can validate.
+func trialOf(p *plans.Plan) (trial kafka.Trial) {
+	for i := range p.Changes {
+		change := &p.Changes[i]
+		if change.Action == plans.Create {
+			trial.Topics = append(trial.Topics, creationOf(change))
+		}
+		if n := change.Partitions; change.Action == plans.Update && n != nil {
+			add := state.NewPartitions{Topic: change.Topic, Count: int32(n.After), Assignments: newLists(change)}
+			trial.Partitions = append(trial.Partitions, add)
+		}
+		if change.Action == plans.Update && len(change.Config) > 0 {
+			trial.Configs = append(trial.Configs, alterationOf(change))
+		}
+	}
+	return trial
+}
+
+// newLists returns the replicas of a change's new partitions.
+func newLists(change *plans.Change) (lists [][]state.BrokerID) {
+	for _, a := range change.Assignments {
+		if len(a.Before) == 0 {
+			lists = append(lists, a.After)
+		}
+	}
+	return lists
+}
+
+// mustWait reports whether Kafka takes the replicas of new partitions only later: after the return
+// of a broker, the end of a cordon, or a move of partition 0.
+func mustWait(snap *state.Snapshot, change *plans.Change) bool {
+	first := snap.Partition(state.TopicPartition{Topic: change.Topic})
+	isClosed := func(id state.BrokerID) bool {
+		b := snap.Broker(id)
+		return b == nil || !b.Alive || b.Cordoned
+	}
+	return slices.ContainsFunc(newLists(change), func(list []state.BrokerID) bool {
+		return slices.ContainsFunc(list, isClosed) || (first != nil && len(list) != len(first.Replicas))
+	})
+}
+
+// refusalByCluster returns the error for which apply would refuse a plan, such as a missing right, or none.
+func refusalByCluster(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
+	if p.Empty() {
+		return nil
+	}
+	o := apply.Options{Env: apply.Env{Cluster: ws.Client, Journal: ws.Journal}, Plan: p, Principal: ws.principal(ctx)}
+	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
+}
+
+// asDiagnostics returns a refusal as an error of a plan whose other parts can be applied. For other
+// errors it returns none.
+func asDiagnostics(err error) []diag.Diagnostic {
+	refusal, ok := errors.AsType[*apply.Refusal](err)
+	if !ok {
+		return nil
+	}
+	d := diag.FromError(refusal, refusal.Code)
+	d.Detail = strings.Join(strings.Fields(strings.ReplaceAll(d.Detail, "Nothing was written.", "")), " ")
+	return []diag.Diagnostic{d}
+}
+
+func creationOf(change *plans.Change) state.NewTopic {
+	topic := state.NewTopic{
+		Name:              change.Topic,
+		Assignments:       newLists(change),
+		Partitions:        int32(change.Partitions.After),
+		ReplicationFactor: int16(change.ReplicationFactor.After),
+		Config:            map[string]string{},
+	}
+	for _, k := range change.Config {
+		topic.Config[k.Name] = *k.After
+	}
+	return topic
+}
+
+func alterationOf(change *plans.Change) state.AlterConfigs {
+	alter := state.AlterConfigs{Resource: state.ConfigResource{Type: state.TopicResource, Name: change.Topic}}
+	for _, k := range change.Config {
+		alter.Changes = append(alter.Changes, state.ConfigChange{Name: k.Name, Value: k.Step().After})
+	}
+	return alter
+}

@@ -1,0 +1,203 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/files"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+)
+
+// Options says where a command finds its configuration, its cluster and its journal.
+type Options struct {
+	Tool         string // such as "ballast 0.1.0"
+	Dir          string // of the configuration
+	CreatesDir   bool   // Dir need not exist
+	Config       config.Options
+	Connect      ConnectFlags
+	LocalJournal string // a directory that replaces the configured journal, or ""
+
+	Snapshot       string        // a file that replaces the cluster, or ""
+	MaxSnapshotAge time.Duration // 0 allows any age
+	Sandbox        string        // the snapshot file that a rehearsal starts from, or ""
+	Traffic        string        // "", NoTraffic, a duration or an earlier snapshot file
+
+	Targets      []string         // globs of the addresses to plan; none for all
+	Throttle     *config.Throttle // replaces the configured one, unless it is nil
+	ThrottleFlag string           // the same as it was typed, or ""
+	WhatIf       bool             // see planner.Options
+
+	// HasFlag reports whether a command has a flag. Suggested commands inherit only those.
+	HasFlag func(command, flag string) bool
+	// RepairFlags are added to the apply that is suggested if the journal's brokers are down.
+	RepairFlags []string
+}
+
+// View shows what happens on the way. The caller shows results and returned errors.
+type View interface {
+	// Notice shows a warning or a remark.
+	Notice(text string)
+	// Diagnostics shows errors and warnings with their source lines.
+	Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
+	// GroupedDiagnostics is Diagnostics for a list in which many topics can have the same entry.
+	GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
+	// Resuming shows the plan that a run continues.
+	Resuming(p *plans.Plan)
+	// Wait waits, and says why. It returns the error of ctx if that ends first.
+	Wait(ctx context.Context, why string, length time.Duration) error
+}
+
+// Workspace is a cluster with the configuration and the journal that belong to it.
+type Workspace struct {
+	Options Options
+	View    View
+	Loaded  *config.Loaded   // nil until it is loaded
+	Client  *kafka.Client    // nil until it is connected
+	Journal *journal.Journal // nil until it is opened
+
+	scope            plans.Scope      // LoadValid ignores errors at other addresses
+	saved            savedSnapshot    // set by loadForPlan
+	declaredThrottle *config.Throttle // set if Options.Throttle has replaced it in Loaded
+}
+
+// Close closes whatever is open.
+func (ws *Workspace) Close() {
+	if ws.Journal != nil {
+		ws.Journal.Close()
+	}
+	if ws.Client != nil {
+		ws.Client.Close()
+	}
+}
+
+// Open loads the configuration, and opens its cluster and its journal.
+func (ws *Workspace) Open(ctx context.Context) error {
+	if err := ws.Connect(ctx); err != nil {
+		return err
+	}
+	return ws.OpenJournal(ctx, nil)
+}
+
+// Connect loads the configuration and connects to its cluster. If the options name the cluster,
+// it needs no configuration.
+func (ws *Workspace) Connect(ctx context.Context) (err error) {
+	if err := ws.LoadForCluster(); err != nil {
+		return err
+	}
+	ws.Client, err = Dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
+	return err
+}
+
+// ReadState loads the configuration, and returns the snapshot of the options or else that of the
+// live cluster. A snapshot file needs no configuration.
+func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
+	if ws.Options.Snapshot == "" {
+		if err := ws.Connect(ctx); err != nil {
+			return nil, err
+		}
+		snap, err := ws.Client.Snapshot(ctx)
+		if err != nil {
+			return nil, ReadError(ctx, err)
+		}
+		return snap, nil
+	}
+	if err := ws.LoadOptional(); err != nil {
+		return nil, err
+	}
+	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
+	ws.View.Diagnostics(ws.Loaded, warnings)
+	return snap, err
+}
+
+// ReadWithUsers is ReadState with consumer groups, ACLs, and the traffic that the options ask for.
+func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
+	if ws.Options.Snapshot == "" {
+		return ws.TakeSnapshot(ctx)
+	}
+	traffic, err := ws.TrafficMeter()
+	if err != nil {
+		return nil, err
+	}
+	snap, err := ws.ReadState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return snap, traffic.measureSaved(snap)
+}
+
+// ReadForImport is ReadState with the ACLs. It leaves out a min ISR that an apply has lowered
+// during a copy: once it was declared, it would stay.
+func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error) {
+	snap, err := ws.ReadState(ctx)
+	if err != nil || ws.Client == nil {
+		return snap, err
+	}
+	if snap.Access, err = ws.Client.Access(ctx); err != nil {
+		return nil, ReadError(ctx, err)
+	}
+	ws.Client.AddFixedOverrides(ctx, snap)
+	if !files.HasConfiguration(ws.Options.Dir) {
+		return snap, nil // a new configuration has no journal
+	}
+	if err := ws.OpenJournal(ctx, nil); err != nil {
+		return nil, err
+	}
+	memory, err := ws.ReadJournal(ctx)
+	if err != nil {
+		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
+			"\nIf an apply is running, check min_insync_replicas in the result.")
+	}
+	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
+}
+
+// TakeSnapshot connects, and reads the cluster with its ACLs and its offsets. A later measurement of
+// traffic can compare with them.
+func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
+	traffic, err := ws.TrafficMeter()
+	if err != nil {
+		return nil, err
+	}
+	if err := ws.Connect(ctx); err != nil {
+		return nil, err
+	}
+	snap, err := traffic.read(ctx, ws.Client)
+	if err == nil && !traffic.wanted() {
+		var unknown []string
+		unknown, err = ws.Client.AddOffsets(ctx, snap)
+		traffic.warnOfUnknownOffsets(unknown)
+	}
+	if err == nil {
+		snap.Access, err = ws.Client.Access(ctx)
+	}
+	if err != nil {
+		return nil, ReadError(ctx, err)
+	}
+	ws.Client.AddFixedOverrides(ctx, snap)
+	return ws.Loaded.Desired.Cluster.View(snap), nil
+}
+
+// SeemsHosted reports whether the cluster that a snapshot was just read from lacks or denies
+// reassignments, or does not list its replicas.
+func (ws *Workspace) SeemsHosted(ctx context.Context, snap *state.Snapshot) bool {
+	return snap.NotOffered.Replicas || snap.DeniesMoves() || ws.Client.DeniesReassignments(ctx)
+}
+
+// ReadError is the error for a cluster that could not be read, unless the user
+// interrupted that.
+func ReadError(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return diag.Interrupted()
+	}
+	if errors.As(err, new(*diag.Failure)) {
+		return err
+	}
+	return diag.Fail("Cannot read the cluster", "%v", err)
+}
