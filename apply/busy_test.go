@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/config/topicconfig"
@@ -244,5 +246,32 @@ func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
 	res := l.mustApply(limited(5*mb, pinned("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
 	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 { // broker 1 alone needs 400 s
 		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.story())
+	}
+}
+
+func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 1000*mb, mb, 500*mb)
+	l.SetLink(50 * mb)
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "4"}, followers, new("7000000")))
+	if !l.killed(l.plan(d), kill{write: true, at: 12}) {
+		t.Fatal("the run has ended before it was killed")
+	}
+	var recorded []string
+	for _, r := range l.recorded() {
+		for _, s := range cmp.Or(r.Write, &journal.Write{}).Settings {
+			if s.Key == temporary.BrokerKey(4, followers) {
+				recorded = append(recorded, *s.Latest())
+			}
+		}
+	}
+	if live := l.Sandbox.Snapshot().Broker(4).Config[followers].Value; len(recorded) != 1 || recorded[0] == live {
+		t.Errorf("the journal has %v, and the broker %s", recorded, live)
+	}
+
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, leaders, new("9000000")))
+	l.cancel(false)
+	if want := "broker 1 " + leaders + "=9000000 (broker)\nbroker 4 " + followers + "=7000000 (broker)"; l.throttles() != want {
+		t.Errorf("left: %s\n%s", l.throttles(), l.story())
 	}
 }

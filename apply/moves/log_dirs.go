@@ -410,7 +410,7 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		case inFlight && !hasNewRate:
 			wanted.Keep(temporary.LogDirRateKey(id)) // the rate of the earlier run that started it
 		case (inFlight || next) && k.limit() > 0:
-			wanted[temporary.LogDirRateKey(id)] = temporary.Want{Value: k.rateOf(id)}
+			wanted[temporary.LogDirRateKey(id)] = temporary.Want{Value: k.rateOf(id), Steered: k.brokers[id].produced > 0}
 		}
 	}
 	for _, m := range k.moves {

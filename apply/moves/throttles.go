@@ -44,7 +44,12 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 	}
 	earlier := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
-		if value := record.Latest(); value != nil && key.Type == state.BrokerResource && !job.ThrottleGiven {
+		id, isRate := key.Broker()
+		value := record.Latest()
+		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
+			value = key.OwnValue(b.Config) // the journal has only the first value of a steered rate
+		}
+		if isRate && value != nil && !job.ThrottleGiven {
 			earlier[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
@@ -209,6 +214,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	for key, value := range values {
 		w := wanted[key]
 		w.Value = value
+		w.Steered = key.Type == state.BrokerResource && value != strconv.FormatInt(t.ceiling(), 10)
 		wanted[key] = w
 	}
 	t.asked = values

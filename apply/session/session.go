@@ -235,21 +235,47 @@ func (s *Session) Begin(b *journal.Begin) error {
 
 // Write sends one write to the cluster between its two records, and returns what
 // became of each of its n items. The second result means that nothing more may be
-// written. A lock alone keeps nobody from writing, so it is checked right before.
+// written.
 func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+	if err := s.checkLock(); err != nil {
+		return nil, err
+	}
+	if err := s.Record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
+		return nil, err
+	}
+	errs, err := s.send(n, send)
+	if err != nil {
+		return nil, err
+	}
+	answer := answerTo(s.Recorded.Last.Seq, errs)
+	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
+}
+
+// WriteUnrecorded is like Write, but adds no records. It is for a write that earlier records cover.
+func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+	if err := s.checkLock(); err != nil {
+		return nil, err
+	}
+	return s.send(n, send)
+}
+
+// checkLock comes right before each write, since a lock alone keeps nobody from writing.
+func (s *Session) checkLock() error {
 	done := s.reportIfSlow("the lock of " + s.Journal.Name())
 	err := s.Journal.Held(s.writeCtx)
 	done()
 	if err != nil {
 		s.JournalLost = true
-		return nil, fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
+		return fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
 			s.Journal.Name(), err)
 	}
-	if err := s.Record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
-		return nil, err
-	}
+	return nil
+}
+
+// send sends a write, and returns one error for each of its n items.
+func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	s.Wrote = true
-	done = s.reportIfSlow("the answer to a write")
+	done := s.reportIfSlow("the answer to a write")
 	errs, failed := send(s.writeCtx)
 	done()
 	if failed != nil {
@@ -262,8 +288,7 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 			errs = slices.Repeat([]error{failed}, n)
 		}
 	}
-	answer := answerTo(s.Recorded.Last.Seq, errs)
-	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
+	return errs, nil
 }
 
 // answerTo returns the journal's form of the errors of a write.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -36,6 +37,7 @@ type Settings struct {
 	blockers  map[temporary.Key]*event.Hold // gates that keep a min ISR from being restored
 	inherited map[string]int                // by topic: the min ISR that this run saw before its hold
 	ours      temporary.History             // all values that this run has written
+	suffix    string                        // the last digits of the rates that this run steers
 	skipped   map[state.BrokerID]bool       // brokers that were reported to keep their throttle
 
 	Written  time.Time // when a value was last set
@@ -80,7 +82,9 @@ func ResendAfter(answer error) time.Duration {
 
 // New returns the settings of a session. Health has the gates for changes of a min ISR.
 func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
+	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0)) // a simulated clock repeats a run exactly
 	return &Settings{
+		suffix:    temporary.NewSuffix(random.Uint64()),
 		session:   s,
 		job:       job,
 		health:    h,
@@ -203,6 +207,10 @@ func (s *Settings) track(wanted temporary.Wanted) {
 			w.Brokers = []state.BrokerID{id}
 		}
 		v.Want = w
+		v.attempt.Suffix = ""
+		if w.Steered {
+			v.attempt.Suffix = s.suffix
+		}
 		delete(s.restoring, key)
 	}
 }
@@ -290,6 +298,16 @@ func (s *Settings) set(decisions []decision) error {
 		values = append(values, d.next)
 	}
 	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
+	covered := slices.DeleteFunc(slices.Clone(values), s.needsRecord)
+	others := lists.Filter(values, s.needsRecord)
+	if err := s.write(covered); err != nil {
+		return err
+	}
+	return cmp.Or(s.write(others), yielded)
+}
+
+// write writes the latest value of each record, and notes when to check it.
+func (s *Settings) write(values []temporary.Setting) error {
 	errs, err := s.Alter(journal.OpSet, values, temporary.Setting.Latest)
 	if err != nil {
 		return err
@@ -314,7 +332,7 @@ func (s *Settings) set(decisions []decision) error {
 		}
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
 	}
-	return yielded
+	return nil
 }
 
 // noteAccepted starts the time after which a value counts as dropped. A throttle gets a second
@@ -399,13 +417,26 @@ func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(
 		alter := &alters[alterOf[i]]
 		alter.Changes = append(alter.Changes, state.ConfigChange{Name: record.Name, Value: value(record)})
 	}
-	return s.session.Write(journal.Write{Op: op, Settings: records}, len(records), func(ctx context.Context) ([]error, error) {
+	send := func(ctx context.Context) ([]error, error) {
 		errs, err := s.session.Cluster.AlterConfigs(ctx, alters)
 		if len(errs) != len(alters) {
 			return nil, err
 		}
 		return lists.Map(alterOf, func(i int) error { return errs[i] }), err
-	})
+	}
+	if op == journal.OpSet && !slices.ContainsFunc(records, s.needsRecord) {
+		for _, record := range records {
+			s.session.Recorded.Settings[record.Key] = record // only this run knows the latest value
+		}
+		return s.session.WriteUnrecorded(len(records), send)
+	}
+	return s.session.Write(journal.Write{Op: op, Settings: records}, len(records), send)
+}
+
+// needsRecord reports whether the journal must get a setting before its latest value is written.
+func (s *Settings) needsRecord(next temporary.Setting) bool {
+	recorded := s.session.Recorded.Setting(next.Key)
+	return recorded == nil || !recorded.Covers(next)
 }
 
 // reportThrottles reports throttles that brokers have confirmed, with the highest rate that

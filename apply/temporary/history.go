@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// History has all values that the present run has written. Throttles can change every second, so a
-// broker that lags can show an older value than a record has. The zero value is empty.
+// History has the values that the present run has written, except for steered rates. Lists can change
+// every second, so a broker that lags can show an older value than a record has. The zero value is empty.
 type History struct {
 	written map[writtenValue]bool
 }
@@ -27,7 +27,9 @@ func (h *History) Add(record Setting) {
 	if h.written == nil {
 		h.written = map[writtenValue]bool{}
 	}
-	h.written[valueOf(record.Key, *record.Latest())] = true
+	if value := *record.Latest(); !record.hasSuffix(value) {
+		h.written[valueOf(record.Key, value)] = true
+	}
 }
 
 // Complete returns a record that also has a shown value, if the run has written that earlier.

@@ -1,6 +1,7 @@
 package temporary
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -35,9 +36,10 @@ const (
 
 // Attempt is what the present run knows about a setting, beyond the journal.
 type Attempt struct {
-	Confirmed bool // brokers have shown a value of ours, and nobody has removed it since
-	InTransit bool // the latest value was just written, and can still show up
-	Corrected bool // the run has overwritten somebody else's change once
+	Confirmed bool   // brokers have shown a value of ours, and nobody has removed it since
+	InTransit bool   // the latest value was just written, and can still show up
+	Corrected bool   // the run has overwritten somebody else's change once
+	Suffix    string // the run's suffix if the wanted value is a steered rate, and otherwise ""
 }
 
 // keptValues is how many of its own values a record has. A broker that lags shows an older one.
@@ -53,12 +55,11 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 		return Wait, Setting{}
 	}
 	if record == nil {
-		return setFirst(key, want, seen)
+		return setFirst(key, want, seen, attempt)
 	}
-	next := record.with(want, seen.Own)
-	ours := seen.Own != nil && slices.Contains(record.Ours, *seen.Own)
+	next := record.with(want, attempt.Suffix, seen.Own)
 	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
-	if !ours && !notShownYet {
+	if !record.hasWritten(seen.Own) && !notShownYet {
 		return correct(*record, want, seen, attempt)
 	}
 	written := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
@@ -72,8 +73,8 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 }
 
 // setFirst decides about a config that ballast has not changed yet.
-func setFirst(key Key, want string, seen Observed) (Action, Setting) {
-	next := Setting{Key: key, Prior: seen.Own}.with(want, nil)
+func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Setting) {
+	next := Setting{Key: key, Prior: seen.Own}.with(want, attempt.Suffix, nil)
 	if state.SameOverride(seen.Own, next.Latest()) {
 		return InPlace, Setting{}
 	}
@@ -103,7 +104,7 @@ func correct(record Setting, want string, seen Observed, attempt Attempt) (Actio
 		return Yield, Setting{}
 	}
 	record.Prior = record.withoutOurs(seen.Own) // their value comes back in the end
-	return action, record.with(want, nil)
+	return action, record.with(want, attempt.Suffix, nil)
 }
 
 func (k Key) isList() bool { return k.Name == state.LeaderList || k.Name == state.FollowerList }
@@ -137,13 +138,18 @@ func entriesOf(lists ...string) map[string]bool {
 }
 
 // with returns the record after a write of the wanted value. It keeps a value of ours that is
-// still shown, however many writes have failed since.
-func (s Setting) with(want string, shown *string) Setting {
+// still shown, however many writes have failed since. With a suffix, the value is a steered rate.
+func (s Setting) with(want, suffix string, shown *string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
 	}
+	if suffix != "" {
+		s.Suffix = cmp.Or(s.Suffix, suffix) // the last write of an earlier run can still be on its way
+		want = withSuffix(want, s.Suffix)
+	}
 	isShown := s.IsOurs(shown)
-	ours := slices.Compact(append(slices.Clone(s.Ours), want))
+	isCovered := func(value string) bool { return value == want || s.hasSuffix(value) }
+	ours := append(slices.DeleteFunc(slices.Clone(s.Ours), isCovered), want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
 	if isShown && !s.IsOurs(shown) {
 		s.Ours[0] = *shown

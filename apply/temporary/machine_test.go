@@ -164,7 +164,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 	var history History
 	record := &Setting{Key: rate}
 	for _, value := range []string{"1", "2", "3", "4", "5", "6"} {
-		record = new(record.with(value, nil))
+		record = new(record.with(value, "", nil))
 		history.Add(*record)
 	}
 	shown := own("1")
@@ -174,5 +174,54 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 	}
 	if history.Complete(record, new("99")).IsOurs(new("99")) {
 		t.Error("a value that was never written counts as ours")
+	}
+}
+
+func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
+	_, first := Set(rate, nil, "5000000", own("7000000"), Attempt{Suffix: "137"})
+	if *first.Latest() != "4999137" {
+		t.Errorf("%+v", first)
+	}
+	restored := first
+	restored.Restored = true
+	for name, c := range map[string]struct {
+		record       Setting
+		want, suffix string
+		seen         string
+		covered      bool
+	}{
+		"another value":            {first, "2500900", "137", "4999137", true},
+		"in a later run":           {first, "2500900", "861", "3000137", true},
+		"a fixed rate":             {first, "9000000", "", "4999137", false},
+		"too low for a suffix":     {first, "900", "137", "4999137", false},
+		"somebody has changed it":  {first, "2500900", "137", "3000000", false},
+		"after a restore was sent": {restored, "2500900", "137", "4999137", false},
+		"a rate that was fixed":    {Setting{Key: rate, Ours: []string{"5000000"}}, "2500900", "137", "5000000", false},
+	} {
+		_, next := Set(rate, &c.record, c.want, own(c.seen), Attempt{Suffix: c.suffix})
+		if c.record.Covers(next) != c.covered || !next.IsOurs(next.Latest()) {
+			t.Errorf("%s: %+v", name, next)
+		}
+	}
+	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {
+		if action := Release(first, own(seen), 0); action != want {
+			t.Errorf("at %s: action %d", seen, action)
+		}
+	}
+}
+
+func TestASuffixIsValidAndEndsNoCommonRate(t *testing.T) {
+	for random := range uint64(1000) {
+		record := Setting{Key: rate, Suffix: NewSuffix(random)}
+		for _, common := range []string{"5000000", "10485760", "99999999", "7777777", "1250000", "1000001"} {
+			if record.Validate() != nil || record.IsOurs(&common) {
+				t.Fatalf("the suffix is %q", record.Suffix)
+			}
+		}
+	}
+	for _, forged := range []Setting{{Key: rate, Suffix: "000"}, {Key: rate, Suffix: "7"}, {Key: minISR, Suffix: "137"}} {
+		if forged.Validate() == nil {
+			t.Errorf("%+v is valid", forged)
+		}
 	}
 }

@@ -3,6 +3,7 @@
 //
 // setting.go has the record of such a setting, and the few configs that it can be about.
 // machine.go has the decisions, as functions of that record and of what brokers show.
+// suffix.go marks steered rates, so that one record stands for all of their values.
 package temporary
 
 import (
@@ -95,10 +96,12 @@ type Setting struct {
 	Prior     *string            `json:"prior"`               // the resource's own value before; nil if it had none
 	Inherited *state.ConfigValue `json:"inherited,omitempty"` // the min ISR that was in effect, if Prior is nil
 	Ours      []string           `json:"ours"`                // the last values that ballast has written, oldest first
+	Suffix    string             `json:"suffix,omitempty"`    // of a steered rate: values that end in these digits are ours, too
 	Restored  bool               `json:"-"`                   // Kafka has accepted Prior again, but may not show it yet
 }
 
-// Latest returns the value that ballast wrote last, or nil.
+// Latest returns the value that ballast wrote last, or nil. If an earlier run has steered the rate, its
+// broker can have a newer one.
 func (s Setting) Latest() *string {
 	if len(s.Ours) == 0 {
 		return nil
@@ -114,12 +117,17 @@ func (s Setting) IsOfEarlier(live *state.Topic) bool {
 
 // IsOurs reports whether ballast has written a value in place of the prior one.
 func (s Setting) IsOurs(value *string) bool {
-	return value != nil && slices.Contains(s.Ours, *value) && !state.SameOverride(value, s.Prior)
+	return s.hasWritten(value) && !state.SameOverride(value, s.Prior)
+}
+
+func (s Setting) hasWritten(value *string) bool {
+	return value != nil && (slices.Contains(s.Ours, *value) || s.hasSuffix(*value))
 }
 
 // The forms of values. Kafka also accepts "+5" and "0:1,".
 var (
 	number      = regexp.MustCompile(`^\+?[0-9]{1,19}$`)
+	suffixForm  = regexp.MustCompile(`^[0-9]{2}[1-9]$`)
 	replicaList = regexp.MustCompile(`^[*0-9:,]*$`)
 )
 
@@ -145,6 +153,9 @@ func (s Setting) Validate() error {
 	}
 	if !resourceName.MatchString(s.Of) {
 		return fmt.Errorf("it has a setting of %q, which is neither a topic nor a broker", s.Of)
+	}
+	if s.Suffix != "" && (s.Type != state.BrokerResource || !suffixForm.MatchString(s.Suffix)) {
+		return fmt.Errorf("it has the suffix %q for %s", s.Suffix, s.Name)
 	}
 	if s.Prior != nil && !form.MatchString(strings.Join(strings.Fields(*s.Prior), "")) {
 		return fmt.Errorf("it has %q for %s", *s.Prior, s.Name)
