@@ -1,6 +1,6 @@
 # make check    build, lint and quick tests: run it while you work
 # make test     all tests but the long ones, with real Kafka if Java 17 and Maven are installed
-# make race     quick tests with the race detector, which needs a C compiler
+# make race     the tests of make check with the race detector, which needs a C compiler
 # make test-stories   make test, the long stories on real Kafka, the other systems' builds and the workflows
 # make test-versions  the most important ones on each older version that is supported
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
@@ -83,7 +83,7 @@ test-versions:
 	BALLAST_TEST_STORIES=all BALLAST_TEST_KAFKA=3.9.1 $(RUNTESTS) -run ProducersKeepWriting ./apply
 
 race:
-	$(GO) test -vet=off -race -short -skip '$(EXHAUSTING)' -timeout 30m ./...
+	$(GO) test -vet=off -race -short -skip '$(SWEEPS)|$(EXHAUSTING)' -timeout 30m ./...
 
 soak:
 	cd apply && $(GO) test -timeout 0 -run '^TestSoak$$' -soak.time $(TIME) -soak.seed $(SEED)

@@ -175,6 +175,7 @@ func (c *Cluster) stop() {
 	if c.client != nil {
 		c.client.Close()
 	}
+	c.writeClassArchive()
 	c.lock.Close()
 }
 

@@ -39,6 +39,9 @@ func (n *node) address() string { return fmt.Sprintf("%s:%d", n.host, n.port) }
 
 // java is a command that runs a class of Kafka's.
 func (ns namespace) java(ctx context.Context, jars string, flags []string, class string, args ...string) *exec.Cmd {
+	if _, err := os.Stat(classArchive(jars)); err == nil {
+		flags = append(slices.Clip(flags), "-XX:SharedArchiveFile="+classArchive(jars), "-Xlog:disable")
+	}
 	return ns.command(ctx, "java", slices.Concat(flags, []string{"-cp", filepath.Join(jars, "*"), class}, args)...)
 }
 
@@ -48,7 +51,8 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	cmd := n.namespace.java(context.Background(), n.jars, jvmFlags, n.class, n.propertiesFile)
+	flags := append(slices.Clip(jvmFlags), "-XX:DumpLoadedClassList="+n.classList())
+	cmd := n.namespace.java(context.Background(), n.jars, flags, n.class, n.propertiesFile)
 	cmd.Dir = n.dir
 	cmd.Stdout = log
 	cmd.Stderr = log
