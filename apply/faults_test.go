@@ -278,3 +278,26 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 }
+
+func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
+	l := newLabOf(t, func(o *sandbox.Options) { o.MutationRate = 2 })
+	d := limited(0)
+	d.Apply.GateTimeout = 20 // shorter than the whole wait
+	for i := range 24 {
+		d.Topics = append(d.Topics, wanted(fmt.Sprintf("t%02d", i), 6, 3))
+	}
+	began := l.clock.Now()
+	l.mustApply(d)
+	l.expectMessage("Waiting for the quota controller_mutation_rate")
+	if took := l.clock.Now().Sub(began); took < 55*time.Second || took > 70*time.Second {
+		t.Errorf("144 partitions at 2 per second, of which 22 are saved up, took %s", took)
+	}
+}
+
+func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
+	l := newLab(t)
+	p := l.plan(limited(0, wanted("t", 1, 3)))
+	l.Order(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.ThrottlingQuotaExceeded.Code})
+	l.stopped(p)
+	l.expectMessage("Raise that quota, or gate_timeout")
+}

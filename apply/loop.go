@@ -36,6 +36,8 @@ type loop struct {
 	waiting      waitReporter
 	changed      time.Time // when a task last started, ended or was postponed
 	busy         time.Time // when a task was last seen in progress
+
+	quotaReported time.Time
 }
 
 // queue has the tasks of one kind whose end has not been reported yet.
@@ -327,6 +329,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	}
 	l.changed = l.session.Clock.Now()
 	var transient error
+	var overQuota []*step.Task
 	for i, t := range tasks {
 		err := errs[i]
 		t.Accepted = err == nil || errors.Is(err, info.AlreadyErr)
@@ -335,6 +338,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case t.Accepted:
 		case outcome == session.Unanswered:
 			transient = err
+		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
+			overQuota = append(overQuota, t)
 		case outcome == session.Retriable, errors.Is(err, info.RetryErr), l.cordonMayBeGone(t, err):
 			transient = err
 			l.retry(t, err)
@@ -343,14 +348,39 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
 			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down. If it was unregistered, declare dead = true for it",
 				err, l.downBrokers(t)[0]))
-		case len(t.Step.Moves) > 0 && (state.IsDenial(err) || errors.Is(err, kerr.InvalidReplicaAssignment)):
+		case len(t.Step.Moves) > 0 && (state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)):
 			l.fail(t, strings.TrimSuffix(err.Error(), ".")+". "+plans.HostedAdvice)
 		default:
 			l.fail(t, err.Error())
 		}
 	}
+	l.waitForQuota(overQuota, len(overQuota) < len(tasks))
 	reportSent(l.session, info, tasks, transient)
 	return nil
+}
+
+// quotaPoll is how often tasks are sent again while they exceed a quota.
+const quotaPoll = 2 * time.Second
+
+// waitForQuota retries the tasks that exceed the quota for new and deleted partitions (KIP-599). Their
+// gate_timeout starts again whenever the quota has let others through.
+func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
+	now := l.session.Clock.Now()
+	for _, t := range tasks {
+		if othersPassed {
+			t.FirstTry = now
+		}
+		l.retry(t, errors.New("it exceeds the quota controller_mutation_rate. Raise that quota, or gate_timeout"))
+		t.NextTry = now.Add(quotaPoll)
+	}
+	if len(tasks) > 0 && now.Sub(l.quotaReported) >= session.RepeatEvery {
+		l.quotaReported = now
+		l.session.Emit(event.Event{
+			Kind:     event.Retry,
+			StepKind: tasks[0].Kind.Info().Kind,
+			Message:  fmt.Sprintf("Waiting for the quota controller_mutation_rate: it holds back the %s", describeSome(tasks)),
+		})
+	}
 }
 
 // cordonMayBeGone reports whether a task was refused for a cordon that may just have been removed.

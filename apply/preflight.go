@@ -195,7 +195,7 @@ func (p preflight) supported() error {
 func (p preflight) movesReadable() error {
 	var denials []string
 	for _, u := range p.session.View.Unread {
-		if u.What == "reassignments" && u.IsDenial() && len(p.job.StepsOf(plans.Reassign)) > 0 {
+		if u.What == state.PartReassignments && u.Cause.IsDenial() && len(p.job.StepsOf(plans.Reassign)) > 0 {
 			denials = append(denials, u.Reason)
 		}
 	}

@@ -59,7 +59,7 @@ func TestWhichGrantsLackTheirTopic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := guarded()
 			if test.unread != "" {
-				s.Unread = []state.Unread{{What: test.unread}}
+				s.Unread = []state.Unread{{What: state.Part(test.unread)}}
 			}
 			equal(t, diagnosed(test.d, s, "grant_without_topic") != "", test.lacks)
 		})

@@ -54,7 +54,7 @@ func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]st
 }
 
 // whyUnread returns why a part of the snapshot is missing, or "" if it is not listed as missing.
-func whyUnread(s *state.Snapshot, what, name string) string {
+func whyUnread(s *state.Snapshot, what state.Part, name string) string {
 	for _, u := range s.Unread {
 		if u.What == what && u.Name == name {
 			return cmp.Or(u.Reason, "unknown reason")

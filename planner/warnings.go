@@ -77,8 +77,8 @@ func isOfDownBroker(s *state.Snapshot, u state.Unread) bool {
 // warnUnread warns of missing parts of the snapshot. Errors of the topics cover
 // missing topic configs.
 func warnUnread(c *clusterModel, _ []*topicModel, _ *plans.Plan, r *diagnostics) {
-	names := map[string][]string{}
-	why := map[string]string{}
+	names := map[state.Part][]string{}
+	why := map[state.Part]string{}
 	for _, u := range c.snapshot.Unread {
 		if u.What != "topic_config" && u.What != "replicas" && !isOfDownBroker(c.snapshot, u) {
 			names[u.What] = append(names[u.What], u.Name)
@@ -87,7 +87,7 @@ func warnUnread(c *clusterModel, _ []*topicModel, _ *plans.Plan, r *diagnostics)
 	}
 	for _, what := range slices.Sorted(maps.Keys(names)) {
 		slices.Sort(names[what])
-		title := fmt.Sprintf("Could not read the %s of %s", strings.ReplaceAll(what, "_", " "), phrase.List("%q", names[what]))
+		title := fmt.Sprintf("Could not read the %s of %s", strings.ReplaceAll(string(what), "_", " "), phrase.List("%q", names[what]))
 		switch what {
 		case "topic":
 			title = "No permission to describe some topics: " + phrase.List("%q", names[what])
@@ -97,6 +97,7 @@ func warnUnread(c *clusterModel, _ []*topicModel, _ *plans.Plan, r *diagnostics)
 			}
 		case "metadata":
 			title = "Broker " + phrase.List("%s", names[what]) + " shows a different state of the cluster than another broker"
+		default:
 		}
 		r.warn("unread", "", diag.Source{}, strings.TrimSuffix(title, ` of ""`), why[what]+".")
 	}

@@ -25,7 +25,7 @@ func drawSnapshot(t *rapid.T) *Snapshot {
 		s.Topics = append(s.Topics, topic)
 	}
 	if rapid.Bool().Draw(t, "unread") {
-		s.Unread = []Unread{{"topic_config", "t0", rapid.String().Draw(t, "reason")}}
+		s.Unread = []Unread{{What: PartTopicConfig, Name: "t0", Reason: rapid.String().Draw(t, "reason"), Cause: CauseDNS, Address: "kafka-1:9092"}}
 	}
 	return s
 }

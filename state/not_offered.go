@@ -1,12 +1,6 @@
 package state
 
-import (
-	"errors"
-	"slices"
-	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-)
+import "slices"
 
 // NotOffered is what a cluster never has, unlike what could not be read. Asking again does not
 // help, so plans refuse what needs it, and checks skip it. The zero value is plain Kafka.
@@ -56,25 +50,6 @@ func (s *Snapshot) Withhold(api API) {
 	}
 }
 
-// ErrAlwaysClosed is the error of a request that brokers answer only by closing the connection.
-var ErrAlwaysClosed = errors.New(connectionClosed + ": the brokers close the connection at this request, but answer others")
-
-const connectionClosed = "CONNECTION_CLOSED"
-
-// denials are the errors by which hosted clusters deny a request as a whole.
-var denials = []*kerr.Error{kerr.ClusterAuthorizationFailed, kerr.UnsupportedVersion, kerr.PolicyViolation, kerr.InvalidRequest}
-
-// IsDenial reports whether an error says that the cluster denies a request as a whole.
-func IsDenial(err error) bool {
-	return errors.Is(err, ErrAlwaysClosed) || slices.ContainsFunc(denials, func(denial *kerr.Error) bool { return errors.Is(err, denial) })
-}
-
-// IsDenial is [IsDenial] for a snapshot, whose reasons begin with the name of the error's code.
-func (u Unread) IsDenial() bool {
-	hasCode := func(denial *kerr.Error) bool { return strings.HasPrefix(u.Reason, denial.Message) }
-	return strings.HasPrefix(u.Reason, connectionClosed) || slices.ContainsFunc(denials, hasCode)
-}
-
 // Hosted returns the snapshot of a cluster that places replicas itself. There, denied
 // reassignments and log dirs are not offered instead of unknown. Other denials stay unknown, and
 // so do the log dirs of one broker if others report theirs. The result shares its data with s.
@@ -83,10 +58,10 @@ func (s *Snapshot) Hosted() *Snapshot {
 	out.Unread = nil
 	hasLogDirs := slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.LogDirs != nil })
 	for _, u := range s.Unread {
-		switch denied := u.IsDenial(); {
-		case denied && u.What == "reassignments":
+		switch denied := u.Cause.IsDenial(); {
+		case denied && u.What == PartReassignments:
 			out.Withhold(ListReassignmentsAPI)
-		case denied && u.What == "log_dirs" && !hasLogDirs:
+		case denied && u.What == PartLogDirs && !hasLogDirs:
 			out.Withhold(DescribeLogDirsAPI)
 		default:
 			out.Unread = append(out.Unread, u)
@@ -97,7 +72,7 @@ func (s *Snapshot) Hosted() *Snapshot {
 
 // MovesUnknown reports whether moves can be in flight that the snapshot does not show.
 func (s *Snapshot) MovesUnknown() bool {
-	return s.Lacks(ListReassignmentsAPI) || slices.ContainsFunc(s.Unread, func(u Unread) bool { return u.What == "reassignments" })
+	return s.Lacks(ListReassignmentsAPI) || s.IsUnread(PartReassignments)
 }
 
 // DeniesMoves reports whether the cluster lacks or denies the list of its moves.

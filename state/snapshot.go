@@ -64,7 +64,7 @@ type Snapshot struct {
 	TakenAt   time.Time
 	Brokers   []Broker // sorted by id; includes known dead brokers
 	Topics    []Topic  // sorted by name
-	Unread    []Unread // reasons for missing data; may be incomplete
+	Unread    []Unread // what is missing, and why
 	Access    *Access  // nil if nobody asked for the ACLs
 
 	NotOffered NotOffered
@@ -78,15 +78,6 @@ type Snapshot struct {
 	// sync as the partition has, including those that a move is adding. This is so since
 	// Kafka 3.7 (Partition.effectiveMinIsr). Nil if unknown.
 	MinISRCapped *bool
-}
-
-// Unread is a part of a snapshot that could not be read.
-type Unread struct {
-	// What is "topic", "topic_config", "broker_config", "log_dirs", "replicas",
-	// "reassignments", "metadata", "fenced_brokers", "elr" or "groups".
-	What   string `json:"what"`
-	Name   string `json:"name"`   // the topic, the broker's id, or "" for the whole cluster
-	Reason string `json:"reason"` // such as "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"
 }
 
 // Broker is a broker, alive or dead.

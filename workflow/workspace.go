@@ -186,8 +186,11 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 
 // SeemsHosted reports whether the cluster that a snapshot was just read from lacks or denies
 // reassignments, or does not list its replicas.
-func (ws *Workspace) SeemsHosted(ctx context.Context, snap *state.Snapshot) bool {
-	return snap.NotOffered.Replicas || snap.DeniesMoves() || ws.Client.DeniesReassignments(ctx)
+func (ws *Workspace) SeemsHosted(ctx context.Context, snap *state.Snapshot) (bool, error) {
+	if snap.NotOffered.Replicas || snap.DeniesMoves() {
+		return true, nil
+	}
+	return ws.Client.DeniesReassignments(ctx)
 }
 
 // ReadError is the error for a cluster that could not be read, unless the user

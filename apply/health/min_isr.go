@@ -81,7 +81,7 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Hold {
 		h.withELR = session.NewView(snap, h.session.View.At)
 	}
 	p := h.withELR.Partition(tp)
-	unread := slices.ContainsFunc(h.withELR.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == tp.Topic })
+	_, unread := h.withELR.FindUnread(state.PartELR, tp.Topic)
 	switch {
 	case p == nil, p.Leader != state.NoLeader, unread:
 		return event.PartitionHold(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",

@@ -144,7 +144,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Hold {
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
 	after := k.minISRAfter(t.Topic, change)
-	isDenied := func(u state.Unread) bool { return u.What == "broker_config" && u.IsDenial() }
+	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
 	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
 		return health.MinISRUnknown(t.Topic).LastingIf(true)
 	}

@@ -59,7 +59,7 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		return nil
 	}
 	moves, err := ws.Client.Reassignments(c.Context)
-	if err != nil && !state.IsDenial(err) { // then it cancels none
+	if err != nil && !state.CauseOf(err).IsDenial() { // then it cancels none
 		return workflow.ReadError(c.Context, err)
 	}
 	snap, err := ws.Client.Snapshot(c.Context)

@@ -71,7 +71,9 @@ func runImport(c *cli.Context) error {
 	}
 	if needsClusterBlock {
 		o.Cluster = new(ws.Options.Connect.Block(dir, snap.ClusterID))
-		o.Cluster.Hosted = ws.SeemsHosted(c.Context, snap)
+		if o.Cluster.Hosted, err = ws.SeemsHosted(c.Context, snap); err != nil {
+			return workflow.ReadError(c.Context, err)
+		}
 	}
 	return addBlocks(c, ws, snap, o)
 }

@@ -37,7 +37,7 @@ type Observation struct {
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
 	seen.Snapshot = d.Cluster.View(seen.Snapshot)
-	if d.Cluster.Hosted && state.IsDenial(seen.VotersErr) {
+	if d.Cluster.Hosted && state.CauseOf(seen.VotersErr).IsDenial() {
 		seen.Snapshot.Withhold(state.DescribeQuorumAPI) // in the view, which is a copy
 		seen.VotersErr = nil
 	}
@@ -242,7 +242,10 @@ func (c checker) quorumFindings() []Finding {
 }
 
 // neededReads are the parts of a snapshot without which it can hide a problem.
-var neededReads = []struct{ what, summary string }{
+var neededReads = []struct {
+	what    state.Part
+	summary string
+}{
 	{what: "topic", summary: "Cannot read all topics"},
 	{what: "replicas", summary: "Brokers have replicas of topics that ballast cannot see"},
 	{what: "metadata", summary: "The brokers disagree about the state of the cluster"},

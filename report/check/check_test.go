@@ -49,7 +49,7 @@ func dead(id state.BrokerID) edit {
 	return func(s *scene) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
 }
 
-func unread(what, name string) edit {
+func unread(what state.Part, name string) edit {
 	return func(s *scene) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
 }
 

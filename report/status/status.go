@@ -63,9 +63,11 @@ func (h Holder) String() string { return journal.Holder(h).String() }
 
 // Unread is a state.Unread whose name can be missing.
 type Unread struct {
-	What   string `json:"what"`
-	Name   string `json:"name,omitempty"`
-	Reason string `json:"reason"`
+	What    state.Part  `json:"what"`
+	Name    string      `json:"name,omitempty"`
+	Reason  string      `json:"reason"`
+	Cause   state.Cause `json:"cause,omitempty"`
+	Address string      `json:"address,omitempty"`
 }
 
 // UnreadLock is the Unread.What of the journal's lock. With it, an apply can be running although

@@ -80,7 +80,7 @@ func (s *suite) readWithout(id state.BrokerID) {
 	}
 	unread := map[string]bool{}
 	for _, u := range snap.Unread {
-		unread[u.What+" "+u.Name] = true
+		unread[string(u.What)+" "+u.Name] = true
 	}
 	if name := fmt.Sprint(id); !unread["log_dirs "+name] || !unread["broker_config "+name] {
 		s.Errorf("what could not be read of broker %d is not said: %v", id, snap.Unread)

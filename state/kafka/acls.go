@@ -26,7 +26,7 @@ func (c *Client) Access(ctx context.Context) (*state.Access, error) {
 		return &state.Access{}, nil
 	}
 	if err != nil {
-		return &state.Access{Authorizer: true, Unreadable: unreadReason(err, "Describe on the cluster")}, ctx.Err()
+		return &state.Access{Authorizer: true, Unreadable: state.NewUnread(state.PartACLs, "", err).Reason}, ctx.Err()
 	}
 	access := &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
 	groups, _, _ := c.ListGroups(ctx) // only for a warning
@@ -48,7 +48,7 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 		return acls, err
 	}
 	named, err := describeACLsOf(ctx, from, new(namedUsers))
-	if err != nil && !state.IsDenial(err) {
+	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
 	return withNames(acls, named), nil

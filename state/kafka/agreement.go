@@ -39,7 +39,7 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		if took := time.Since(began); took > agreementTimeout {
 			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind",
 				took.Seconds(), place)
-			s.Unread = append(s.Unread, state.Unread{What: "metadata", Name: fmt.Sprint(from), Reason: reason})
+			s.Unread = append(s.Unread, state.Unread{What: state.PartMetadata, Name: fmt.Sprint(from), Reason: reason, Cause: state.CauseError})
 			return s, nil
 		}
 		if err := sleep(ctx, backoff); err != nil {
@@ -52,29 +52,29 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 // much slower. second is nil if only one responds. Unlike MetadataFromTwo, it does not cancel
 // a slow request, since all topics of a large cluster can take long.
 func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
-	live, _, err := c.liveBrokers(ctx)
-	if err != nil {
+	if _, _, err := c.liveBrokers(ctx); err != nil {
 		return nil, 0, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
 		id       state.BrokerID
-		snapshot *state.Snapshot // nil if the broker failed
+		snapshot *state.Snapshot
+		err      error
 	}
-	unasked := pick(live, rand.Perm(len(live))[:min(3, len(live))])
+	unasked := c.brokers.rankedAlive()
 	answers := make(chan answer, len(unasked))
 	pending := 0
 	askNext := func() bool {
 		if len(unasked) == 0 {
 			return false
 		}
-		id := unasked[0]
+		id := unasked[0].ID
 		unasked = unasked[1:]
 		pending++
 		go func() {
-			s, _ := c.topicsFrom(ctx, id, nil)
-			answers <- answer{id: id, snapshot: s}
+			s, err := c.topicsFrom(ctx, id, nil)
+			answers <- answer{id: id, snapshot: s, err: err}
 		}()
 		return true
 	}
@@ -87,7 +87,9 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 		case a := <-answers:
 			pending--
 			switch {
-			case a.snapshot == nil:
+			case first == nil && state.CauseOf(a.err) == state.CauseTimeout: // the other has had as long
+				return nil, 0, nil, a.err
+			case a.err != nil:
 				askNext()
 			case first != nil:
 				return first, from, a.snapshot, nil
@@ -97,12 +99,12 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
 			}
 		case <-tooSlow:
-			if !askNext() {
+			if pending > 1 || !askNext() {
 				return first, from, nil, nil
 			}
 		}
 	}
-	if first == nil {
+	if first == nil { // the bootstrap address can still answer
 		first, err = c.topicsFrom(ctx, anyBroker, nil)
 	}
 	return first, from, nil, err
@@ -138,7 +140,7 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 	return answers
 }
 
-// AwaitAgreement waits until all live brokers show the same partitions and configs of the
+// AwaitAgreement waits until all brokers that answer show the same partitions and configs of the
 // named topics, for ten seconds at most. Brokers learn of changes one after another, with
 // ZooKeeper within seconds.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
@@ -159,20 +161,21 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	}
 }
 
-// partitionsAgree reports whether all live brokers respond, and show the same partitions.
+// partitionsAgree reports whether all live brokers show the same partitions. It skips those that
+// cannot be reached.
 func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	live, _, err := c.liveBrokers(ctx)
 	if err != nil {
 		return false
 	}
 	shown := make([]*state.Snapshot, len(live))
-	inParallel(len(live), func(i int) { shown[i], _ = c.topicsFrom(ctx, live[i], topics) })
-	for _, s := range shown {
-		if s == nil || firstDifference(shown[0], s, nil) != "" {
-			return false
-		}
+	errs := make([]error, len(live))
+	inParallel(len(live), func(i int) { shown[i], errs[i] = c.topicsFrom(ctx, live[i], topics) })
+	if slices.ContainsFunc(errs, func(err error) bool { return err != nil && !state.CauseOf(err).IsConnectionFailure() }) {
+		return false
 	}
-	return true
+	shown = slices.DeleteFunc(shown, func(s *state.Snapshot) bool { return s == nil })
+	return !slices.ContainsFunc(shown, func(s *state.Snapshot) bool { return firstDifference(shown[0], s, nil) != "" })
 }
 
 // overridesAgree reports whether all brokers that respond show the same config overrides of

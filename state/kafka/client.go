@@ -5,15 +5,17 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
+	"ballast/internal/lists"
+	"ballast/state"
 	"ballast/state/kafka/connection"
 )
 
@@ -21,7 +23,7 @@ import (
 type Options struct {
 	Bootstrap []string            // HOST:PORT; every one is tried
 	ClusterID string              // refuse any other cluster; "" accepts the one that answers
-	Timeout   time.Duration       // for Dial, and for one broker's answer to a read; 0 is 30 s
+	Timeout   time.Duration       // for Dial; a read waits three times as long for a slow broker; 0 is 30 s
 	TLS       *tls.Config         // nil: no encryption; without a ServerName, the address's host is used
 	SASL      *connection.SASL    // nil: no authentication
 	Proxy     connection.DialFunc // nil: connect directly
@@ -30,31 +32,16 @@ type Options struct {
 // DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 30 * time.Second
 
-// maxResponseBytes is twice the size of the metadata of a million partitions.
-const maxResponseBytes = 200 << 20
-
 // Client reads and changes one cluster. Several goroutines can use it at once.
 type Client struct {
-	clusterInfo
-	opts   Options
-	dialer *connection.Dialer
-	kgo    *kgo.Client
+	opts      Options
+	clusterID string
+	versions  connection.Versions // of the broker that answered first
+	brokers   *directory
+	addresses []string // the HOST:PORT with which the journal begins
 
-	alwaysClosed sync.Map // has the API keys whose last request ended with state.ErrAlwaysClosed
+	coordinators sync.Map // has the state.BrokerID that has listed a group, by the group's name
 }
-
-// clusterInfo is what the first broker that answers reports about its cluster.
-type clusterInfo struct {
-	clusterID    string
-	addresses    []string       // HOST:PORT that are known to belong to this cluster
-	apis         map[int16]bool // the API keys that the brokers support
-	minISRCapped bool           // see state.Snapshot
-}
-
-// produceVersionOf37 is the version of Produce that came with Kafka 3.7 (KIP-951). That
-// release also began to cap min.insync.replicas, and brokers report neither their release nor
-// the cap.
-const produceVersionOf37 = 10
 
 // Dial connects to a cluster: it tries all bootstrap addresses at once and takes
 // the first that answers. If none does, the error is an *OtherClusterError or an
@@ -66,124 +53,105 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if len(o.Bootstrap) == 0 {
 		return nil, errors.New("no bootstrap address to connect to")
 	}
-	dialer := &connection.Dialer{Timeout: o.Timeout, TLS: o.TLS, SASL: o.SASL, Proxy: o.Proxy}
+	dialer := &connection.Dialer{Timeout: min(o.Timeout, connection.SilenceTimeout), TLS: o.TLS, SASL: o.SASL, Proxy: o.Proxy}
 	if err := dialer.Check(); err != nil {
 		return nil, err
 	}
-	// With these versions, Kafka delays a request that exceeds a quota. Later ones fail (KIP-599).
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(kmsg.CreateTopics.Int16(), 5)
-	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 4)
-	versions.SetMaxKeyVersion(kmsg.CreatePartitions.Int16(), 2)
-	c := &Client{opts: o, dialer: dialer}
-	var err error
-	c.kgo, err = kgo.NewClient(
-		kgo.SeedBrokers(o.Bootstrap...),
-		kgo.ClientID(connection.ClientID),
-		kgo.Dialer(dialer.Dial),
-		kgo.BrokerMaxReadBytes(maxResponseBytes),
-		kgo.MaxVersions(versions),
-		kgo.DisableClientMetrics(),
-		kgo.AlwaysRetryEOF(),
-		kgo.RequestTimeoutOverhead(o.Timeout),
-		kgo.RetryTimeout(o.Timeout),
-		kgo.RetryBackoffFn(func(tries int) time.Duration { return min(time.Duration(tries)*50*time.Millisecond, time.Second) }),
-	)
+	bootstrap, m, err := findCluster(ctx, dialer, o)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.findCluster(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
+	c := &Client{opts: o, clusterID: orEmpty(m.ClusterID), versions: bootstrap.Versions()}
+	c.brokers = &directory{dialer: dialer, clusterID: c.clusterID, bootstrap: bootstrap, byID: map[state.BrokerID]*connection.Broker{}}
+	c.brokers.update(m)
+	// kafka-go's groups use the first address that accepts a connection.
+	advertised := slices.DeleteFunc(lists.Map(m.Brokers, addressOf), func(address string) bool { return address == bootstrap.Address })
+	c.addresses = append([]string{bootstrap.Address}, advertised...)
 	return c, nil
 }
 
-var errControllerPort = errors.New("this is the port of a KRaft controller; use a broker's")
-
-// findCluster sets clusterInfo from the first bootstrap address that responds.
-func (c *Client) findCluster(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+// findCluster returns the first bootstrap address that answers, with its list of brokers. The other
+// addresses are not used again: they could lead to another cluster, and most answers have no id to check.
+func findCluster(ctx context.Context, dialer *connection.Dialer, o Options) (found *connection.Broker, _ *kmsg.MetadataResponse, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	type answer struct {
-		clusterInfo
-		index int
-		err   error
+		index    int
+		metadata *kmsg.MetadataResponse
+		err      error
 	}
-	seeds := c.kgo.SeedBrokers() // in the order of the addresses
-	answers := make(chan answer, len(seeds))
-	for i, seed := range seeds {
+	candidates := make([]*connection.Broker, len(o.Bootstrap))
+	answers := make(chan answer, len(candidates))
+	for i, address := range o.Bootstrap {
+		candidates[i] = dialer.NewBroker(state.Bootstrap, address, "")
+		defer func() {
+			if candidates[i] != found {
+				candidates[i].Close()
+			}
+		}()
 		go func() {
-			a := answer{index: i}
-			a.clusterInfo, a.err = c.identifyCluster(ctx, seed)
-			answers <- a
+			m, err := identifyCluster(ctx, candidates[i], o)
+			answers <- answer{index: i, metadata: m, err: err}
 		}()
 	}
-	failed := &UnreachableError{Denied: true, Reasons: make([]string, len(seeds))}
+	failed := &UnreachableError{Denied: true, Reasons: make([]string, len(candidates))}
 	var other *OtherClusterError
-	for range seeds {
+	for range candidates {
 		a := <-answers
 		if a.err == nil {
-			c.clusterInfo = a.clusterInfo
-			return c.keepVerifiedSeeds(c.opts.Bootstrap[a.index])
+			return candidates[a.index], a.metadata, nil
 		}
 		if mismatch, ok := errors.AsType[*OtherClusterError](a.err); ok {
 			other = mismatch
 		}
 		failed.Denied = failed.Denied && errors.As(a.err, new(*connection.DeniedError))
-		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", c.opts.Bootstrap[a.index], a.err)
+		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", o.Bootstrap[a.index], a.err)
 	}
 	if other != nil {
-		return other
+		return nil, nil, other
 	}
-	return failed
+	return nil, nil, failed
 }
 
-// keepVerifiedSeeds drops the bootstrap addresses that could lead to another cluster. franz-go
-// sends requests to all of them in turn, and most responses have no cluster id to check.
-func (c *Client) keepVerifiedSeeds(answered string) error {
-	// kafka-go's groups use the first address that accepts a connection, even if it never answers.
-	others := slices.DeleteFunc(c.addresses, func(address string) bool { return address == answered })
-	c.addresses = append([]string{answered}, others...)
-	unverified := func(address string) bool { return !slices.Contains(c.addresses, address) }
-	if !slices.ContainsFunc(c.opts.Bootstrap, unverified) {
-		return nil
+// identifyCluster reads the brokers at one bootstrap address, and checks Options.ClusterID. Its
+// error does not repeat the address.
+func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kmsg.MetadataResponse, error) {
+	resp, err := b.Read(ctx, metadataRequest([]string{}), o.Timeout)
+	switch noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err); {
+	case errors.Is(err, kerr.UnsupportedVersion):
+		return nil, errors.New("this is the port of a KRaft controller; use a broker's")
+	case errors.Is(err, connection.ErrClosed) && noAnswer.Sent && o.SASL == nil:
+		return nil, fmt.Errorf("%w: this listener probably needs SASL, so add a sasl block", connection.ErrClosed)
+	case isNoAnswer:
+		return nil, noAnswer.Err
+	case err != nil:
+		return nil, err
 	}
-	return c.kgo.UpdateSeedBrokers(slices.DeleteFunc(slices.Clone(c.opts.Bootstrap), unverified)...)
+	m := resp.(*kmsg.MetadataResponse)
+	return m, checkCluster(m, o.ClusterID)
 }
 
-// identifyCluster reads the clusterInfo at one bootstrap address, and checks
-// Options.ClusterID.
-func (c *Client) identifyCluster(ctx context.Context, seed *kgo.Broker) (clusterInfo, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName = connection.ClientID
-	req.ClientSoftwareVersion = "1"
-	versions, err := req.RequestWith(ctx, seed)
-	if err == nil {
-		err = kafkaError(versions.ErrorCode, nil)
-	}
-	if err != nil {
-		return clusterInfo{}, c.dialer.ExplainHandshake(ctx, err)
-	}
-	info := clusterInfo{apis: map[int16]bool{}}
-	for _, k := range versions.ApiKeys {
-		info.apis[k.ApiKey] = true
-		if k.ApiKey == kmsg.Produce.Int16() {
-			info.minISRCapped = k.MaxVersion >= produceVersionOf37
+// supports reports whether the brokers know the request with an API key.
+func (c *Client) supports(key int16) bool {
+	_, ok := c.versions[key]
+	return ok
+}
+
+// capsMinISR returns state.Snapshot.MinISRCapped. Brokers report neither that nor their release. But
+// the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
+func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
+
+// dialResponsive returns a dial function for kafka-go. It fails at once for a broker that is known
+// to be silent, and after the timeout for one that hangs.
+func (c *Client) dialResponsive(timeout time.Duration) connection.DialFunc {
+	return func(ctx context.Context, _, address string) (net.Conn, error) {
+		b := c.brokers.find(func(b *connection.Broker) bool { return b.Address == address })
+		if b == nil {
+			b = c.brokers.dialer.NewBroker(state.Bootstrap, address, "")
+			defer b.Close()
 		}
+		return b.Dial(ctx, timeout)
 	}
-	if !info.apis[kmsg.Metadata.Int16()] {
-		return clusterInfo{}, errControllerPort
-	}
-	m, err := metadataRequest([]string{}).RequestWith(ctx, seed)
-	if err != nil {
-		return clusterInfo{}, c.dialer.ExplainHandshake(ctx, err)
-	}
-	info.clusterID = orEmpty(m.ClusterID)
-	for _, b := range m.Brokers {
-		info.addresses = append(info.addresses, addressOf(b))
-	}
-	return info, checkCluster(m, c.opts.ClusterID)
 }
 
 // ClusterID returns the id of the cluster that Dial found.
@@ -191,7 +159,7 @@ func (c *Client) ClusterID() string { return c.clusterID }
 
 // Close closes every connection. Requests in progress end with an error.
 func (c *Client) Close() error {
-	c.kgo.Close()
+	c.brokers.close()
 	return nil
 }
 

@@ -18,8 +18,8 @@ import (
 const configBatchSize = 250
 
 // Configs reads the effective configs of each resource: the named keys, or all for nil. It
-// leaves out those that Kafka marks as sensitive. A broker that fails to return its own
-// configs causes an error only for that resource.
+// leaves out those that Kafka marks as sensitive. Each resource that cannot be read has an error.
+// The last error is set if a request failed that any broker could have served.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
 ) ([]map[string]state.ConfigValue, []error, error) {
@@ -33,8 +33,9 @@ func (c *Client) Configs(
 		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)
 		if broker == anyBroker {
 			failures[n] = err
-		} else {
-			errs[indexes[0]] = err
+		}
+		for _, i := range indexes {
+			errs[i] = err
 		}
 		for k, result := range results {
 			values[indexes[k]] = result.values
@@ -179,6 +180,7 @@ func (c *Client) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) 
 func configWriter(mode requestMode) batchWriter[state.AlterConfigs, state.ConfigResource] {
 	return batchWriter[state.AlterConfigs, state.ConfigResource]{
 		name:   "IncrementalAlterConfigs",
+		mode:   mode,
 		key:    func(a state.AlterConfigs) state.ConfigResource { return a.Resource },
 		check:  checkConfigChanges,
 		weight: weighConfigChanges,

@@ -24,7 +24,7 @@ func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
 		t.Fatalf("after %v: %v", time.Since(began), err)
 	}
 	for _, want := range []string{
-		closed + ": connect: connection refused", silent + ": no answer in time", "the beginning of an HTTP response", "no-such-host.invalid:9092: ",
+		closed + ": connect: connection refused", silent + ": ", web + ": it answers in HTTP", "no-such-host.invalid:9092: ",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not say %q:\n%v", want, err)

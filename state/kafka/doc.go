@@ -1,9 +1,12 @@
 // Package kafka reads and changes a real cluster. Client implements apply.Cluster, and Log
 // keeps a journal in a topic.
 //
-// It uses two libraries. kafka-go authenticates every connection (package connection), and carries the
-// journal's records and lock. franz-go sends all other requests. Its admin package kadm is used only for
-// offsets: other calls fail as a whole if one topic or group is not authorized.
+// It uses two libraries. kafka-go authenticates every connection, and carries the journal's records
+// and lock. All other requests are franz-go's messages, which package connection sends.
+//
+// A read ends with an answer, a refusal or a *state.NoAnswerError. To add one, send it with a
+// requester of read.go, and check the error codes in its answer. If a snapshot can do without it,
+// add a state.Part, and record the error with state.NewUnread. Never decide by an error's text.
 //
 // Reads are retried. A write is retried only if it is known to have changed nothing.
 //

@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/segmentio/kafka-go"
@@ -50,11 +51,6 @@ func fromKafkaGo(err error) error {
 	return kafkaError(int16(code), &message)
 }
 
-// unsupported returns the error for a request that the cluster does not know.
-func unsupported(request string) error {
-	return kafkaError(kerr.UnsupportedVersion.Code, new("this cluster does not support "+request))
-}
-
 // invalidRequest returns the error of an item that is not sent, since a broker would
 // misread it.
 func invalidRequest(format string, args ...any) error {
@@ -75,8 +71,9 @@ func orEmpty(s *string) string {
 }
 
 // lacksRight reports whether Kafka refused a request because a right is missing.
-func lacksRight(err error) bool {
-	return errors.Is(err, kerr.ClusterAuthorizationFailed) ||
-		errors.Is(err, kerr.TopicAuthorizationFailed) ||
-		errors.Is(err, kerr.GroupAuthorizationFailed)
+func lacksRight(err error) bool { return state.CauseOf(err) == state.CauseUnauthorized }
+
+// isAny reports whether an error matches one of some others.
+func isAny(err error, kinds []error) bool {
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }

@@ -6,104 +6,121 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
-	"ballast/state/kafka/connection"
 )
 
 // ListGroups lists the groups of all brokers, sorted by name. Without Describe on the cluster,
 // Kafka lists only those that we can describe. A broker that does not respond is returned as
 // unread. The error is that of ctx.
 func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.Unread, error) {
-	var list []state.GroupListing
+	live, _, err := c.liveBrokers(ctx)
+	if err != nil {
+		return nil, []state.Unread{state.NewUnread(state.PartGroups, "", err)}, ctx.Err()
+	}
+	listed := make([][]state.GroupListing, len(live))
+	errs := make([]error, len(live))
+	inParallel(len(live), func(i int) {
+		errs[i] = retryOn(ctx, []error{kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable}, func(bool) (err error) {
+			listed[i], err = c.groupsOf(ctx, live[i])
+			return err
+		})
+	})
 	var unread []state.Unread
-	for _, shard := range c.kgo.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
-		err := shard.Err
-		if r, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && err == nil {
-			err = kafkaError(r.ErrorCode, nil)
-			for _, g := range r.Groups {
-				list = append(list, state.GroupListing{
-					Name:         g.Group,
-					Type:         state.GroupType(g.GroupType),
-					ProtocolType: g.ProtocolType,
-					State:        g.GroupState,
-				})
-			}
-		}
+	for i, err := range errs {
 		if err != nil {
-			unread = append(unread, state.Unread{
-				What:   "groups",
-				Name:   strconv.Itoa(int(shard.Meta.NodeID)),
-				Reason: connection.ExplainFailure(ctx, err).Error(),
-			})
+			unread = append(unread, state.NewUnread(state.PartGroups, fmt.Sprint(live[i]), err))
 		}
 	}
+	list := slices.Concat(listed...)
 	slices.SortStableFunc(list, func(a, b state.GroupListing) int { return cmp.Compare(a.Name, b.Name) })
 	// While a coordinator moves, two brokers can list the same group.
 	list = slices.CompactFunc(list, func(a, b state.GroupListing) bool { return a.Name == b.Name })
 	return list, unread, ctx.Err()
 }
 
+// groupsOf lists the groups that one broker coordinates.
+func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.GroupListing, _ error) {
+	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.readFrom(id))
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range resp.Groups {
+		c.coordinators.Store(g.Group, id)
+		list = append(list, state.GroupListing{Name: g.Group, Type: state.GroupType(g.GroupType), ProtocolType: g.ProtocolType, State: g.GroupState})
+	}
+	return list, kafkaError(resp.ErrorCode, nil)
+}
+
 // DescribeGroups reads groups and their members from their coordinators. A listing needs only
 // a name. Share and streams groups are returned as they were listed. The error of a group can
 // be kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last error is that of ctx.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
-	results := c.describeByType(ctx, list)
+	mayExist := c.mayHaveGroups(ctx)
 	out := make([]state.Group, len(list))
 	errs := make([]error, len(list))
-	for i, listing := range list {
-		out[i].GroupListing = listing
-		result, found := results.of(listing)
+	inParallel(len(list), func(i int) {
+		listing := list[i]
 		switch {
 		case listing.Type == state.ShareGroup || listing.Type == state.StreamsGroup:
-		case !found:
+			out[i].GroupListing = listing
+		case !mayExist:
 			errs[i] = noSuchGroup(listing.Name)
-		case result.err != nil:
-			errs[i] = result.err
 		default:
-			out[i] = result.group
+			errs[i] = c.readFromCoordinator(ctx, listing.Name, func(from requester) (err error) {
+				out[i], err = c.describeGroup(ctx, from, listing)
+				return err
+			})
 		}
-	}
+		if errs[i] != nil {
+			out[i] = state.Group{GroupListing: listing}
+		}
+	})
 	return out, errs, ctx.Err()
 }
 
-// groupResults are the responses about both types of consumer groups, by name.
-type groupResults struct{ classic, consumer map[string]groupResult }
-
-// describeByType sends one request for each type of group. A group of unknown type is first
-// tried as a classic one.
-func (c *Client) describeByType(ctx context.Context, list []state.GroupListing) (results groupResults) {
-	if !c.mayHaveGroups(ctx) {
-		return results
+// describeGroup reads a group from its coordinator. One of unknown type is first tried as a classic one.
+func (c *Client) describeGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
+	if listing.Type == state.ConsumerGroup {
+		return describeConsumerGroup(ctx, from, listing.Name)
 	}
-	var classic, consumer []string
-	for _, listing := range list {
-		if listing.Type == state.ClassicGroup || listing.Type == "" {
-			classic = append(classic, listing.Name)
+	group, err := describeClassicGroup(ctx, from, listing.Name)
+	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
+		// Brokers on which that type is turned off refuse the request.
+		if other, otherErr := describeConsumerGroup(ctx, from, listing.Name); otherErr == nil || isUnanswered(otherErr) {
+			return other, otherErr
 		}
 	}
-	results.classic = c.askCoordinators(ctx, classic, &kmsg.DescribeGroupsRequest{Groups: classic})
-	for _, listing := range list {
-		notClassic := listing.Type == "" && errors.Is(results.classic[listing.Name].err, kerr.GroupIDNotFound)
-		if listing.Type == state.ConsumerGroup || notClassic {
-			consumer = append(consumer, listing.Name)
-		}
-	}
-	results.consumer = c.askCoordinators(ctx, consumer, &kmsg.ConsumerGroupDescribeRequest{Groups: consumer})
-	return results
+	return group, err
 }
 
-func (r groupResults) of(listing state.GroupListing) (groupResult, bool) {
-	result, found := r.consumer[listing.Name]
-	isConsumerGroup := listing.Type == state.ConsumerGroup || (found && result.err == nil)
-	if !isConsumerGroup {
-		result, found = r.classic[listing.Name]
+var errGroupNotMentioned = errors.New("the coordinator's answer does not mention this group")
+
+func describeClassicGroup(ctx context.Context, from requester, name string) (state.Group, error) {
+	resp, err := (&kmsg.DescribeGroupsRequest{Groups: []string{name}}).RequestWith(ctx, from)
+	if err != nil || len(resp.Groups) == 0 {
+		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
 	}
-	return result, found
+	g := &resp.Groups[0]
+	if g.ErrorCode == 0 && g.State == "Dead" && len(g.Members) == 0 { // older versions have no error for this
+		return state.Group{}, noSuchGroup(name)
+	}
+	return classicGroup(g), kafkaError(g.ErrorCode, g.ErrorMessage)
+}
+
+func describeConsumerGroup(ctx context.Context, from requester, name string) (state.Group, error) {
+	resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: []string{name}}).RequestWith(ctx, from)
+	if err != nil || len(resp.Groups) == 0 {
+		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
+	}
+	g := &resp.Groups[0]
+	if g.ErrorCode == kerr.GroupIDNotFound.Code {
+		return state.Group{}, noSuchGroup(name)
+	}
+	return consumerGroup(g), kafkaError(g.ErrorCode, g.ErrorMessage)
 }
 
 // mayHaveGroups reports false if the cluster has never had a group. A request for a
@@ -121,53 +138,6 @@ func (c *Client) mayHaveGroups(ctx context.Context) bool {
 // noSuchGroup returns the error for a group that does not exist.
 func noSuchGroup(name string) error {
 	return kafkaError(kerr.GroupIDNotFound.Code, new("Group "+name+" not found."))
-}
-
-// groupResult is a group, or why it cannot be read.
-type groupResult struct {
-	group state.Group
-	err   error
-}
-
-// askCoordinators asks the coordinators for groups of one type. If the cluster does not
-// have that type, it has no such groups.
-func (c *Client) askCoordinators(ctx context.Context, names []string, req kmsg.Request) map[string]groupResult {
-	found := map[string]groupResult{}
-	if len(names) == 0 || !c.apis[req.Key()] {
-		return found
-	}
-	failed := errors.New("the coordinator's answer does not mention this group")
-	for _, shard := range c.kgo.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			failed = connection.ExplainFailure(ctx, shard.Err)
-		}
-		switch r := shard.Resp.(type) {
-		case *kmsg.DescribeGroupsResponse:
-			for i := range r.Groups {
-				a := &r.Groups[i]
-				err := kafkaError(a.ErrorCode, a.ErrorMessage)
-				if err == nil && a.State == "Dead" && len(a.Members) == 0 { // older versions have no error for this
-					err = noSuchGroup(a.Group)
-				}
-				found[a.Group] = groupResult{group: classicGroup(a), err: err}
-			}
-		case *kmsg.ConsumerGroupDescribeResponse:
-			for i := range r.Groups {
-				a := &r.Groups[i]
-				err := kafkaError(a.ErrorCode, a.ErrorMessage)
-				if a.ErrorCode == kerr.GroupIDNotFound.Code {
-					err = noSuchGroup(a.Group)
-				}
-				found[a.Group] = groupResult{group: consumerGroup(a), err: err}
-			}
-		}
-	}
-	for _, name := range names {
-		if _, ok := found[name]; !ok {
-			found[name] = groupResult{err: failed}
-		}
-	}
-	return found
 }
 
 // classicGroup converts a group whose members assign among themselves. If its

@@ -65,6 +65,7 @@ func TestAGroupIsReadWithItsMembers(t *testing.T) {
 func TestAnUnauthorizedGroupHasAnError(t *testing.T) {
 	for name, key := range map[string]int16{"its coordinator": findCoordinatorKey, "the group": describeGroupsKey} {
 		s, _ := withGroup(t)
+		s.Order(sandbox.Fault{Key: listGroupsKey, Code: kerr.ClusterAuthorizationFailed.Code}) // so its coordinator is unknown
 		s.Order(sandbox.Fault{Key: key, Code: kerr.GroupAuthorizationFailed.Code})
 		_, errs := describe(t, connect(t, s), "g")
 		var of *state.Error

@@ -2,13 +2,9 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"ballast/state"
-	"ballast/state/kafka/connection"
 )
 
 // This file finds out what a cluster does not offer. It asks the cluster, and knows no vendor.
@@ -35,40 +31,6 @@ func missingConfigs(s *state.Snapshot) []string {
 		}
 	}
 	return missing
-}
-
-// readOptional is readFromAny for a request that a cluster can deny by closing the connection.
-// franz-go retries that for ten seconds, so later calls only try once.
-func (c *Client) readOptional(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if _, wasClosed := c.alwaysClosed.Load(req.Key()); wasClosed {
-		once, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
-		defer cancel()
-		if _, err := c.kgo.SeedBrokers()[0].Request(once, req); errors.Is(connection.ExplainFailure(once, err), connection.ErrClosed) {
-			return nil, state.ErrAlwaysClosed
-		}
-		c.alwaysClosed.Delete(req.Key())
-	}
-	resp, err := c.readFromAnyUntil(connection.ErrClosed)(ctx, req)
-	if err == connection.ErrClosed { // a wrapped one means that all requests fail
-		c.alwaysClosed.Store(req.Key(), true)
-		return nil, state.ErrAlwaysClosed
-	}
-	return resp, err
-}
-
-// markIfAllClose replaces the errors of a request to each broker by state.ErrAlwaysClosed, if all live
-// brokers have closed the connection. One alone may have died.
-func markIfAllClose(s *state.Snapshot, errs []error) {
-	for i := range s.Brokers {
-		if s.Brokers[i].Alive && !errors.Is(errs[i], connection.ErrClosed) {
-			return
-		}
-	}
-	for i := range errs {
-		if s.Brokers[i].Alive {
-			errs[i] = state.ErrAlwaysClosed
-		}
-	}
 }
 
 // standInForReplicas gives each partition a replica if the metadata lists none at all.
@@ -104,22 +66,25 @@ func inferMoves(s *state.Snapshot) {
 	}
 }
 
-// DeniesReassignments reports whether the cluster denies us reassignments. Kafka cannot validate
-// one, so it sends a request without any. That changes nothing.
-func (c *Client) DeniesReassignments(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	ask := func() error {
-		return c.write(ctx, state.AlterReassignmentsAPI.Name, anyBroker, func(ctx context.Context, to requester) error {
-			_, err := c.sendReassignments(ctx, to, nil)
-			return err
-		})
+// DeniesReassignments reports whether the cluster denies reassignments whatever our rights are.
+// Kafka cannot validate one, so it sends a request without any. That changes nothing. The error says
+// why the answer is unknown.
+func (c *Client) DeniesReassignments(ctx context.Context) (bool, error) {
+	err := c.readFromController(ctx, func(from requester) error {
+		_, err := c.sendReassignments(ctx, from, nil)
+		return err
+	})
+	switch {
+	case lacksRight(err): // plain Kafka says so only to those who lack Alter
+		allowed, err := c.clusterOperations(ctx)
+		if state.CauseOf(err).IsDenial() {
+			return false, nil
+		}
+		return allowed != nil && allowed.has(state.OpAlter), err
+	case state.CauseOf(err).IsDenial():
+		return true, nil
 	}
-	err := ask()
-	if errors.Is(err, connection.ErrClosed) { // once can be chance
-		err = ask()
-	}
-	return errors.Is(err, connection.ErrClosed) || state.IsDenial(err)
+	return false, err
 }
 
 // AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are

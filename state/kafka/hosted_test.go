@@ -42,8 +42,8 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-				if client.DeniesReassignments(t.Context()) {
-					t.Error("Kafka denies no reassignments")
+				if denies, err := client.DeniesReassignments(t.Context()); denies || err != nil {
+					t.Error("Kafka denies no reassignments:", err)
 				}
 				for _, api := range state.OptionalAPIs {
 					denial.Key = api.Key
@@ -57,11 +57,15 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 				if view := snap.Hosted(); len(view.Unread) > 0 || !view.Lacks(state.DescribeLogDirsAPI) || !view.Lacks(state.ListReassignmentsAPI) {
 					t.Errorf("unread: %v; not offered: %v", view.Unread, view.NotOffered)
 				}
-				if _, err := client.Voters(t.Context()); err != nil && !state.IsDenial(err) {
+				if _, err := client.Voters(t.Context()); !state.CauseOf(err).IsDenial() {
 					t.Error(err)
 				}
-				if !client.DeniesReassignments(t.Context()) || time.Since(began) > 30*time.Second {
-					t.Errorf("no denial of reassignments after %s", time.Since(began))
+				denies, err := client.DeniesReassignments(t.Context())
+				if lacksOnlyTheRight := name == "authorization"; denies == lacksOnlyTheRight || err != nil {
+					t.Errorf("denies reassignments: %t, %v", denies, err)
+				}
+				if took := time.Since(began); took > time.Second {
+					t.Errorf("the denials took %s", took)
 				}
 			})
 		})

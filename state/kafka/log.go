@@ -82,7 +82,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	}
 	transport := &kafka.Transport{
 		ClientID:       connection.ClientID,
-		Dial:           c.dialer.DialResponsive(answerTimeout(o.Session)),
+		Dial:           c.dialResponsive(answerTimeout(o.Session)),
 		DialTimeout:    c.opts.Timeout,
 		MetadataTTL:    time.Second,
 		MetadataTopics: []string{o.Topic},

@@ -79,11 +79,7 @@ func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 
 func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err error) {
 	for _, topic := range l.newTopics(replicas) {
-		var errs []error
-		if errs, err = l.client.CreateTopics(ctx, []state.NewTopic{topic}); err == nil {
-			err = errs[0]
-		}
-		if !isRefusal(err) {
+		if err = l.client.createWithinQuota(ctx, topic); !isRefusal(err) {
 			break
 		}
 	}

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -24,11 +23,13 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 }
 
 // ReplicaSizes reads the disks of brokers, with the sizes of only the given partitions there.
-// A broker that does not answer is missing from the result.
+// A broker that does not answer within Options.Timeout is missing from the result.
 func (c *Client) ReplicaSizes(
 	ctx context.Context,
 	partitions map[state.BrokerID][]state.TopicPartition,
 ) map[state.BrokerID]state.BrokerLogDirs {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
 	brokers := slices.Collect(maps.Keys(partitions))
 	out := map[state.BrokerID]state.BrokerLogDirs{}
 	var mu sync.Mutex
@@ -47,8 +48,9 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
 		// Callers take an answer as proof that the broker runs, so it must still give one.
-		_, err := metadataRequest([]string{}).RequestWith(ctx, c.readFrom(id))
-		return out, cmp.Or(err, unsupported(state.DescribeLogDirsAPI.Name))
+		if _, err := c.metadata(ctx, id, []string{}); err != nil {
+			return out, err
+		}
 	}
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	for topic, ids := range idsByTopic(only) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -19,48 +20,55 @@ const anyBroker state.BrokerID = -1
 
 // Metadata reads the brokers, dead ones included, and the partitions of the
 // named topics (nil: all), with moves in flight. Topics that do not exist are
-// missing from it.
+// missing from it. Parts that the brokers refuse are listed in Unread. A part without
+// an answer is an error, so that a caller who polls asks again.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot, error) {
-	return c.withMoves(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
+	s, errs, err := c.withMoves(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
 		return c.topicsFrom(ctx, anyBroker, topics)
 	})
+	if err = cmp.Or(err, cmp.Or(lists.Filter(errs, isUnanswered)...), ctx.Err()); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // topicReader reads live brokers and topics. It gets the moves that were in flight just before.
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
 // withMoves reads topics, and adds the moves in flight and the dead brokers. While the topics
-// contradict the moves, it reads again, for about three seconds.
-func (c *Client) withMoves(ctx context.Context, read topicReader) (*state.Snapshot, error) {
-	before, _, err := c.movesIfAllowed(ctx)
-	if err != nil {
-		return nil, err
-	}
+// contradict the moves, it reads again, for about three seconds. The errors of these additions are
+// in the snapshot's Unread, and in partErrs.
+func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snapshot, partErrs []error, _ error) {
+	before, movesErr := c.movesIfOffered(ctx)
 	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
 		taken := time.Now().UTC().Truncate(time.Second) // the read itself is not more exact
 		s, err := read(ctx, before)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		s.TakenAt = taken
-		after, unread, err := c.movesIfAllowed(ctx)
-		if err != nil {
-			return nil, err
+		var after []state.OngoingReassignment
+		if state.CauseOf(movesErr) != state.CauseTimeout { // do not wait for it twice
+			after, movesErr = c.movesIfOffered(ctx)
 		}
-		if len(unread) > 0 || s.Lacks(state.ListReassignmentsAPI) {
+		if movesErr != nil {
+			s.Unread = append(s.Unread, state.NewUnread(state.PartReassignments, "", movesErr))
+		}
+		if s.MovesUnknown() {
 			inferMoves(s)
 		}
 		consistent := addMoves(s, before, after)
 		lastAttempt := backoff > 2*time.Second
 		if consistent || lastAttempt {
-			s.Unread = append(s.Unread, unread...)
-			if err := c.addDeadBrokers(ctx, s); err != nil {
-				return nil, err
+			deadErr := c.addDeadBrokers(ctx, s)
+			if deadErr != nil {
+				s.Unread = append(s.Unread, state.NewUnread(state.PartFencedBrokers, "", deadErr))
 			}
-			return normalized(s)
+			s, err = normalized(s)
+			return s, []error{movesErr, deadErr}, err
 		}
 		if err := sleep(ctx, backoff); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 }
@@ -72,7 +80,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	if err != nil {
 		return nil, err
 	}
-	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.minISRCapped)}
+	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR())}
 	s.NotOffered.Requests = c.missingRequests()
 	for i := range m.Brokers {
 		b := &m.Brokers[i]
@@ -101,7 +109,13 @@ func (c *Client) metadata(ctx context.Context, id state.BrokerID, topics []strin
 	if err != nil {
 		return nil, err
 	}
-	return m, checkCluster(m, c.clusterID)
+	if err := checkCluster(m, c.clusterID); err != nil {
+		return nil, err
+	}
+	if id == anyBroker { // a chosen broker can be one that has lost its controller
+		c.brokers.update(m)
+	}
+	return m, nil
 }
 
 // metadataRequest asks for the brokers and the named topics: all for nil, none for an empty
@@ -176,7 +190,8 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 }
 
 // addDeadBrokers adds the brokers that are not alive: those that are registered, with
-// their racks (from Kafka 4.0 on, KIP-1073), and others that replicas name.
+// their racks (from Kafka 4.0 on, KIP-1073), and others that replicas name. The error says why
+// it has added only those.
 func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	known := map[state.BrokerID]bool{}
 	for i := range s.Brokers {
@@ -188,26 +203,33 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 			s.Brokers = append(s.Brokers, b)
 		}
 	}
-	listsFenced := false
-	req := kmsg.NewPtrDescribeClusterRequest()
-	if c.apis[req.Key()] {
-		req.IncludeFencedBrokers = true
-		resp, err := req.RequestWith(ctx, c.readFromAny())
-		if err != nil {
-			return err
-		}
-		if err := kafkaError(resp.ErrorCode, resp.ErrorMessage); err != nil {
-			s.Unread = append(s.Unread, state.Unread{What: "fenced_brokers", Reason: err.Error()})
-		}
-		listsFenced = resp.Version >= 2 && resp.ErrorCode == 0
-		for _, b := range resp.Brokers {
-			add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
-		}
+	registered, err := c.registeredBrokers(ctx)
+	for _, b := range registered.Brokers {
+		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
+	listsFenced := registered.Version >= 2
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
 			add(state.Broker{ID: id, Unregistered: listsFenced})
 		}
 	}
-	return nil
+	return err
+}
+
+// registeredBrokers returns the answer to DescribeCluster. It is empty after an error, and if the
+// brokers do not know that request.
+func (c *Client) registeredBrokers(ctx context.Context) (none kmsg.DescribeClusterResponse, _ error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	if !c.supports(req.Key()) {
+		return none, nil
+	}
+	resp, err := req.RequestWith(ctx, c.readFromAny())
+	if err == nil {
+		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return none, err
+	}
+	return *resp, nil
 }

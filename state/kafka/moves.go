@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -18,10 +17,13 @@ import (
 func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.Topics = nil // all; an empty list would be none
-	resp, err := req.RequestWith(ctx, requester(c.readOptional))
-	if err == nil {
-		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
-	}
+	var resp *kmsg.ListPartitionReassignmentsResponse
+	err := c.readFromController(ctx, func(from requester) (err error) {
+		if resp, err = req.RequestWith(ctx, from); err != nil {
+			return err
+		}
+		return kafkaError(resp.ErrorCode, resp.ErrorMessage)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -41,16 +43,12 @@ func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment
 	return out, nil
 }
 
-// movesIfAllowed returns the moves in flight, or why they cannot be read.
-func (c *Client) movesIfAllowed(ctx context.Context) ([]state.OngoingReassignment, []state.Unread, error) {
+// movesIfOffered is Reassignments, but a cluster without that request has no error.
+func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignment, error) {
 	if !c.Supports(state.ListReassignmentsAPI) {
-		return nil, nil, nil
+		return nil, nil
 	}
-	moves, err := c.Reassignments(ctx)
-	if errors.As(err, new(*state.Error)) || errors.Is(err, state.ErrAlwaysClosed) {
-		return nil, []state.Unread{{What: "reassignments", Reason: unreadReason(err, "Describe on the cluster")}}, nil
-	}
-	return moves, nil, err
+	return c.Reassignments(ctx)
 }
 
 // addMoves adds the moves in flight to a snapshot, given the controller's lists from before

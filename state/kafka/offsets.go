@@ -3,19 +3,18 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
 	"ballast/state"
-	"ballast/state/kafka/connection"
 )
 
 // The timestamps with which ListOffsets asks for the ends of a log.
@@ -30,6 +29,12 @@ const (
 // per leader. A partition whose offsets cannot be read is missing from the result. The error is
 // that of ctx.
 func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
+	offsets, _ := c.partitionOffsets(ctx, queries)
+	return offsets, ctx.Err()
+}
+
+// partitionOffsets is PartitionOffsets, with the error of each leader that has not returned all.
+func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, map[state.BrokerID]error) {
 	byLeader := map[state.BrokerID][]state.OffsetQuery{}
 	for _, q := range queries {
 		if q.Leader != state.NoLeader {
@@ -38,16 +43,17 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 	}
 	leaders := slices.Sorted(maps.Keys(byLeader))
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
+	errs := map[state.BrokerID]error{}
 	var mu sync.Mutex
 	inParallel(len(leaders), func(i int) {
 		ofLeader := byLeader[leaders[i]]
 		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
 		ofLeader = slices.Compact(ofLeader)
 		earliest, err := c.listOffsets(ctx, ofLeader, consumerReplica, earliestOffset)
-		if err != nil {
-			return
+		var latest map[state.TopicPartition]int64
+		if err == nil {
+			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
-		latest, _ := c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset) // then the partitions are missing
 		// A new replica asks for offset 0, and skips only if the leader's disk no longer has it.
 		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0 })
 		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset) // then copies count in full
@@ -58,8 +64,11 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
+		if missing := len(ofLeader) - min(len(earliest), len(latest)); missing > 0 {
+			errs[leaders[i]] = cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", missing, len(ofLeader)))
+		}
 	})
-	return offsets, ctx.Err()
+	return offsets, errs
 }
 
 // The replica ids with which ListOffsets asks. A consumer only sees committed records.
@@ -127,22 +136,20 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 	return offsets, nil
 }
 
-// addSkipped finds out how much of each tiered partition a new replica does not copy. The error
-// is that of ctx.
-func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) error {
+// addSkipped finds out how much of each tiered partition a new replica does not copy.
+func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	if !s.SkipsTiered() {
-		return nil
+		return
 	}
 	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool { return q.Tiered })
 	for i := range queries {
 		queries[i].SkipsTiered = true
 	}
-	offsets, err := c.PartitionOffsets(ctx, queries)
+	offsets, _ := c.PartitionOffsets(ctx, queries) // without them, copies count in full
 	for tp, o := range offsets {
 		p := s.Partition(tp)
 		p.Skipped = state.LogReading{Offsets: o, Size: p.Size}.BytesBefore(o.CopyFrom)
 	}
-	return err
 }
 
 // AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets its
@@ -222,7 +229,7 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 		name := groups[i].Name
 		offsets, err := c.groupOffsets(ctx, name)
 		if err != nil {
-			stop(fmt.Errorf("consumer group %q: %s", name, unreadReason(err, "Describe on the group")))
+			stop(fmt.Errorf("consumer group %q: %s", name, err))
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -243,10 +250,13 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 func (c *Client) groupOffsets(ctx context.Context, group string) (map[state.TopicPartition]int64, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = group
-	resp, err := req.RequestWith(ctx, requester(c.readOnce))
-	if err == nil && resp.ErrorCode != kerr.GroupIDNotFound.Code {
-		err = kafkaError(resp.ErrorCode, nil)
-	}
+	var resp *kmsg.OffsetFetchResponse
+	err := c.readFromCoordinator(ctx, group, func(from requester) (err error) {
+		if resp, err = req.RequestWith(ctx, from); err != nil || resp.ErrorCode == kerr.GroupIDNotFound.Code {
+			return err
+		}
+		return kafkaError(resp.ErrorCode, nil)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -264,24 +274,25 @@ func (c *Client) groupOffsets(ctx context.Context, group string) (map[state.Topi
 // Offsets reads the earliest and latest offset of every partition of a topic. Unlike
 // PartitionOffsets, it returns all or an error: some of them could look like an empty topic.
 func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Offsets, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	admin := kadm.NewClient(c.kgo)
-	earliest, err := admin.ListStartOffsets(ctx, topic)
-	if err = cmp.Or(err, earliest.Error()); err != nil {
-		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, connection.ExplainFailure(ctx, err))
+	s, err := c.topicsFrom(ctx, anyBroker, []string{topic})
+	if err != nil {
+		return nil, err
 	}
-	latest, err := admin.ListEndOffsets(ctx, topic)
-	if err = cmp.Or(err, latest.Error()); err != nil {
-		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, connection.ExplainFailure(ctx, err))
+	t := s.Topic(topic)
+	if t == nil && len(s.Unread) > 0 {
+		return nil, kafkaError(kerr.TopicAuthorizationFailed.Code, nil)
+	}
+	if t == nil {
+		return nil, kafkaError(kerr.UnknownTopicOrPartition.Code, nil)
+	}
+	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries()) // without the topic's configs, they include tiered records
+	if len(offsets) < len(t.Partitions) {
+		why := cmp.Or(cmp.Or(slices.Collect(maps.Values(errs))...), errors.New("a partition has no leader"))
+		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, why)
 	}
 	out := map[int32]state.Offsets{}
-	for id, last := range latest[topic] {
-		first, ok := earliest.Lookup(topic, id)
-		if !ok {
-			return nil, fmt.Errorf("topic %q got more partitions while its offsets were read", topic)
-		}
-		out[id] = state.Offsets{Earliest: first.Offset, Latest: last.Offset}
+	for tp, ends := range offsets {
+		out[tp.Partition] = ends
 	}
 	return out, nil
 }

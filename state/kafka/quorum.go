@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -17,14 +16,14 @@ import (
 // no such quorum. It needs Describe on the cluster.
 func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
+	if !c.supports(req.Key()) {
+		return nil, nil
+	}
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic = "__cluster_metadata"
 	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	req.Topics = append(req.Topics, t)
-	r, err := req.RequestWith(ctx, requester(c.readOptional))
-	if errors.Is(err, kerr.UnsupportedVersion) {
-		return nil, nil
-	}
+	r, err := req.RequestWith(ctx, c.readFromAny())
 	if err == nil {
 		err = kafkaError(r.ErrorCode, r.ErrorMessage)
 	}

@@ -1,21 +1,21 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"slices"
-	"strconv"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"ballast/internal/lists"
 	"ballast/state"
-	"ballast/state/kafka/connection"
 )
+
+// This file chooses the broker of a read. Every read uses readFrom, readFromAny, readFromController
+// or readFromCoordinator. Their errors are refusals or of type *state.NoAnswerError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -25,105 +25,167 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	return send(ctx, req)
 }
 
-// readFromAny returns a requester for reads that any broker can serve. If one does not
-// respond, it tries others, for three times Options.Timeout in total.
-func (c *Client) readFromAny() requester { return c.readFromAnyUntil(nil) }
+// readTimeout returns how long a read waits for a broker that answers other requests.
+func (c *Client) readTimeout() time.Duration { return 3 * c.opts.Timeout }
 
-// readFromAnyUntil is readFromAny, but gives up at an error while brokers answer other requests.
-func (c *Client) readFromAnyUntil(final error) requester {
-	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if !c.apis[req.Key()] {
-			return nil, unsupported(kmsg.NameForKey(req.Key()))
-		}
-		ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout)
-		defer cancel()
-		for {
-			resp, err := c.readOnce(ctx, req)
-			if err == nil {
-				return resp, nil
-			}
-			retriable := errors.Is(err, connection.ErrNoAnswer) || errors.Is(err, connection.ErrClosed) || errors.As(err, new(*connection.DialError))
-			if !retriable || sleep(ctx, 50*time.Millisecond) != nil {
-				return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
-			}
-			switch m := c.refreshController(ctx); {
-			case m == nil:
-			case errors.Is(err, final):
-				return nil, final
-			case errors.Is(err, connection.ErrNoAnswer):
-				c.bootstrapFrom(m)
-			}
-		}
-	}
-}
-
-// refreshController makes franz-go look up the controller again, since the last one may have
-// died. It asks several brokers at once, since one may hang. It returns the first answer, or nil.
-func (c *Client) refreshController(ctx context.Context) *kmsg.MetadataResponse {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make(chan *kmsg.MetadataResponse, 3)
-	for range cap(answers) {
-		go func() {
-			m, err := metadataRequest([]string{}).RequestWith(ctx, requester(c.readOnce))
-			if err != nil {
-				m = nil
-			}
-			answers <- m
-		}()
-	}
-	for range cap(answers) {
-		if m := <-answers; m != nil {
-			return m
-		}
-	}
-	return nil
-}
-
-// bootstrapFrom replaces the bootstrap addresses by those of the live brokers. franz-go sends every
-// few reads to a bootstrap address. One that hangs would cost Options.Timeout each time, also after
-// Kafka has noticed it.
-func (c *Client) bootstrapFrom(m *kmsg.MetadataResponse) {
-	_ = c.kgo.UpdateSeedBrokers(lists.Map(m.Brokers, addressOf)...) // without a valid address, the old ones stay
-}
-
-func addressOf(b kmsg.MetadataResponseBroker) string {
-	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-}
-
-// readOnce sends a read to the broker that franz-go chooses, and waits for Options.Timeout.
-func (c *Client) readOnce(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	resp, err := c.kgo.Request(ctx, req)
-	return resp, connection.ExplainFailure(ctx, err)
-}
-
-// readFrom returns a requester for reads from one broker. It retries once, since the broker
-// may have closed an idle connection. A dead broker gives kerr.BrokerNotAvailable.
+// readFrom returns a requester for reads from one broker, or from any for anyBroker. A dead broker
+// gives kerr.BrokerNotAvailable.
 func (c *Client) readFrom(id state.BrokerID) requester {
 	if id == anyBroker {
 		return c.readFromAny()
 	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		limited, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-		defer cancel()
-		broker := c.kgo.Broker(int(id))
-		resp, err := broker.Request(limited, req)
-		if err != nil && limited.Err() == nil && !errors.As(err, new(*connection.DialError)) {
-			resp, err = broker.Request(limited, req)
+		if c.brokers.withID(id) == nil { // it may have started since the last metadata
+			if _, _, err := c.liveBrokers(ctx); err != nil {
+				return nil, err
+			}
 		}
-		if err == nil {
-			return resp, nil
-		}
-		if live, _, liveErr := c.liveBrokers(ctx); liveErr == nil && !slices.Contains(live, id) {
+		b := c.brokers.withID(id)
+		if b == nil {
 			return nil, notAlive(id)
 		}
-		return nil, fmt.Errorf("broker %d: %w", id, connection.ExplainFailure(limited, err))
+		resp, err := b.Read(ctx, req, c.readTimeout())
+		if isUnanswered(err) && ctx.Err() == nil {
+			if _, _, err := c.liveBrokers(ctx); err == nil && c.brokers.withID(id) == nil {
+				return nil, notAlive(id)
+			}
+		}
+		return resp, err
 	}
 }
 
-// maxParallel is how many brokers are asked at the same time.
+// hedgeAfter is how long a read that any broker can serve waits before it asks a second one, too.
+// Each further broker is asked four times as late.
+const hedgeAfter = 3 * time.Second
+
+// readFromAny returns a requester for reads that any broker can serve. It asks the next broker if
+// one fails or is slow, and takes the first answer. A refusal counts once two brokers agree on it,
+// or no other answers.
+func (c *Client) readFromAny() requester {
+	type result struct {
+		resp kmsg.Response
+		err  error
+	}
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		var reading sync.WaitGroup
+		defer reading.Wait() // the caller can change req afterwards
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		unasked := c.brokers.ranked()
+		results := make(chan result, len(unasked))
+		pending := 0
+		askNext := func() {
+			if len(unasked) > 0 {
+				b := unasked[0]
+				unasked = unasked[1:]
+				pending++
+				reading.Go(func() {
+					resp, err := b.Read(ctx, req, c.readTimeout())
+					results <- result{resp, err}
+				})
+			}
+		}
+		askNext()
+		var refusal, noAnswer error
+		wait := hedgeAfter
+		for slow := time.After(wait); pending > 0; {
+			select {
+			case <-slow:
+				for _, b := range unasked {
+					b.Probe()
+				}
+				askNext()
+				wait *= 4
+				slow = time.After(wait)
+			case r := <-results:
+				pending--
+				switch cause := state.CauseOf(r.err); {
+				case r.err == nil, cause.IsDenial() && refusal != nil:
+					return r.resp, r.err
+				case cause.IsDenial():
+					refusal = r.err
+				case cause == state.CauseTimeout: // others were asked meanwhile
+					return nil, cmp.Or(refusal, r.err)
+				default:
+					noAnswer = cmp.Or(noAnswer, r.err)
+				}
+				askNext()
+			}
+		}
+		return nil, cmp.Or(refusal, noAnswer)
+	}
+}
+
+// readFromController runs a read that only the controller can serve. With KRaft, any broker forwards
+// it, so one broker that cannot be reached does not matter. With ZooKeeper, the others refuse it.
+func (c *Client) readFromController(ctx context.Context, read func(requester) error) error {
+	from := c.readFromAny()
+	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
+		if isRetry {
+			_, controller, err := c.liveBrokers(ctx)
+			if err != nil {
+				return err
+			}
+			from = c.readFrom(controller)
+		}
+		return read(from)
+	})
+}
+
+// coordinatorChanges are the errors of a group's coordinator that is starting or has moved.
+var coordinatorChanges = []error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.BrokerNotAvailable}
+
+// readFromCoordinator runs a read that only the coordinator of a group can serve.
+func (c *Client) readFromCoordinator(ctx context.Context, group string, read func(requester) error) error {
+	return retryOn(ctx, coordinatorChanges, func(bool) error {
+		id, err := c.findCoordinator(ctx, group)
+		if err == nil {
+			err = read(c.readFrom(id))
+		}
+		if err != nil {
+			c.coordinators.Delete(group)
+		}
+		return err
+	})
+}
+
+// findCoordinator returns the broker that has listed a group, or else asks for its coordinator.
+func (c *Client) findCoordinator(ctx context.Context, group string) (state.BrokerID, error) {
+	if id, listed := c.coordinators.Load(group); listed {
+		return id.(state.BrokerID), nil
+	}
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group} // the list replaces the key in version 4
+	resp, err := req.RequestWith(ctx, c.readFromAny())
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Coordinators) > 0 {
+		found := &resp.Coordinators[0]
+		return state.BrokerID(found.NodeID), kafkaError(found.ErrorCode, found.ErrorMessage)
+	}
+	return state.BrokerID(resp.NodeID), kafkaError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// resendTimeout limits the retries of a request. It is short, because apply cannot observe the
+// cluster meanwhile, and has its own retries.
+const resendTimeout = 5 * time.Second
+
+// retryOn repeats a request while it has one of some temporary errors, for resendTimeout at most.
+func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) error) error {
+	began := time.Now()
+	for pause := time.Duration(0); ; pause = min(2*pause+50*time.Millisecond, time.Second) {
+		err := send(pause > 0)
+		if !isAny(err, temporary) || time.Since(began) >= resendTimeout || sleep(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
+// isUnanswered reports whether a broker has neither answered nor refused a request.
+func isUnanswered(err error) bool { return errors.As(err, new(*state.NoAnswerError)) }
+
+// maxParallel is how many requests are sent at the same time.
 const maxParallel = 32
 
 // inParallel calls f with 0 to n-1, several at the same time.

@@ -52,7 +52,7 @@ func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reasons := map[string]int{}
+	reasons := map[state.Part]int{}
 	for _, u := range snap.Unread {
 		if strings.Contains(u.Reason, "CLUSTER_AUTHORIZATION_FAILED") && strings.Contains(u.Reason, "needs Describe on the cluster") {
 			reasons[u.What]++
@@ -76,7 +76,7 @@ func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
 		if err != nil || time.Since(began) > time.Minute {
 			t.Fatalf("after %v: %v", time.Since(began), err)
 		}
-		if len(snap.Unread) == 0 || slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.Name != "3" || !strings.Contains(u.Reason, "no answer in time") }) {
+		if len(snap.Unread) == 0 || slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.Name != "3" || u.Cause != state.CauseTimeout }) {
 			t.Errorf("what was not read is said to be %v", snap.Unread)
 		}
 		ps := snap.Topics[0].Partitions

@@ -10,25 +10,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 // Supports reports whether the brokers support a request.
-func (c *Client) Supports(api state.API) bool { return c.apis[api.Key] }
+func (c *Client) Supports(api state.API) bool { return c.supports(api.Key) }
 
 // MissingRights returns the needed rights that we do not have. A right that the cluster does
 // not report on is not missing: a request will show that.
 func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
-	allowed, err := c.allowedOperations(ctx, needed)
+	onCluster, err := c.clusterOperations(ctx)
+	if err != nil && !state.CauseOf(err).IsDenial() {
+		return nil, err
+	}
+	var existing, created []string
+	for _, r := range needed {
+		switch {
+		case r.Topic == "":
+		case r.Operation != state.OpCreate:
+			existing = append(existing, r.Topic)
+		case onCluster == nil || !onCluster.has(state.OpCreate):
+			created = append(created, r.Topic)
+		}
+	}
+	allowed, err := c.topicOperations(ctx, sortedSet(existing))
+	if err != nil {
+		return nil, err
+	}
+	allowed[""] = onCluster
+	mayNotCreate, err := c.deniedCreations(ctx, sortedSet(created))
 	if err != nil {
 		return nil, err
 	}
 	var missing []state.Right
 	for _, r := range needed {
-		denied, err := c.lacksRight(ctx, r, allowed)
-		if err != nil {
-			return nil, err
+		denied := allowed[r.Topic] != nil && !allowed[r.Topic].has(r.Operation)
+		if r.Operation == state.OpCreate {
+			denied = mayNotCreate[r.Topic]
 		}
 		if denied && !slices.Contains(missing, r) {
 			missing = append(missing, r)
@@ -37,68 +57,65 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
-func (c *Client) lacksRight(ctx context.Context, right state.Right, allowed map[string]operationSet) (bool, error) {
-	if right.Operation != state.OpCreate {
-		operations, known := allowed[right.Topic]
-		return known && !operations.has(right.Operation), nil
+// deniedCreations returns the topics that we have no right to create. Metadata has no operations for
+// a topic that does not exist, so it validates their creation. It asks for an invalid number of
+// partitions: Kafka checks the right first, and charges a valid trial to the quota for new partitions.
+func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
+	const invalidCount = -2 // -1 is the brokers' default
+	trial := lists.Map(names, func(name string) state.NewTopic { return state.NewTopic{Name: name, Partitions: invalidCount} })
+	errs, err := c.createTopics(ctx, trial, validateOnly)
+	if err != nil && !state.CauseOf(err).IsDenial() {
+		return nil, err
 	}
-	if allowed[""].has(state.OpCreate) {
-		return false, nil
+	denied := map[string]bool{}
+	for i, name := range names {
+		denied[name] = lacksRight(errs[i])
 	}
-	// Metadata has no operations for a topic that does not exist, so validate its creation.
-	errs, err := c.sendCreateTopics(ctx, c.readFromAny(), []state.NewTopic{{Name: right.Topic}}, validateOnly)
-	if err != nil {
-		return false, err
-	}
-	refusal, found := errs[right.Topic]
-	if !found {
-		return false, fmt.Errorf("the answer to CreateTopics does not mention %q", right.Topic)
-	}
-	return lacksRight(refusal), nil
+	return denied, nil
 }
 
 // operationSet has a bit for each operation that is allowed on a resource (KIP-430).
 type operationSet int32
+
+// reportedOperations returns the operations in an answer, or nil if Kafka does not report them.
+func reportedOperations(bits int32) *operationSet {
+	if bits == math.MinInt32 {
+		return nil
+	}
+	return new(operationSet(bits))
+}
 
 func (set operationSet) has(op state.Operation) bool {
 	bit, err := kmsg.ParseACLOperation(string(op))
 	return err == nil && set&(1<<bit) != 0
 }
 
-// allowedOperations returns our operations by topic, and for the cluster under "". A resource
-// is missing if Kafka does not report them.
-func (c *Client) allowedOperations(ctx context.Context, needed []state.Right) (map[string]operationSet, error) {
-	operations := map[string]operationSet{}
-	const notReported = math.MinInt32
-	describe := kmsg.NewPtrDescribeClusterRequest()
-	if c.apis[describe.Key()] {
-		describe.IncludeClusterAuthorizedOperations = true
-		cluster, err := describe.RequestWith(ctx, c.readFromAny())
-		if err != nil {
-			return nil, err
-		}
-		if cluster.ClusterAuthorizedOperations != notReported {
-			operations[""] = operationSet(cluster.ClusterAuthorizedOperations)
-		}
+// clusterOperations returns our operations on the cluster, or nil if they are unknown.
+func (c *Client) clusterOperations(ctx context.Context) (*operationSet, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	resp, err := req.RequestWith(ctx, c.readFromAny())
+	if err != nil {
+		return nil, err
 	}
-	var names []string
-	for _, r := range needed {
-		if r.Topic != "" {
-			names = append(names, r.Topic)
-		}
-	}
-	req := metadataRequest(state.NotNil(sortedSet(names)))
+	return reportedOperations(resp.ClusterAuthorizedOperations), nil
+}
+
+// topicOperations returns our operations by topic. They are nil if Kafka does not report them.
+func (c *Client) topicOperations(ctx context.Context, names []string) (map[string]*operationSet, error) {
+	req := metadataRequest(state.NotNil(names))
 	req.IncludeTopicAuthorizedOperations = true
 	m, err := req.RequestWith(ctx, c.readFromAny())
 	if err != nil {
 		return nil, err
 	}
+	operations := map[string]*operationSet{}
 	for _, t := range m.Topics {
-		switch {
-		case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-			operations[orEmpty(t.Topic)] = 0
-		case t.ErrorCode == 0 && t.AuthorizedOperations != notReported:
-			operations[orEmpty(t.Topic)] = operationSet(t.AuthorizedOperations)
+		switch t.ErrorCode {
+		case kerr.TopicAuthorizationFailed.Code:
+			operations[orEmpty(t.Topic)] = new(operationSet)
+		case 0:
+			operations[orEmpty(t.Topic)] = reportedOperations(t.AuthorizedOperations)
 		}
 	}
 	return operations, nil
@@ -106,15 +123,15 @@ func (c *Client) allowedOperations(ctx context.Context, needed []state.Right) (m
 
 // hiddenTopics lists the topics that we have no right to describe. Metadata leaves them out,
 // but log dirs show them. onDisk has the topics that only log dirs show, with their brokers.
-func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) ([]state.Unread, error) {
+func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) []state.Unread {
 	names := slices.Sorted(maps.Keys(onDisk))
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })
 	if len(names) == 0 {
-		return nil, ctx.Err()
+		return nil
 	}
 	m, err := c.metadata(ctx, anyBroker, names)
 	if err != nil {
-		return nil, err
+		return lists.Map(names, func(name string) state.Unread { return state.NewUnread(state.PartTopic, name, err) })
 	}
 	var unread []state.Unread
 	hiddenOn := map[state.BrokerID][]string{}
@@ -131,16 +148,17 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map
 	for id, topics := range hiddenOn {
 		slices.Sort(topics)
 		unread = append(unread, state.Unread{
-			What:   "replicas",
+			What:   state.PartReplicas,
+			Cause:  state.CauseUnauthorized,
 			Name:   fmt.Sprint(id),
 			Reason: "there are replicas of topics that ballast has no right to describe: " + phrase.List("%s", topics),
 		})
 	}
-	return unread, nil
+	return unread
 }
 
 func hiddenTopic(name string) state.Unread {
-	return state.Unread{What: "topic", Name: name, Reason: "TOPIC_AUTHORIZATION_FAILED: needs Describe on the topic"}
+	return state.NewUnread(state.PartTopic, name, kafkaError(kerr.TopicAuthorizationFailed.Code, nil))
 }
 
 // CheckTopics asks by name for topics that are missing from a snapshot. Those that

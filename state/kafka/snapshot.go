@@ -9,42 +9,40 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"ballast/state"
 )
 
 // Snapshot reads the whole cluster: brokers, topics, moves in flight, configs and
-// sizes. Parts that cannot be read stay unknown, and are listed in Unread.
+// sizes. Parts that cannot be read stay unknown, and are listed in Unread. If the
+// advertised addresses are of no use, the error is an *AddressError.
 func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
-	s, err := c.withMoves(ctx, c.agreedTopics)
+	s, _, err := c.withMoves(ctx, c.agreedTopics)
 	if err != nil {
 		return nil, err
 	}
-	// Each of these fills in different fields.
-	readers := []func(context.Context, *state.Snapshot) ([]state.Unread, error){
+	// Each of these fills in different fields, and returns what it could not read.
+	readers := []func(context.Context, *state.Snapshot) []state.Unread{
 		c.addTopicConfigs, c.addBrokerConfigs, c.addLogDirs, c.addELR,
 	}
 	unread := make([][]state.Unread, len(readers))
-	g, readCtx := errgroup.WithContext(ctx)
-	for i, read := range readers {
-		g.Go(func() (err error) {
-			unread[i], err = read(readCtx, s)
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	if err := c.addSkipped(ctx, s); err != nil {
-		return nil, err
+	inParallel(len(readers), func(i int) { unread[i] = readers[i](ctx, s) })
+	c.addSkipped(ctx, s)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
 	}
 	severalDirs := slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return len(b.LogDirs) > 1 })
 	s.FixedLogDirs = severalDirs && !c.Supports(state.AlterLogDirsAPI)
 	s.TopicConfigKeys = s.ShownConfigKeys()
 	s.NotOffered.Configs = missingConfigs(s)
 	s.Unread = append(s.Unread, slices.Concat(unread...)...)
-	return normalized(s)
+	if s, err = normalized(s); err == nil {
+		err = c.checkAddresses(ctx, s)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // normalized sorts a snapshot and checks it.
@@ -55,42 +53,27 @@ func normalized(s *state.Snapshot) (*state.Snapshot, error) {
 	return s, nil
 }
 
-// unreadReason returns why something cannot be read, with the right that is missing.
-func unreadReason(err error, right string) string {
-	var e *state.Error
-	if !errors.As(err, &e) {
-		return err.Error()
-	}
-	switch {
-	case lacksRight(err):
-		return e.Name + ": needs " + right // the broker's message can be a dump of the request
-	case errors.Is(err, kerr.BrokerNotAvailable):
-		return e.Message
-	}
-	return err.Error()
-}
-
 // unreadable lists the resources that have an error.
-func unreadable(what string, resources []state.ConfigResource, errs []error, right string) (list []state.Unread) {
+func unreadable(what state.Part, resources []state.ConfigResource, errs []error) (list []state.Unread) {
 	for i, err := range errs {
 		if err != nil {
-			list = append(list, state.Unread{What: what, Name: resources[i].Name, Reason: unreadReason(err, right)})
+			list = append(list, state.NewUnread(what, resources[i].Name, err))
 		}
 	}
 	return list
 }
 
 // addTopicConfigs reads all configs of all topics.
-func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
+func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := make([]state.ConfigResource, len(s.Topics))
 	for i := range s.Topics {
 		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: s.Topics[i].Name}
 	}
-	values, errs, err := c.Configs(ctx, resources, nil)
+	values, errs, _ := c.Configs(ctx, resources, nil)
 	for i := range s.Topics {
 		s.Topics[i].Config = values[i]
 	}
-	return unreadable("topic_config", resources, errs, "DescribeConfigs on the topic"), err
+	return unreadable(state.PartTopicConfig, resources, errs)
 }
 
 // brokerConfigs are the configs of a broker that a snapshot holds: throttles, cordons, where
@@ -99,26 +82,26 @@ var brokerConfigs = append(state.RetentionDefaults(),
 	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
 // addBrokerConfigs reads the brokerConfigs of all brokers.
-func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
-	resources := brokerResources(s)
-	values, errs, err := c.Configs(ctx, resources, brokerConfigs)
+func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
+	resources := brokerResources(s.Brokers)
+	values, errs, _ := c.Configs(ctx, resources, brokerConfigs)
 	for i := range s.Brokers {
 		s.Brokers[i].Config = values[i]
 	}
-	return unreadable("broker_config", resources, errs, "DescribeConfigs on the cluster"), err
+	return unreadable(state.PartBrokerConfig, resources, errs)
 }
 
-func brokerResources(s *state.Snapshot) []state.ConfigResource {
-	out := make([]state.ConfigResource, len(s.Brokers))
-	for i := range s.Brokers {
-		out[i] = state.ConfigResource{Type: state.BrokerResource, Name: strconv.Itoa(int(s.Brokers[i].ID))}
+func brokerResources(brokers []state.Broker) []state.ConfigResource {
+	out := make([]state.ConfigResource, len(brokers))
+	for i := range brokers { // not by value: other fields are being filled in
+		out[i] = state.ConfigResource{Type: state.BrokerResource, Name: strconv.Itoa(int(brokers[i].ID))}
 	}
 	return out
 }
 
 // addLogDirs reads the brokers' log dirs. The size of a partition is that of its leader's
 // replica.
-func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
+func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	answers := make([]state.BrokerLogDirs, len(s.Brokers))
 	errs := make([]error, len(s.Brokers))
 	inParallel(len(s.Brokers), func(i int) {
@@ -131,7 +114,6 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) ([]state.Unr
 			errs[i] = err
 		}
 	})
-	markIfAllClose(s, errs)
 	onlyOnDisk := map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
@@ -148,8 +130,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) ([]state.Unr
 			}
 		}
 	}
-	hidden, err := c.hiddenTopics(ctx, s, onlyOnDisk)
-	return append(unreadable("log_dirs", brokerResources(s), errs, "Describe on the cluster"), hidden...), err
+	return append(unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs), c.hiddenTopics(ctx, s, onlyOnDisk)...)
 }
 
 // partitionsPerPage is how many partitions one DescribeTopicPartitions returns at most;
@@ -158,7 +139,7 @@ const partitionsPerPage = 2000
 
 // addELR reads the eligible leader replicas (KIP-966). Only a replica out of the
 // ISR can be one, so nothing is asked of a healthy cluster.
-func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread, error) {
+func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionsPerPage
 	for i := range s.Topics { // not by value: other fields are being filled in
@@ -167,17 +148,17 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 		}
 	}
 	var unread []state.Unread
-	for len(req.Topics) > 0 {
+	for len(req.Topics) > 0 && c.supports(req.Key()) { // older brokers have no eligible leaders
 		r, err := req.RequestWith(ctx, c.readFromAny())
-		if errors.Is(err, kerr.UnsupportedVersion) {
-			return []state.Unread{{What: "elr", Reason: err.Error()}}, nil
-		}
 		if err != nil {
-			return nil, err
+			for _, t := range req.Topics {
+				unread = append(unread, state.NewUnread(state.PartELR, t.Topic, err))
+			}
+			break
 		}
 		for _, t := range r.Topics {
 			if err := kafkaError(t.ErrorCode, nil); err != nil {
-				unread = append(unread, state.Unread{What: "elr", Name: orEmpty(t.Topic), Reason: err.Error()})
+				unread = append(unread, state.NewUnread(state.PartELR, orEmpty(t.Topic), err))
 			}
 			for _, described := range t.Partitions {
 				if p := s.Partition(state.TopicPartition{Topic: orEmpty(t.Topic), Partition: described.Partition}); p != nil {
@@ -192,7 +173,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) ([]state.Unread,
 		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
 		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic })
 	}
-	return unread, nil
+	return unread
 }
 
 // outOfSync reports whether any partition has a replica out of sync.

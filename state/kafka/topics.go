@@ -3,9 +3,11 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,14 +15,26 @@ import (
 	"ballast/state"
 )
 
-// CreateTopics creates topics. Brokers show them a moment later.
+// CreateTopics creates topics. Brokers show them a moment later. Those that exceed the quota for new
+// partitions get kerr.ThrottlingQuotaExceeded (KIP-599). A trial with Refusals spends that quota, too.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
+}
+
+// createWithinQuota creates one topic. It waits for the quota as long as a write waits for its answer.
+func (c *Client) createWithinQuota(ctx context.Context, topic state.NewTopic) error {
+	for began := time.Now(); ; {
+		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // the item has the request's error
+		if !errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) || time.Since(began) >= c.writeTimeout() || sleep(ctx, time.Second) != nil {
+			return errs[0]
+		}
+	}
 }
 
 func (c *Client) createTopics(ctx context.Context, topics []state.NewTopic, mode requestMode) ([]error, error) {
 	writer := batchWriter[state.NewTopic, string]{
 		name:   "CreateTopics",
+		mode:   mode,
 		key:    func(t state.NewTopic) string { return t.Name },
 		check:  checkNewTopic,
 		weight: func(t state.NewTopic) int { return 1 + max(len(t.Assignments), int(t.Partitions)) + len(t.Config) },
@@ -110,6 +124,7 @@ func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) 
 func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, mode requestMode) ([]error, error) {
 	writer := batchWriter[state.NewPartitions, string]{
 		name:   "CreatePartitions",
+		mode:   mode,
 		key:    func(add state.NewPartitions) string { return add.Topic },
 		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
 		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {

@@ -2,8 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -57,9 +55,8 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) map[string]error {
 
 // isRefusal reports whether a cluster has refused an item because of what it asks for.
 func isRefusal(err error) bool {
-	refusals := []error{
+	return isAny(err, []error{
 		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException, kerr.InvalidRequest,
 		kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.UnsupportedVersion,
-	}
-	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -19,10 +20,6 @@ import (
 // minWriteTimeout is how long a write waits at least: Kafka 4.3 takes 25 s to
 // answer a CreateTopics if its only controller has just restarted.
 const minWriteTimeout = 60 * time.Second
-
-// resendTimeout limits the retries of a write. It is short, because apply cannot observe the
-// cluster meanwhile, and has its own retries.
-const resendTimeout = 5 * time.Second
 
 // writeTimeout returns how long a write waits for its answer.
 func (c *Client) writeTimeout() time.Duration { return max(c.opts.Timeout, minWriteTimeout) }
@@ -35,53 +32,63 @@ func (c *Client) brokerTimeoutMillis() int32 {
 
 // write sends one request to a broker, or to the controller for anyBroker. It retries if the
 // request is known to have changed nothing. Without a response it returns an *UncertainError.
-func (c *Client) write(ctx context.Context, name string, broker state.BrokerID, send func(context.Context, requester) error) error {
-	ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
-	defer cancel()
-	began := time.Now()
-	for backoff := 100 * time.Millisecond; ; backoff = min(2*backoff, 2*time.Second) {
-		target, err := c.writeTarget(ctx, broker)
+func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(requester) error) error {
+	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
+		targets, err := c.writeTargets(ctx, broker, isRetry)
 		if err != nil {
 			return err
 		}
-		err = send(ctx, c.sendOnce(target))
-		switch {
-		case err == nil:
-			return nil
-		case errors.As(err, new(*connection.DialError)), errors.Is(err, kerr.NotController): // safe to retry
-		case errors.As(err, new(*state.Error)):
-			return err
-		default:
-			return &UncertainError{Request: name, Err: connection.ExplainFailure(ctx, err)}
-		}
-		if time.Since(began) >= resendTimeout || sleep(ctx, backoff) != nil {
-			return fmt.Errorf("%s was not sent: %w", name, connection.ExplainFailure(ctx, err))
-		}
-	}
+		return send(c.writeToFirst(targets))
+	})
 }
 
-// writeTarget returns the broker that gets a write. It reads fresh metadata, which also checks
-// the cluster id before each write.
-func (c *Client) writeTarget(ctx context.Context, broker state.BrokerID) (state.BrokerID, error) {
-	live, controller, err := c.liveBrokers(ctx)
-	switch {
-	case err != nil:
-		return 0, err
-	case broker == anyBroker:
-		return controller, nil
-	case !slices.Contains(live, broker):
-		return 0, notAlive(broker)
+// writeTargets returns the brokers that can get a write, the best first. It reads fresh metadata,
+// which also checks the cluster id before each write.
+//
+// With KRaft, the metadata names a random broker as the controller, and every broker forwards writes.
+// So others can stand in for it, until one says that it is not the controller.
+func (c *Client) writeTargets(ctx context.Context, broker state.BrokerID, controllerOnly bool) ([]*connection.Broker, error) {
+	_, controller, err := c.liveBrokers(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return broker, nil
+	id := broker
+	if broker == anyBroker {
+		id = controller
+	}
+	var targets []*connection.Broker
+	if b := c.brokers.withID(id); b != nil {
+		targets = append(targets, b)
+	}
+	if broker == anyBroker && (!controllerOnly || len(targets) == 0) {
+		targets = append(targets, lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })...)
+	}
+	if len(targets) == 0 {
+		return nil, notAlive(id)
+	}
+	return targets, nil
 }
 
-// sendOnce returns a requester for one broker that never retries.
-func (c *Client) sendOnce(id state.BrokerID) requester {
+// writeToFirst returns a requester that sends a request once, to the first of some brokers that
+// answers.
+func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if !c.apis[req.Key()] {
-			return nil, unsupported(kmsg.NameForKey(req.Key()))
+		ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
+		defer cancel()
+		name := kmsg.NameForKey(req.Key())
+		var first error
+		for _, b := range targets {
+			resp, err := b.Write(ctx, req, c.writeTimeout())
+			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
+			switch {
+			case err == nil, errors.As(err, new(*state.Error)):
+				return resp, err
+			case !isNoAnswer || noAnswer.Sent:
+				return nil, &UncertainError{Request: name, Err: err}
+			}
+			first = cmp.Or(first, err)
 		}
-		return c.kgo.Broker(int(id)).Request(ctx, req)
+		return nil, fmt.Errorf("%s was not sent: %w", name, first)
 	}
 }
 
@@ -95,6 +102,7 @@ const (
 // batchWriter sends any number of items, such as new topics, in requests that Kafka accepts.
 type batchWriter[Item any, Key comparable] struct {
 	name   string           // of the request
+	mode   requestMode      // a request that only validates is sent like a read
 	key    func(Item) Key   // identifies an item in the response
 	check  func(Item) error // optional; an item with an error is not sent
 	weight func(Item) int   // optional, 1 by default; see maxWeight
@@ -152,14 +160,20 @@ func (w batchWriter[Item, Key]) writeByBroker(
 
 func (w batchWriter[Item, Key]) writeBatch(ctx context.Context, c *Client, broker state.BrokerID, batch []Item) (map[Key]error, error) {
 	var results map[Key]error
-	err := c.write(ctx, w.name, broker, func(ctx context.Context, to requester) (err error) {
+	send := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)
 		// Some responses have no error of their own, and repeat this one for each item.
 		if first := results[w.key(batch[0])]; errors.Is(first, kerr.NotController) {
 			return first
 		}
 		return err
-	})
+	}
+	var err error
+	if w.mode == validateOnly {
+		err = c.readFromController(ctx, send)
+	} else {
+		err = c.write(ctx, broker, send)
+	}
 	return results, err
 }
 

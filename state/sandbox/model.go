@@ -173,6 +173,8 @@ type cluster struct {
 	created     int       // topics so far
 	controller  int32
 	storedBytes int64 // bytes of batches in memory
+
+	quotaSpentUntil time.Time // new topics have used up the MutationRate until then
 }
 
 func (c *cluster) alive(id int32) bool {

@@ -12,24 +12,83 @@ import (
 // ready for use.
 type Network struct {
 	listeners sync.Map // *pipeListener by address
+	forwards  sync.Map // the address of a listener, by an address that leads to it
+	outages   sync.Map // Outage by address
 }
+
+// Outage is a way in which clients fail to reach an address. The cluster does not notice it.
+type Outage int
+
+const (
+	NoOutage Outage = iota
+	Refused         // connections are reset, and new ones refused
+	Dropped         // all packets are lost, as behind a firewall
+	NoDNS           // connections are reset, and the name cannot be resolved
+)
+
+// Fail sets the outage of an address. NoOutage ends it.
+func (n *Network) Fail(address string, o Outage) { n.outages.Store(address, o) }
+
+func (n *Network) outage(address string) Outage {
+	found, _ := n.outages.Load(address)
+	o, _ := found.(Outage)
+	return o
+}
+
+// Forward makes an address lead to the broker that listens on another, like a forwarded port. An
+// outage of that other address does not affect it.
+func (n *Network) Forward(address, to string) { n.forwards.Store(address, to) }
 
 // Dial connects to a broker, like net.Dialer's DialContext.
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	refused := &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
-	found, ok := n.listeners.Load(address)
+	failure := func(err error) error { return &net.OpError{Op: "dial", Net: network, Err: err} }
+	refused := failure(syscall.ECONNREFUSED)
+	switch n.outage(address) {
+	case Refused:
+		return nil, refused
+	case Dropped:
+		<-ctx.Done()
+		return nil, failure(ctx.Err())
+	case NoDNS:
+		host, _, _ := net.SplitHostPort(address)
+		return nil, failure(&net.DNSError{Name: host, Err: "no such host", IsNotFound: true})
+	case NoOutage:
+	}
+	target := any(address)
+	if to, ok := n.forwards.Load(address); ok {
+		target = to
+	}
+	found, ok := n.listeners.Load(target)
 	if !ok {
 		return nil, refused
 	}
 	listener := found.(*pipeListener)
 	client, server := net.Pipe()
 	select {
-	case listener.incoming <- server:
+	case listener.incoming <- &brokerConn{Conn: server, network: n, dialed: address}:
 		return client, nil
 	case <-listener.closed:
 		return nil, refused
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+// brokerConn is a broker's end of a connection in memory. During an outage, no answer arrives.
+type brokerConn struct {
+	net.Conn
+	network *Network
+	dialed  string // the address that the client used
+}
+
+func (c *brokerConn) Write(p []byte) (int, error) {
+	switch c.network.outage(c.dialed) {
+	case NoOutage:
+		return c.Conn.Write(p)
+	case Dropped:
+		return len(p), nil
+	default:
+		return 0, syscall.ECONNRESET
 	}
 }
 

@@ -55,6 +55,10 @@ type Options struct {
 	// ListPartitionReassignments is always current.
 	MetadataLag time.Duration
 
+	// MutationRate is the quota controller_mutation_rate for new topics, in partitions per second.
+	// 0 is no limit.
+	MutationRate float64
+
 	// Before43 ends moves as Kafka 4.0 to 4.2 do: only once every target is in
 	// sync, those that stay included.
 	Before43 bool

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,11 +24,31 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 		out.ReplicationFactor = -1
 		out.Configs = nil
 		lists, err := c.newTopic(t, &partitions)
+		if err == nil {
+			err = c.spendQuota(len(lists))
+		}
 		out.ErrorCode, out.ErrorMessage = encodeError(err)
 		if err == nil {
 			c.create(t, lists, req.ValidateOnly, out)
 		}
 	}
+}
+
+// spendQuota charges the partitions of a new topic to Options.MutationRate, also in a trial. Kafka
+// accepts any topic unless the quota is overdrawn, and saves up 11 seconds of it (KIP-599).
+func (c *cluster) spendQuota(partitions int) error {
+	if c.MutationRate == 0 {
+		return nil
+	}
+	if c.quotaSpentUntil.After(c.now) {
+		c.lastFault = c.now
+		return refuse(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
+	}
+	if earliest := c.now.Add(-11 * time.Second); c.quotaSpentUntil.Before(earliest) {
+		c.quotaSpentUntil = earliest
+	}
+	c.quotaSpentUntil = c.quotaSpentUntil.Add(time.Duration(float64(partitions) / c.MutationRate * float64(time.Second)))
+	return nil
 }
 
 // newTopic checks a new topic and returns the replicas of its partitions.

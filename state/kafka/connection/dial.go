@@ -3,26 +3,25 @@ package connection
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
+	"errors"
 	"log/slog"
 	"net"
 	"time"
 
 	"github.com/segmentio/kafka-go"
-	"github.com/segmentio/kafka-go/protocol"
-	"github.com/segmentio/kafka-go/protocol/apiversions"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxDialTime limits how long it takes to open a connection, so that there is time left to try
-// another broker.
-const maxDialTime = 15 * time.Second
+// SilenceTimeout is how long a new connection waits for any sign of its broker. Kafka's own clients
+// wait as long (socket.connection.setup.timeout.ms).
+const SilenceTimeout = 10 * time.Second
 
 // ClientID is the client id in the brokers' logs and metrics.
 const ClientID = "ballast"
 
-// Dialer opens connections to brokers.
+// Dialer says how to open connections to brokers.
 type Dialer struct {
-	Timeout time.Duration // for one connection
+	Timeout time.Duration // for each step of opening a connection, such as SilenceTimeout
 	TLS     *tls.Config   // nil: no encryption; without a ServerName, the address's host is used
 	SASL    *SASL         // nil: no authentication
 	Proxy   DialFunc      // nil: connect directly
@@ -34,82 +33,89 @@ func (d *Dialer) Check() error {
 	return err
 }
 
-// Dial opens an encrypted and authenticated connection. Every connection of
-// kafka-go and franz-go is opened here.
-func (d *Dialer) Dial(ctx context.Context, _, addr string) (_ net.Conn, err error) {
-	began := time.Now()
-	defer func() { logDebug("connect", began, err, "address", addr) }()
-	ctx, cancel := context.WithTimeout(ctx, min(d.Timeout, maxDialTime))
-	defer cancel()
-	connect := d.Proxy
-	if connect == nil {
-		connect = direct.DialContext
+// open opens an encrypted and authenticated connection, and reads the broker's versions within a
+// timeout. Every connection is opened here. The error is a *state.NoAnswerError.
+func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error) {
+	req := versionsRequest()
+	if known := b.Versions(); known != nil {
+		req.Version = min(req.Version, known[req.Key()].MaxVersion)
 	}
-	socket, err := connect(ctx, "tcp", addr)
-	if err != nil {
-		return nil, &DialError{explanation: explainConnect(ctx, err), cause: err}
+	if b.clusterID != "" { // since Kafka 4.4, another broker refuses the connection (KIP-1242)
+		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	}
-	conn, err := d.encrypt(ctx, socket, addr)
-	if err != nil {
-		socket.Close()
-		return nil, &DialError{explanation: explainTLS(ctx, err), cause: err}
+	c, err := b.openWith(ctx, req, timeout)
+	if errors.Is(err, ErrClosed) { // some services close the connection at a version that is too new
+		req.Version = 0
+		return b.openWith(ctx, req, timeout)
 	}
-	if slog.Default().Enabled(ctx, slog.LevelDebug) {
-		conn = &loggedConn{Conn: conn, address: addr}
-	}
-	if err := d.authenticate(ctx, conn, addr); err != nil {
-		conn.Close()
-		return nil, &DialError{explanation: d.explainSASL(ctx, err), cause: err}
-	}
-	return conn, nil
+	return c, err
 }
 
-// DialResponsive returns a dial function that also fails if the broker does not answer a request
-// in time. A broker that hangs still accepts connections, and kafka-go would keep choosing it.
-func (d *Dialer) DialResponsive(timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := d.Dial(ctx, network, addr)
-		if err != nil {
-			return nil, err
-		}
-		_ = conn.SetDeadline(time.Now().Add(timeout))
-		if _, err := protocol.RoundTrip(conn, 0, 0, ClientID, &apiversions.Request{}); err != nil {
-			conn.Close()
-			return nil, fmt.Errorf("%s does not answer: %w", addr, err)
-		}
-		return conn, conn.SetDeadline(time.Time{})
+func (b *Broker) openWith(ctx context.Context, req *kmsg.ApiVersionsRequest, timeout time.Duration) (_ *conn, err error) {
+	began := time.Now()
+	defer func() { logDebug("connect", began, err, "address", b.Address) }()
+	tcp, err := b.dialer.connect(ctx, b.Address)
+	if err != nil {
+		return nil, b.noAnswer(b.dialer.explainConnect(err))
 	}
+	c := &conn{socket: &socket{Conn: tcp, timeout: b.dialer.Timeout}}
+	defer context.AfterFunc(ctx, c.close)()
+	defer func() {
+		if err != nil {
+			c.close()
+		}
+	}()
+	if c.stream, err = b.dialer.encrypt(c.socket, b.Address); err != nil {
+		return nil, b.noAnswer(b.dialer.explainTLS(ctx, err))
+	}
+	if slog.Default().Enabled(ctx, slog.LevelDebug) {
+		c.stream = &loggedConn{Conn: c.stream, address: b.Address}
+	}
+	if err := b.dialer.authenticate(ctx, c.stream, b.Address); err != nil {
+		return nil, b.noAnswer(b.dialer.explainSASL(ctx, err))
+	}
+	c.socket.timeout = timeout
+	if err := c.readVersions(req); err != nil {
+		return nil, b.noAnswer(b.dialer.explainGreeting(ctx, err, timeout))
+	}
+	return c, nil
+}
+
+// connect opens a TCP connection.
+func (d *Dialer) connect(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+	defer cancel()
+	if d.Proxy != nil {
+		return d.Proxy(ctx, "tcp", address)
+	}
+	return direct.DialContext(ctx, "tcp", address)
 }
 
 // encrypt starts TLS on a connection, if d.TLS is set.
-func (d *Dialer) encrypt(ctx context.Context, socket net.Conn, addr string) (net.Conn, error) {
+func (d *Dialer) encrypt(socket net.Conn, address string) (net.Conn, error) {
 	if d.TLS == nil {
 		return socket, nil
 	}
 	config := d.TLS.Clone()
 	if config.ServerName == "" {
-		config.ServerName, _, _ = net.SplitHostPort(addr)
+		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
 	conn := tls.Client(socket, config)
-	return conn, conn.HandshakeContext(ctx)
+	return conn, conn.Handshake()
 }
 
 // authenticate runs the SASL exchange on an open connection. kafka-go offers it only as a part
 // of dialing.
-func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, addr string) error {
+func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, address string) error {
 	mechanism, err := d.SASL.mechanism()
 	if err != nil || mechanism == nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // kafka-go waits without a limit
 	dialer := kafka.Dialer{
 		ClientID:      ClientID,
 		SASLMechanism: mechanism,
 		DialFunc:      func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 	}
-	_, err = dialer.DialContext(ctx, "tcp", addr)
-	if !stop() && err == nil {
-		err = ctx.Err()
-	}
+	_, err = dialer.DialContext(ctx, "tcp", address)
 	return err
 }

@@ -1,5 +1,6 @@
-// Package connection opens connections to brokers: through a proxy, with TLS and SASL, and with a
-// debug log. Its errors say what to change, such as "this listener needs TLS".
+// Package connection carries requests to one broker: through a proxy, with TLS and SASL, and with
+// a debug log. It decides whether a request was answered, refused or not answered. Its errors say
+// what to change, such as "this listener needs TLS".
 //
-// Read dial.go first.
+// Read broker.go first, then dial.go (how a connection is opened) and conn.go (the protocol).
 package connection

@@ -107,9 +107,11 @@ func (bearer) Name() string { return OAuthBearer }
 
 // Start sends the token.
 func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, SilenceTimeout)
+	defer cancel()
 	token, err := b.token(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("getting a token: %w", err)
+		return nil, nil, &tokenError{err}
 	}
 	fields := []string{"n,,", "auth=Bearer " + token}
 	for _, name := range slices.Sorted(maps.Keys(b.extensions)) {
@@ -117,6 +119,11 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	}
 	return bearerSession{token}, []byte(strings.Join(fields, "\x01") + "\x01\x01"), nil
 }
+
+// tokenError says that the source of our tokens has failed, and not the broker.
+type tokenError struct{ cause error }
+
+func (e *tokenError) Error() string { return "getting a token: " + e.cause.Error() }
 
 type bearerSession struct{ token string }
 

@@ -123,7 +123,7 @@ func unreadNotices(all []status.Unread, down []state.BrokerID, o layout.Options)
 		id, err := strconv.Atoi(u.Name)
 		return err == nil && slices.Contains(down, state.BrokerID(id))
 	})
-	for _, same := range lists.GroupBy(unexpected, func(u status.Unread) string { return u.What + u.Reason }) {
+	for _, same := range lists.GroupBy(unexpected, func(u status.Unread) string { return string(u.What) + u.Reason }) {
 		parts := phrase.Fold(same, o.ShownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
 		out = append(out, diag.Diagnostic{Severity: diag.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
@@ -282,7 +282,7 @@ var unreadWords = map[string]string{
 
 // Unread names a part of a cluster that could not be read.
 func Unread(u state.Unread) string {
-	words := cmp.Or(unreadWords[u.What], QuoteIfNeeded(u.What))
+	words := cmp.Or(unreadWords[string(u.What)], QuoteIfNeeded(string(u.What)))
 	switch {
 	case u.Name == "":
 		return words

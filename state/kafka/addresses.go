@@ -1,0 +1,80 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// AddressError says that the addresses which the brokers advertise are of no use from this machine:
+// no broker answers at its own, or some lead to another broker.
+type AddressError struct {
+	Failures []state.Unread // one per broker
+
+	// Snapshot has what the bootstrap address has returned. It is nil if addresses lead to other
+	// brokers, since their answers are then in the wrong places.
+	Snapshot *state.Snapshot
+}
+
+// Error returns a summary, a line for each of the first brokers, and what to try.
+func (e *AddressError) Error() string {
+	const shownBrokers = 6
+	summary := "no broker answers at its advertised address"
+	if e.Snapshot == nil {
+		summary = "advertised addresses lead to the wrong broker"
+	}
+	reasons := lists.Map(e.Failures, func(u state.Unread) string { return u.Reason })
+	return summary + ":\n" + phrase.Lines(reasons, shownBrokers) + "\n" + e.Failures[0].Cause.Advice()
+}
+
+// checkAddresses returns an *AddressError if a snapshot shows that the advertised addresses are of no use.
+func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
+	live := lists.Filter(s.Brokers, func(b state.Broker) bool { return b.Alive })
+	failures := make([]state.Unread, len(live))
+	inParallel(len(live), func(i int) {
+		name := fmt.Sprint(live[i].ID)
+		failures[i], _ = s.FindUnread(state.PartLogDirs, name)
+		if err := c.checkIdentity(ctx, s, live, &live[i]); err != nil {
+			failures[i] = state.NewUnread(state.PartLogDirs, name, err)
+		}
+	})
+	if misrouted := lists.Filter(failures, func(u state.Unread) bool { return u.Cause == state.CauseMisrouted }); len(misrouted) > 0 {
+		return &AddressError{Failures: misrouted}
+	}
+	if len(live) > 0 && !slices.ContainsFunc(failures, func(u state.Unread) bool { return !u.Cause.IsConnectionFailure() }) {
+		return &AddressError{Failures: failures, Snapshot: s}
+	}
+	return nil
+}
+
+// checkIdentity returns an error if another broker answers at the address of b. A broker returns
+// only its own configs, and most other answers do not say who has sent them.
+func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
+	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
+	if !isUnread {
+		return nil
+	}
+	misrouted := func(format string, other state.BrokerID) error {
+		address := net.JoinHostPort(b.Host, strconv.Itoa(b.Port))
+		return &state.NoAnswerError{Broker: b.ID, Address: address, Cause: state.CauseMisrouted, Err: fmt.Errorf(format, other)}
+	}
+	others := lists.Filter(live, func(other state.Broker) bool { return other.ID != b.ID })
+	if unread.Cause == state.CauseRejected && len(others) > 0 {
+		results, _ := describeConfigs(ctx, c.readFrom(b.ID), brokerResources(others), brokerConfigs) // without an answer, nothing is proven
+		if i := slices.IndexFunc(results, func(r configResult) bool { return r.err == nil }); i >= 0 {
+			return misrouted("this address leads to broker %d", others[i].ID)
+		}
+	}
+	// Services without disks can serve all of their brokers at one address.
+	sharesAddress := func(other state.Broker) bool { return other.Host == b.Host && other.Port == b.Port }
+	if i := slices.IndexFunc(others, sharesAddress); i >= 0 && b.LogDirs != nil {
+		return misrouted("broker %d advertises the same address", others[i].ID)
+	}
+	return nil
+}

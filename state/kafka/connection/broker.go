@@ -1,0 +1,420 @@
+package connection
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+const (
+	maxConnections = 4                // per broker; further requests wait
+	maxIdleTime    = 30 * time.Second // firewalls forget idle connections without closing them
+
+	// probeAfter is how long a request waits before a new connection checks whether its broker
+	// is slow or silent.
+	probeAfter = 2 * time.Second
+
+	// closesToRefuse is how often a broker must close the connection at a request to refuse it. The
+	// first connection can be an old one, and the second can break by chance.
+	closesToRefuse = 3
+
+	// maxMute is the longest time for which a quota of requests mutes a connection.
+	maxMute = time.Second
+)
+
+// ErrClientClosed is the error of requests after Close.
+var ErrClientClosed = errors.New("the connection to the cluster was closed by ballast itself")
+
+// Broker sends requests to one address. Several goroutines can use it at once.
+//
+// A broker is silent if a new connection fails only after a long wait, and it answers nothing else
+// meanwhile. From then on, requests fail at once with that cause, so a command waits for it only
+// once. In the background, Broker keeps connecting until it answers again.
+type Broker struct {
+	ID      state.BrokerID // or state.Bootstrap
+	Address string
+
+	dialer    *Dialer
+	clusterID string
+	lifetime  context.Context
+	stop      context.CancelFunc
+
+	mu         sync.Mutex
+	changed    chan struct{} // is closed and replaced when a connection is opened, released or fails
+	idle       []*conn       // the last used one is at the end
+	busy       int
+	versions   Versions // nil until it has answered
+	connecting bool
+	attempts   int   // to connect; counts those that have ended
+	failure    error // of the last attempt; nil if the broker has answered since
+	silent     bool
+	heardAt    time.Time      // when it last sent a part of an answer
+	refuses    map[int16]bool // the API keys at which it closes the connection
+}
+
+// NewBroker returns the Broker at an address, without connecting. clusterID is "" for a bootstrap
+// address. The caller must Close it.
+func (d *Dialer) NewBroker(id state.BrokerID, address, clusterID string) *Broker {
+	b := &Broker{ID: id, Address: address, dialer: d, clusterID: clusterID, changed: make(chan struct{}), refuses: map[int16]bool{}}
+	b.lifetime, b.stop = context.WithCancel(context.Background())
+	return b
+}
+
+// Close closes all connections. Requests in progress end with ErrClientClosed.
+func (b *Broker) Close() {
+	b.stop()
+	b.closeIdle()
+}
+
+// Health is what is known of a broker without asking it. Better ones are smaller.
+type Health int
+
+const (
+	Answering Health = iota
+	Untried          // the first connection is not open yet
+	Failing
+)
+
+// Health returns how the last contact with the broker went.
+func (b *Broker) Health() Health {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.failure != nil:
+		return Failing
+	case b.versions == nil:
+		return Untried
+	}
+	return Answering
+}
+
+// Versions returns the requests that the broker supports, or nil if it has never answered.
+func (b *Broker) Versions() Versions {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.versions
+}
+
+// Read sends a request that changes nothing, and repeats it if the connection breaks. It waits
+// while the broker answers other requests, until no byte has arrived for the timeout.
+//
+// The error is a refusal (a *state.Error or state.ErrClosedOnRequest), a *state.NoAnswerError,
+// ErrClientClosed, or that of a cancelled ctx. The caller checks the error codes in the answer.
+func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	for closes := 1; ; closes++ {
+		c, err := b.acquire(ctx)
+		if err != nil {
+			return nil, err
+		}
+		resp, err := b.exchangeUnlessSilent(ctx, c, req, timeout)
+		b.release(c, resp, err)
+		switch wasClosed := errors.Is(err, ErrClosed); {
+		case err == nil:
+			b.setRefuses(req, false)
+			return resp, nil
+		case !wasClosed && !errors.Is(err, errCutOff):
+			return nil, err
+		case wasClosed && b.hasRefused(req):
+			return nil, state.ErrClosedOnRequest
+		case closes < closesToRefuse:
+			b.closeIdle() // if the broker has restarted, they are broken, too
+		case wasClosed && req.Key() != kmsg.Metadata.Int16():
+			return nil, b.confirmRefusal(ctx, req, timeout)
+		default:
+			return nil, err
+		}
+	}
+}
+
+// confirmRefusal returns state.ErrClosedOnRequest if the broker answers another request. It asks for
+// metadata, since proxies and listeners that need SASL also return their versions to strangers.
+func (b *Broker) confirmRefusal(ctx context.Context, refused kmsg.Request, timeout time.Duration) error {
+	other := kmsg.NewPtrMetadataRequest()
+	other.Topics = []kmsg.MetadataRequestTopic{}
+	if _, err := b.Read(ctx, other, timeout); err != nil {
+		return err
+	}
+	b.setRefuses(refused, true)
+	return state.ErrClosedOnRequest
+}
+
+func (b *Broker) hasRefused(req kmsg.Request) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.refuses[req.Key()]
+}
+
+func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.refuses[req.Key()] = refuses
+}
+
+// Write sends a request at most once, on a connection that has just answered. Then it waits for the
+// whole timeout, since a broker that hangs can still carry it out. The errors are those of Read.
+// NoAnswerError.Sent tells whether the request may have arrived.
+func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	for closes := 1; ; closes++ {
+		c, err := b.acquire(ctx)
+		if err != nil {
+			return nil, err
+		}
+		resp, err := b.exchangeUnlessSilent(ctx, c, versionsRequest(), timeout)
+		if err == nil {
+			resp, err = b.exchange(ctx, c, req, timeout)
+			b.release(c, resp, err)
+			return resp, err
+		}
+		b.release(c, resp, err)
+		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); ok {
+			err = b.noAnswer(noAnswer.Cause, noAnswer.Err) // the write itself was not sent
+		}
+		if !errors.Is(err, ErrClosed) || closes == closesToRefuse {
+			return nil, err
+		}
+		b.closeIdle()
+	}
+}
+
+// exchange sends a request on a connection, and waits until no byte has arrived for the timeout.
+func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	req, err := c.versions.negotiate(req)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(b.lifetime, c.close)()
+	keepOpen := context.AfterFunc(ctx, c.close)
+	time.Sleep(time.Until(c.idleSince)) // for maxMute at most
+	c.socket.timeout = timeout
+	resp, err := c.roundTrip(req)
+	if keepOpen() && err == nil {
+		return resp, nil
+	}
+	noAnswer := b.noAnswer(explainExchange(ctx, err, timeout))
+	noAnswer.Sent = true
+	return nil, b.unlessStopped(ctx, noAnswer)
+}
+
+// exchangeUnlessSilent is exchange, but gives up as soon as the broker turns out to be silent.
+func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	sent := time.Now()
+	go func() {
+		for sleep(ctx, probeAfter/4) {
+			if err := b.probeIfQuiet(c, sent); err != nil {
+				cancel(err)
+			}
+		}
+	}()
+	return b.exchange(ctx, c, req, timeout)
+}
+
+// probeIfQuiet opens a new connection if nothing has arrived from the broker for a while. It returns
+// the cause once that has shown the broker to be silent.
+func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.heardAt) {
+		b.heardAt = at
+	}
+	quiet := time.Since(b.heardAt)
+	if b.silent && quiet >= b.dialer.Timeout {
+		return b.failure
+	}
+	if min(quiet, time.Since(sent)) >= probeAfter {
+		b.startConnecting()
+	}
+	return nil
+}
+
+// Probe opens a connection in the background, unless the broker has just answered. If several
+// brokers are probed at once, the waits for the silent ones overlap.
+func (b *Broker) Probe() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.heardAt) >= probeAfter {
+		b.startConnecting()
+	}
+}
+
+// acquire returns an idle connection, or else the first that is opened or released.
+func (b *Broker) acquire(ctx context.Context) (*conn, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for earlier := b.attempts; ; {
+		for len(b.idle) > 0 && time.Since(b.idle[0].idleSince) > maxIdleTime {
+			b.idle[0].close()
+			b.idle = b.idle[1:]
+		}
+		hasFailed := b.failure != nil && b.attempts > earlier
+		hasEnded := ctx.Err() != nil || b.lifetime.Err() != nil
+		switch last := len(b.idle) - 1; {
+		case b.silent, hasFailed && b.busy+len(b.idle) == 0, hasEnded && b.failure != nil:
+			return nil, b.unlessStopped(ctx, b.failure)
+		case hasEnded:
+			return nil, b.unlessStopped(ctx, b.noAnswer(state.CauseTimeout, errNoAnswerInTime))
+		case last >= 0:
+			c := b.idle[last]
+			b.idle = b.idle[:last]
+			b.busy++
+			return c, nil
+		case !hasFailed && b.busy < maxConnections:
+			b.startConnecting()
+		}
+		changed := b.changed
+		b.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case <-b.lifetime.Done():
+		}
+		b.mu.Lock()
+	}
+}
+
+// release takes a connection back, with the result of its request.
+func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.notify()
+	b.busy--
+	switch {
+	case err == nil:
+		b.keep(c, muteOf(resp))
+	case errors.Is(err, kerr.UnsupportedVersion): // nothing was sent
+		b.idle = append(b.idle, c)
+	default:
+		c.close()
+	}
+}
+
+// muteOf returns how long the broker will not read from the connection after an answer (KIP-219).
+func muteOf(resp kmsg.Response) time.Duration {
+	if throttled, ok := resp.(kmsg.ThrottleResponse); ok {
+		if millis, afterAnswer := throttled.Throttle(); afterAnswer {
+			return time.Duration(millis) * time.Millisecond
+		}
+	}
+	return 0
+}
+
+// keep notes that the broker has answered on a connection, and keeps that for later requests. A
+// long mute comes from the quota for new partitions (KIP-599). The controller enforces that by
+// refusals, and reads need not wait for it. b.mu must be locked.
+func (b *Broker) keep(c *conn, mute time.Duration) {
+	b.versions, b.heardAt = c.versions, time.Now()
+	b.failure, b.silent = nil, false
+	if mute > maxMute || len(b.idle)+b.busy >= maxConnections || b.lifetime.Err() != nil {
+		c.close()
+		return
+	}
+	c.idleSince = time.Now().Add(mute)
+	b.idle = append(b.idle, c)
+}
+
+func (b *Broker) closeIdle() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, c := range b.idle {
+		c.close()
+	}
+	b.idle = nil
+}
+
+// notify wakes the callers of acquire. b.mu must be locked.
+func (b *Broker) notify() {
+	close(b.changed)
+	b.changed = make(chan struct{})
+}
+
+// startConnecting opens a connection in the background, unless that is under way. So the attempt
+// finds its cause even if a caller gives up earlier. b.mu must be locked.
+func (b *Broker) startConnecting() {
+	if b.connecting {
+		return
+	}
+	b.connecting = true
+	go func() {
+		for b.connect() && sleep(b.lifetime, time.Second) {
+			b.closeIdle()
+		}
+	}()
+}
+
+// connect makes one attempt to open a connection, and reports whether the broker is silent.
+func (b *Broker) connect() (silent bool) {
+	began := time.Now()
+	c, err := b.open(b.lifetime, b.dialer.Timeout)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.notify()
+	b.attempts++
+	b.failure = err
+	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
+	b.silent = err != nil && tookLong && !b.heardAt.After(began)
+	b.connecting = b.silent
+	if err == nil {
+		b.keep(c, 0)
+	}
+	return b.silent
+}
+
+// Dial opens a connection for kafka-go. It fails if the broker does not return its versions within
+// the timeout: a broker that hangs still accepts connections, and kafka-go would keep choosing it.
+func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
+	if err := b.Silence(); err != nil {
+		return nil, err
+	}
+	c, err := b.open(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	c.socket.timeout = 0
+	return c.stream, c.socket.SetDeadline(time.Time{})
+}
+
+// Silence returns the *state.NoAnswerError of a broker that is known to be silent, or nil.
+func (b *Broker) Silence() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.silent {
+		return b.failure
+	}
+	return nil
+}
+
+func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
+	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
+}
+
+// unlessStopped returns err, unless ballast itself has ended the request. A deadline of ctx does
+// not replace err.
+func (b *Broker) unlessStopped(ctx context.Context, err error) error {
+	switch cause := context.Cause(ctx); {
+	case b.lifetime.Err() != nil:
+		return ErrClientClosed
+	case errors.As(cause, new(*state.NoAnswerError)):
+		return cause
+	case errors.Is(ctx.Err(), context.Canceled):
+		return ctx.Err()
+	}
+	return err
+}
+
+// sleep waits for d, and reports whether ctx has lasted that long.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,184 @@
+package connection
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"ballast/state"
+)
+
+// socket is a TCP connection whose time limit starts again with each read and write. So a large
+// answer on a slow link is not cut off.
+type socket struct {
+	net.Conn
+	timeout  time.Duration // 0 leaves deadlines to the caller
+	lastRead atomic.Int64  // when bytes last arrived, in Unix nanoseconds
+}
+
+func (s *socket) Read(p []byte) (int, error) {
+	if s.timeout > 0 {
+		_ = s.SetReadDeadline(time.Now().Add(s.timeout)) // if the connection is closed, Read says so
+	}
+	n, err := s.Conn.Read(p)
+	if n > 0 {
+		s.lastRead.Store(time.Now().UnixNano())
+	}
+	return n, err
+}
+
+func (s *socket) Write(p []byte) (int, error) {
+	if s.timeout > 0 {
+		_ = s.SetWriteDeadline(time.Now().Add(s.timeout))
+	}
+	return s.Conn.Write(p)
+}
+
+// conn is an open connection. It carries one request at a time. So if the broker closes it, it is
+// known which request caused that, and a slow request delays no other.
+type conn struct {
+	stream      net.Conn // the socket, with TLS and the debug log
+	socket      *socket
+	versions    Versions
+	correlation int32     // of the last request
+	idleSince   time.Time // is in the future while a quota mutes the connection
+}
+
+// Versions has the range of versions of each request that a broker supports, by API key.
+type Versions map[int16]kmsg.ApiVersionsResponseApiKey
+
+// ourVersions are the newest versions that ballast sends. Later versions of these two requests
+// name their groups and topics in other fields.
+var ourVersions = func() *kversion.Versions {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
+	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 5)
+	return versions
+}()
+
+// newestVersion returns the newest version of a request that ballast sends.
+func newestVersion(req kmsg.Request) int16 {
+	version, _ := ourVersions.LookupMaxKeyVersion(req.Key())
+	return min(version, req.MaxVersion())
+}
+
+// negotiate returns a copy of a request in the newest version that both sides know. It is a copy
+// because several brokers can get the same request at once.
+func (v Versions) negotiate(req kmsg.Request) (kmsg.Request, error) {
+	supported, ok := v[req.Key()]
+	version := min(newestVersion(req), supported.MaxVersion)
+	if !ok || version < supported.MinVersion {
+		code := kerr.UnsupportedVersion
+		return nil, &state.Error{Code: code.Code, Name: code.Message, Message: "this cluster does not support " + kmsg.NameForKey(req.Key())}
+	}
+	duplicate := reflect.New(reflect.TypeOf(req).Elem())
+	duplicate.Elem().Set(reflect.ValueOf(req).Elem())
+	req = duplicate.Interface().(kmsg.Request)
+	req.SetVersion(version)
+	return req, nil
+}
+
+func versionsRequest() *kmsg.ApiVersionsRequest {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName = ClientID
+	req.ClientSoftwareVersion = "1"
+	req.Version = newestVersion(req)
+	return req
+}
+
+// readVersions asks the broker which requests it supports. If req itself is too new, it asks again
+// in the version that the broker names (KIP-511).
+func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
+	answer, err := c.roundTrip(req)
+	if err != nil {
+		return err
+	}
+	resp := answer.(*kmsg.ApiVersionsResponse)
+	versions := Versions{}
+	for _, key := range resp.ApiKeys {
+		versions[key.ApiKey] = key
+	}
+	if resp.ErrorCode == kerr.UnsupportedVersion.Code && req.Version > 0 {
+		req.Version = min(req.Version-1, versions[req.Key()].MaxVersion)
+		return c.readVersions(req)
+	}
+	c.versions = versions
+	return kerr.ErrorForCode(resp.ErrorCode)
+}
+
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(ClientID))
+
+// roundTrip sends a request in the version that it has, and reads the answer. After an error, the
+// connection cannot be used again.
+func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
+	c.correlation++
+	if _, err := c.stream.Write(formatter.AppendRequest(nil, req, c.correlation)); err != nil {
+		return nil, err
+	}
+	frame, err := readFrame(c.stream)
+	if err != nil {
+		return nil, err
+	}
+	body := kbin.Reader{Src: frame}
+	if body.Int32() != c.correlation {
+		return nil, errNotKafka
+	}
+	resp := req.ResponseKind()
+	if req.Key() == kmsg.ApiVersions.Int16() {
+		// Its header never has tags, and its refusal of a version has version 0.
+		if peek := body; peek.Int16() == kerr.UnsupportedVersion.Code {
+			resp.SetVersion(0)
+		}
+	} else if req.IsFlexible() {
+		kmsg.SkipTags(&body)
+	}
+	if !body.Ok() || resp.ReadFrom(body.Src) != nil {
+		return nil, errNotKafka
+	}
+	return resp, nil
+}
+
+// maxResponseBytes is twice the size of the metadata of a million partitions.
+const maxResponseBytes = 200 << 20
+
+var (
+	errNotKafka = errors.New("its answer is not in Kafka's protocol")
+	errCutOff   = errors.New("the connection ended in the middle of the answer")
+)
+
+// readFrame reads one answer without its length.
+func readFrame(r io.Reader) ([]byte, error) {
+	const tlsAlert, tlsMajorVersion = 21, 3
+	var header [4]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint32(header[:])
+	switch {
+	case header[0] == tlsAlert && header[1] == tlsMajorVersion:
+		return nil, errors.New("this listener needs TLS: add a tls block")
+	case string(header[:]) == "HTTP":
+		return nil, errors.New("it answers in HTTP: use the port of a Kafka listener")
+	case size > maxResponseBytes:
+		return nil, fmt.Errorf("%w, or larger than %d MiB", errNotKafka, maxResponseBytes>>20)
+	}
+	frame := make([]byte, size)
+	_, err := io.ReadFull(r, frame)
+	if isClosed(err) {
+		return nil, errCutOff
+	}
+	return frame, err
+}
+
+// close closes the connection at once. A TLS connection would first try to tell the broker.
+func (c *conn) close() { c.socket.Close() }

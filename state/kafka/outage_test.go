@@ -1,0 +1,280 @@
+package kafka_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+// silenceCost is the most that silent brokers may add to the time of a command.
+const silenceCost = 15 * time.Second
+
+// networked is a cluster of six brokers with the topic "a". Its bootstrap address is a forwarded
+// port of broker 1.
+type networked struct {
+	*sandbox.Sandbox
+	network *sandbox.Network
+	options kafka.Options
+}
+
+func onNetwork(t *testing.T, test func(*testing.T, networked)) {
+	synctest.Test(t, func(t *testing.T) {
+		n := networked{network: &sandbox.Network{}}
+		cluster := sandbox.Empty(6, 3)
+		topics([]string{"a"}, 6)(cluster)
+		var err error
+		n.Sandbox, err = sandbox.Start(sandbox.Options{Snapshot: cluster, Network: n.network})
+		must(t, err)
+		t.Cleanup(func() { n.Close() })
+		n.network.Forward("localhost:9092", n.address(1))
+		n.options = kafka.Options{Bootstrap: []string{"localhost:9092"}, Proxy: n.network.Dial}
+		test(t, n)
+	})
+}
+
+func (n networked) address(id state.BrokerID) string { return n.Bootstrap()[id-1] }
+
+// outages are the ways in which a broker answers nothing, with the cause and the words that each has.
+var outages = map[string]struct {
+	begin func(networked, state.BrokerID) (end func())
+	cause state.Cause
+	says  string
+}{
+	"refused": {failAddress(sandbox.Refused), state.CauseUnreachable, "connection refused"},
+	"dropped": {failAddress(sandbox.Dropped), state.CauseUnreachable, "timed out after 10s"},
+	"no DNS":  {failAddress(sandbox.NoDNS), state.CauseDNS, "no such host"},
+	"closed":  {failRequests(sandbox.Fault{NoRequest: true}), state.CauseSilent, "closes the connection"},
+	"hung":    {failRequests(sandbox.Fault{Delay: time.Hour}), state.CauseSilent, "does not answer within 10s"},
+}
+
+func failAddress(o sandbox.Outage) func(networked, state.BrokerID) func() {
+	return func(n networked, id state.BrokerID) func() {
+		n.network.Fail(n.address(id), o)
+		return func() { n.network.Fail(n.address(id), sandbox.NoOutage) }
+	}
+}
+
+func failRequests(f sandbox.Fault) func(networked, state.BrokerID) func() {
+	return func(n networked, id state.BrokerID) func() {
+		f := f
+		f.Key, f.Brokers = sandbox.AnyKey, []state.BrokerID{id}
+		return n.Order(f)
+	}
+}
+
+func TestASilentBrokerCostsItsTimeOnceAndKeepsItsCause(t *testing.T) {
+	for name, outage := range outages {
+		for _, wasConnected := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/connected=", wasConnected), func(t *testing.T) {
+				onNetwork(t, func(t *testing.T, n networked) {
+					var c *kafka.Client
+					if wasConnected {
+						c = dial(t, n.options)
+						synctest.Wait()
+					}
+					end := outage.begin(n, 3)
+					began := time.Now()
+					if !wasConnected {
+						c = dial(t, n.options)
+					}
+					for i := range 5 {
+						snap, err := c.Snapshot(t.Context())
+						must(t, err)
+						isOfOutage := func(u state.Unread) bool {
+							return u.Name == "3" && u.Cause == outage.cause && u.Address == n.address(3) && strings.Contains(u.Reason, outage.says)
+						}
+						if len(snap.Unread) != 2 || !isOfOutage(snap.Unread[0]) || !isOfOutage(snap.Unread[1]) {
+							t.Fatalf("unread: %+v", snap.Unread)
+						}
+						name := fmt.Sprint("new-", i)
+						errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)})
+						must(t, errors.Join(err, errs[0]))
+						c.AwaitAgreement(t.Context(), []string{name})
+					}
+					if took := time.Since(began); took > silenceCost {
+						t.Errorf("it took %s", took)
+					}
+
+					end()
+					time.Sleep(silenceCost)
+					if snap, err := c.Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
+						t.Errorf("after the outage: %v, %v", snap, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestADeadlineDoesNotReplaceTheCause(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.network.Fail(n.address(3), sandbox.Dropped)
+		c := dial(t, n.options)
+		var last error
+		for range 4 { // each gives up before the connection does
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			_, last = c.ACLsFrom(ctx, 3)
+			cancel()
+		}
+		if state.CauseOf(last) != state.CauseUnreachable {
+			t.Error(last)
+		}
+	})
+}
+
+func TestAdvertisedAddressesThatCannotBeReachedAreAnError(t *testing.T) {
+	for _, name := range []string{"refused", "dropped", "no DNS"} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			for id := range state.BrokerID(6) {
+				outages[name].begin(n, id+1)
+			}
+			began := time.Now()
+			_, err := dial(t, n.options).Snapshot(t.Context())
+			failure, ok := errors.AsType[*kafka.AddressError](err)
+			if !ok || time.Since(began) > silenceCost {
+				t.Fatalf("%s, after %s: %v", name, time.Since(began), err)
+			}
+			for _, want := range []string{"broker 6 at " + n.address(6), outages[name].says, "advertised.listeners", "SOCKS"} {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("the error does not say %q:\n%v", want, err)
+				}
+			}
+			if seen := failure.Snapshot.Hosted(); seen.Topic("a") == nil || len(seen.NotOffered.Requests) > 0 {
+				t.Errorf("%s: the metadata shows %+v", name, seen)
+			}
+		})
+	}
+}
+
+func TestBrokersThatAllStopAnsweringAreWaitedForTogether(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		c := dial(t, n.options)
+		synctest.Wait()
+		n.Order(sandbox.Fault{Key: sandbox.AnyKey, Delay: time.Hour})
+		began := time.Now()
+		if _, err := c.Snapshot(t.Context()); state.CauseOf(err) != state.CauseSilent || time.Since(began) > silenceCost {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestASlowBrokerIsNotCutOff(t *testing.T) {
+	for name, slow := range map[string]sandbox.Fault{
+		"its log dirs":            {Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Minute},
+		"the configs of all":      {Key: configsKey, Delay: time.Minute},
+		"each of its answers":     {Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, Delay: 8 * time.Second},
+		"the metadata of all":     {Key: metadataKey, Only: asksForAllTopics, Delay: time.Minute},
+		"the moves at the source": {Key: state.ListReassignmentsAPI.Key, Delay: time.Minute},
+	} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			n.Order(slow)
+			if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
+				t.Errorf("%s: %v, %v", name, snap, err)
+			}
+		})
+	}
+}
+
+func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
+	sameAddress := func(r kmsg.Response) {
+		m := r.(*kmsg.MetadataResponse)
+		m.Brokers = slices.Clone(m.Brokers)
+		for i := range m.Brokers {
+			m.Brokers[i].Port = m.Brokers[0].Port
+		}
+	}
+	for says, misroute := range map[string]func(networked){
+		"this address leads to broker 1": func(n networked) {
+			for id := range state.BrokerID(6) {
+				n.network.Forward(n.address(id+1), n.address(1))
+			}
+		},
+		"this address leads to broker 5": func(n networked) { n.network.Forward(n.address(6), n.address(5)) },
+		"broker 1 advertises the same address": func(n networked) {
+			n.Order(sandbox.Fault{Key: metadataKey, Rewrite: sameAddress})
+			n.Order(sandbox.Fault{Key: configsKey, Code: kerr.ClusterAuthorizationFailed.Code})
+		},
+		"this address leads to another broker": func(n networked) {
+			n.Order(sandbox.Fault{Key: apiVersionsKey, Brokers: []state.BrokerID{6}, Code: kerr.RebootstrapRequired.Code})
+		},
+	} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			misroute(n)
+			_, err := dial(t, n.options).Snapshot(t.Context())
+			if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || failure.Snapshot != nil || !strings.Contains(err.Error(), says) {
+				t.Errorf("the error does not say %q: %v", says, err)
+			}
+		})
+	}
+}
+
+func TestAClosedConnectionRefusesOnlyItsOwnRequest(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.Order(sandbox.Fault{Key: logDirsKey, NoRequest: true})
+		began := time.Now()
+		snap, err := dial(t, n.options).Snapshot(t.Context())
+		must(t, err)
+		isOther := func(u state.Unread) bool { return u.What != state.PartLogDirs || u.Cause != state.CauseRejected }
+		if len(snap.Unread) != 6 || slices.ContainsFunc(snap.Unread, isOther) || time.Since(began) > time.Second {
+			t.Errorf("after %s: %+v", time.Since(began), snap.Unread)
+		}
+	})
+}
+
+func TestAConnectionThatBreaksIsNotARefusal(t *testing.T) {
+	isLogDirsOrMetadata := func(r kmsg.Request) bool { return r.Key() == logDirsKey || r.Key() == metadataKey }
+	for name, c := range map[string]struct {
+		fault sandbox.Fault
+		want  state.Cause
+	}{
+		"twice":                        {sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: 2}, ""},
+		"since the broker is gone":     {sandbox.Fault{Key: logDirsKey, Outage: sandbox.Refused}, state.CauseUnreachable},
+		"at all but the first request": {sandbox.Fault{Key: sandbox.AnyKey, Only: isLogDirsOrMetadata, NoRequest: true}, state.CauseSilent},
+	} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			c.fault.Brokers = []state.BrokerID{3}
+			n.Order(c.fault)
+			if _, errs, _ := dial(t, n.options).LogDirs(t.Context(), c.fault.Brokers); state.CauseOf(errs[0]) != c.want {
+				t.Errorf("%s: %v", name, errs[0])
+			}
+		})
+	}
+}
+
+// With ZooKeeper, only the controller lists the moves and takes most writes.
+func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).ControllerID = 3 }})
+		for _, key := range []int16{state.ListReassignmentsAPI.Key, createTopicsKey} {
+			n.Order(sandbox.Fault{Key: key, Brokers: []state.BrokerID{1, 2, 4, 5, 6}, Code: kerr.NotController.Code})
+		}
+		if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
+			t.Fatal(snap, err)
+		}
+
+		n.network.Fail(n.address(3), sandbox.Dropped)
+		began := time.Now()
+		c := dial(t, n.options)
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		if moves, _ := snap.FindUnread(state.PartReassignments, ""); moves.Address != n.address(3) || snap.DeniesMoves() {
+			t.Errorf("unread: %+v", snap.Unread)
+		}
+		_, err = c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		if !strings.Contains(fmt.Sprint(err), "was not sent: broker 3 at") || time.Since(began) > silenceCost {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
