@@ -222,22 +222,13 @@ func TestACopyThatFallsBehindIsReportedWithinAMinute(t *testing.T) {
 	var pace *throttle.Pace
 	l.after(time.Minute, func() {
 		l.expectMessage("not catching up")
-		pace = journal.Replay(l.recorded()).Pace
+		pace = l.recorded().Pace
 		l.SetLink(100*mb, 5)
 	})
 	l.done(l.plan(d))
 	if pace == nil || fmt.Sprint(pace.Behind) != "[orders-0]" {
 		t.Errorf("the journal has %+v for status", pace)
 	}
-}
-
-func (l *lab) recorded() (records []journal.Record) {
-	l.journal(func(j *journal.Journal) {
-		var err error
-		records, err = j.Records(l.Context())
-		l.must(err)
-	})
-	return records
 }
 
 func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
@@ -258,7 +249,11 @@ func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
 		t.Fatal("the run has ended before it was killed")
 	}
 	var recorded []string
-	for _, r := range l.recorded() {
+	lines, err := l.log.Records(t.Context())
+	l.must(err)
+	for _, line := range lines {
+		r, err := journal.Decode(line)
+		l.must(err)
 		for _, s := range cmp.Or(r.Write, &journal.Write{}).Settings {
 			if s.Key == temporary.BrokerKey(4, followers) {
 				recorded = append(recorded, *s.Latest())

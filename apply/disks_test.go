@@ -226,7 +226,7 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 }
 
 func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
-	for at, killed := 2, true; killed; at++ {
+	for at, killed := 3, true; killed; at++ { // after the checkpoint and the plan
 		l, d := newDisk(t, 50*mb)
 		ctx, die := context.WithCancel(t.Context())
 		p := &process{Log: l.log, Cluster: l.client, die: die, kill: kill{at: at, before: true}, counts: map[bool]int{}}

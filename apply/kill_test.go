@@ -56,8 +56,8 @@ func (p *process) step(write bool, do func() error) error {
 	return err
 }
 
-func (p *process) Begin(ctx context.Context, record []byte) error {
-	return p.step(false, func() error { return p.Log.Begin(ctx, record) })
+func (p *process) Checkpoint(ctx context.Context, record []byte) error {
+	return p.step(false, func() error { return p.Log.Checkpoint(ctx, record) })
 }
 
 func (p *process) Append(ctx context.Context, record []byte) error {
@@ -159,7 +159,7 @@ func killedAndRunAgain(t *testing.T, k kill) bool {
 		return false
 	}
 	plan := l.plan(d)
-	if k.at%2 == 0 && l.unfinished() {
+	if k.at%2 == 0 && l.recorded().Unfinished() {
 		plan = nil // resumes
 	}
 	l.done(plan)
@@ -170,16 +170,6 @@ func killedAndRunAgain(t *testing.T, k kill) bool {
 		}
 	}
 	return true
-}
-
-// unfinished reports whether the journal is about an apply that can be resumed.
-func (l *lab) unfinished() (is bool) {
-	l.journal(func(j *journal.Journal) {
-		records, err := j.Records(l.Context())
-		l.must(err)
-		is = journal.Replay(records).Unfinished()
-	})
-	return is
 }
 
 // A cancel that is killed is run again.

@@ -201,16 +201,17 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 			p.ReadRate = initial.ReadRate
 		}
 	}
-	var ours map[state.TopicPartition]plans.Move
+	return planner.Make(d, snap, planner.Options{Tool: "test", Ours: l.recorded().HasMove})
+}
+
+// recorded returns what the next run would read.
+func (l *lab) recorded() (s *journal.State) {
 	l.journal(func(j *journal.Journal) {
-		records, err := j.Records(l.Context())
+		var err error
+		s, err = j.Read(l.Context())
 		l.must(err)
-		ours = journal.Replay(records).Moves
 	})
-	return planner.Make(d, snap, planner.Options{Tool: "test", Ours: func(topic string, partition int32) bool {
-		_, ok := ours[state.TopicPartition{Topic: topic, Partition: partition}]
-		return ok
-	}})
+	return s
 }
 
 // journal opens the journal for as long as something needs it.
@@ -234,7 +235,7 @@ func (m *memory) Holder(context.Context) ([]byte, bool, error) { return nil, fal
 func (m *memory) Records(context.Context) ([][]byte, error)    { return m.records, nil }
 func (m *memory) Close() error                                 { return nil }
 
-func (m *memory) Begin(_ context.Context, record []byte) error {
+func (m *memory) Checkpoint(_ context.Context, record []byte) error {
 	m.records = [][]byte{record}
 	return nil
 }

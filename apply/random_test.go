@@ -44,7 +44,7 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 				if !l.killed(p, kill{write: r.IntN(2) == 0, at: 1 + r.IntN(12), before: r.IntN(2) == 0}) {
 					break
 				}
-				if p = l.plan(d); l.unfinished() && r.IntN(2) == 0 {
+				if p = l.plan(d); l.recorded().Unfinished() && r.IntN(2) == 0 {
 					p = nil
 				}
 				l.done(p)

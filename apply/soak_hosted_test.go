@@ -134,7 +134,7 @@ func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
 		l.Order(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
 		l.stopped(l.plan(limited(0, wanted("new", 1, 2))))
 		l.expectMessage("place_replicas = false")
-		if l.cancel(false); l.unfinished() {
+		if l.cancel(false); l.recorded().Unfinished() {
 			l.Error("the run is still unfinished")
 		}
 	})

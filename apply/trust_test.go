@@ -47,16 +47,13 @@ func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1)))
 	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
-		records, err := j.Records(t.Context())
-		l.must(err)
-		b := *records[0].Begin
+		b := *l.recorded().Begin
 		steps := bytes.Replace(b.Plan, []byte(`"address":"topic.orders","topic":"orders"`), []byte(`"address":"topic.orders","topic":"users"`), 1)
 		if bytes.Equal(steps, b.Plan) {
 			t.Fatalf("the plan has no such step: %s", b.Plan)
 		}
 		b.Plan = steps
-		_, err = j.Begin(t.Context(), journal.Record{At: records[0].At, Begin: &b})
-		l.must(err)
+		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
 	l.refused(nil, "journal_plan")
 }
@@ -67,16 +64,9 @@ func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 	l, d := slow(t)
 	l.interrupted(l.plan(d))
 	l.journal(func(j *journal.Journal) {
-		records, err := j.Records(t.Context())
-		l.must(err)
-		b := *records[0].Begin
+		b := *l.recorded().Begin
 		b.Throttle = new(int64)
-		_, err = j.Begin(t.Context(), journal.Record{At: records[0].At, Begin: &b})
-		l.must(err)
-		for _, record := range records[1:] {
-			_, err = j.Append(t.Context(), record)
-			l.must(err)
-		}
+		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
 	l.run = func(o *apply.Options) { o.Settings = &d.Apply }
 	if res := l.done(nil); res.Elapsed < 15 {
@@ -150,7 +140,7 @@ func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1, 3)))
 	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
-		_, err := j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindWrite, Write: &journal.Write{
+		err := j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindWrite, Write: &journal.Write{
 			Op:    journal.Op(plans.Reassign),
 			Items: []journal.Item{{Address: plans.TopicAddress("users")}},
 			Moves: []plans.Move{{Topic: "users", Before: list(1, 3), After: list(1)}},

@@ -83,6 +83,24 @@ func ACLKey(acl state.ACL) Key {
 	return Key{Address: AccessAddress(config.Grantee{Principal: acl.Principal}), Field: FieldACL, Item: acl.String()}
 }
 
+// IsKnown reports whether this version of ballast has keys of that kind. A journal can have others,
+// from a newer version.
+func (k Key) IsKnown() bool {
+	_, isTopic := k.Address.Topic()
+	_, isPrincipal := k.Address.Grantee()
+	switch k.Field {
+	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders:
+		return isTopic
+	case FieldCordon, FieldLogDir, FieldDrain, FieldDead:
+		return k.Address.IsBroker()
+	case FieldACL:
+		return isPrincipal
+	case FieldBalance, FieldThrottle:
+		return k == BalanceKey || k == ThrottleKey
+	}
+	return false
+}
+
 // Compare orders keys by address, field and item.
 func (k Key) Compare(other Key) int {
 	return cmp.Or(cmp.Compare(k.Address, other.Address), cmp.Compare(k.Field, other.Field), cmp.Compare(k.Item, other.Item))

@@ -47,15 +47,16 @@ func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope
 	if ws.Journal == nil || snap == nil {
 		return nil
 	}
-	memory, _ := ws.ReadJournal(ctx) // the plan warns if this fails
-	if len(memory.Cursors) == 0 {
+	memory, _ := ws.Journal.Read(ctx) // the plan warns if this fails
+	cursors := memory.Cursors()
+	if len(cursors) == 0 {
 		return nil
 	}
 	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
 	var open []journal.OpenKey
-	for _, dir := range slices.Sorted(maps.Keys(memory.Cursors)) {
+	for _, dir := range slices.Sorted(maps.Keys(cursors)) {
 		if notInGit != nil || dir == checkout.Dir {
-			open = append(open, memory.Cursors[dir].Open...)
+			open = append(open, cursors[dir].Open...)
 		}
 	}
 	return slices.DeleteFunc(merge.Pending(open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {

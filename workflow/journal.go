@@ -27,19 +27,17 @@ func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
 		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
 	}
-	log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
-		Topic:  declared.Topic,
-		Avoid:  leavingBrokers(ws.Loaded.Desired, p),
-		Hosted: ws.Loaded.Desired.Cluster.Hosted || (p != nil && p.Hosted()),
-		Advice: ws.localJournalAdvice(),
-	})
-	if ctx.Err() != nil {
-		return diag.Interrupted()
+	if ws.topicLog == nil { // one that is open has read the topic, and continues from there
+		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{Topic: declared.Topic, Advice: ws.localJournalAdvice()})
+		if ctx.Err() != nil {
+			return diag.Interrupted()
+		}
+		if err != nil {
+			return diag.Fail("Cannot open the journal", "%v", err)
+		}
+		ws.setJournal(log)
 	}
-	if err != nil {
-		return diag.Fail("Cannot open the journal", "%v", err)
-	}
-	ws.setJournal(log)
+	ws.topicLog.PlaceTopic(leavingBrokers(ws.Loaded.Desired, p), ws.Loaded.Desired.Cluster.Hosted || (p != nil && p.Hosted()))
 	return nil
 }
 
@@ -60,6 +58,7 @@ func (ws *Workspace) setJournal(log journal.Log) {
 	if ws.Journal != nil {
 		ws.Journal.Close()
 	}
+	ws.topicLog, _ = log.(*kafka.Log)
 	ws.Journal = journal.Open(log, ws.Client.ClusterID())
 	ws.Journal.LimitRestores(ws.declaredMinISR())
 }
@@ -116,12 +115,6 @@ func (ws *Workspace) localJournalAdvice() string {
 		"\nA local journal locks nobody out. First make sure that no other run is active"
 }
 
-// ReadJournal returns what the journal's records add up to. With an error, that is nothing.
-func (ws *Workspace) ReadJournal(ctx context.Context) (*journal.State, error) {
-	records, err := ws.Journal.Records(ctx)
-	return journal.Replay(records), err
-}
-
 // unfinishedPlan returns the plan of an apply that has not ended, and whether it still runs. It
 // returns nil if there is none, or if that is unknown.
 func (ws *Workspace) unfinishedPlan(ctx context.Context) (p *plans.Plan, runs bool) {
@@ -132,7 +125,7 @@ func (ws *Workspace) unfinishedPlan(ctx context.Context) (p *plans.Plan, runs bo
 	if err != nil {
 		return nil, false
 	}
-	memory, err := ws.ReadJournal(ctx)
+	memory, err := ws.Journal.Read(ctx)
 	if err != nil || !memory.Unfinished() {
 		return nil, false
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +40,6 @@ type Merge struct {
 	ws       *Workspace
 	options  MergeOptions
 	history  *git.History
-	memory   *journal.State
 	cursor   journal.Cursor
 	decision *merge.Decision
 }
@@ -100,7 +98,8 @@ func (m *Merge) observe(ctx context.Context, checkout *git.Checkout, options pla
 
 // readCursor takes the lock, and returns the configuration at the commit to compare with.
 func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (base *config.Desired, err error) {
-	if m.memory, err = m.options.Lock(ctx, checkout.Head); errors.As(err, new(*journal.DamagedError)) {
+	recorded, err := m.options.Lock(ctx, checkout.Head)
+	if errors.As(err, new(*journal.DamagedError)) {
 		return nil, diag.Fail("Cannot read the journal", "%v\nAfter that, -changed needs -since.", err)
 	} else if err != nil {
 		return nil, err
@@ -108,7 +107,7 @@ func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (base *c
 	if m.history, err = git.NewHistory(ctx, checkout, m.ws.Loaded, m.ws.Options.Config.VarFiles); err != nil {
 		return nil, err
 	}
-	m.cursor = m.memory.Cursors[checkout.Dir]
+	m.cursor = recorded.Cursors()[checkout.Dir]
 	if m.options.Since != "" {
 		if m.cursor.Commit, err = checkout.Resolve(ctx, m.options.Since); err != nil {
 			return nil, err
@@ -194,15 +193,11 @@ func (m *Merge) SaveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
-	return m.ws.saveCursor(context.WithoutCancel(ctx), m.memory, m.history.Dir, m.decision.Cursor)
+	return m.ws.saveCursor(context.WithoutCancel(ctx), m.history.Dir, m.decision.Cursor)
 }
 
-// saveCursor records a cursor, unless the journal has it. Scheduled runs would otherwise fill that.
-func (ws *Workspace) saveCursor(ctx context.Context, memory *journal.State, dir string, c journal.Cursor) error {
-	if reflect.DeepEqual(memory.Cursors[dir], c) {
-		return nil
-	}
-	if err := ws.Journal.SaveCursor(ctx, memory, dir, c, time.Now()); err != nil {
+func (ws *Workspace) saveCursor(ctx context.Context, dir string, c journal.Cursor) error {
+	if err := ws.Journal.SaveCursor(ctx, dir, c, time.Now()); err != nil {
 		return diag.Fail("Cannot record the open keys", "%v\nRun the command again.", err)
 	}
 	return nil
@@ -222,11 +217,11 @@ func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) 
 	if result.JournalLost {
 		return nil // the next run judges the keys again
 	}
-	memory, err := m.ws.ReadJournal(ctx)
+	memory, err := m.ws.Journal.Read(ctx)
 	if err != nil {
 		return diag.Fail("Cannot read the journal", "%v", err)
 	}
-	cursor := memory.Cursors[m.history.Dir]
+	cursor := memory.Cursors()[m.history.Dir]
 	switch {
 	case refused != nil:
 		cursor = merge.Stopped(cursor, diag.FromError(refused, "").Summary)
@@ -235,7 +230,7 @@ func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) 
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason)
 	}
-	return m.ws.saveCursor(ctx, memory, m.history.Dir, cursor)
+	return m.ws.saveCursor(ctx, m.history.Dir, cursor)
 }
 
 // LeftOpen returns an error if this run leaves some of its own changes unapplied.
@@ -263,13 +258,14 @@ func (m *Merge) LeftOpen(result apply.Result) error {
 // CloseStartedKeys closes the keys of the runs that `cancel` has stopped, and returns them. The
 // caller holds the lock.
 func (ws *Workspace) CloseStartedKeys(ctx context.Context) (closed []plans.Key, err error) {
-	memory, err := ws.ReadJournal(ctx)
-	for _, dir := range slices.Sorted(maps.Keys(memory.Cursors)) {
-		cursor, keys := merge.Cancelled(memory.Cursors[dir])
+	memory, err := ws.Journal.Read(ctx)
+	cursors := memory.Cursors()
+	for _, dir := range slices.Sorted(maps.Keys(cursors)) {
+		cursor, keys := merge.Cancelled(cursors[dir])
 		if len(keys) == 0 {
 			continue
 		}
-		if err := ws.saveCursor(ctx, memory, dir, cursor); err != nil {
+		if err := ws.saveCursor(ctx, dir, cursor); err != nil {
 			return closed, err
 		}
 		closed = append(closed, keys...)

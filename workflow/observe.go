@@ -119,7 +119,7 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 		return ReadError(ctx, err)
 	}
 	addGroups(ctx, ws.Client, d, snap)
-	memory, err := ws.ReadJournal(ctx)
+	memory, err := ws.Journal.Read(ctx)
 	if err != nil {
 		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
 			Severity: diag.SeverityWarning,

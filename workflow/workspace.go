@@ -63,6 +63,7 @@ type Workspace struct {
 	Client  *kafka.Client    // nil until it is connected
 	Journal *journal.Journal // nil until it is opened
 
+	topicLog         *kafka.Log       // of Journal, if that is in the cluster
 	scope            plans.Scope      // LoadValid ignores errors at other addresses
 	saved            savedSnapshot    // set by loadForPlan
 	declaredThrottle *config.Throttle // set if Options.Throttle has replaced it in Loaded
@@ -150,7 +151,7 @@ func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error)
 	if err := ws.OpenJournal(ctx, nil); err != nil {
 		return nil, err
 	}
-	memory, err := ws.ReadJournal(ctx)
+	memory, err := ws.Journal.Read(ctx)
 	if err != nil {
 		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")

@@ -2,10 +2,13 @@ package journal
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/plans"
 )
 
@@ -15,6 +18,8 @@ type Cursor struct {
 	Commit string    `json:"commit"`         // the last one that was read
 	Open   []OpenKey `json:"open,omitempty"` // sorted by key
 	Plan   string    `json:"plan,omitempty"` // the digest of the plan whose requests the keys await
+
+	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
 }
 
 // OpenKey is a merged change that is not applied yet. It has no target: that comes from git.
@@ -35,6 +40,8 @@ type OpenKey struct {
 	Partial bool      `json:"partial,omitempty"` // the key stays open after the plan
 	Awaits  []Request `json:"awaits,omitempty"`  // the last of these to succeed closes the key
 	Copies  []Copy    `json:"copies,omitempty"`  // that do not count in Copied yet
+
+	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
 }
 
 // Sent is a request without an answer, or a move that has not ended.
@@ -49,34 +56,103 @@ type Copy struct {
 	Bytes int64 `json:"bytes"`
 }
 
-// SaveCursor records the cursor of a directory, given by its path in the repository. The caller
-// must hold the lock. s is the journal's present state, and gets the record, too.
-func (j *Journal) SaveCursor(ctx context.Context, s *State, dir string, c Cursor, now time.Time) error {
+// cursorChange is the difference between two values of a cursor. Keys that stay as they are can be
+// many, and are not written again.
+type cursorChange struct {
+	Name   string      `json:"name"`             // see State.Cursors
+	To     Cursor      `json:"to"`               // with only the keys that are new or have changed
+	Closed []plans.Key `json:"closed,omitempty"` // the keys that it no longer has
+}
+
+// applyTo returns a cursor after the change.
+func (c *cursorChange) applyTo(before Cursor) Cursor {
+	removed := lists.Set(c.Closed)
+	for _, key := range c.To.Open {
+		removed[key.Key] = true
+	}
+	after := c.To
+	after.Open = append(lists.Filter(before.Open, func(k OpenKey) bool { return !removed[k.Key] }), c.To.Open...)
+	slices.SortFunc(after.Open, func(a, b OpenKey) int { return a.Compare(b.Key) })
+	return after
+}
+
+// Cursors returns the cursors by the path of their directory in its repository. They are copies, which
+// the caller can change. Open keys of kinds that only a newer version knows are left out. They stay in the
+// journal until that version closes them.
+func (s *State) Cursors() map[string]Cursor {
+	cursors := deepCopy(s.cursors)
+	for name, c := range cursors {
+		c.Open = lists.Filter(c.Open, func(k OpenKey) bool { return k.IsKnown() })
+		cursors[name] = c
+	}
+	return cursors
+}
+
+// deepCopy returns a part of a record as the next run would read it.
+func deepCopy[T any](v T) (copied T) {
+	text, err := marshal(v)
+	if err == nil {
+		err = unmarshal(text, &copied)
+	}
+	if err != nil {
+		panic(err) // the types of records have no values that JSON lacks
+	}
+	return copied
+}
+
+// SaveCursor records how a cursor differs from the one with its name in State.Cursors. If it does not,
+// nothing is written. The caller must hold the lock.
+func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
+	if i := slices.IndexFunc(c.Open, func(k OpenKey) bool { return !k.IsKnown() }); i >= 0 {
+		return fmt.Errorf("%s is not a kind of change that can be pending", c.Open[i].Words())
+	}
+	if err := j.refresh(ctx); err != nil {
+		return err
+	}
+	change := changeBetween(j.state.Cursors()[name], deepCopy(c))
+	if change == nil {
+		return nil
+	}
+	change.Name = name
 	if err := j.Held(ctx); err != nil {
 		return err
 	}
-	cursors := map[string]Cursor{dir: c}
-	r := Record{At: now.UTC(), Kind: KindCursor, Cursors: cursors}
-	write := j.Append
-	if s.Begin == nil {
-		r = Record{At: now.UTC(), Begin: &Begin{Cursors: cursors}}
-		write = j.Begin
+	return j.Append(ctx, Record{At: now.UTC(), Kind: KindCursor, Cursor: change})
+}
+
+// changeBetween returns the change from one cursor to another, or nil if they are the same. It keeps
+// the unknown fields of the first, and of its keys.
+func changeBetween(before, after Cursor) *cursorChange {
+	left := map[plans.Key]OpenKey{}
+	for _, key := range before.Open {
+		left[key.Key] = key
 	}
-	r, err := write(ctx, r)
-	if err == nil {
-		s.Add(r)
+	change := &cursorChange{To: after}
+	change.To.Open = nil
+	change.To.Unknown = before.Unknown
+	for _, key := range after.Open {
+		key.Unknown = left[key.Key].Unknown
+		if !reflect.DeepEqual(key, left[key.Key]) {
+			change.To.Open = append(change.To.Open, key)
+		}
+		delete(left, key.Key)
 	}
-	return err
+	change.Closed = slices.SortedFunc(maps.Keys(left), plans.Key.Compare)
+	before.Open = nil
+	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, before) {
+		return nil
+	}
+	return change
 }
 
 // addCursors adds what a record says about open keys. A key closes with the record that shows
 // its write has succeeded. So however a run ends, the next one does not repeat that write.
 func (s *State) addCursors(r Record) {
-	maps.Copy(s.Cursors, r.Cursors)
-	if r.Begin != nil {
-		maps.Copy(s.Cursors, r.Begin.Cursors)
+	maps.Copy(s.cursors, r.Cursors)
+	if r.Cursor != nil {
+		s.cursors[r.Cursor.Name] = r.Cursor.applyTo(s.cursors[r.Cursor.Name])
 	}
-	for dir, c := range s.Cursors {
+	for name, c := range s.cursors {
 		if s.Begin == nil || s.Begin.Outline == nil || s.Begin.Outline.Digest != c.Plan {
 			continue
 		}
@@ -93,7 +169,7 @@ func (s *State) addCursors(r Record) {
 			}
 		}
 		c.Open = open
-		s.Cursors[dir] = c
+		s.cursors[name] = c
 	}
 }
 
@@ -153,9 +229,6 @@ func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
 		if sent[request] && len(k.Expected) > 0 {
 			k.Sent = append(k.Sent, Sent{Request: request, At: at})
 		}
-	}
-	if len(k.Sent) == 0 {
-		k.Sent = nil // as it is once it has been read again
 	}
 }
 

@@ -17,11 +17,11 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		"unanswered": {Answer{Unknown: map[int]string{0: "timeout"}}, 1, 1},
 	} {
 		key := OpenKey{Expected: []string{"1"}, Awaits: []Request{request}}
-		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, Cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenKey{key}}}}
+		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenKey{key}}}}
 		s.Last.Write = &Write{Op: request.Op, Items: []Item{request.Item}}
 		s.addCursors(s.Last)
 		s.addCursors(Record{Answer: &test.answer})
-		if open := s.Cursors["prod"].Open; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
+		if open := s.cursors["prod"].Open; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
 			t.Errorf("%s: %+v", name, open)
 		}
 	}

@@ -157,8 +157,8 @@ func (f *file) Records(context.Context) ([][]byte, error) {
 	return bytes.Split(bytes.TrimSuffix(text[:completeLength(text)], []byte{'\n'}), []byte{'\n'}), nil
 }
 
-func (f *file) Begin(_ context.Context, record []byte) error {
-	if err := f.closeFile(); err != nil {
+func (f *file) Checkpoint(ctx context.Context, record []byte) error {
+	if err := errors.Join(f.Held(ctx), f.closeFile()); err != nil {
 		return err
 	}
 	write := func(w io.Writer) error {
@@ -183,7 +183,10 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (f *file) Append(_ context.Context, record []byte) error {
+func (f *file) Append(ctx context.Context, record []byte) error {
+	if err := f.Held(ctx); err != nil {
+		return err
+	}
 	if f.out == nil {
 		if err := f.open(); err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 // MaxHistory is how many runs a journal remembers.
 const MaxHistory = 100
 
-// Every begin record repeats the history, so a run's entry must stay small.
+// Every checkpoint repeats the history, so a run's entry must stay small.
 const (
 	maxAddresses = 50
 	maxReason    = 500 // characters
@@ -55,6 +55,25 @@ type Outline struct {
 	Addresses    []plans.Address `json:"addresses"` // the first that it changes, sorted
 	AddressCount int             `json:"address_count"`
 	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first with errors, conflicts or open keys, sorted
+
+	text []byte // the JSON that it was read from, or nil
+}
+
+// outlineFields is an Outline without its methods.
+type outlineFields Outline
+
+// UnmarshalJSON keeps the text, which can have the counts of a newer version's steps.
+func (o *Outline) UnmarshalJSON(text []byte) error {
+	o.text = slices.Clone(text)
+	return unmarshal(text, (*outlineFields)(o))
+}
+
+// MarshalJSON returns an outline that was read as it was.
+func (o Outline) MarshalJSON() ([]byte, error) {
+	if o.text != nil {
+		return o.text, nil
+	}
+	return marshal(outlineFields(o))
 }
 
 // OutlineOf returns the outline of a plan, with the addresses that were left out of it.
@@ -70,17 +89,22 @@ func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	}
 }
 
+// historyEntry is a run as a checkpoint has it.
+type historyEntry struct {
+	Run
+	Unknown UnknownFields `json:",embed"`
+}
+
 // history adds records up to runs. Elections are not listed: one rolling restart would
 // otherwise push all applies out.
 type history struct {
-	runs   []Run    // oldest first
-	plan   *Outline // of the apply that has not ended, or nil
-	holder Holder   // of the last run
+	runs   []historyEntry // oldest first
+	plan   *Outline       // of the apply that has not ended, or nil
+	holder Holder         // of the last run
 }
 
 func (h *history) add(r Record) {
 	if r.Kind == KindBegin {
-		h.runs = slices.Clone(r.Begin.History)
 		h.plan = r.Begin.Outline
 	}
 	if h.plan == nil {
@@ -113,7 +137,7 @@ func (h *history) start(r Record) {
 	if r.Kind == KindResume {
 		run.Command += " -resume"
 	}
-	h.runs = append(h.runs, run)
+	h.runs = append(h.runs, historyEntry{Run: run})
 	h.runs = h.runs[max(0, len(h.runs)-MaxHistory):]
 }
 
@@ -140,24 +164,24 @@ func (h Holder) isSame(other Holder) bool {
 	return h.Host == other.Host && h.PID == other.PID && h.Command == other.Command && h.Since.Equal(other.Since)
 }
 
-// History returns the runs that the next begin record must repeat, oldest first.
-func (s *State) History() []Run { return s.history.runs }
-
 // History reads the last MaxHistory runs, newest first. It does not take the lock. Its errors
-// are those of Records and HeldBy.
+// are those of Read and HeldBy.
 func (j *Journal) History(ctx context.Context) ([]Run, error) {
-	records, err := j.Records(ctx)
+	s, err := j.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h := Replay(records).history
-	slices.Reverse(h.runs)
-	if h.plan == nil || h.runs[0].Result != Aborted {
-		return h.runs, nil
+	var runs []Run
+	for _, entry := range slices.Backward(s.history.runs) {
+		entry.Plan.text = nil // reports have only the fields of their schema
+		runs = append(runs, entry.Run)
+	}
+	if s.history.plan == nil || runs[0].Result != Aborted {
+		return runs, nil
 	}
 	holder, err := j.HeldBy(ctx)
-	if holder != nil && holder.isSame(h.holder) {
-		h.runs[0].Result = Running
+	if holder != nil && holder.isSame(s.history.holder) {
+		runs[0].Result = Running
 	}
-	return h.runs, err
+	return runs, err
 }

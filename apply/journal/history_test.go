@@ -1,22 +1,21 @@
-package journal_test
+package journal
 
 import (
 	"fmt"
 	"testing"
-
-	"ballast/apply/journal"
 )
 
 func TestHistoryKeepsTheLastHundredApplies(t *testing.T) {
-	memory := journal.Replay(nil)
+	log := &memoryLog{}
+	j := Open(log, "c1")
 	for i := range 250 {
-		for _, plan := range []*journal.Outline{{Digest: fmt.Sprint(i)}, nil} { // an apply and an election
-			begin := &journal.Begin{History: memory.History(), Outline: plan}
-			memory = journal.Replay([]journal.Record{{Kind: journal.KindBegin, Begin: begin}, {Kind: journal.KindEnd}})
+		for _, plan := range []*Outline{{Digest: fmt.Sprint(i)}, nil} { // an apply and an election
+			must(t, j.Append(t.Context(), Record{Kind: KindBegin, Begin: &Begin{Outline: plan}}))
+			must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
 		}
 	}
-	runs := memory.History()
-	if len(runs) != 100 || runs[0].Plan.Digest != "150" || runs[99].Plan.Digest != "249" || runs[99].Result != journal.Done {
-		t.Errorf("%+v", runs)
+	runs, err := Open(log, "c1").History(t.Context())
+	if err != nil || len(runs) != 100 || runs[99].Plan.Digest != "150" || runs[0].Plan.Digest != "249" || runs[0].Result != Done {
+		t.Errorf("%+v: %v", runs, err)
 	}
 }

@@ -1,16 +1,21 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"time"
+
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
 )
 
-// Log holds the text of a journal: a list of records, of which those since the last
-// Begin count, and a lock that ends with its process. There is one in a file (file.go)
-// and one in a topic of the cluster (package state/kafka).
+// Log holds the text of a journal: a checkpoint and the records after it. It also has a lock
+// that ends with its process. There is one in a file (file.go) and one in a topic of the cluster
+// (package state/kafka).
 type Log interface {
 	// Name returns its path or topic, for messages.
 	Name() string
@@ -26,31 +31,49 @@ type Log interface {
 	// Holder returns who has the lock, as given to Lock, and whether anybody has it. It
 	// does not affect runs that hold the lock or wait for it.
 	Holder(ctx context.Context) (holder []byte, held bool, err error)
-	// Records reads all records, oldest first; none if there is no log yet.
+	// Records returns all records, oldest first; none if there is no log yet.
 	Records(ctx context.Context) ([][]byte, error)
-	// Begin replaces all records by one, all or nothing.
-	Begin(ctx context.Context, record []byte) error
-	// Append adds a record. Like Begin, it returns when the record is on stable storage.
+	// Checkpoint replaces all records by one, all or nothing.
+	Checkpoint(ctx context.Context, record []byte) error
+	// Append adds a record. Like Checkpoint, it returns when the record is on stable storage.
+	// After Lock and after an error, Records must be called first.
 	Append(ctx context.Context, record []byte) error
 	// Close releases the lock.
 	Close() error
 }
 
-// Journal writes numbered records to a Log.
+// Journal reads and writes the records of a Log, and keeps what they add up to. It is not safe for
+// concurrent use.
 type Journal struct {
 	log     Log
 	cluster string
-	last    int64 // Seq of the last record, or unknown
 	locked  bool
+
+	state   *State
+	version int     // of the records in the log; 0 if it has none
+	records summary // of the records that state has
+	current bool    // the log was read since Lock, and no write has failed since
+	limit   int     // the size of the records at which a checkpoint can be due
 
 	declaredMinISR DeclaredMinISR // nil: restores have no limit
 }
 
-const unknown = -1
+// summary describes a list of records, so that Read notices if the log has another.
+type summary struct {
+	count    int64
+	bytes    int
+	checksum uint32
+}
+
+func (s *summary) add(text []byte) {
+	s.count++
+	s.bytes += len(text)
+	s.checksum = crc32.Update(s.checksum, crc32.IEEETable, text)
+}
 
 // Open opens the journal of a cluster. It writes nothing: Lock does.
 func Open(log Log, clusterID string) *Journal {
-	return &Journal{log: log, cluster: clusterID, last: unknown}
+	return &Journal{log: log, cluster: clusterID, state: Empty()}
 }
 
 // Name returns the journal's path or topic, for messages.
@@ -66,7 +89,7 @@ func (j *Journal) Lock(ctx context.Context, h Holder) error {
 	if err != nil {
 		return err
 	}
-	j.last = unknown
+	j.current = false
 	err = j.log.Lock(ctx, who)
 	j.locked = err == nil
 	var held interface{ HeldBy() []byte }
@@ -96,67 +119,154 @@ func (j *Journal) HeldBy(ctx context.Context) (*Holder, error) {
 	return &h, nil
 }
 
-// Records reads all records, oldest first; none if there is no journal yet. It returns a
-// *DamagedError if it cannot trust what it reads.
-func (j *Journal) Records(ctx context.Context) ([]Record, error) {
-	j.last = unknown
+// Read returns what the journal's records add up to. It needs no lock. Each call returns the same
+// value, which later reads and writes update. With an error it returns an empty state instead. The
+// error is a *DamagedError if it cannot trust what it reads.
+func (j *Journal) Read(ctx context.Context) (*State, error) {
+	j.current = false
 	texts, err := j.log.Records(ctx)
 	if err != nil {
-		return nil, err
+		return Empty(), err
 	}
-	var out []Record
+	var records summary
+	for _, text := range texts {
+		records.add(text)
+	}
+	if records != j.records {
+		s, version, err := j.replay(texts)
+		if err != nil {
+			return Empty(), err
+		}
+		*j.state = *s
+		j.version = version
+		j.records = records
+	}
+	j.limitRestores(ctx, j.state.Settings)
+	j.current = true
+	return j.state, nil
+}
+
+// replay returns what records add up to, and their version.
+func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
+	s = Empty()
 	for i, text := range texts {
 		r, err := Decode(text)
-		switch {
-		case err != nil:
-		case r.Seq != int64(i+1):
-			err = fmt.Errorf("it is record %d, but %d should follow: records are missing", r.Seq, i+1)
-		case i == 0 && r.Kind != KindBegin:
-			err = fmt.Errorf("the first record is %q, not a begin record", r.Kind)
-		case i == 0 && r.Begin.Cluster != j.cluster:
-			err = fmt.Errorf("it is the journal of cluster %s, not of %s", r.Begin.Cluster, j.cluster)
+		if err == nil {
+			err = j.checkPosition(r, int64(i+1))
+		}
+		if err == nil && i == 0 {
+			version = r.Checkpoint.Version
+		}
+		if err == nil && version <= Version { // a newer one can have other settings, and must have restored them
+			err = checkSettings(r)
 		}
 		if err != nil {
-			return nil, &DamagedError{Name: j.Name(), Line: i + 1, Why: err.Error(), Topic: j.log.Topic()}
+			return nil, 0, &DamagedError{Name: j.Name(), Line: i + 1, Why: err.Error(), Topic: j.log.Topic()}
 		}
-		j.limitRestores(ctx, &r)
-		out = append(out, r)
+		s.add(r)
 	}
-	j.last = int64(len(out))
-	return out, nil
+	if version > Version && (s.Unfinished() || s.Outstanding()) {
+		return nil, 0, fmt.Errorf("%s has an unfinished run of a newer ballast: its journal version is %d, and this ballast has %d. "+
+			"Nothing was written. Upgrade this ballast, or use the newer one to finish or cancel that run", j.Name(), version, Version)
+	}
+	return s, version, nil
 }
 
-// Begin replaces all records with r, whose field Begin must be set.
-func (j *Journal) Begin(ctx context.Context, r Record) (Record, error) {
-	r.Kind = KindBegin
-	r.Begin.Version = Version
-	r.Begin.Cluster = j.cluster
-	return j.write(ctx, r, 1, j.log.Begin)
+// checkPosition returns an error unless a record can be the one with a number in this journal.
+func (j *Journal) checkPosition(r Record, seq int64) error {
+	switch {
+	case r.Seq != seq:
+		return fmt.Errorf("it is record %d, but %d should follow: records are missing", r.Seq, seq)
+	case seq == 1 && r.Checkpoint == nil:
+		return fmt.Errorf("the first record is %q, not a checkpoint", r.Kind)
+	case seq == 1 && r.Checkpoint.Cluster != j.cluster:
+		return fmt.Errorf("it is the journal of cluster %s, not of %s", r.Checkpoint.Cluster, j.cluster)
+	case seq > 1 && r.Checkpoint != nil:
+		return errors.New("it is a second checkpoint")
+	}
+	return nil
 }
 
-// Append adds a record and returns it with its number. It first reads what became of
-// the record before, if that is not known.
-func (j *Journal) Append(ctx context.Context, r Record) (Record, error) {
-	if j.last == unknown {
-		if _, err := j.Records(ctx); err != nil {
-			return r, err
+// checkSettings returns an error if a record has a config that is not a temporary setting.
+func checkSettings(r Record) error {
+	var settings []temporary.Setting
+	if r.Checkpoint != nil {
+		settings = append(settings, r.Checkpoint.Settings...)
+		for _, f := range cmp.Or(r.Checkpoint.Progress, &progress{}).Finished {
+			settings = append(settings, f.Settings...)
 		}
 	}
-	return j.write(ctx, r, j.last+1, j.log.Append)
+	if r.Write != nil {
+		settings = append(settings, r.Write.Settings...)
+	}
+	return errors.Join(lists.Map(settings, temporary.Setting.Validate)...)
 }
 
-func (j *Journal) write(ctx context.Context, r Record, seq int64, write func(context.Context, []byte) error) (Record, error) {
-	r.Seq = seq
-	j.last = unknown
+// refresh reads the log, unless the state is known to have all of it.
+func (j *Journal) refresh(ctx context.Context) (err error) {
+	if !j.current {
+		_, err = j.Read(ctx)
+	}
+	return err
+}
+
+// Append numbers a record, writes it and adds it to the state. The caller must hold the lock. After an
+// error, the log can have the record or not. The next call finds that out first.
+func (j *Journal) Append(ctx context.Context, r Record) error {
+	if err := j.refresh(ctx); err != nil {
+		return err
+	}
+	if err := j.append(ctx, r); err != nil {
+		j.current = false
+		return fmt.Errorf("cannot write the journal: %w", err)
+	}
+	return nil
+}
+
+func (j *Journal) append(ctx context.Context, r Record) error {
+	if j.version != Version { // also if the log is empty
+		if err := j.checkpoint(ctx, true); err != nil {
+			return err
+		}
+	}
+	r.Seq = j.records.count + 1
 	text, err := Encode(r)
 	if err != nil {
-		return r, err
+		return err
 	}
-	if err := write(ctx, text); err != nil {
-		return r, fmt.Errorf("cannot write the journal: %w", err)
+	if err := j.log.Append(ctx, text); err != nil {
+		return err
 	}
-	j.last = seq
-	return r, nil
+	j.records.add(text)
+	j.state.add(r)
+	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
+	if r.Kind == KindWrite || j.records.bytes < minSaving || (j.records.bytes < j.limit && !canShrink) {
+		return nil
+	}
+	return j.checkpoint(ctx, false)
+}
+
+// minSaving is by how many bytes a checkpoint must shorten a journal at least.
+const minSaving = 64 << 10
+
+// checkpoint replaces the records by their sum. Unless it is forced, it does so only if that saves
+// readers a third. So a large state is written again only after many small records.
+func (j *Journal) checkpoint(ctx context.Context, force bool) error {
+	text, err := Encode(j.state.checkpoint(j.cluster))
+	if err != nil {
+		return err
+	}
+	j.limit = len(text) + max(len(text)/2, minSaving)
+	if !force && j.records.bytes < j.limit {
+		return nil
+	}
+	if err := j.log.Checkpoint(ctx, text); err != nil {
+		return err
+	}
+	j.version = Version
+	j.records = summary{}
+	j.records.add(text)
+	return nil
 }
 
 // Close releases the lock.

@@ -3,7 +3,6 @@ package journal
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,25 +34,23 @@ func must(t testing.TB, err error) {
 
 func ptr(s string) *string { return &s }
 
-// written is a local journal of four records, closed.
+// written is a local journal of five records, closed.
 func written(t testing.TB) (dir string, text []byte) {
 	t.Helper()
 	dir = t.TempDir()
 	j := open(t, dir, "c1")
 	must(t, j.Lock(t.Context(), Holder{User: "ann", Host: "runner-1"}))
-	_, err := j.Begin(t.Context(), Record{Begin: &Begin{}})
-	must(t, err)
 	m := plans.Move{Topic: "orders", Before: []state.BrokerID{1}, After: []state.BrokerID{1, 2}}
 	for _, r := range []Record{
+		{Kind: KindBegin, Begin: &Begin{}},
 		{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{m}}},
-		{Kind: KindAnswer, Answer: &Answer{Write: 2}},
+		{Kind: KindAnswer, Answer: &Answer{Write: 3}},
 		{Kind: KindEnded, Moves: []plans.Move{m}},
 	} {
-		_, err := j.Append(t.Context(), r)
-		must(t, err)
+		must(t, j.Append(t.Context(), r))
 	}
 	must(t, j.Close())
-	text, err = os.ReadFile(j.Name())
+	text, err := os.ReadFile(j.Name())
 	must(t, err)
 	return dir, text
 }
@@ -89,15 +86,21 @@ func TestALockWhoseFileWasDeletedIsNotHeld(t *testing.T) {
 		t.Error("held although a second run has the lock")
 	}
 	must(t, second.Held(t.Context()))
+	for range 2 { // the second run's journal is empty at first
+		if j.Append(t.Context(), Record{Kind: KindStop}) == nil {
+			t.Error("it writes to the journal of the second run")
+		}
+		must(t, second.Append(t.Context(), Record{Kind: KindStop}))
+	}
 }
 
 func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	begin := Record{Kind: KindBegin, Begin: &Begin{Plan: []byte("{}")}}
 	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}} // by `throttle clear`, which was killed
-	if m := Replay([]Record{begin, {Kind: KindEnd}, later}); m.Unfinished() || !m.Complete() {
+	if m := stateAfter(begin, Record{Kind: KindEnd}, later); m.Unfinished() || !m.Complete() {
 		t.Error("it could be resumed")
 	}
-	if m := Replay([]Record{begin, {Kind: KindStop}, {Kind: KindResume}, later}); !m.Unfinished() {
+	if m := stateAfter(begin, Record{Kind: KindStop}, Record{Kind: KindResume}, later); !m.Unfinished() {
 		t.Error("a run that was killed has ended")
 	}
 }
@@ -110,25 +113,23 @@ func TestAJournalCutAtAnyByte(t *testing.T) {
 	for n := range text {
 		j := open(t, dir, "c1")
 		must(t, os.WriteFile(j.Name(), text[:n], 0o644))
-		records, err := j.Records(t.Context())
+		s, err := j.Read(t.Context())
 		if n <= first {
 			if !errors.As(err, new(*DamagedError)) {
 				t.Fatalf("cut at %d: %v", n, err)
 			}
 			continue
 		}
-		whole := bytes.Count(text[:n], []byte{'\n'})
-		if err != nil || len(records) != whole {
-			t.Fatalf("cut at %d: %d records, %v; want %d", n, len(records), err, whole)
+		whole := int64(bytes.Count(text[:n], []byte{'\n'}))
+		if err != nil || s.Last.Seq != whole {
+			t.Fatalf("cut at %d: %d records, %v; want %d", n, s.Last.Seq, err, whole)
 		}
-		last, err := j.Append(t.Context(), Record{Kind: KindEnd})
-		if err != nil || last.Seq != int64(whole+1) {
-			t.Fatalf("cut at %d: appended as %d, %v", n, last.Seq, err)
-		}
-		if records, err = j.Records(t.Context()); err != nil || len(records) != whole+1 || records[whole].Kind != KindEnd {
-			t.Fatalf("cut at %d and written on: %d records, %v", n, len(records), err)
-		}
+		must(t, j.Lock(t.Context(), Holder{}))
+		must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
 		must(t, j.Close())
+		if s, err = open(t, dir, "c1").Read(t.Context()); err != nil || s.Last.Seq != whole+1 || !s.Complete() {
+			t.Fatalf("cut at %d and written on: %d records, %v", n, s.Last.Seq, err)
+		}
 	}
 }
 
@@ -145,18 +146,19 @@ func TestAnUnreadableJournalIsRefusedWithItsLine(t *testing.T) {
 		line int
 		why  string
 	}{
-		"edited":          {bytes.Join([][]byte{lines[0], bytes.Replace(lines[1], []byte("orders"), []byte("orderz"), 1), lines[2]}, nil), 2, "checksum"},
+		"edited":          {bytes.Join([][]byte{lines[0], lines[1], bytes.Replace(lines[2], []byte("orders"), []byte("orderz"), 1)}, nil), 3, "checksum"},
 		"a line missing":  {bytes.Join([][]byte{lines[0], lines[2]}, nil), 2, "records are missing"},
 		"another file":    {[]byte("hello\n"), 1, "not a record"},
 		"empty":           {nil, 1, "empty"},
 		"no beginning":    {lines[1], 1, "1 should follow"},
-		"another cluster": {encoded(Record{Seq: 1, Kind: KindBegin, Begin: &Begin{Version: Version, Cluster: "c2"}}), 1, "of cluster c2, not of c1"},
-		"another version": {encoded(Record{Seq: 1, Kind: KindBegin, Begin: &Begin{Version: 1, Cluster: "c1"}}), 1, "journal version 1"},
+		"no checkpoint":   {encoded(Record{Seq: 1, Kind: KindEnd}), 1, "not a checkpoint"},
+		"two checkpoints": {append(encoded(Empty().checkpoint("c1")), encoded(Record{Seq: 2, Checkpoint: &Checkpoint{}})...), 2, "second checkpoint"},
+		"another cluster": {encoded(Empty().checkpoint("c2")), 1, "of cluster c2, not of c1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := open(t, dir, "c1")
 			must(t, os.WriteFile(j.Name(), c.text, 0o644))
-			_, err := j.Records(t.Context())
+			_, err := j.Read(t.Context())
 			var damaged *DamagedError
 			if !errors.As(err, &damaged) || damaged.Line != c.line || !strings.Contains(err.Error(), c.why) || !strings.Contains(err.Error(), j.Name()) {
 				t.Error(err)
@@ -185,14 +187,18 @@ func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 		{temporary.Setting{Key: temporary.Key{Type: state.BrokerResource, Of: "1", Name: "log.retention.ms"}, Prior: ptr("1")}, false},
 		{temporary.Setting{Key: temporary.Key{Type: state.TopicResource, Of: "orders", Name: rate}, Prior: ptr("1")}, false},
 	} {
-		for _, r := range []Record{
-			{Kind: KindBegin, Begin: &Begin{Version: Version, Settings: []temporary.Setting{c.Setting}}},
-			{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{c.Setting}}},
+		settings := []temporary.Setting{c.Setting}
+		inVersion3, err := marshal(settings)
+		must(t, err)
+		for _, records := range [][]Record{
+			{{Kind: KindCheckpoint, Checkpoint: &Checkpoint{Version: Version, Settings: settings}}},
+			{{Kind: KindCheckpoint, Checkpoint: &Checkpoint{Version: Version, Progress: &progress{Finished: []finished{{Settings: settings}}}}}},
+			{{Kind: KindBegin, Begin: &Begin{Unknown: UnknownFields{"version": []byte("3"), "settings": inVersion3}}}},
+			{Empty().checkpoint(""), {Kind: KindWrite, Write: &Write{Op: OpSet, Settings: settings}}},
 		} {
-			line, err := Encode(r)
-			must(t, err)
-			if _, err := Decode(line); (err == nil) != c.ok {
-				t.Errorf("%s: %v", line, err)
+			log := logOf(t, records...)
+			if _, err := Open(log, "").Read(t.Context()); (err == nil) != c.ok {
+				t.Errorf("%s: %v", log.records, err)
 			}
 		}
 	}
@@ -212,6 +218,7 @@ func withRightChecksums(text []byte) []byte {
 func FuzzRecords(f *testing.F) {
 	_, text := written(f)
 	f.Add(text, true)
+	f.Add([]byte(strings.Join(finishedJournal(3), "\n")+"\n"), true)
 	f.Add(text[:len(text)-7], false)
 	f.Fuzz(func(t *testing.T, text []byte, forged bool) {
 		if forged {
@@ -220,17 +227,14 @@ func FuzzRecords(f *testing.F) {
 		j := open(t, t.TempDir(), "c1")
 		must(t, os.MkdirAll(filepath.Dir(j.Name()), 0o755))
 		must(t, os.WriteFile(j.Name(), text, 0o644))
-		records, err := j.Records(t.Context())
-		if (err == nil) != (len(records) > 0) {
-			t.Fatalf("%d records, %v", len(records), err)
+		s, err := j.Read(t.Context())
+		if err != nil {
+			return
 		}
-		Replay(records)
-		for _, r := range records {
-			line, err := Encode(r)
-			must(t, err)
-			if again, err := Decode(line); err != nil || fmt.Sprint(again.Kind, again.Seq) != fmt.Sprint(r.Kind, r.Seq) {
-				t.Fatalf("%s does not read back: %v", line, err)
-			}
+		s.Cursors()
+		_, _ = j.History(t.Context())
+		if _, err := Open(logOf(t, s.checkpoint("c1")), "c1").Read(t.Context()); err != nil {
+			t.Fatal("its checkpoint does not read back:", err)
 		}
 	})
 }
@@ -238,8 +242,8 @@ func FuzzRecords(f *testing.F) {
 func TestARecordCannotHideSettingsBehindOtherContent(t *testing.T) {
 	forged := []temporary.Setting{{Key: temporary.TopicKey("orders", "retention.ms"), Prior: ptr("1"), Ours: []string{"9"}}}
 	for _, r := range []Record{
-		{Kind: KindBegin, Begin: &Begin{Version: Version, Settings: forged}, Write: &Write{Op: OpSet}},
-		{Kind: KindWrite, Begin: &Begin{Version: Version}, Write: &Write{Op: OpSet, Settings: forged}},
+		{Kind: KindBegin, Begin: &Begin{}, Write: &Write{Op: OpSet, Settings: forged}},
+		{Kind: KindWrite, Begin: &Begin{}, Write: &Write{Op: OpSet, Settings: forged}},
 		{Kind: KindStop, Write: &Write{Op: OpRestore}},
 	} {
 		line, err := Encode(r)

@@ -15,22 +15,17 @@ func LogDirItem(m *plans.LogDirMove) Item {
 
 // addLogDirs adds what a record says about moves between log dirs, and about cordons.
 func (s *State) addLogDirs(r Record) {
-	var started []plans.LogDirMove
 	switch {
-	case r.Begin != nil:
-		started = r.Begin.LogDirMoves
-		maps.Copy(s.Cordons, r.Begin.Cordons)
 	case r.Write != nil:
-		started = r.Write.LogDirMoves
+		for _, move := range r.Write.LogDirMoves {
+			s.LogDirMoves[move.Request()] = move
+		}
 	case r.Answer != nil && s.Last.Write != nil:
 		for i, move := range s.Last.Write.LogDirMoves {
 			if r.Answer.of(i) == Refused {
 				delete(s.LogDirMoves, move.Request())
 			}
 		}
-	}
-	for _, move := range started {
-		s.LogDirMoves[move.Request()] = move
 	}
 	for _, move := range r.LogDirMoves {
 		delete(s.LogDirMoves, move.Request())

@@ -13,19 +13,12 @@ import (
 // an inherited one. It returns false if that is undeclared or unknown.
 type DeclaredMinISR func(ctx context.Context, topic string) (state.ConfigValue, bool)
 
-// LimitRestores makes Records return no held min ISR that would be restored to more than is
+// LimitRestores makes Read return no held min ISR that would be restored to more than is
 // declared. Anybody who can write to the journal could otherwise stop a topic's producers.
 func (j *Journal) LimitRestores(declared DeclaredMinISR) { j.declaredMinISR = declared }
 
-func (j *Journal) limitRestores(ctx context.Context, r *Record) {
-	var settings []temporary.Setting
-	if r.Begin != nil {
-		settings = r.Begin.Settings
-	} else if r.Write != nil {
-		settings = r.Write.Settings
-	}
-	for i := range settings {
-		s := &settings[i]
+func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
+	for key, s := range settings {
 		if j.declaredMinISR == nil || !s.IsMinISR() || s.Prior == nil {
 			continue
 		}
@@ -36,6 +29,7 @@ func (j *Journal) limitRestores(ctx context.Context, r *Record) {
 		default:
 			s.Prior, s.Inherited = nil, &limit
 		}
+		settings[key] = s
 	}
 }
 

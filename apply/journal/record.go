@@ -1,11 +1,8 @@
 package journal
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"hash/crc32"
 	"time"
 
 	"ballast/apply/temporary"
@@ -14,65 +11,63 @@ import (
 	"ballast/state"
 )
 
-// Version is the version of the journal's records.
-const Version = 3
-
 // Kind says what a Record is about.
 type Kind string
 
 // The kinds of records.
 const (
-	KindBegin    Kind = "begin"    // the first: the plan, and what an earlier run has left
-	KindResume   Kind = "resume"   // another run continues
-	KindWrite    Kind = "write"    // a write to the cluster is about to be sent
-	KindAnswer   Kind = "answer"   // what the cluster answered to it
-	KindEnded    Kind = "ended"    // moves of ours have ended
-	KindLost     Kind = "lost"     // moves of ours are over, but not as planned
-	KindReleased Kind = "released" // temporary settings are restored, or no longer ours
-	KindCordons  Kind = "cordons"  // a drain is about to extend somebody else's cordons
-	KindCursor   Kind = "cursor"   // `apply -changed` has moved a cursor, or has changed its open keys
-	KindPace     Kind = "pace"     // how fast the copies are, for status
-	KindStop     Kind = "stop"     // a run stopped before its end
-	KindEnd      Kind = "end"      // the plan is carried out, or cancelled
+	KindCheckpoint Kind = "checkpoint" // the first: what all earlier records added up to
+	KindBegin      Kind = "begin"      // a new plan begins, and takes over what earlier runs have left
+	KindResume     Kind = "resume"     // another run continues
+	KindWrite      Kind = "write"      // a write to the cluster is about to be sent
+	KindAnswer     Kind = "answer"     // what the cluster answered to it
+	KindEnded      Kind = "ended"      // moves of ours have ended
+	KindLost       Kind = "lost"       // moves of ours are over, but not as planned
+	KindReleased   Kind = "released"   // temporary settings are restored, or no longer ours
+	KindCordons    Kind = "cordons"    // a drain is about to extend somebody else's cordons
+	KindCursor     Kind = "cursor"     // `apply -changed` has moved a cursor, or has changed its open keys
+	KindPace       Kind = "pace"       // how fast the copies are, for status
+	KindStop       Kind = "stop"       // a run stopped before its end
+	KindEnd        Kind = "end"        // the plan is carried out, or cancelled
 )
 
 // Record is one entry of a journal.
 type Record struct {
-	Seq         int64                     `json:"seq"` // from 1, without gaps
-	At          time.Time                 `json:"at"`
-	Kind        Kind                      `json:"kind"`
-	Begin       *Begin                    `json:"begin,omitempty"`
-	Write       *Write                    `json:"write,omitempty"`
-	Answer      *Answer                   `json:"answer,omitempty"`
-	Moves       []plans.Move              `json:"moves,omitempty"`         // of ended and lost
-	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // of ended and lost
-	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
-	Released    []temporary.Key           `json:"released,omitempty"`
-	Cursors     map[string]Cursor         `json:"cursors,omitempty"` // see State.Cursors
-	Pace        *throttle.Pace            `json:"pace,omitempty"`
-	Note        string                    `json:"note,omitempty"`      // of stop: why
-	Cancelled   bool                      `json:"cancelled,omitempty"` // of end: cancel has ended the plan
-	Holder      *Holder                   `json:"holder,omitempty"`
+	Seq    int64     `json:"seq"` // from 1 at the checkpoint, without gaps
+	At     time.Time `json:"at"`
+	Kind   Kind      `json:"kind"`
+	Holder *Holder   `json:"holder,omitempty"` // in records that begin or end a run
+
+	// Each of these is set in records of the kind with its name.
+	Checkpoint *Checkpoint               `json:"checkpoint,omitempty"`
+	Begin      *Begin                    `json:"begin,omitempty"`
+	Write      *Write                    `json:"write,omitempty"`
+	Answer     *Answer                   `json:"answer,omitempty"`
+	Released   []temporary.Key           `json:"released,omitempty"`
+	Cordons    map[state.BrokerID]string `json:"cordons,omitempty"` // see State.Cordons
+	Cursor     *cursorChange             `json:"cursor,omitempty"`
+	Pace       *throttle.Pace            `json:"pace,omitempty"`
+
+	Moves       []plans.Move       `json:"moves,omitempty"`         // in the kinds ended and lost
+	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"` // in the kinds ended and lost
+	Note        string             `json:"note,omitempty"`          // in the kind stop: why the run stopped
+	Cancelled   bool               `json:"cancelled,omitempty"`     // in the kind end: cancel has ended the plan
+	Cursors     map[string]Cursor  `json:"cursors,omitempty"`       // in the kind cursor up to version 3: whole cursors
+
+	// The next checkpoint record has the last value of each unknown field.
+	Unknown UnknownFields `json:",embed"`
 }
 
-// Begin is what a journal begins with: all that another run needs to continue.
+// Begin is all that another run needs to continue a plan.
 type Begin struct {
-	Version  int                 `json:"version"`
-	Cluster  string              `json:"cluster"`            // its id
-	Plan     json.RawMessage     `json:"plan,omitempty"`     // the plan document; none for cancel and elect
-	Throttle *int64              `json:"throttle,omitempty"` // as given with -throttle
-	Baseline Baseline            `json:"baseline"`
-	Moves    []plans.Move        `json:"moves,omitempty"`    // of an earlier run, that may still be in flight
-	Settings []temporary.Setting `json:"settings,omitempty"` // of an earlier run, that may still be set
+	Plan      json.RawMessage `json:"plan,omitempty"`     // the plan document; none for cancel and elect
+	Outline   *Outline        `json:"outline,omitempty"`  // of Plan
+	Throttle  *int64          `json:"throttle,omitempty"` // as given with -throttle
+	Baseline  Baseline        `json:"baseline"`
+	Suspended []Suspended     `json:"suspended,omitempty"` // oldest first
+	Waiting   bool            `json:"waiting,omitempty"`   // no run begins: the plan was suspended, and waits for -resume
 
-	Outline     *Outline                  `json:"outline,omitempty"`       // of Plan
-	History     []Run                     `json:"history,omitempty"`       // the earlier runs, oldest first
-	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"` // like Moves
-	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`       // see State.Cordons
-
-	Cursors   map[string]Cursor `json:"cursors,omitempty"`   // see State.Cursors
-	Suspended []Suspended       `json:"suspended,omitempty"` // oldest first
-	Waiting   bool              `json:"waiting,omitempty"`   // no run begins: the plan was suspended, and waits for -resume
+	Unknown UnknownFields `json:",embed"`
 }
 
 // Baseline is what was unhealthy before the first write. No gate waits for it.
@@ -152,112 +147,4 @@ func (h Holder) String() string {
 		s += " since " + h.Since.UTC().Format(time.RFC3339)
 	}
 	return s
-}
-
-// A line of the journal is a JSON object whose first member has a fixed width: the CRC-32 of
-// the object without that member. The checksum covers the exact bytes, so it is verified
-// before anything is parsed.
-const (
-	headerStart = `{"sum":"`
-	headerBytes = len(`{"sum":"01234567",`)
-)
-
-// header returns what replaces the opening brace of a record's JSON.
-func header(body []byte) []byte {
-	return fmt.Appendf(nil, `%s%08x",`, headerStart, crc32.ChecksumIEEE(body))
-}
-
-// Encode returns a record as one line with its checksum, without a line break.
-func Encode(r Record) ([]byte, error) {
-	body, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
-	return append(header(body), body[len("{"):]...), nil
-}
-
-// verifiedBody returns the JSON of a line's record, if its checksum is right.
-func verifiedBody(line []byte) ([]byte, error) {
-	if len(line) == 0 {
-		return nil, errors.New("it is empty")
-	}
-	if len(line) < headerBytes || !bytes.HasPrefix(line, []byte(headerStart)) {
-		return nil, errors.New("not a record of a ballast journal")
-	}
-	body := append([]byte("{"), line[headerBytes:]...)
-	if !bytes.HasPrefix(line, header(body)) {
-		return nil, fmt.Errorf("its checksum is wrong, not %08x: it was edited or damaged", crc32.ChecksumIEEE(body))
-	}
-	return body, nil
-}
-
-// checkVersion comes before the strict decoding, which would only report an unknown field.
-func checkVersion(body []byte) error {
-	var r struct{ Begin *struct{ Version int } }
-	if json.Unmarshal(body, &r) != nil || r.Begin == nil || r.Begin.Version == Version {
-		return nil
-	}
-	return fmt.Errorf("it has journal version %d, and this ballast reads version %d. The ballast that wrote it can finish its run",
-		r.Begin.Version, Version)
-}
-
-// Decode reads one line. It returns an error for a wrong checksum, another Version, or a
-// record that no run writes.
-func Decode(line []byte) (Record, error) {
-	var r Record
-	body, err := verifiedBody(line)
-	if err != nil {
-		return r, err
-	}
-	if err := checkVersion(body); err != nil {
-		return r, err
-	}
-	dec := json.NewDecoder(bytes.NewReader(body))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&r); err != nil {
-		return r, err
-	}
-	return r, r.validate()
-}
-
-// validate refuses a record that no run writes: one with the content of another kind, or with
-// a config that is not a temporary setting.
-func (r Record) validate() error {
-	hasContent := map[Kind]bool{KindBegin: r.Begin != nil, KindWrite: r.Write != nil, KindAnswer: r.Answer != nil}
-	if has, needed := hasContent[r.Kind]; needed && !has {
-		return fmt.Errorf("it is a %s record without its content", r.Kind)
-	}
-	for kind, has := range hasContent {
-		if has && kind != r.Kind {
-			return fmt.Errorf("it is a %q record with the content of another kind", r.Kind)
-		}
-	}
-	var settings []temporary.Setting
-	if r.Begin != nil {
-		settings = append(settings, r.Begin.Settings...)
-	}
-	if r.Write != nil {
-		settings = append(settings, r.Write.Settings...)
-	}
-	for _, s := range settings {
-		if err := s.Validate(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// EncodePlan returns a plan in the form of Begin.Plan.
-func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
-	var out bytes.Buffer
-	if err := plans.Encode(&out, p); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSpace(out.Bytes()), nil
-}
-
-// DecodePlan reads the plan as a plan file is read: one whose steps do not follow
-// from its changes, or that was edited, is refused.
-func (b *Begin) DecodePlan(name string) (*plans.Plan, error) {
-	return plans.Decode(bytes.NewReader(b.Plan), "the plan in "+name)
 }

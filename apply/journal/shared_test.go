@@ -45,31 +45,27 @@ func (c *cluster) log() *kafka.Log {
 
 func (c *cluster) open() *journal.Journal { return journal.Open(c.log(), c.client.ClusterID()) }
 
-func begins(cluster string) journal.Record {
-	return journal.Record{Kind: journal.KindBegin, Begin: &journal.Begin{Version: journal.Version, Cluster: cluster}}
+func checkpointOf(cluster string) journal.Record {
+	return journal.Record{Kind: journal.KindCheckpoint, Checkpoint: &journal.Checkpoint{Version: journal.Version, Cluster: cluster}}
 }
 
 func TestTheNextRunFindsASharedJournal(t *testing.T) {
 	c := newCluster(t)
-	first := c.open()
-	if records, err := first.Records(t.Context()); err != nil || len(records) > 0 {
-		t.Fatal("before the topic exists:", records, err)
+	first, next := c.open(), c.open()
+	if s, err := next.Read(t.Context()); err != nil || s.Begin != nil {
+		t.Fatal("before the topic exists:", s, err)
 	}
 	c.must(first.Lock(t.Context(), journal.Holder{}))
-	_, err := first.Begin(t.Context(), journal.Record{Begin: &journal.Begin{}})
-	c.must(err)
-	if r, err := first.Append(t.Context(), journal.Record{Kind: journal.KindResume}); err != nil || r.Seq != 2 {
-		t.Fatalf("record %d: %v", r.Seq, err)
+	c.must(first.Append(t.Context(), journal.Record{Kind: journal.KindBegin, Begin: &journal.Begin{Plan: []byte("{}")}}))
+	if s, err := next.Read(t.Context()); err != nil || !s.Unfinished() {
+		t.Fatal("during the run:", s, err)
 	}
+	c.must(first.Append(t.Context(), journal.Record{Kind: journal.KindStop, Note: "interrupted"}))
 	c.must(first.Close())
-	next := c.open()
 	c.must(next.Lock(t.Context(), journal.Holder{}))
-	if r, err := next.Append(t.Context(), journal.Record{Kind: journal.KindEnd}); err != nil || r.Seq != 3 {
-		t.Fatalf("record %d: %v", r.Seq, err)
-	}
-	records, err := c.open().Records(t.Context())
-	if err != nil || len(records) != 3 || records[0].Kind != journal.KindBegin || records[2].Kind != journal.KindEnd {
-		t.Errorf("%+v: %v", records, err)
+	c.must(next.Append(t.Context(), journal.Record{Kind: journal.KindEnd}))
+	if s, err := c.open().Read(t.Context()); err != nil || s.Note != "interrupted" || !s.Complete() {
+		t.Errorf("%+v: %v", s, err)
 	}
 }
 
@@ -85,11 +81,11 @@ func TestAnUnreadableSharedJournalIsRefused(t *testing.T) {
 	}
 	for name, x := range map[string]struct{ record, why string }{
 		"garbage":         {"hello", "not a record"},
-		"another cluster": {encoded(1, begins("elsewhere")), "of cluster elsewhere"},
-		"a number":        {encoded(7, begins(c.client.ClusterID())), "it is record 7, but 1 should follow"},
+		"another cluster": {encoded(1, checkpointOf("elsewhere")), "of cluster elsewhere"},
+		"a number":        {encoded(7, checkpointOf(c.client.ClusterID())), "it is record 7, but 1 should follow"},
 	} {
-		c.must(log.Begin(t.Context(), []byte(x.record)))
-		_, err := c.open().Records(t.Context())
+		c.must(log.Checkpoint(t.Context(), []byte(x.record)))
+		_, err := c.open().Read(t.Context())
 		if !errors.As(err, new(*journal.DamagedError)) || !strings.Contains(err.Error(), x.why) || !strings.Contains(err.Error(), `the topic "runs", record 1`) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -14,28 +14,30 @@ import (
 // State is what a journal's records add up to. A run adds each record that it
 // writes, so that it knows the same as the next run would read.
 type State struct {
-	Begin    *Begin                              // nil if the journal is empty
+	// These outlast a plan.
+	Moves       map[state.TopicPartition]plans.Move    // that ballast has started, and that may be in flight
+	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // likewise
+	Settings    map[temporary.Key]temporary.Setting    // that ballast must restore
+	Cordons     map[state.BrokerID]string              // cordoned.log.dirs before the last drain that extended it
+	cursors     map[string]Cursor                      // see Cursors
+	history     history
+
+	unknownInRecords, unknownInCheckpoint UnknownFields
+
+	// These are about the last plan. Once it has ended, a checkpoint drops Begin.Plan, Ended and Outcomes.
+	Begin    *Begin                              // nil if no plan has begun
 	Note     string                              // why the last run stopped
-	Moves    map[state.TopicPartition]plans.Move // that ballast has started, and that may be in flight
-	Settings map[temporary.Key]temporary.Setting // that ballast must restore
 	Ended    map[state.TopicPartition]bool       // moves of the plan that ended as submitted
 	Cancels  map[state.TopicPartition]plans.Move // that were asked for, and are not known to have ended
+	Outcomes map[Request]Outcome                 // what became of each part of the plan; none: it was not asked for
 	Pace     *throttle.Pace                      // the last one of the present run, or nil
 	Spent    time.Duration                       // by the runs before the present one
+	since    time.Time                           // when the present run began
+	ended    bool                                // the plan has ended. Later records of other commands do not change that
+	finished []finished                          // oldest first
 
-	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // of ours, that may be in flight
-	Cordons     map[state.BrokerID]string              // cordoned.log.dirs before the last drain that extended it
-	Cursors     map[string]Cursor                      // by the path of a directory in its repository
-
-	Outcomes map[Request]Outcome // what became of each part of the plan; none: it was not asked for
-	Last     Record              // the last one
-
-	ended bool // the last apply has ended. Later records of other commands do not change that
-
+	Last        Record                 // the last one
 	firstWrites map[temporary.Key]bool // the settings of the last write that had no record before
-
-	since   time.Time // when the present run began
-	history history
 }
 
 // Request is a kind of write for one part of a plan.
@@ -47,7 +49,7 @@ type Request struct {
 // Outcome is what the cluster answered to the last write for a part of a plan.
 type Outcome int
 
-// The outcomes.
+// The outcomes. Checkpoints have their numbers.
 const (
 	Unanswered Outcome = iota // it may have been carried out
 	Accepted
@@ -67,23 +69,33 @@ func (a *Answer) of(i int) Outcome {
 
 const opReassign = Op(plans.Reassign)
 
-// Replay returns the state after some records, oldest first.
-func Replay(records []Record) *State {
+// Empty returns the state of a journal without records.
+func Empty() *State {
 	s := &State{
-		Moves:    map[state.TopicPartition]plans.Move{},
-		Settings: map[temporary.Key]temporary.Setting{},
-		Ended:    map[state.TopicPartition]bool{},
-		Cancels:  map[state.TopicPartition]plans.Move{},
-		Outcomes: map[Request]Outcome{},
-
+		Moves:       map[state.TopicPartition]plans.Move{},
 		LogDirMoves: map[state.AlterLogDir]plans.LogDirMove{},
+		Settings:    map[temporary.Key]temporary.Setting{},
 		Cordons:     map[state.BrokerID]string{},
-		Cursors:     map[string]Cursor{},
+		cursors:     map[string]Cursor{},
+
+		unknownInRecords: UnknownFields{},
 	}
-	for _, r := range records {
-		s.Add(r)
-	}
+	s.begin(nil, time.Time{})
 	return s
+}
+
+// begin forgets all that is about the last plan.
+func (s *State) begin(b *Begin, at time.Time) {
+	s.Begin = b
+	s.Note = ""
+	s.Ended = map[state.TopicPartition]bool{}
+	s.Cancels = map[state.TopicPartition]plans.Move{}
+	s.Outcomes = map[Request]Outcome{}
+	s.Pace = nil
+	s.Spent = 0
+	s.since = at
+	s.ended = false
+	s.finished = nil
 }
 
 // Unfinished reports whether the journal is about an apply that has not ended.
@@ -99,19 +111,14 @@ func (s *State) Outstanding() bool {
 	return len(s.Moves) > 0 || len(s.LogDirMoves) > 0 || len(s.Settings) > 0
 }
 
-// Add adds a record.
-func (s *State) Add(r Record) {
+// add adds a record. It ignores the kinds of newer versions.
+func (s *State) add(r Record) {
+	if r.Checkpoint != nil {
+		s.restore(r.Checkpoint)
+	}
 	switch r.Kind {
 	case KindBegin:
-		s.Begin = r.Begin
-		s.since = r.At
-		s.ended = false
-		for _, move := range r.Begin.Moves {
-			s.Moves[move.Key()] = move
-		}
-		for _, setting := range r.Begin.Settings {
-			s.Settings[setting.Key] = setting
-		}
+		s.begin(r.Begin, r.At)
 	case KindResume:
 		s.Pace = nil
 		s.Spent += s.Last.At.Sub(s.since) // the time between two runs does not count
@@ -124,6 +131,7 @@ func (s *State) Add(r Record) {
 			s.addAnswer(w, r.Answer)
 		}
 	case KindEnded:
+		s.noteFinished(r)
 		for _, move := range r.Moves {
 			delete(s.Moves, move.Key())
 			s.Ended[move.Key()] = true
@@ -135,6 +143,7 @@ func (s *State) Add(r Record) {
 			delete(s.Outcomes, MoveRequest(plans.Reassign, move.Topic, move.Partition))
 		}
 	case KindReleased:
+		s.noteFinished(r)
 		for _, key := range r.Released {
 			delete(s.Settings, key)
 		}
@@ -144,8 +153,9 @@ func (s *State) Add(r Record) {
 		s.Note = r.Note
 	case KindEnd:
 		s.ended = true
-	case KindCordons, KindCursor: // see below
+	case KindCheckpoint, KindCordons, KindCursor: // these are added by their fields
 	}
+	maps.Copy(s.unknownInRecords, r.Unknown)
 	s.history.add(r)
 	s.addLogDirs(r)
 	s.addCursors(r)
@@ -187,14 +197,19 @@ func (s *State) addAnswer(w *Write, a *Answer) {
 	for i, written := range w.Settings {
 		// A first value that Kafka has refused needs no restore, which it could refuse, too.
 		neverSet := w.Op == OpSet && a.of(i) == Refused && s.firstWrites[written.Key]
-		setting := s.Setting(written.Key)
 		switch {
 		case neverSet:
 			delete(s.Settings, written.Key)
-		case setting != nil && w.Op == OpRestore && a.of(i) == Accepted:
-			setting.Restored = true
-			s.Settings[setting.Key] = *setting
+		case w.Op == OpRestore && a.of(i) == Accepted:
+			s.markRestored(written.Key)
 		}
+	}
+}
+
+func (s *State) markRestored(key temporary.Key) {
+	if setting, ok := s.Settings[key]; ok {
+		setting.Restored = true
+		s.Settings[key] = setting
 	}
 }
 
@@ -207,8 +222,10 @@ func (s *State) Setting(key temporary.Key) *temporary.Setting {
 }
 
 // SortedMoves lists the moves of ours by topic and partition.
-func (s *State) SortedMoves() []plans.Move {
-	return slices.SortedFunc(maps.Values(s.Moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
+func (s *State) SortedMoves() []plans.Move { return sortedMoves(s.Moves) }
+
+func sortedMoves(moves map[state.TopicPartition]plans.Move) []plans.Move {
+	return slices.SortedFunc(maps.Values(moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
 }
 
 // SortedSettings lists the temporary settings, brokers' before topics'.

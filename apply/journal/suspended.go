@@ -11,7 +11,7 @@ type Suspended struct {
 	Baseline Baseline        `json:"baseline"`
 }
 
-// Begin returns the beginning of a journal from which the plan can be resumed.
+// Begin returns the record from which the plan can be resumed.
 func (s Suspended) Begin() *Begin {
 	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Waiting: true}
 }

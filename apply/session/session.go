@@ -20,8 +20,8 @@ import (
 // Session is one command at work. It reads the cluster, and writes to it and to the journal.
 type Session struct {
 	Env
-	Recorded    *journal.State
-	View        *View // the cluster as it was last read
+	Recorded    *journal.State // empty before Lock; from then on, the journal keeps it up to date
+	View        *View          // the cluster as it was last read
 	Began       time.Time
 	MaxDuration time.Duration // 0: no limit
 	JournalLost bool          // the journal or its lock is lost, so nothing more may be written
@@ -64,7 +64,7 @@ func New(ctx context.Context, e Env) *Session {
 	}()
 	return &Session{
 		Env:       e,
-		Recorded:  journal.Replay(nil),
+		Recorded:  journal.Empty(),
 		Began:     e.Clock.Now(),
 		Ctx:       ctx,
 		ReadCtx:   reads,
@@ -82,12 +82,9 @@ func (s *Session) Lock() error {
 	if err := s.waitForLock(); err != nil {
 		return err
 	}
-	records, err := s.Journal.Records(s.ReadCtx)
-	if err != nil {
-		return err
-	}
-	s.Recorded = journal.Replay(records)
-	return nil
+	var err error
+	s.Recorded, err = s.Journal.Read(s.ReadCtx)
+	return err
 }
 
 // waitForLock tries the lock until LockTimeout has passed. It names each holder once.
@@ -202,35 +199,25 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 
 // Record writes a record to the journal.
 func (s *Session) Record(r journal.Record) error {
-	r.At = s.Clock.Now().UTC()
-	done := s.reportIfSlow("the journal in " + s.Journal.Name())
-	r, err := s.Journal.Append(context.WithoutCancel(s.Ctx), r)
-	done()
-	if err != nil {
+	if err := s.append(r); err != nil {
 		s.JournalLost = true
 		return fmt.Errorf("%w. Nothing more was written to the cluster", err)
 	}
-	s.Recorded.Add(r)
 	return nil
 }
 
-// Begin replaces the journal by one that begins with b and with the moves and settings
-// that an earlier run has left.
+// Begin records that a new plan begins. It takes over the moves and settings that earlier runs have left.
 func (s *Session) Begin(b *journal.Begin) error {
-	b.History = s.Recorded.History()
-	b.Moves = s.Recorded.SortedMoves()
-	b.LogDirMoves = s.Recorded.SortedLogDirMoves()
-	b.Cordons = s.Recorded.Cordons
-	b.Cursors = s.Recorded.Cursors
-	b.Settings = s.Recorded.SortedSettings()
-	done := s.reportIfSlow("the journal in " + s.Journal.Name())
-	r, err := s.Journal.Begin(context.WithoutCancel(s.Ctx), journal.Record{At: s.Clock.Now().UTC(), Holder: &s.Holder, Begin: b})
-	done()
-	if err != nil {
+	if err := s.append(journal.Record{Kind: journal.KindBegin, Holder: &s.Holder, Begin: b}); err != nil {
 		return fmt.Errorf("%w. Nothing was written to the cluster", err)
 	}
-	s.Recorded = journal.Replay([]journal.Record{r})
 	return nil
+}
+
+func (s *Session) append(r journal.Record) error {
+	r.At = s.Clock.Now().UTC()
+	defer s.reportIfSlow("the journal in " + s.Journal.Name())()
+	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
 }
 
 // Write sends one write to the cluster between its two records, and returns what

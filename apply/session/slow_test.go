@@ -15,6 +15,7 @@ import (
 type slowLog struct{ journal.Log }
 
 func (slowLog) Name() string                              { return "the topic" }
+func (slowLog) Checkpoint(context.Context, []byte) error  { return nil }
 func (slowLog) Records(context.Context) ([][]byte, error) { return nil, nil }
 
 func (slowLog) Append(context.Context, []byte) error {

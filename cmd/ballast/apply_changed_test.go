@@ -199,29 +199,29 @@ func (b *branch) editJournal(edit func(*journal.Journal, *journal.State) error) 
 	j := journal.Open(log, cluster)
 	defer j.Close()
 	wait.Until(b, "the journal is free", func() bool { return j.Lock(b.Context(), journal.Holder{}) == nil })
-	records, err := j.Records(b.Context())
+	recorded, err := j.Read(b.Context())
 	b.ok(err)
-	b.ok(edit(j, journal.Replay(records)))
+	b.ok(edit(j, recorded))
 }
 
 func (b *branch) forgeKey(key plans.Key, since string) {
 	b.editJournal(func(j *journal.Journal, s *journal.State) error {
-		cursor := s.Cursors["prod"]
+		cursor := s.Cursors()["prod"]
 		cursor.Open = append(cursor.Open, journal.OpenKey{Key: key, Since: since})
-		return j.SaveCursor(b.Context(), s, "prod", cursor, time.Now())
+		return j.SaveCursor(b.Context(), "prod", cursor, time.Now())
 	})
 }
 
 // letAnHourPass dates the requests in the journal back, since a change by hand takes its time.
 func (b *branch) letAnHourPass() {
 	b.editJournal(func(j *journal.Journal, s *journal.State) error {
-		cursor := s.Cursors["prod"]
+		cursor := s.Cursors()["prod"]
 		for _, key := range cursor.Open {
 			for i := range key.Sent {
 				key.Sent[i].At = key.Sent[i].At.Add(-time.Hour)
 			}
 		}
-		return j.SaveCursor(b.Context(), s, "prod", cursor, time.Now())
+		return j.SaveCursor(b.Context(), "prod", cursor, time.Now())
 	})
 }
 
@@ -412,8 +412,8 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 	b.commit(topicA + topicWith("b", segmentOf("1h")) + topicC + drain1)
 	b.applyUntil(func(*state.Snapshot) bool {
 		log, _ := journal.OpenFile(b.dir, b.box.Snapshot().ClusterID)
-		records, _ := journal.Open(log, b.box.Snapshot().ClusterID).Records(t.Context())
-		cursor := journal.Replay(records).Cursors["prod"]
+		recorded, _ := journal.Open(log, b.box.Snapshot().ClusterID).Read(t.Context())
+		cursor := recorded.Cursors()["prod"]
 		return b.box.Snapshot().Topic("c") != nil && len(cursor.Open) == 1
 	}, "-changed")(os.Kill)
 	b.checkConfig("b", segment, anHour)
@@ -639,8 +639,8 @@ func TestAForgedMinISRIsNotRestoredAboveTheDeclaredOne(t *testing.T) {
 	b.setByHand("a", state.MinISRConfig, "1")
 	b.editJournal(func(j *journal.Journal, s *journal.State) error {
 		held := temporary.Setting{Key: temporary.MinISRKey("a"), Prior: new("99"), Ours: []string{"1"}}
-		_, err := j.Begin(t.Context(), journal.Record{Begin: &journal.Begin{Cursors: s.Cursors, Settings: []temporary.Setting{held}}})
-		return err
+		write := &journal.Write{Op: journal.OpSet, Settings: []temporary.Setting{held}}
+		return j.Append(t.Context(), journal.Record{Kind: journal.KindWrite, Write: write})
 	})
 	b.job(exitDone, "")
 	b.checkConfig("a", state.MinISRConfig, "1")

@@ -73,7 +73,7 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		}
 		return nil
 	}
-	memory, err := ws.ReadJournal(c.Context)
+	memory, err := ws.Journal.Read(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}

@@ -24,8 +24,8 @@ import (
 //	KIND.journal  the journal of a run that was killed while it sent the step's request
 //	KIND.json     the cluster at that moment
 //
-// If this test fails, users' files would fail, too. To change a format on purpose, raise
-// plans.Revision or journal.Version, so that old files get a clear error. Then run:
+// If this test fails, users' files would fail, too. To change the format of plans on purpose,
+// raise plans.Revision, so that old plans get a clear error. Then run:
 //
 //	UPDATE_OLD_FILES=1 go test ./cmd/ballast -run TestOldFiles
 func TestOldFilesKeepWorking(t *testing.T) {

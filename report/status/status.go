@@ -176,7 +176,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	snap = d.Cluster.View(snap)
 	rep := newReport(snap, snap.TakenAt)
-	rep.describe(snap, d, journal.Replay(nil), savedSizes(snap))
+	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
 		rep.JournalError = "A snapshot does not have it."
 	}
@@ -213,11 +213,10 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 // readJournal returns what was ours while the cluster was read, which began at the given time.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
-	records, err := j.Records(ctx)
+	recorded, err := j.Read(ctx)
 	if err != nil {
 		rep.JournalError = err.Error()
 	}
-	recorded := journal.Replay(records)
 	rep.Unfinished = recorded.Unfinished()
 	rep.Note = recorded.Note
 	if rep.Unfinished {
@@ -231,10 +230,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		return recorded
 	}
 	// The snapshot can still show moves and throttles that the run has just finished with.
-	return journal.Replay(slices.DeleteFunc(records, func(r journal.Record) bool {
-		finishes := r.Kind == journal.KindEnded || r.Kind == journal.KindReleased
-		return finishes && r.At.After(began)
-	}))
+	return recorded.WithFinishedSince(began)
 }
 
 func heldTopics(recorded *journal.State) (topics []string) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ballast/internal/wait"
+	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -62,12 +63,32 @@ func logs(t *testing.T, bootstrap []string) {
 	next := openLog(t, c)
 	lock(t, next, "second")
 	refused(t, c, "second")
+	wantRecords(t, next, "again", "b")
 	appendTo(t, next, "c")
 	wantRecords(t, next, "again", "b", "c")
 	if err := next.Close(); err != nil {
 		t.Fatal(err)
 	}
 	pausedHolder(t, c, bootstrap)
+	smallMessages(t, c)
+}
+
+// smallMessages: a record is cut into parts that the topic accepts.
+func smallMessages(t *testing.T, c *kafka.Client) {
+	limit := state.AlterConfigs{
+		Resource: state.ConfigResource{Type: state.TopicResource, Name: logOptions.Topic},
+		Changes:  []state.ConfigChange{{Name: "max.message.bytes", Value: new("100000")}},
+	}
+	errs, err := c.AlterConfigs(t.Context(), []state.AlterConfigs{limit})
+	if err := errors.Join(append(errs, err)...); err != nil {
+		t.Fatal(err)
+	}
+	c.AwaitAgreement(t.Context(), []string{logOptions.Topic})
+	l := openLog(t, c)
+	lock(t, l, "large")
+	large := strings.Repeat("0123456789", 60_000)
+	begin(t, l, large, large)
+	wantRecords(t, openLog(t, c), large, large)
 }
 
 // pausedHolder: the lock of a process that hangs is free when its session expires,
@@ -107,6 +128,7 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 		}
 		return err
 	})
+	records(t, successor)
 	appendTo(t, successor, "of the successor")
 	if err := cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
@@ -115,6 +137,9 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	held(t, successor)
 	appendTo(t, successor, "last")
 	wantRecords(t, successor, "again", "b", "c", "of the process", "of the successor", "last")
+	if err := successor.Close(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // holdVariable tells a process to lock a log of the cluster that it names.
@@ -131,7 +156,11 @@ func hold(bootstrap string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(l.Lock(ctx, []byte("process")), l.Append(ctx, []byte("of the process"))); err != nil {
+	if err := l.Lock(ctx, []byte("process")); err != nil {
+		return err
+	}
+	_, err = l.Records(ctx)
+	if err := errors.Join(err, l.Append(ctx, []byte("of the process"))); err != nil {
 		return err
 	}
 	continued := make(chan os.Signal, 1)
@@ -188,7 +217,7 @@ func held(t *testing.T, l *kafka.Log) {
 
 func begin(t *testing.T, l *kafka.Log, first string, more ...string) {
 	t.Helper()
-	if err := l.Begin(t.Context(), []byte(first)); err != nil {
+	if err := l.Checkpoint(t.Context(), []byte(first)); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range more {

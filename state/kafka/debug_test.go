@@ -46,7 +46,7 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 		must(t, err)
 		l := openLog(t, c)
 		take(t, l)
-		must(t, l.Begin(t.Context(), make([]byte, 100_000)))
+		must(t, l.Checkpoint(t.Context(), make([]byte, 100_000)))
 		synctest.Wait()
 
 		text := read()

@@ -77,7 +77,7 @@ func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
 	}
 	l := openLog(t, c)
 	take(t, l)
-	must(t, l.Begin(t.Context(), []byte("a")))
+	must(t, l.Checkpoint(t.Context(), []byte("a")))
 	if writes := other.Writes(); len(writes) > 0 {
 		t.Errorf("the other cluster got %+v", writes)
 	}
@@ -92,6 +92,6 @@ func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
 		must(t, err)
 		must(t, s.StopBroker(4))
 		must(t, l.Lock(t.Context(), nil))
-		must(t, l.Begin(t.Context(), []byte("a")))
+		must(t, l.Checkpoint(t.Context(), []byte("a")))
 	})
 }

@@ -17,29 +17,40 @@ import (
 // group with the topic's name: a dead holder loses it when its session expires.
 //
 // A group does not fence producers: a holder that was paused can still write after it has lost
-// the lock. So each holder writes all records under a new run number, higher than any that an
-// earlier holder can use. Readers take the highest. See startRun.
+// the lock. So each holder writes under a new run number, higher than any that an earlier holder
+// can use, and its first record names the one that it follows. Readers take the last record of the
+// highest run, and all that it follows. Late messages are not among those. See startRun.
+//
+// A checkpoint follows no record, and tombstones delete the messages before it. Kafka can keep those
+// for weeks, so each message names the offset at which readers can start. See findStart.
 type Log struct {
 	opts        LogOptions
 	client      *Client
 	topicClient *kafka.Client // reads and writes the topic
-	lock        *groupLock    // nil while we do not have it
+	batchBytes  int           // how much of a record one request carries
 
-	member    string // our id in the group when the lock was last confirmed
-	newestRun int64  // the highest number of a run before Lock, or of our own
+	avoid  []state.BrokerID // see PlaceTopic
+	hosted bool
 
-	run runID // the run that we write; zero before our first write, and after a failed one
-	seq int64 // the number of its last record
-	end int64 // the offset of the next message
+	topicID string // of the topic that runs is from; "" if it is unknown
+	runs    runs
+
+	lock       *groupLock // nil while we do not have it
+	member     string     // our id in the group when the lock was last confirmed
+	generation int64      // of the group at that time
+	newestRun  int64      // the highest number of a run before Lock, or of our own
+
+	run       runID    // the last one that we have started
+	runIsOpen bool     // the next record can be added to it
+	start     int64    // the offset that our messages name
+	last      recordID // that the next record follows; the zero value if there is none, or it is unknown
 }
 
 // LogOptions configure a Log.
 type LogOptions struct {
 	Topic   string
-	Session time.Duration    // after which a dead holder loses the lock; 0 is 15 s
-	Avoid   []state.BrokerID // a new topic gets no replicas on these, unless no others are alive
-	Hosted  bool             // the cluster chooses the brokers of a new topic
-	Advice  string           // what to do if the topic or its lock is unavailable; it ends such errors
+	Session time.Duration // after which a dead holder loses the lock; 0 is 15 s
+	Advice  string        // what to do if the topic or its lock is unavailable; it ends such errors
 }
 
 // DefaultSession is the default of LogOptions.Session.
@@ -91,6 +102,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 		opts:        o,
 		client:      c,
 		topicClient: &kafka.Client{Addr: kafka.TCP(c.addresses...), Transport: transport},
+		batchBytes:  maxBatchBytes,
 	}, nil
 }
 
@@ -106,8 +118,7 @@ func (l *Log) Session() time.Duration { return l.opts.Session }
 // Lock creates the topic if it is missing, and takes the lock without waiting. If another run
 // has it, the error is a *LogHeldError. holder describes us to other runs.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
-	newestRun, err := l.prepareTopic(ctx)
-	if err != nil {
+	if err := l.prepareTopic(ctx); err != nil {
 		return err
 	}
 	lock, member, err := l.takeLock(ctx, holder)
@@ -116,8 +127,9 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	}
 	l.lock = lock
 	l.member = member
-	l.newestRun = newestRun
-	l.run = runID{}
+	l.newestRun = l.runs.newest
+	l.runIsOpen = false
+	l.last = recordID{} // the earlier holder can have written since it was read
 	return nil
 }
 
@@ -129,20 +141,24 @@ func (l *Log) Held(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, failoverSessions*l.opts.Session)
 	defer cancel()
-	member, err := l.lock.confirm(ctx)
-	if err != nil || member == l.member {
-		return err
-	}
-	// After an outage, kafka-go joins the group as a new member. Another run can have taken
-	// and released the lock in between, which only the topic shows.
-	found, _, err := l.readRuns(ctx, nil)
+	generation, err := l.lock.confirm(ctx)
 	if err != nil {
 		return err
 	}
-	if found.newest > l.newestRun {
+	l.generation = int64(max(generation.ID, 1))
+	if generation.MemberID == l.member {
+		return nil
+	}
+	// After an outage, kafka-go joins the group as a new member. Another run can have taken
+	// and released the lock in between, which only the topic shows.
+	if err := l.catchUp(ctx); err != nil {
+		return err
+	}
+	if l.runs.newest > l.newestRun {
 		l.lock.markLost(errUsedByAnother)
 	}
-	l.member = member
+	l.member = generation.MemberID
+	l.runIsOpen = false // a late message of that run would have a higher number
 	return l.lock.knownLoss()
 }
 

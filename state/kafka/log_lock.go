@@ -25,7 +25,6 @@ type groupLock struct {
 
 	mu         sync.Mutex
 	generation *kafka.Generation // in which we have the partition, or nil
-	firstID    int32             // the id of the first such generation
 	lost       error             // why it is not ours any more
 	changed    chan struct{}     // closed and replaced when generation or lost changes
 	done       chan struct{}     // closed when the group was left
@@ -106,9 +105,9 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, 
 	go lock.watchGenerations()
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
-	member, err := lock.confirm(ctx)
+	generation, err := lock.confirm(ctx)
 	if err == nil {
-		return lock, member, nil
+		return lock, generation.MemberID, nil
 	}
 	lock.release()
 	if errors.Is(err, errHeldByAnother) {
@@ -156,18 +155,8 @@ func (g *groupLock) setGeneration(gen *kafka.Generation) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = gen
-	if gen != nil && g.firstID == 0 {
-		g.firstID = gen.ID
-	}
 	close(g.changed)
 	g.changed = make(chan struct{})
-}
-
-// firstGeneration returns the generation of the group in which we got the lock, from 1.
-func (g *groupLock) firstGeneration() int64 {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return int64(max(g.firstID, 1))
 }
 
 // knownLoss returns an error if the lock is known to be lost. It sends no request.
@@ -188,10 +177,10 @@ func (g *groupLock) markLost(why error) {
 	g.setGeneration(nil)
 }
 
-// confirm checks that we hold the lock, and returns our member id. It commits an offset, which
-// the coordinator accepts only from members of the current generation. During a rebalance it
+// confirm checks that we hold the lock, and returns the group's generation. It commits an offset,
+// which the coordinator accepts only from members of the current generation. During a rebalance it
 // waits.
-func (g *groupLock) confirm(ctx context.Context) (member string, err error) {
+func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	lastErr := errors.New("no answer from the group's coordinator")
 	for {
 		g.mu.Lock()
@@ -199,24 +188,24 @@ func (g *groupLock) confirm(ctx context.Context) (member string, err error) {
 		changed := g.changed
 		g.mu.Unlock()
 		if err := g.knownLoss(); err != nil {
-			return "", err
+			return nil, err
 		}
 		if gen != nil {
 			lastErr = fromKafkaGo(gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}}))
 			if lastErr == nil {
-				return gen.MemberID, nil
+				return gen, nil
 			}
 			if errors.Is(lastErr, kerr.UnknownMemberID) {
 				g.markLost(errExpired)
 				continue
 			}
 			if lacksRight(lastErr) {
-				return "", fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, lastErr)
+				return nil, fmt.Errorf("the lock of topic %q needs Read on the topic and the group: %w", g.topic, lastErr)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, lastErr)
+			return nil, fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, lastErr)
 		case <-changed:
 		case <-time.After(100 * time.Millisecond):
 		}

@@ -1,35 +1,106 @@
 package kafka
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/segmentio/kafka-go"
 
+	"ballast/internal/lists"
 	"ballast/state/kafka/connection"
 )
 
-// message is one message of the topic. A nil value is a tombstone.
+// The sizes of requests, in bytes. Brokers accept batches of 1 MB by default.
+const (
+	maxBatchBytes   = 512 << 10
+	minBatchBytes   = 1 << 10
+	messageOverhead = 128 // about what a key and its headers take
+)
+
+// message is one message of the topic.
 type message struct {
-	key   string
-	value []byte
+	key    string
+	value  []byte // nil in a tombstone
+	offset int64  // set once it was read or written
+
+	// These are headers. The messages of journal version 3 have neither.
+	start   int64 // the offset from which a reader finds all that counts
+	follows runID // the run of the record before, or the zero value if that is the same run
+}
+
+// The names of the headers.
+const (
+	startHeader   = "start"
+	followsHeader = "follows"
+)
+
+// catchUp reads the messages that are new. The first time, it starts at the offset that the last message names.
+// It refuses the topic of another program.
+func (l *Log) catchUp(ctx context.Context) error {
+	bounds, err := l.fetch(ctx, kafka.LastOffset)
+	if err != nil {
+		return err
+	}
+	if l.runs.end < bounds.LogStartOffset || l.runs.end > bounds.HighWatermark {
+		l.runs = runs{} // the topic was truncated, or created again
+	}
+	from := l.runs.end
+	if from == 0 {
+		if from, err = l.findStart(ctx, bounds.LogStartOffset, bounds.HighWatermark); err != nil {
+			return err
+		}
+	}
+	if from == bounds.HighWatermark {
+		l.runs.end = from
+		return nil
+	}
+	// A stray message does not ruin a journal, and another program's topic can be huge.
+	const maxForeignMessages = 100
+	messages := 0
+	end, err := l.read(ctx, from, func(m message) bool {
+		l.runs.add(m)
+		messages++
+		return l.runs.newest > 0 || messages < maxForeignMessages
+	})
+	if messages > 0 && l.runs.newest == 0 {
+		l.runs = runs{}
+		return cmp.Or(err, l.notAJournal("it has the records of another program"))
+	}
+	l.runs.end = max(l.runs.end, end)
+	return err
+}
+
+// findStart returns the offset that the last message names, or else the first offset of the topic.
+// That message can be a late one of an earlier holder. Its offset is then lower than necessary.
+func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
+	start := first
+	if first == end {
+		return start, nil
+	}
+	_, err := l.read(ctx, end-1, func(m message) bool {
+		if _, ours := parseKey(m.key); ours && m.start <= m.offset {
+			start = max(first, m.start)
+		}
+		return false
+	})
+	return start, err
 }
 
 // read calls visit for each message from an offset on, until that returns false or the topic
-// ends. It returns the offset of the next message.
+// ends. It returns the offset of the next message. Only each fetch has a time limit, so a read
+// that makes progress continues.
 func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*l.client.opts.Timeout)
-	defer cancel()
 	for {
 		resp, err := l.fetch(ctx, from)
 		if err != nil {
 			return 0, err
 		}
-		from = max(from, resp.LogStartOffset)
 		next, stopped, err := visitMessages(resp.Records, from, visit)
 		if err != nil || stopped || next >= resp.HighWatermark {
 			return next, err
@@ -38,9 +109,11 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 	}
 }
 
-// fetch returns the messages at an offset. It retries until ctx ends.
+// fetch returns the messages at an offset. It retries for twice the client's timeout.
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
-	req := &kafka.FetchRequest{Topic: l.opts.Topic, Offset: offset, MaxBytes: 16 << 20, MaxWait: time.Second}
+	ctx, cancel := context.WithTimeout(ctx, 2*l.client.opts.Timeout)
+	defer cancel()
+	req := &kafka.FetchRequest{Topic: l.opts.Topic, Offset: offset, MaxBytes: maxBatchBytes, MaxWait: time.Second}
 	for n := 1; ; n++ {
 		limited, cancel := l.attempt(ctx, n)
 		resp, err := l.topicClient.Fetch(limited, req)
@@ -89,7 +162,31 @@ func messageOf(r *kafka.Record) (m message, err error) {
 		m.value, err = kafka.ReadAll(r.Value)
 	}
 	m.key = string(key)
+	m.offset = r.Offset
+	for _, h := range r.Headers {
+		switch h.Key {
+		case startHeader:
+			m.start, _ = strconv.ParseInt(string(h.Value), 10, 64) // with 0, readers read the whole topic
+		case followsHeader:
+			m.follows = parseRunID(string(h.Value))
+		}
+	}
 	return m, err
+}
+
+// record returns the message as kafka-go sends it. It can be sent once.
+func (m message) record() kafka.Record {
+	r := kafka.Record{
+		Key:     kafka.NewBytes([]byte(m.key)),
+		Headers: []kafka.Header{{Key: startHeader, Value: strconv.AppendInt(nil, m.start, 10)}},
+	}
+	if m.follows != (runID{}) {
+		r.Headers = append(r.Headers, kafka.Header{Key: followsHeader, Value: []byte(m.follows.String())})
+	}
+	if m.value != nil {
+		r.Value = kafka.NewBytes(m.value)
+	}
+	return r
 }
 
 // isRetriable reports whether the same request can succeed later.
@@ -101,29 +198,32 @@ func isRetriable(err error) bool {
 // write appends messages and waits until all in-sync replicas have them. It fails if the
 // lock was lost meanwhile, since the next holder may not have read them.
 func (l *Log) write(ctx context.Context, messages []message) error {
-	limited, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
-	defer cancel()
-	err := l.lock.knownLoss()
+	if l.lock == nil {
+		return l.Held(ctx)
+	}
+	var err error
 	for err == nil && len(messages) > 0 {
-		n := batchLength(messages)
-		err = l.writeBatch(limited, messages[:n])
+		n := l.batchLength(messages)
+		if err = l.lock.knownLoss(); err == nil {
+			err = l.writeBatch(ctx, messages[:n])
+		}
 		messages = messages[n:]
 	}
 	if err == nil {
 		err = l.Held(ctx)
 	}
 	if err != nil {
-		l.run = runID{} // the run can end in half a record, so the next write starts a new one
+		l.runIsOpen = false // the run can end in half a record, or in one that arrives later
 	}
 	return err
 }
 
 // batchLength returns how many of the first messages fit into one request: one at least.
-func batchLength(messages []message) int {
+func (l *Log) batchLength(messages []message) int {
 	size := 0
 	for i, m := range messages {
-		size += len(m.value)
-		if size > maxPartBytes || i == maxItems {
+		size += len(m.value) + messageOverhead
+		if size > l.batchBytes || i == maxItems {
 			return max(i, 1)
 		}
 	}
@@ -133,27 +233,25 @@ func batchLength(messages []message) int {
 // writeBatch appends messages in one request. If it gets no answer, it reads
 // whether they have arrived before it sends them again.
 func (l *Log) writeBatch(ctx context.Context, messages []message) error {
+	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
+	defer cancel()
 	for n := 1; ; n++ {
-		records := make([]kafka.Record, len(messages))
-		for i, m := range messages {
-			records[i].Key = kafka.NewBytes([]byte(m.key))
-			if m.value != nil {
-				records[i].Value = kafka.NewBytes(m.value)
-			}
-		}
 		limited, cancel := l.attempt(ctx, n)
 		r, err := l.topicClient.Produce(limited, &kafka.ProduceRequest{
 			Topic:        l.opts.Topic,
 			RequiredAcks: kafka.RequireAll,
-			Records:      kafka.NewRecordReader(records...),
+			Records:      kafka.NewRecordReader(lists.Map(messages, message.record)...),
 		})
 		cancel()
 		if err == nil {
 			err = r.Error
 		}
 		// At any other offset, somebody else has written in between.
-		if err == nil && r.BaseOffset == l.end {
-			l.end += int64(len(messages))
+		if err == nil && r.BaseOffset == l.runs.end {
+			for _, m := range messages {
+				m.offset = l.runs.end
+				l.runs.add(m)
+			}
 			return nil
 		}
 		if err != nil && !isRetriable(err) {
@@ -173,25 +271,16 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 // messages are there. It returns an error if a later holder has written. What earlier
 // holders still write does not matter.
 func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error) {
-	missing := map[string][]byte{}
-	for _, m := range messages {
-		missing[m.key] = m.value
-	}
-	superseded := false
-	end, err := l.read(ctx, l.end, func(m message) bool {
-		if bytes.Equal(missing[m.key], m.value) {
-			delete(missing, m.key)
-		}
-		p, ok := parseKey(m.key)
-		superseded = ok && p.run != l.run && p.run.number >= l.run.number
-		return !superseded
+	end, err := l.read(ctx, l.runs.end, func(m message) bool {
+		l.runs.add(m)
+		return true
 	})
 	if err != nil {
 		return false, err
 	}
-	if superseded {
+	l.runs.end = end
+	if l.runs.isFenced(l.run) {
 		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
-	l.end = end
-	return len(missing) == 0, nil
+	return !slices.ContainsFunc(messages, func(m message) bool { return !l.runs.has(m) }), nil
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -8,25 +9,41 @@ import (
 	"strings"
 )
 
-// runID names the records that one holder of the lock has written. The run with the highest
+// runID names records that one holder of the lock has written in a row. The run with the highest
 // number counts. The random nonce keeps the keys of all runs apart.
 type runID struct {
 	number int64
 	nonce  string
 }
 
-// part identifies one message. A run consists of records, and a record of one or more parts.
+func (r runID) String() string { return fmt.Sprintf("%d/%s", r.number, r.nonce) }
+
+// parseRunID reads what String has returned. Any other text gives the zero value.
+func parseRunID(text string) (r runID) {
+	if _, err := fmt.Sscanf(text, "%d/%s", &r.number, &r.nonce); err != nil {
+		return runID{}
+	}
+	return r
+}
+
+// recordID names a record. Record 1 is a checkpoint. Each later one follows the record with the
+// number before its own, which can be of an earlier run.
+type recordID struct {
+	run runID
+	seq int64
+}
+
+// part identifies one message. A record consists of one or more parts.
 type part struct {
-	run   runID
-	seq   int64 // of the record in its run, from 1
-	index int   // of the part in its record, from 0
-	count int   // of the parts of the record
+	recordID
+	index int // of the part in its record, from 0
+	count int // of the parts of the record
 }
 
 // key returns the message's key. Each is used once, so that compaction deletes only
 // what a tombstone names.
 func (p part) key() string {
-	return fmt.Sprintf("%d/%s/%d/%d/%d", p.run.number, p.run.nonce, p.seq, p.index, p.count)
+	return fmt.Sprintf("%s/%d/%d/%d", p.run, p.seq, p.index, p.count)
 }
 
 // parseKey reads a key, and reports whether it is one of ours.
@@ -35,65 +52,103 @@ func parseKey(key string) (p part, ok bool) {
 	return p, err == nil && p.key() == key
 }
 
-// runs are the messages of a log that no tombstone has deleted.
+// runs holds the messages of a log that were read or written, and that no tombstone has deleted.
+// The zero value has none.
 type runs struct {
-	values map[part][]byte
-	order  []runID // by their first messages
-	newest int64   // the highest number of any run
+	messages map[part]message
+	newest   int64 // the highest number of any run
+	end      int64 // the offset of the next message
 }
 
-// add takes one message, in the order of offsets. Of two with the same key the
-// first counts. Messages of other programs are skipped.
-func (r *runs) add(key string, value []byte) {
-	p, ok := parseKey(key)
+// add takes one message, in the order of offsets. Of two with the same key the first counts.
+// A message with an unknown key is skipped, and so it is never deleted.
+func (r *runs) add(m message) {
+	r.end = m.offset + 1
+	p, ok := parseKey(m.key)
 	if !ok {
 		return
 	}
 	r.newest = max(r.newest, p.run.number)
-	if value == nil {
-		delete(r.values, p)
-		return
+	if r.messages == nil {
+		r.messages = map[part]message{}
 	}
-	if !slices.Contains(r.order, p.run) {
-		r.order = append(r.order, p.run)
-	}
-	if _, duplicate := r.values[p]; !duplicate {
-		r.values[p] = value
+	if m.value == nil {
+		delete(r.messages, p)
+	} else if _, duplicate := r.messages[p]; !duplicate {
+		r.messages[p] = m
 	}
 }
 
-// latest returns the records of the highest run whose first record is complete.
-func (r *runs) latest() [][]byte {
-	slices.SortStableFunc(r.order, func(a, b runID) int { return cmp.Compare(b.number, a.number) })
-	for _, id := range r.order {
-		if records := r.records(id); len(records) > 0 {
-			return records
+// has reports whether a message, or a tombstone, has taken effect.
+func (r *runs) has(m message) bool {
+	p, _ := parseKey(m.key)
+	found, exists := r.messages[p]
+	return exists == (m.value != nil) && bytes.Equal(found.value, m.value)
+}
+
+// start returns the offset of the oldest message that is not deleted. No reader needs an earlier one.
+func (r *runs) start() int64 {
+	start := r.end
+	for _, m := range r.messages {
+		start = min(start, m.offset)
+	}
+	return start
+}
+
+// isFenced reports whether another run has a number that is at least as high.
+func (r *runs) isFenced(id runID) bool {
+	for p := range r.messages {
+		if p.run != id && p.run.number >= id.number {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
-// records returns a run's records up to the first incomplete one.
-func (r *runs) records(id runID) (out [][]byte) {
-	list := slices.SortedFunc(maps.Keys(r.values), func(a, b part) int {
-		return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.index, b.index))
-	})
-	var record []byte
-	next := 0
-	for _, p := range list {
-		if p.run != id {
+// latest returns the last record of the highest run, and the texts of all records from the checkpoint
+// up to it. A record counts only if it and all that it follows are complete.
+func (r *runs) latest() (last recordID, texts [][]byte) {
+	type record struct {
+		pieces   [][]byte
+		previous recordID
+	}
+	// Two runs have the same number only if Kafka has lost the group. The first to write counts then.
+	began := map[runID]int64{}
+	for p, m := range r.messages {
+		if offset, ok := began[p.run]; !ok || m.offset < offset {
+			began[p.run] = m.offset
+		}
+	}
+	valid := map[recordID]record{}
+	for _, p := range slices.SortedFunc(maps.Keys(r.messages), func(a, b part) int { return cmp.Compare(a.seq, b.seq) }) {
+		previous := recordID{run: cmp.Or(r.messages[p].follows, p.run), seq: p.seq - 1}
+		if _, isLinked := valid[previous]; p.index != 0 || (p.seq != 1 && !isLinked) {
 			continue
 		}
-		if p.seq != int64(len(out))+1 || p.index != next {
-			break
+		pieces := r.pieces(p)
+		if pieces == nil {
+			continue
 		}
-		record = append(record, r.values[p]...)
-		next++
-		if next == p.count {
-			out = append(out, record)
-			record = nil
-			next = 0
+		valid[p.recordID] = record{pieces: pieces, previous: previous}
+		if cmp.Or(cmp.Compare(p.run.number, last.run.number), cmp.Compare(began[last.run], began[p.run])) >= 0 {
+			last = p.recordID
 		}
 	}
-	return out
+	for id := last; id.seq > 0; id = valid[id].previous {
+		texts = append(texts, slices.Concat(valid[id].pieces...))
+	}
+	slices.Reverse(texts)
+	return last, texts
+}
+
+// pieces returns the values of all parts of a record, given the first. It returns nil if one is missing.
+func (r *runs) pieces(p part) (values [][]byte) {
+	for ; p.index < p.count; p.index++ {
+		m, ok := r.messages[p]
+		if !ok {
+			return nil
+		}
+		values = append(values, m.value)
+	}
+	return values
 }

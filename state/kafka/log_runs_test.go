@@ -2,49 +2,53 @@ package kafka
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
-func read(list []message) string {
-	r := runs{values: map[part][]byte{}}
-	for _, m := range list {
-		r.add(m.key, m.value)
+// latestOf returns the records of messages such as "KEY=VALUE" and "KEY=VALUE<RUN_THAT_IT_FOLLOWS".
+// A key alone is a tombstone.
+func latestOf(messages string) string {
+	var r runs
+	for offset, text := range strings.Fields(messages) {
+		text, follows, _ := strings.Cut(text, "<")
+		key, value, hasValue := strings.Cut(text, "=")
+		m := message{key: key, offset: int64(offset), follows: parseRunID(follows)}
+		if hasValue {
+			m.value = []byte(value)
+		}
+		r.add(m)
 	}
-	records := r.latest()
+	_, records := r.latest()
 	return fmt.Sprintf("%s", records)
 }
 
-func TestRecordsAreThoseOfTheLatestWholeRun(t *testing.T) {
-	a := func(s string) []byte { return []byte(s) }
-	for _, c := range []struct {
-		name string
-		want string
-		in   []message
-	}{
-		{"nothing", "[]", nil},
-		{"one run", "[x y]", []message{{"1/a/1/0/1", a("x")}, {"1/a/2/0/1", a("y")}}},
-		{"in parts", "[xy z]", []message{{"1/a/1/0/2", a("x")}, {"1/a/1/1/2", a("y")}, {"1/a/2/0/1", a("z")}}},
-		{"a begin that was cut off", "[x]", []message{{"1/a/1/0/1", a("x")}, {"2/b/1/0/2", a("y")}}},
-		{"a record that was cut off", "[x]", []message{{"1/a/1/0/1", a("x")}, {"1/a/2/1/2", a("y")}}},
-		{"a late writer of an older run", "[y]", []message{{"1/a/1/0/1", a("x")}, {"2/b/1/0/1", a("y")}, {"1/a/2/0/1", a("z")}}},
-		{"twice the same", "[x y]", []message{{"1/a/1/0/1", a("x")}, {"1/a/2/0/1", a("y")}, {"1/a/2/0/1", a("z")}}},
-		{"an older run was taken away", "[y]", []message{{"1/a/1/0/1", a("x")}, {"2/b/1/0/1", a("y")}, {"1/a/1/0/1", nil}}},
-		{"another's messages", "[x]", []message{{"", a("?")}, {"1/a/1", a("?")}, {"1/a/1/5/2", a("?")}, {"1/a/1/0/1", a("x")}, {"-1/a/1/0/1", a("?")}, {"1/a/x/0/1", a("?")}}},
+func TestRecordsAreThoseThatTheHighestRunFollows(t *testing.T) {
+	for name, c := range map[string]struct{ messages, want string }{
+		"nothing":                          {"", "[]"},
+		"one run":                          {"1/a/1/0/1=x 1/a/2/0/1=y", "[x y]"},
+		"in parts":                         {"1/a/1/0/2=x 1/a/1/1/2=y 1/a/2/0/1=z", "[xy z]"},
+		"a checkpoint that was cut off":    {"1/a/1/0/1=x 2/b/1/0/2=y", "[x]"},
+		"a record that was cut off":        {"1/a/1/0/1=x 1/a/2/1/2=y 1/a/3/0/1=z", "[x]"},
+		"a run that follows another":       {"1/a/1/0/1=x 2/b/2/0/1=y<1/a 2/b/3/0/1=z", "[x y z]"},
+		"a late record":                    {"1/a/1/0/1=x 2/b/1/0/1=y 1/a/2/0/1=z", "[y]"},
+		"late records before the next run": {"1/a/1/0/1=x 1/a/2/0/1=? 1/a/3/0/1=? 2/b/2/0/1=y<1/a", "[x y]"},
+		"a late checkpoint before it":      {"1/a/1/0/1=x 2/a/1/0/1=? 3/b/2/0/1=y<1/a", "[x y]"},
+		"a late checkpoint after it":       {"1/a/1/0/1=x 3/b/2/0/1=y<1/a 2/a/1/0/1=?", "[x y]"},
+		"a copy that version 3 cut off":    {"1/a/1/0/1=x 1/a/2/0/1=y 2/b/3/0/1=z 2/b/2/0/1=y", "[x y]"},
+		"two runs with one number":         {"1/a/1/0/1=x 2/c/1/0/1=y 2/b/2/0/1=?<1/a", "[y]"},
+		"twice the same":                   {"1/a/1/0/1=x 1/a/2/0/1=y 1/a/2/0/1=z", "[x y]"},
+		"an older run was deleted":         {"1/a/1/0/1=x 2/b/1/0/1=y 1/a/1/0/1", "[y]"},
+		"another's messages":               {"=? 1/a/1=? 1/a/1/5/2=? 1/a/1/0/1=x -1/a/1/0/1=? 1/a/x/0/1=?", "[x]"},
 	} {
-		if got := read(c.in); got != c.want {
-			t.Errorf("%s: the records are %s, not %s", c.name, got, c.want)
+		if got := latestOf(c.messages); got != c.want {
+			t.Errorf("%s: the records are %s, not %s", name, got, c.want)
 		}
 	}
 }
 
 func FuzzLog(f *testing.F) {
-	f.Add("1/a/1/0/1", "1/a/2/0/1", []byte("x"))
-	f.Add("2/b/1/0/70000", "", []byte(nil))
-	f.Fuzz(func(t *testing.T, one, two string, value []byte) {
-		r := runs{values: map[part][]byte{}}
-		for _, key := range []string{one, two, one} {
-			r.add(key, value)
-		}
-		r.latest()
-	})
+	f.Add("1/a/1/0/1=x 2/b/2/0/1=y<1/a")
+	f.Add("2/b/1/0/70000=x 2/b/1/0/70000")
+	f.Fuzz(func(t *testing.T, messages string) { latestOf(messages) })
 }

@@ -48,7 +48,7 @@ func TestAppendFailsIfTheRecordIsNotStored(t *testing.T) {
 		c := dial(t, options)
 		l := openLog(t, c)
 		take(t, l)
-		must(t, l.Begin(t.Context(), []byte("a")))
+		must(t, l.Checkpoint(t.Context(), []byte("a")))
 		undo := s.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.NotEnoughReplicas.Code})
 		defer undo()
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -94,7 +94,7 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 	c := connect(t, s)
 	holder := openLog(t, c)
 	take(t, holder)
-	must(t, holder.Begin(t.Context(), []byte("a")))
+	must(t, holder.Checkpoint(t.Context(), []byte("a")))
 	// The others cannot see the holder, so they join the group and cause a rebalance.
 	s.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.NotCoordinator.Code})
 	for range 3 {
@@ -120,20 +120,20 @@ func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
 			}
 			first := openLog(t, dial(t, unreliable))
 			take(t, first)
-			must(t, first.Begin(t.Context(), []byte("first")))
+			must(t, first.Checkpoint(t.Context(), []byte("first")))
 
 			offline.Store(true)
 			s.DropConnections(1)
 			second := openLog(t, dial(t, options))
 			take(t, second)
 			if otherWrites {
-				must(t, second.Begin(t.Context(), []byte("second")))
+				must(t, second.Checkpoint(t.Context(), []byte("second")))
 			}
 			second.Close()
 			offline.Store(false)
 
-			if err := first.Begin(t.Context(), []byte("first again")); (err != nil) != otherWrites {
-				t.Errorf("another run has written: %t, but Begin returns %v", otherWrites, err)
+			if err := first.Checkpoint(t.Context(), []byte("first again")); (err != nil) != otherWrites {
+				t.Errorf("another run has written: %t, but Checkpoint returns %v", otherWrites, err)
 			}
 		})
 	}
@@ -176,7 +176,7 @@ func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
 			must(t, err)
 			defer l.Close()
 			take(t, l)
-			must(t, l.Begin(t.Context(), []byte("a")))
+			must(t, l.Checkpoint(t.Context(), []byte("a")))
 
 			began := time.Now()
 			frozen.Store(true)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -16,29 +15,35 @@ import (
 // logReplicas is the replication factor of a new log, if there are enough brokers.
 const logReplicas = 3
 
-// prepareTopic creates the topic, or checks that the existing one can be used. It returns the
-// highest number of a run in it, or 0.
-func (l *Log) prepareTopic(ctx context.Context) (int64, error) {
+// PlaceTopic says how Lock creates the topic if it is missing. The topic gets no replicas on the brokers
+// to avoid, unless no others are alive. A hosted cluster chooses the brokers itself.
+func (l *Log) PlaceTopic(avoid []state.BrokerID, hosted bool) {
+	l.avoid = avoid
+	l.hosted = hosted
+}
+
+// prepareTopic creates the topic, or reads the existing one and checks that it can be used.
+func (l *Log) prepareTopic(ctx context.Context) error {
 	s, err := l.client.Metadata(ctx, []string{l.opts.Topic})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	t := s.Topic(l.opts.Topic)
 	if t == nil {
-		return 0, l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
+		l.runs = runs{}
+		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
-	found, _, err := l.readRuns(ctx, t)
-	if err != nil {
-		return 0, err
+	if err := l.readTopic(ctx, t); err != nil {
+		return err
 	}
-	return found.newest, l.checkConfigs(ctx, t)
+	return l.checkConfigs(ctx, t)
 }
 
 // chooseBrokers returns the replicas of a new topic: in different racks, and not on
 // brokers that are being emptied.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
 	alive := slices.DeleteFunc(brokers, func(b state.Broker) bool { return !b.Alive })
-	candidates := slices.DeleteFunc(slices.Clone(alive), func(b state.Broker) bool { return slices.Contains(l.opts.Avoid, b.ID) })
+	candidates := slices.DeleteFunc(slices.Clone(alive), func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) })
 	if len(candidates) == 0 {
 		candidates = alive
 	}
@@ -69,7 +74,7 @@ func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
 	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, len(replicas)-1))}
 	for _, config := range []map[string]string{strict, plain} {
-		if !l.opts.Hosted {
+		if !l.hosted {
 			choices = append(choices, state.NewTopic{Name: l.opts.Topic, Assignments: [][]state.BrokerID{replicas}, Config: config})
 		}
 		choices = append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, ReplicationFactor: int16(len(replicas)), Config: config})
@@ -115,32 +120,22 @@ func (l *Log) checkConfigs(ctx context.Context, t *state.Topic) error {
 	return nil
 }
 
-// readRuns reads the whole topic, and returns the offset of its next message, too. It
-// refuses the topic of another program. t is nil if brokers do not show the topic yet.
-func (l *Log) readRuns(ctx context.Context, t *state.Topic) (*runs, int64, error) {
+// readTopic checks the topic's metadata, and reads the messages that are new. t is nil if brokers do
+// not show the topic yet.
+func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 	switch {
 	case t == nil:
 	case len(t.Partitions) != 1:
-		return nil, 0, l.notAJournal(fmt.Sprintf("it has %d partitions instead of one", len(t.Partitions)))
+		return l.notAJournal(fmt.Sprintf("it has %d partitions instead of one", len(t.Partitions)))
 	case t.Partitions[0].Leader == state.NoLeader && len(t.Partitions[0].Offline) > 0:
-		return nil, 0, l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
+		return l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
+	default:
+		if t.IsOtherThan(&state.Topic{ID: l.topicID}) {
+			l.runs = runs{}
+		}
+		l.topicID = t.ID
 	}
-	// A stray message does not ruin a journal, and another program's topic can be huge.
-	const maxForeignMessages = 100
-	found := &runs{values: map[part][]byte{}}
-	messages := 0
-	end, err := l.read(ctx, kafka.FirstOffset, func(m message) bool {
-		found.add(m.key, m.value)
-		messages++
-		return found.newest > 0 || messages < maxForeignMessages
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	if messages > 0 && found.newest == 0 {
-		return nil, 0, l.notAJournal("it has the records of another program")
-	}
-	return found, end, nil
+	return l.catchUp(ctx)
 }
 
 func (l *Log) notAJournal(why string) error {

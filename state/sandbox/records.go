@@ -3,6 +3,7 @@ package sandbox
 import (
 	"encoding/binary"
 	"sort"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -62,6 +63,9 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	if n <= 0 {
 		return -1, kerr.InvalidRecord.Code
 	}
+	if limit, _ := c.topicValue(p.topic, "max.message.bytes", nil); exceeds(len(records), limit) {
+		return -1, kerr.MessageTooLarge.Code
+	}
 	const acksAll = -1
 	if acks == acksAll && len(p.isr) < c.effectiveMinISR(p) {
 		return -1, kerr.NotEnoughReplicas.Code
@@ -80,6 +84,12 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	p.committed = p.log.end // the answer does not wait
 	c.grow(p, int64(len(records)))
 	return first, 0
+}
+
+// exceeds reports whether a size is above the value of a config. An unknown value is no limit.
+func exceeds(size int, limit string) bool {
+	n, err := strconv.Atoi(limit)
+	return err == nil && size > n
 }
 
 func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {

@@ -1,0 +1,155 @@
+package journal
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/apply/temporary"
+	"ballast/apply/throttle"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// Checkpoint is what the records before it added up to. It is the first record of a journal. Its
+// fields are those of State.
+type Checkpoint struct {
+	Version int    `json:"version"` // of this record, and of all that follow it
+	Cluster string `json:"cluster"` // its id
+
+	Moves       []plans.Move              `json:"moves,omitempty"`
+	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"`
+	Settings    []temporary.Setting       `json:"settings,omitempty"`
+	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`
+	Cursors     map[string]Cursor         `json:"cursors,omitempty"`
+	History     []historyEntry            `json:"history,omitempty"` // oldest first
+	Progress    *progress                 `json:"progress,omitempty"`
+
+	Unknown UnknownFields `json:",embed"`
+}
+
+// progress is what the records since the last begin record added up to.
+type progress struct {
+	Begin    *Begin                 `json:"begin,omitempty"`
+	Complete bool                   `json:"complete,omitempty"`
+	Holder   Holder                 `json:"holder"` // of the last run in the history
+	Since    time.Time              `json:"since"`
+	Spent    time.Duration          `json:"spent_ns,omitempty"`
+	Note     string                 `json:"note,omitempty"`
+	Pace     *throttle.Pace         `json:"pace,omitempty"`
+	Ended    []state.TopicPartition `json:"ended,omitempty"`
+	Cancels  []plans.Move           `json:"cancels,omitempty"`
+	Outcomes []requestOutcome       `json:"outcomes,omitempty"`
+	Restored []temporary.Key        `json:"restored,omitempty"` // the settings whose field Restored is set
+	Finished []finished             `json:"finished,omitempty"`
+}
+
+// requestOutcome is an entry of State.Outcomes.
+type requestOutcome struct {
+	Request
+	Outcome Outcome `json:"outcome"`
+}
+
+// checkpoint returns a record that can replace all records so far, unless the last one is a write
+// that awaits its answer.
+func (s *State) checkpoint(cluster string) Record {
+	return Record{Seq: 1, At: s.Last.At, Kind: KindCheckpoint, Unknown: s.unknownInRecords, Checkpoint: &Checkpoint{
+		Version:     Version,
+		Cluster:     cluster,
+		Moves:       s.SortedMoves(),
+		LogDirMoves: s.SortedLogDirMoves(),
+		Settings:    s.SortedSettings(),
+		Cordons:     s.Cordons,
+		Cursors:     s.cursors,
+		History:     s.history.runs,
+		Progress:    s.progress(),
+		Unknown:     s.unknownInCheckpoint,
+	}}
+}
+
+// progress leaves out the plan of an apply that has ended, and all that is about its parts.
+func (s *State) progress() *progress {
+	p := &progress{
+		Begin:    s.Begin,
+		Complete: s.ended,
+		Holder:   s.history.holder,
+		Since:    s.since,
+		Spent:    s.Spent,
+		Note:     s.Note,
+		Cancels:  sortedMoves(s.Cancels),
+	}
+	for _, setting := range s.SortedSettings() {
+		if setting.Restored {
+			p.Restored = append(p.Restored, setting.Key)
+		}
+	}
+	if s.ended {
+		if s.Begin != nil {
+			p.Begin = &Begin{Outline: s.Begin.Outline, Unknown: s.Begin.Unknown}
+		}
+		return p
+	}
+	p.Pace = s.Pace
+	p.Finished = s.finished
+	p.Ended = slices.SortedFunc(maps.Keys(s.Ended), state.TopicPartition.Compare)
+	for _, request := range slices.SortedFunc(maps.Keys(s.Outcomes), Request.compare) {
+		p.Outcomes = append(p.Outcomes, requestOutcome{request, s.Outcomes[request]})
+	}
+	return p
+}
+
+func (r Request) compare(other Request) int {
+	return cmp.Or(
+		cmp.Compare(r.Op, other.Op),
+		cmp.Compare(r.Address, other.Address),
+		cmp.Compare(r.N, other.N),
+		cmp.Compare(r.Partition, other.Partition),
+	)
+}
+
+// restore fills an empty state from a checkpoint.
+func (s *State) restore(c *Checkpoint) {
+	for _, move := range c.Moves {
+		s.Moves[move.Key()] = move
+	}
+	for _, move := range c.LogDirMoves {
+		s.LogDirMoves[move.Request()] = move
+	}
+	for _, setting := range c.Settings {
+		s.Settings[setting.Key] = setting
+	}
+	maps.Copy(s.Cordons, c.Cordons)
+	maps.Copy(s.cursors, c.Cursors)
+	s.history.runs = slices.Clone(c.History)
+	s.unknownInCheckpoint = c.Unknown
+	if c.Progress != nil {
+		s.restoreProgress(c.Progress)
+	}
+}
+
+func (s *State) restoreProgress(p *progress) {
+	s.Begin = p.Begin
+	s.ended = p.Complete
+	s.since = p.Since
+	s.Spent = p.Spent
+	s.Note = p.Note
+	s.Pace = p.Pace
+	s.finished = p.Finished
+	s.history.holder = p.Holder
+	if p.Begin != nil && !p.Complete && len(s.history.runs) > 0 {
+		s.history.plan = p.Begin.Outline
+	}
+	for _, partition := range p.Ended {
+		s.Ended[partition] = true
+	}
+	for _, move := range p.Cancels {
+		s.Cancels[move.Key()] = move
+	}
+	for _, o := range p.Outcomes {
+		s.Outcomes[o.Request] = o.Outcome
+	}
+	for _, key := range p.Restored {
+		s.markRestored(key)
+	}
+}

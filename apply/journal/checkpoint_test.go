@@ -1,0 +1,268 @@
+package journal
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"pgregory.net/rapid"
+
+	"ballast/apply/temporary"
+	"ballast/apply/throttle"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// memoryLog is a log that nobody else locks.
+type memoryLog struct {
+	Log
+	records [][]byte
+	written int   // bytes
+	failure error // of writes, which take effect all the same
+}
+
+func (m *memoryLog) Name() string                                 { return "memory" }
+func (m *memoryLog) Topic() string                                { return "" }
+func (m *memoryLog) Held(context.Context) error                   { return nil }
+func (m *memoryLog) Holder(context.Context) ([]byte, bool, error) { return nil, false, nil }
+func (m *memoryLog) Records(context.Context) ([][]byte, error)    { return m.records, nil }
+func (m *memoryLog) text() string                                 { return string(bytes.Join(m.records, nil)) }
+
+func (m *memoryLog) Checkpoint(ctx context.Context, record []byte) error {
+	m.records = nil
+	return m.Append(ctx, record)
+}
+
+func (m *memoryLog) Append(_ context.Context, record []byte) error {
+	m.records = append(m.records, record)
+	m.written += len(record)
+	return m.failure
+}
+
+// logOf returns a log of some records, which it numbers.
+func logOf(t rapid.TB, records ...Record) *memoryLog {
+	log := &memoryLog{}
+	for i, r := range records {
+		r.Seq = int64(i + 1)
+		text, err := Encode(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		log.records = append(log.records, text)
+	}
+	return log
+}
+
+// read returns what the next run reads in a log of the cluster c1.
+func read(t rapid.TB, log Log) *State {
+	s, err := Open(log, "c1").Read(context.Background())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func stateAfter(records ...Record) *State {
+	s := Empty()
+	for _, r := range records {
+		s.add(r)
+	}
+	return s
+}
+
+var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+
+// drawRecords returns what a run can write at once: one record, or a write and its answer.
+func drawRecords(t *rapid.T) []Record {
+	n := rapid.Int32Range(0, 2).Draw(t, "n")
+	moves := []plans.Move{{Topic: "a", Partition: n, Before: []state.BrokerID{1}, After: []state.BrokerID{2}}}
+	dirMoves := []plans.LogDirMove{{TopicPartition: moves[0].Key(), Broker: 1, To: "/b"}}
+	request := MoveRequest(plans.Reassign, "a", n)
+	setting := temporary.Setting{Key: temporary.BrokerKey(state.BrokerID(n), state.LeaderRate), Ours: []string{"1"}}
+	holder := &Holder{PID: int(n)}
+	key := OpenKey{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []string{"1"}, Awaits: []Request{request}}
+	r := rapid.SampledFrom([]Record{
+		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
+		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
+		{Kind: KindResume, Holder: holder},
+		{Kind: KindWrite, Write: &Write{Op: opReassign, Items: []Item{request.Item}, Moves: moves}},
+		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
+		{Kind: KindWrite, Write: &Write{Op: Op(plans.MoveLogDir), Items: []Item{LogDirItem(&dirMoves[0])}, LogDirMoves: dirMoves}},
+		{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}},
+		{Kind: KindWrite, Write: &Write{Op: OpRestore, Settings: []temporary.Setting{setting}}},
+		{Kind: KindEnded, Moves: moves, LogDirMoves: dirMoves},
+		{Kind: KindLost, Moves: moves, LogDirMoves: dirMoves},
+		{Kind: KindReleased, Released: []temporary.Key{setting.Key}},
+		{Kind: KindCordons, Cordons: map[state.BrokerID]string{state.BrokerID(n): "/a"}},
+		{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenKey{key}}}},
+		{Kind: KindPace, Pace: &throttle.Pace{Behind: []state.TopicPartition{moves[0].Key()}}},
+		{Kind: KindStop, Holder: holder, Note: "interrupted"},
+		{Kind: KindEnd, Holder: holder, Cancelled: n == 0},
+	}).Draw(t, "record")
+	if r.Write == nil {
+		return []Record{r}
+	}
+	no := map[int]string{0: "no"}
+	return append([]Record{r}, rapid.SampledFrom([][]Record{
+		nil, // the run was killed
+		{{Kind: KindAnswer, Answer: &Answer{}}},
+		{{Kind: KindAnswer, Answer: &Answer{Refused: no}}},
+		{{Kind: KindAnswer, Answer: &Answer{Unknown: no}}},
+	}).Draw(t, "answer")...)
+}
+
+func TestACheckpointAnywhereChangesNothing(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		all := []Record{Empty().checkpoint("c1")}
+		shortened := slices.Clone(all)
+		for range rapid.IntRange(1, 30).Draw(t, "length") {
+			for _, r := range drawRecords(t) {
+				if r.Kind == KindResume && !stateAfter(all...).Unfinished() {
+					continue
+				}
+				r.At = noon.Add(time.Duration(len(all)) * 20 * time.Second)
+				all, shortened = append(all, r), append(shortened, r)
+			}
+			if rapid.Bool().Draw(t, "checkpoint") {
+				shortened = []Record{read(t, logOf(t, shortened...)).checkpoint("c1")}
+			}
+		}
+		comparable := func(records []Record) *State {
+			s := read(t, logOf(t, records...))
+			s.Last, s.firstWrites = Record{At: s.Last.At}, nil
+			if s.Complete() && s.Begin != nil {
+				s.Begin = &Begin{Outline: s.Begin.Outline}
+			}
+			if s.Complete() {
+				s.Ended, s.Outcomes, s.Pace, s.finished = nil, nil, nil, nil
+			}
+			return s
+		}
+		everything := cmp.Exporter(func(reflect.Type) bool { return true })
+		if diff := cmp.Diff(comparable(all), comparable(shortened), everything, cmpopts.EquateEmpty()); diff != "" {
+			t.Fatal(diff)
+		}
+	})
+}
+
+// planOf returns the record that begins a plan of some bytes.
+func planOf(size int) Record {
+	return Record{Kind: KindBegin, Begin: &Begin{Plan: fmt.Appendf(nil, "%q", strings.Repeat("x", size)), Outline: &Outline{Digest: "d"}}}
+}
+
+func TestALargePlanIsKeptOnlyUntilItHasEnded(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	must(t, j.Append(t.Context(), planOf(1_000_000)))
+	must(t, j.Append(t.Context(), Record{Kind: KindStop}))
+	if s := read(t, log); len(s.Begin.Plan) < 1_000_000 || log.written > 1_100_000 {
+		t.Errorf("%d bytes of the plan are kept, and %d were written", len(s.Begin.Plan), log.written)
+	}
+	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+	if size := len(log.text()); size > 2000 || !read(t, log).Complete() {
+		t.Errorf("%d bytes are left", size)
+	}
+}
+
+func TestALongRunKeepsItsJournalShort(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	must(t, j.Append(t.Context(), planOf(1000)))
+	setting := temporary.Setting{Key: temporary.BrokerKey(1, state.LeaderRate), Ours: []string{"1"}}
+	for range 1000 {
+		must(t, j.Append(t.Context(), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}}))
+		must(t, j.Append(t.Context(), Record{Kind: KindAnswer, Answer: &Answer{Refused: map[int]string{0: "no"}}}))
+		if len(log.records) == 2 { // a checkpoint before the answer would have lost what it is about
+			t.Fatal("an answer follows a checkpoint")
+		}
+	}
+	if s, size := read(t, log), len(log.text()); size > 2*minSaving || !s.Unfinished() || s.Outstanding() {
+		t.Errorf("%d bytes add up to %+v", size, s)
+	}
+}
+
+func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
+	log := &memoryLog{}
+	var pending []OpenKey
+	for i := range 2000 {
+		key := plans.TopicKey(fmt.Sprintf("t%04d", i), plans.FieldExists, "")
+		pending = append(pending, OpenKey{Key: key, Since: "first", Opened: noon, Expected: []string{}, Reason: "it is not empty"})
+	}
+	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
+	once := log.written
+	for _, commit := range []string{"second", "third", "fourth"} {
+		j := Open(log, "c1")
+		own := OpenKey{Key: plans.TopicKey("a", plans.FieldExists, ""), Started: true}
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: append([]OpenKey{own}, pending...), Plan: "d"}, noon))
+		must(t, j.Append(t.Context(), planOf(1000)))
+		must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: pending}, noon))
+	}
+	if c := read(t, log).Cursors()["prod"]; c.Commit != "fourth" || len(c.Open) != 2000 || log.written > once+10_000 {
+		t.Errorf("commit %q has %d keys. They take %d bytes, and %d were written", c.Commit, len(c.Open), once, log.written)
+	}
+}
+
+func TestACursorIsSavedOnlyIfItDiffers(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	key := OpenKey{Key: plans.BalanceKey, Opened: time.Now(), Closed: []int32{1}}
+	for range 2 {
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a", Open: []OpenKey{key}}, noon))
+	}
+	s, err := j.Read(t.Context())
+	if err != nil || s.Last.Seq != 2 {
+		t.Fatalf("%d records: %v", s.Last.Seq, err)
+	}
+	changed := s.Cursors()["prod"]
+	changed.Open[0].Closed[0] = 2
+	must(t, j.SaveCursor(t.Context(), "prod", changed, noon))
+	if got := read(t, log).Cursors()["prod"].Open; len(got) != 1 || got[0].Closed[0] != 2 {
+		t.Errorf("after a change in place, the keys are %+v", got)
+	}
+	if j.SaveCursor(t.Context(), "prod", Cursor{Open: []OpenKey{{Key: plans.Key{Field: "new"}}}}, noon) == nil {
+		t.Error("it has saved a key that it would never return")
+	}
+}
+
+func TestAWriteThatFailedCanHaveArrived(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	must(t, j.Append(t.Context(), planOf(1)))
+	log.failure = errors.New("no answer")
+	if j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}) == nil {
+		t.Fatal("no error")
+	}
+	log.failure = nil
+	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+	if s := read(t, log); s.Note != "interrupted" || !s.Complete() {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
+	moves := []plans.Move{{Topic: "a", Partition: 0}, {Topic: "a", Partition: 1}}
+	setting := temporary.Setting{Key: temporary.BrokerKey(1, state.LeaderRate), Ours: []string{"1"}}
+	s := stateAfter(
+		Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}},
+		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: moves}},
+		Record{Kind: KindEnded, At: noon.Add(-time.Second), Moves: moves[:1]},
+		Record{Kind: KindEnded, At: noon.Add(time.Second), Moves: moves[1:]},
+		Record{Kind: KindReleased, At: noon.Add(2 * time.Second), Released: []temporary.Key{setting.Key}},
+	)
+	seen := s.WithFinishedSince(noon)
+	if seen.HasMove("a", 0) || !seen.HasMove("a", 1) || seen.Setting(setting.Key) == nil || s.Outstanding() {
+		t.Errorf("%+v of %+v", seen, s)
+	}
+	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour)}); len(s.finished) != 1 {
+		t.Errorf("an hour later it remembers %+v", s.finished)
+	}
+}

@@ -1,0 +1,99 @@
+package journal
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"ballast/plans"
+)
+
+// finishedJournal returns the lines of a journal that has a field "new_…" in each lasting part, a key of an
+// unknown kind, and a record of an unknown kind. Their checksums are missing.
+func finishedJournal(version int) []string {
+	lasting := fmt.Sprintf(`"version":%d,"cluster":"c1","new_in_checkpoint":1,`, version) +
+		`"history":[{"command":"apply","result":"done","new_in_run":1,"plan":{"digest":"old","new_in_outline":1}}],` +
+		`"cursors":{"prod":{"commit":"a","new_in_cursor":1,"open":[` +
+		`{"address":"new_address","field":"config"},` +
+		`{"address":"topic.a","field":"exists","new_in_key":1},` +
+		`{"address":"topic.a","field":"new_field"}]}}`
+	begin := `"plan":{},"outline":{"digest":"last","summary":{"new_in_summary":1}}`
+	records := []string{`"kind":"checkpoint","checkpoint":{` + lasting + `}`, `"kind":"begin","begin":{` + begin + `}`}
+	if version <= 3 {
+		records = []string{`"kind":"begin","begin":{` + lasting + "," + begin + `}`}
+	}
+	records = append(records, `"kind":"unheard_of","new_in_record":1`, `"kind":"end"`)
+	for i, r := range records {
+		records[i] = fmt.Sprintf(`{"sum":"00000000","seq":%d,%s}`, i+1, r)
+	}
+	return records
+}
+
+func logOfLines(lines []string) *memoryLog {
+	log := &memoryLog{}
+	for _, line := range lines {
+		log.records = append(log.records, withRightChecksums([]byte(line)))
+	}
+	return log
+}
+
+func TestAFinishedJournalOfAnyVersionIsReadAndKept(t *testing.T) {
+	for _, version := range []int{1, 3, Version, Version + 1} {
+		log := logOfLines(finishedJournal(version))
+		known := plans.TopicKey("a", plans.FieldExists, "")
+		if c := read(t, log).Cursors()["prod"]; c.Commit != "a" || len(c.Open) != 1 || c.Open[0].Key != known {
+			t.Fatalf("version %d: the cursor is %+v", version, c)
+		}
+		for _, commit := range []string{"b", "c"} { // each run ends with a checkpoint
+			j := Open(log, "c1")
+			must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: []OpenKey{{Key: known, Reason: commit}}}, noon))
+			if j.version != Version {
+				t.Errorf("version %d: a record of version %d follows its checkpoint", version, Version)
+			}
+			must(t, j.Append(t.Context(), planOf(2*minSaving)))
+			must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+		}
+		for _, name := range strings.Fields("in_checkpoint in_run in_outline in_summary in_cursor in_key in_record address field") {
+			if len(log.records) != 1 || !strings.Contains(log.text(), `"new_`+name+`"`) {
+				t.Errorf("version %d: new_%s is lost: %s", version, name, log.records)
+			}
+		}
+		runs, err := Open(log, "c1").History(t.Context())
+		must(t, err)
+		if report, _ := json.Marshal(runs); len(runs) != 4 || runs[3].Plan.Digest != "old" || strings.Contains(string(report), "new_") {
+			t.Errorf("version %d: the history is %s", version, report)
+		}
+	}
+}
+
+func TestOnlyAnUnfinishedRunOfANewerVersionIsRefused(t *testing.T) {
+	const (
+		setting = `{"type":4,"of":"1","name":"a.new.throttle"}`
+		set     = `{"sum":"00000000","seq":5,"kind":"write","write":{"op":"set","settings":[` + setting + `]}}`
+		release = `{"sum":"00000000","seq":6,"kind":"released","released":[` + setting + `]}`
+	)
+	for name, c := range map[string]struct {
+		lines   []string
+		refused bool
+	}{
+		"an older plan":             {finishedJournal(3)[:2], false},
+		"a newer plan":              {finishedJournal(Version + 1)[:3], true},
+		"a newer setting":           {append(finishedJournal(Version+1), set), true},
+		"one that is not set again": {append(finishedJournal(Version+1), set, release), false},
+	} {
+		s, err := Open(logOfLines(c.lines), "c1").Read(t.Context())
+		saysUpgrade := strings.Contains(fmt.Sprint(err), "Upgrade this ballast") && !errors.As(err, new(*DamagedError))
+		if (err != nil) != c.refused || saysUpgrade != c.refused || s.Outstanding() {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestATimeThatCannotBeWrittenAgainIsRefused(t *testing.T) {
+	line := `{"sum":"00000000","seq":1,"at":"2026-01-02T03:04:05+24:00"}`
+	if _, err := Decode(withRightChecksums([]byte(line))); err == nil {
+		t.Error("no error")
+	}
+}

@@ -1,0 +1,348 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// logLab is an embedded cluster with a log, on a fake clock.
+type logLab struct {
+	*testing.T
+	box         *sandbox.Sandbox
+	client      *Client
+	timePerByte atomic.Int64 // of the link to the cluster, in nanoseconds
+}
+
+func inLogLab(t *testing.T, test func(*logLab)) {
+	synctest.Test(t, func(t *testing.T) {
+		lab := &logLab{T: t}
+		network := &sandbox.Network{}
+		var err error
+		lab.box, err = sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(3, 3), Network: network})
+		lab.must(err)
+		t.Cleanup(func() {
+			lab.box.Close()
+			time.Sleep(time.Minute) // of the fake clock: the clients' timers must end before the test
+		})
+		dial := func(ctx context.Context, kind, address string) (net.Conn, error) {
+			conn, err := network.Dial(ctx, kind, address)
+			return slowConn{conn, &lab.timePerByte}, err
+		}
+		lab.client, err = Dial(t.Context(), Options{Bootstrap: lab.box.Bootstrap(), Proxy: dial})
+		lab.must(err)
+		t.Cleanup(func() { lab.client.Close() })
+		test(lab)
+	})
+}
+
+type slowConn struct {
+	net.Conn
+	timePerByte *atomic.Int64
+}
+
+func (c slowConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	time.Sleep(time.Duration(int64(n) * c.timePerByte.Load())) // of the fake clock
+	return n, err
+}
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(int64(len(b)) * c.timePerByte.Load())) // of the fake clock
+	return c.Conn.Write(b)
+}
+
+func (lab *logLab) must(err error) {
+	lab.Helper()
+	if err != nil {
+		lab.Fatal(err)
+	}
+}
+
+func (lab *logLab) open() *Log {
+	l, err := lab.client.OpenLog(lab.Context(), LogOptions{Topic: "journal"})
+	lab.must(err)
+	lab.Cleanup(func() { l.Close() })
+	return l
+}
+
+// lock returns a log that has the lock, and has read its records.
+func (lab *logLab) lock() *Log {
+	lab.Helper()
+	l := lab.open()
+	lab.must(l.Lock(lab.Context(), nil))
+	lab.records(l)
+	return l
+}
+
+func (lab *logLab) records(l *Log) [][]byte {
+	lab.Helper()
+	records, err := l.Records(lab.Context())
+	lab.must(err)
+	return records
+}
+
+// want checks the records of a log, and returns how many bytes it has fetched for that.
+func (lab *logLab) want(l *Log, want string) (fetched int64) {
+	lab.Helper()
+	lab.box.ForgetRequests()
+	if got := fmt.Sprintf("%s", lab.records(l)); got != want {
+		lab.Errorf("the records are %.100s, not %.100s", got, want)
+	}
+	return lab.box.Loads()[kmsg.Fetch.Int16()].Bytes
+}
+
+// deliver produces messages without any check, as if they had been on their way for long.
+func (lab *logLab) deliver(messages []message) {
+	lab.Helper()
+	for batch := range slices.Chunk(messages, maxItems) {
+		records := kafka.NewRecordReader(lists.Map(batch, message.record)...)
+		r, err := lab.open().topicClient.Produce(lab.Context(), &kafka.ProduceRequest{Topic: "journal", RequiredAcks: kafka.RequireAll, Records: records})
+		lab.must(err)
+		lab.must(r.Error)
+	}
+}
+
+// compact hides the batches that Kafka's cleaner would remove by now: those with only tombstones, and
+// with messages whose key has a later one.
+func (lab *logLab) compact() {
+	newest := map[string]message{}
+	end, err := lab.open().read(lab.Context(), 0, func(m message) bool {
+		newest[m.key] = m
+		return true
+	})
+	lab.must(err)
+	isKept := func(b kmsg.RecordBatch) bool {
+		for _, m := range newest {
+			if m.value != nil && m.offset >= b.FirstOffset && m.offset <= b.FirstOffset+int64(b.LastOffsetDelta) {
+				return true
+			}
+		}
+		return b.FirstOffset >= end
+	}
+	lab.box.Order(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
+		p := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		rest := p.RecordBatches
+		p.RecordBatches = []byte{}
+		for b := (kmsg.RecordBatch{}); b.ReadFrom(rest) == nil; rest = rest[len(b.AppendTo(nil)):] {
+			if isKept(b) {
+				p.RecordBatches = b.AppendTo(p.RecordBatches)
+			}
+		}
+	}})
+}
+
+// The first holder has passed all its checks when it is paused. Its messages arrive at any moment
+// after the second has read the log.
+func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
+	t.Parallel()
+	steps := []struct {
+		write        func(*Log, context.Context, []byte) error
+		record, want string
+	}{
+		{(*Log).Append, "c", "[a b c]"},
+		{(*Log).Checkpoint, "d", "[d]"},
+		{(*Log).Append, "e", "[d e]"},
+	}
+	for _, what := range []string{"record", "checkpoint", "tombstones"} {
+		for arrival := range len(steps) + 1 {
+			t.Run(fmt.Sprint(what, " after ", arrival), func(t *testing.T) {
+				inLogLab(t, func(lab *logLab) {
+					ctx := lab.Context()
+					paused := lab.lock()
+					lab.must(paused.Checkpoint(ctx, []byte("old")))
+					paused.runIsOpen = false
+					lab.must(paused.writeRecord(ctx, recordID{}, []byte("a")))
+					late := map[string][]message{"tombstones": paused.tombstones()}
+					lab.must(paused.Append(ctx, []byte("b")))
+					late["record"] = paused.split(recordID{paused.run, 3}, paused.run, []byte("late"))
+					lab.must(paused.startRun(ctx, recordID{}))
+					late["checkpoint"] = paused.split(recordID{paused.run, 1}, runID{}, []byte("late"))
+					paused.Close()
+
+					next, watcher := lab.lock(), lab.open()
+					if arrival == 0 {
+						lab.deliver(late[what])
+						lab.records(watcher) // it can see them until the second holder writes
+					}
+					for i, step := range steps {
+						lab.must(step.write(next, ctx, []byte(step.record)))
+						if i+1 == arrival {
+							lab.deliver(late[what])
+						}
+						lab.want(watcher, step.want)
+						lab.want(lab.open(), step.want)
+						lab.compact()
+						lab.want(lab.open(), step.want)
+					}
+					if paused.writeBatch(ctx, late[what]) == nil {
+						lab.Error("the earlier holder does not notice the later one")
+					}
+				})
+			})
+		}
+	}
+}
+
+// The second holder is paused before its first message arrives. Meanwhile the first gets the lock back.
+func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		first := lab.lock()
+		lab.must(first.Checkpoint(ctx, []byte("a")))
+		first.Close()
+		second := lab.lock()
+		lab.must(second.startRun(ctx, second.last))
+		late := second.split(recordID{second.run, 2}, second.last.run, []byte("late"))
+		second.Close()
+		var err error
+		first.lock, _, err = first.takeLock(ctx, nil) // as kafka-go does by itself after an outage
+		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
+		lab.deliver(late)
+		lab.want(lab.open(), "[a b]")
+	})
+}
+
+func TestReadersStartAtTheCheckpointAndThenFetchOnlyWhatIsNew(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		first := lab.lock()
+		lab.must(first.Checkpoint(ctx, make([]byte, 2<<20)))
+		checkpoint := strings.Repeat("a", 50_000)
+		lab.must(first.Checkpoint(ctx, []byte(checkpoint)))
+		first.Close()
+		reader := lab.open()
+		if fetched := lab.want(reader, "["+checkpoint+"]"); fetched > 55_000 {
+			lab.Errorf("the first read has fetched %d bytes", fetched)
+		}
+		lab.must(lab.lock().Append(ctx, []byte("b")))
+		if fetched := lab.want(reader, "["+checkpoint+" b]"); fetched > 1000 {
+			lab.Errorf("after a takeover it has fetched %d bytes", fetched)
+		}
+		if fetched := lab.want(lab.open(), "["+checkpoint+" b]"); fetched > 55_000 {
+			lab.Errorf("another reader has fetched %d bytes", fetched)
+		}
+	})
+}
+
+func TestReadersSkipTheTombstonesOfALongRun(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		var long []message
+		for seq := range int64(3000) {
+			long = append(long, l.split(recordID{runID{1, "old"}, seq + 1}, runID{}, []byte("x"))...)
+		}
+		lab.deliver(long)
+		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		if fetched := lab.want(lab.open(), "[a]"); fetched > 2000 {
+			lab.Errorf("it has fetched %d bytes", fetched)
+		}
+	})
+}
+
+func TestTheNextCheckpointDeletesWhatAKilledHolderHasLeft(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		killed := lab.lock()
+		lab.must(errors.Join(killed.Checkpoint(ctx, []byte("a")), killed.Append(ctx, []byte("b"))))
+		lab.deliver([]message{{key: "of a newer version", value: []byte("kept")}})
+		killed.runIsOpen = false
+		lab.must(killed.writeRecord(ctx, recordID{}, []byte("c")))
+		lab.deliver(killed.tombstones()[:1])
+		killed.Close()
+		lab.must(lab.lock().Checkpoint(ctx, []byte("d")))
+		lab.compact()
+		var left []string
+		_, err := lab.open().read(ctx, 0, func(m message) bool {
+			left = append(left, string(m.value))
+			return true
+		})
+		if err != nil || fmt.Sprint(left) != "[kept d]" {
+			lab.Errorf("the topic has %q: %v", left, err)
+		}
+	})
+}
+
+// Both take minutes, longer than any time limit of the client.
+func TestReadsAndWritesThatMakeProgressGoOn(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		lab.timePerByte.Store(int64(time.Second) / 125_000)
+		record := bytes.Repeat([]byte("x"), 16<<20)
+		lab.must(lab.lock().Checkpoint(lab.Context(), record))
+		if got := lab.records(lab.open()); len(got) != 1 || !bytes.Equal(got[0], record) {
+			lab.Errorf("it has read %d records", len(got))
+		}
+	})
+}
+
+func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		setLimit := func(limit string) {
+			lab.must(lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"}, "max.message.bytes", &limit))
+		}
+		setLimit("5000")
+		large := strings.Repeat("x", 600_000)
+		lab.must(errors.Join(l.Checkpoint(lab.Context(), []byte("a")), l.Append(lab.Context(), []byte(large))))
+		lab.want(lab.open(), "[a "+large+"]")
+		l.Close()
+		l = lab.lock()
+		lab.must(l.Checkpoint(lab.Context(), []byte("b"))) // its tombstones need smaller batches, too
+		lab.want(lab.open(), "[b]")
+		setLimit("500")
+		if err := l.Append(lab.Context(), []byte(large)); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "Raise max.message.bytes") {
+			lab.Error(err)
+		}
+	})
+}
+
+func TestAReaderNoticesThatTheTopicWasCreatedAgain(t *testing.T) {
+	for _, records := range []int{1, 3} { // fewer than it has read, or more
+		inLogLab(t, func(lab *logLab) {
+			ctx := lab.Context()
+			l, reader := lab.lock(), lab.open()
+			lab.must(errors.Join(l.Checkpoint(ctx, []byte("a")), l.Append(ctx, []byte("b"))))
+			lab.want(reader, "[a b]")
+			l.Close()
+			if records == 1 {
+				reader.topicID = "" // as on a cluster without ids
+			}
+			lab.must(lab.box.ForeignDelete("journal"))
+			l = lab.lock()
+			lab.must(l.Checkpoint(ctx, []byte("x")))
+			for range records - 1 {
+				lab.must(l.Append(ctx, []byte("x")))
+			}
+			lab.want(reader, fmt.Sprint(slices.Repeat([]string{"x"}, records)))
+		})
+	}
+}
+
+func TestTheTopicOfAnotherProgramIsNotAJournal(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		lab.deliver([]message{{key: `{"keytype":"NOOP"}`}})
+		l.Close()
+		for range 2 {
+			if err := l.Lock(lab.Context(), nil); err == nil || !strings.Contains(err.Error(), "not a journal") {
+				lab.Error(err)
+			}
+		}
+	})
+}
