@@ -53,14 +53,20 @@ func (l *loader) readApply() Apply {
 
 func (l *loader) readBrokers() []Broker {
 	var out []Broker
-	for _, syntax := range l.unique("broker") {
-		b := l.open(syntax, l.ctx)
-		id, isValid := parseID(syntax.Labels[0])
-		if !isValid {
-			b.fail("invalid_broker_id", "Invalid broker id "+phrase.Quote(syntax.Labels[0]),
-				"Use the broker's number, for instance: broker \"3\" { … }", syntax.LabelRanges[0])
+	first := map[string]instance{}
+	for _, in := range l.instances("broker") {
+		b := l.openInstance(in)
+		id, isValid := parseID(in.name)
+		if !isValid && !in.nameUnknown {
+			b.fail("invalid_broker_id", "Invalid broker id "+phrase.Quote(in.name),
+				"Use the broker's number, for instance: broker \"3\" { … }", in.nameAt)
 		}
-		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(syntax.DefRange)}
+		if earlier, isRepeated := first[in.name]; isValid && isRepeated {
+			b.fail("duplicate_broker", "Duplicate broker "+phrase.Quote(in.name), in.repeated(earlier), in.syntax.DefRange)
+			continue
+		}
+		first[in.name] = in
+		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
 		leaders := true
 		read(b, "drain", &broker.Drain, asBool)
 		broker.Undrain = b.has("drain") && !broker.Drain

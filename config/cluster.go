@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -10,23 +11,22 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 )
 
-// readCluster reads the cluster block. Offline, it accepts values that come from secrets,
+// readCluster reads the block of the chosen cluster. Offline, it accepts values that come from secrets,
 // because ballast does not connect.
 func (l *loader) readCluster() Cluster {
 	defer l.budget.SetAside()() // the length of a password must not change what others can do
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()
-	b := l.single("cluster")
-	c := Cluster{Source: sourceOf(b.at)}
-	if b.exists() {
-		c.Name = l.blocks["cluster"][0].Labels[0]
-	}
+	b := l.open(cmp.Or(l.cluster, &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}), l.ctx)
+	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
 	read(b, "place_replicas", &placeReplicas, asBool) // without env(), since reviews need it, too
 	c.Hosted = !placeReplicas
@@ -53,15 +53,8 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	c.Broken = *b.failed
+	c.Broken = *b.failed || len(l.blocks["cluster"]) > len(l.clusters) // two blocks have one label
 	return c
-}
-
-// ownLines makes a tls or sasl block record the lines of its attributes apart from those of
-// the cluster block.
-func (b *block) ownLines() {
-	b.prefix = ""
-	b.lines = map[string]diag.Source{}
 }
 
 func (l *loader) readTLS(b *block) *TLS {

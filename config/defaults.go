@@ -36,7 +36,7 @@ func (l *loader) readDefaults(d *Desired) {
 				`Add one, for instance: defaults "dlq" { … }`, e.Range())
 		}
 	}
-	l.defaults = readLayer(b)
+	l.defaults = readLayers(b)
 	for _, diag := range checkTopic(&l.defaults.Settings, d) {
 		l.add(diag)
 	}
@@ -57,7 +57,7 @@ func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 		p.Topics = []string{"*"} // the block is broken, and could be meant for any topic
 	}
 	clear(b.lines) // these two are not settings of topics
-	p.layer = *readLayer(b)
+	p.layer = *readLayers(b)
 	if p.Undeclared && !slices.ContainsFunc(slices.Collect(maps.Keys(p.stated)), appliesToUndeclared) {
 		l.add(diag.WarningAt("unused_attribute", "undeclared = true has no effect here",
 			"Undeclared topics take only replication_factor, min_insync_replicas, replicas and leaders. "+

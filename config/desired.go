@@ -16,7 +16,8 @@ import (
 // Desired is an evaluated configuration: how the cluster should be. It is plain
 // data; topics have the defaults merged in.
 type Desired struct {
-	Cluster    Cluster
+	Cluster    Cluster  // the one that the files were evaluated for
+	Clusters   []string `json:"-"` // the labels of all cluster blocks, in the order of Files
 	Apply      Apply
 	Journal    Journal
 	Brokers    []Broker      // sorted by id

@@ -22,7 +22,7 @@ import (
 var update = flag.Bool("update", false, "write what the diagnostics are now into testdata/diagnostics")
 
 // TestDiagnostics loads each configuration in testdata/diagnostics and compares
-// all that is printed. In an archive "args" has -var and -var-file arguments
+// all that is printed. In an archive "args" has -cluster, -var and -var-file arguments
 // and NAME=VALUE for the environment, one a line; "want" what is printed, and
 // each diagnostic's code before it; "never-shown" words that are in none.
 func TestDiagnostics(t *testing.T) {
@@ -84,6 +84,8 @@ func arguments(dir, text string) Options {
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
 		flag, value, _ := strings.Cut(line, " ")
 		switch flag {
+		case "-cluster":
+			o.Cluster = value
 		case "-var":
 			o.Vars = append(o.Vars, value)
 		case "-var-file":

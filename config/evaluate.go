@@ -79,6 +79,11 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			missing = unknownName(l.variables, "variable", "variable", name, t.SourceRange())
 		case "local":
 			missing = unknownName(l.locals, "local", "locals", name, t.SourceRange())
+		case "cluster":
+			if l.cluster == nil {
+				missing = new(diag.ErrorAt("unknown_variable", "The cluster has no name",
+					`Declare a block whose label is the name: cluster "NAME" { … }`, t.SourceRange()))
+			}
 		}
 		if missing != nil {
 			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16)) // for the suggestion

@@ -39,7 +39,13 @@ func FuzzLoad(f *testing.F) {
 	seeds(f)
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, src []byte) {
-		l := newLoader(dir, Options{}).load([]*hclfile.File{hclfile.Parse("main.hcl", src)}) // what Load does, without the disk
+		loadFor := func(cluster string) *Loaded { // what Load does, without the disk
+			return newLoader(dir, Options{Cluster: cluster}).load([]*hclfile.File{hclfile.Parse("main.hcl", src)})
+		}
+		l := loadFor("")
+		if len(l.Clusters) > 1 {
+			l = loadFor(l.Clusters[1])
+		}
 		var out bytes.Buffer
 		if err := l.Print(&out, l.Diagnostics, hclfile.PrintOptions{Width: 80}); err != nil {
 			t.Fatal(err)

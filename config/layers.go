@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -17,13 +18,15 @@ import (
 )
 
 // The settings of a topic come in layers: the plain defaults, the named defaults that
-// match, and the topic's own block. Each layer replaces only what it states.
+// match, and the topic's own block. Each layer replaces only what it states. An on block
+// is merged into the layer of the block around it.
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
 var settings = []setting{
 	newSetting("partitions", asInteger(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
 	newSetting("replication_factor", asInteger(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
 	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
+	newSetting("allow_data_loss", asBool, func(t *Topic) *bool { return &t.AllowDataLoss }), // the schema keeps it out of defaults
 	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
 	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
@@ -68,7 +71,28 @@ type layer struct {
 	broken       bool                   // it has an error that could matter to any attribute
 }
 
-// readLayer reads the settings of a topic or defaults block.
+// readLayers reads the settings of a topic or defaults block, with those of its on block on top.
+func readLayers(b *block) *layer {
+	override := b.override()
+	merged := readLayer(b)
+	if override == nil {
+		return merged
+	}
+	failedBefore := *b.failed
+	*b.failed = false // an invalid value of the block breaks only the topics that inherit it
+	top := readLayer(override)
+	*b.failed = *b.failed || failedBefore
+
+	merged.Settings = overlay(merged.Settings, top)
+	maps.DeleteFunc(merged.stated, func(path string, _ diag.Source) bool { return top.hides(path) })
+	maps.Copy(merged.stated, top.stated)
+	merged.invalid = append(slices.DeleteFunc(merged.invalid, top.hides), top.invalid...)
+	merged.clearsConfig = merged.clearsConfig || top.clearsConfig
+	merged.broken = merged.broken || top.broken
+	return merged
+}
+
+// readLayer reads the settings of one block.
 func readLayer(b *block) *layer {
 	blocks := map[string]*block{"": b, "replicas.": b.inner("replicas"), "leaders.": b.inner("leaders")}
 	out := &layer{

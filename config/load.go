@@ -15,11 +15,20 @@ import (
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
 	"ballast/config/internal/schema"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
 // Options are the inputs of a configuration other than its files.
 type Options struct {
+	// Cluster is the label of the cluster block to evaluate the files for. It can be "" unless
+	// there are several.
+	Cluster string
+	// EarlierThan replaces Cluster if the files are an earlier version of a configuration. They are
+	// evaluated for the same cluster, and declare nothing if that is new. If neither version has
+	// several clusters, the label does not matter.
+	EarlierThan *Desired
+
 	Vars     []string                         // NAME=VALUE each; the last one of a name counts
 	VarFiles []string                         // paths; a later file wins over an earlier one
 	Env      func(name string) (string, bool) // the environment; nil: empty
@@ -50,6 +59,7 @@ type Loaded struct {
 	// errors are not in Topics but in Broken. Principals and teams have a field Broken.
 	Desired     *Desired
 	Diagnostics []diag.Diagnostic // in file order
+	Clusters    []string          // as in Desired, but also if that is nil
 
 	files   map[string]*hclfile.File // by the names in diag.Diagnostic.File
 	dir     string
@@ -116,9 +126,11 @@ type loader struct {
 	diag.Set
 	address       string                  // of the principal block that is being read, or ""
 	blocks        map[string][]*hcl.Block // by type
+	clusters      []string                // the labels of all cluster blocks
+	cluster       *hcl.Block              // the chosen one; nil if there is none
 	locals        map[string]*local
 	hidden        map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
-	ctx           *hcl.EvalContext // the functions, var and local
+	ctx           *hcl.EvalContext // the functions, var, local and cluster
 	dir           string
 	options       Options
 	files         map[string]*hclfile.File
@@ -152,8 +164,17 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		l.addFile(f)
 		d.Files = append(d.Files, f.Name)
 	}
+	if !l.chooseCluster() {
+		if len(l.All) > 0 {
+			return l.result(nil)
+		}
+		return &Loaded{Desired: &Desired{Apply: DefaultApply()}, Clusters: l.clusters}
+	}
+	d.Clusters = l.clusters
+	teamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string { return (&Team{Name: b.Labels[0]}).Folder() })
 	l.readVariables()
 	l.readLocals()
+	l.dropOtherClusters()
 	d.Cluster = l.readCluster()
 	d.Journal = l.readJournal()
 	d.Apply = l.readApply()
@@ -173,11 +194,14 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	}
 	d.Digest = digest(*d)
 	if l.partial || l.budget.Err != nil {
-		d = nil
-	} else {
-		l.warnOfUnreadFiles(d.Teams)
+		return l.result(nil)
 	}
-	return &Loaded{Desired: d, Diagnostics: l.Sorted(), files: l.files, dir: l.dir, options: l.options, loader: l}
+	l.warnOfUnreadFiles(teamFolders)
+	return l.result(d)
+}
+
+func (l *loader) result(d *Desired) *Loaded {
+	return &Loaded{Desired: d, Diagnostics: l.Sorted(), Clusters: l.clusters, files: l.files, dir: l.dir, options: l.options, loader: l}
 }
 
 // addFile adds the blocks and the diagnostics of a file.
@@ -211,6 +235,9 @@ func (l *loader) addFile(f *hclfile.File) {
 
 // text returns the source text at a range.
 func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].Src)) }
+
+// AddFilesOf lets Print quote the files of a load for another cluster, which can have other teams.
+func (l *Loaded) AddFilesOf(other *Loaded) { maps.Copy(l.files, other.files) }
 
 // Print writes diagnostics, each with its source line unless the line could
 // hold a secret. They can be the configuration's own or a plan's.

@@ -27,15 +27,18 @@ func manual(t *testing.T) string {
 }
 
 // attributesOf returns "topic.partitions" and so on for everything that the code
-// reads. defaults has what topics have, and deny what allow has.
+// reads. defaults and on have what topics have, and deny what allow has. The attributes that many
+// kinds of blocks share are described for topics.
 func attributesOf() map[string]bool {
 	out := map[string]bool{}
 	for path, names := range schema.ByPath {
-		if strings.HasPrefix(path, "defaults") || path == "principal.deny" {
+		if strings.HasPrefix(path, "defaults") || strings.HasPrefix(path, "topic.on") || path == "principal.deny" {
 			continue
 		}
 		for _, a := range names.Attributes {
-			out[path+"."+a.Name] = true
+			if path == "topic" || !slices.Contains([]string{"name", "for_each", "clusters"}, a.Name) {
+				out[path+"."+a.Name] = true
+			}
 		}
 	}
 	out["defaults.topics"] = true
@@ -78,8 +81,15 @@ func TestManualsExamplesWork(t *testing.T) {
 		}
 	}
 	for _, m := range regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(manual(t), -1) {
-		if l := load(t, m[1]); len(l.Diagnostics) > 0 {
-			t.Errorf("%s\n%s", m[1], printed(t, l))
+		dir := write(t, "main.hcl", m[1])
+		clusters := ClusterNames(dir)
+		if len(clusters) == 0 {
+			clusters = []string{""}
+		}
+		for _, cluster := range clusters {
+			if l := Load(dir, Options{Cluster: cluster}); len(l.Diagnostics) > 0 {
+				t.Errorf("%s\n%s", m[1], printed(t, l))
+			}
 		}
 		if out, _ := hclfile.Format("main.hcl", []byte(m[1])); string(out) != m[1] {
 			t.Errorf("not formatted:\n%s\nbut\n%s", m[1], out)
@@ -130,7 +140,7 @@ func TestManualHasEveryCode(t *testing.T) {
 			found[m[1]] = true
 		}
 	}
-	for _, b := range []string{"broker", "broker_class", "defaults", "policy", "team"} {
+	for _, b := range []string{"broker", "broker_class", "cluster", "defaults", "policy", "team"} {
 		found["duplicate_"+b] = true
 	}
 	delete(found, "duplicate_")

@@ -88,13 +88,16 @@ func AttributeOf(acl state.ACL) string {
 // readPrincipals reads the principal blocks of a team's loader, or of the top one if the team is nil.
 func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 	defer func() { l.address = "" }()
-	for _, syntax := range l.blocks["principal"] {
-		p := Principal{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
+	for _, in := range l.instances("principal") {
+		if in.nameUnknown {
+			continue
+		}
+		p := Principal{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
 		if team != nil {
 			p.Folder = team.Name
 		}
 		l.address = Grantee{Principal: p.Name, Team: p.Folder}.Address()
-		b := l.open(syntax, l.ctx)
+		b := l.openInstance(in)
 		for _, activity := range Activities {
 			p.ACLs = append(p.ACLs, readActivity(b, p.Name, activity, team)...)
 		}
@@ -103,18 +106,19 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 			p.ACLs = append(p.ACLs, acls...)
 			p.InRules += len(acls)
 		}
-		checkPrincipal(b, &p, syntax.LabelRanges[0])
+		checkPrincipal(b, &p, in.nameAt)
 		p.Broken = *b.failed
 		principals = append(principals, p)
 	}
 	return principals
 }
 
-// checkPrincipal reports a label that the block cannot have.
+// checkPrincipal reports a name that the block cannot have.
 func checkPrincipal(b *block, p *Principal, label hcl.Range) {
+	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.find(a.Attribute) != nil })
 	switch {
 	// Kafka takes any name, and so do allow and deny blocks. For attributes, an unusual one is a mistake.
-	case !strings.Contains(p.Name, ":") || (len(b.body.Attributes) > 0 && !isName(p.Name, principalName)):
+	case !strings.Contains(p.Name, ":") || (hasActivity && !isName(p.Name, principalName)):
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -31,7 +32,14 @@ type block struct {
 
 // open starts to read a top-level block.
 func (l *loader) open(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
-	b := &block{
+	b := l.openUnchecked(syntax, ctx)
+	b.checkNames()
+	return b
+}
+
+// openUnchecked is open without the errors for unknown and missing names.
+func (l *loader) openUnchecked(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
+	return &block{
 		scope:  scope{ctx: ctx},
 		loader: l,
 		body:   syntax.Body.(*hclsyntax.Body),
@@ -40,8 +48,6 @@ func (l *loader) open(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 		lines:  map[string]diag.Source{},
 		failed: new(bool),
 	}
-	b.checkNames()
-	return b
 }
 
 // single opens the only block of a type. If there is none, it is empty.
@@ -91,27 +97,41 @@ func (b *block) inner(name string) *block {
 
 // all returns the blocks of a type inside of the block, or an empty one.
 func (b *block) all(name string) []*block {
-	open := func(body *hclsyntax.Body, at hcl.Range) *block {
-		in := *b
-		in.body = body
-		in.at = at
-		in.path = b.path + "." + name
-		in.prefix = b.prefix + name + "."
-		return &in
-	}
 	var out []*block
 	for _, syntax := range b.body.Blocks {
 		if syntax.Type == name {
-			in := open(syntax.Body, syntax.DefRange())
-			in.labels = syntax.Labels
-			in.checkNames()
-			out = append(out, in)
+			out = append(out, b.openInner(syntax))
 		}
 	}
 	if out == nil {
-		out = []*block{open(&hclsyntax.Body{}, hcl.Range{})}
+		out = []*block{b.child(name, &hclsyntax.Body{})}
 	}
 	return out
+}
+
+// openInner starts to read a block inside of the block.
+func (b *block) openInner(syntax *hclsyntax.Block) *block {
+	in := b.child(syntax.Type, syntax.Body)
+	in.at = syntax.DefRange()
+	in.labels = syntax.Labels
+	in.checkNames()
+	return in
+}
+
+// child returns a block without a header, which shares the lines and the errors of its parent.
+func (b *block) child(name string, body *hclsyntax.Body) *block {
+	in := *b
+	in.body = body
+	in.at = hcl.Range{}
+	in.path = b.path + "." + name
+	in.prefix = b.prefix + name + "."
+	return &in
+}
+
+// ownLines makes an inner block record the lines of its attributes apart from those of its parent.
+func (b *block) ownLines() {
+	b.prefix = ""
+	b.lines = map[string]diag.Source{}
 }
 
 // exists reports whether the configuration has the block.
@@ -195,9 +215,19 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	name := l.text(d.At)
 	hasConfig := schema.HasName(path, "config")
 	key := topicconfig.SuggestKey(name)
+	parent, isOn := strings.CutSuffix(path, ".on")
 	switch hint := habits.Hint(habits.Name, name); {
-	case path == "defaults" && schema.HasName("topic", name) && !schema.HasName(path, name):
+	case strings.HasPrefix(path, "defaults") && schema.HasName("topic", name) && !schema.HasName("defaults", name):
 		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
+	case isOn && schema.HasName(parent, name) && !schema.HasName(path, name):
+		d.Detail = fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
+	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, name):
+		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
+	case path == "broker" && (name == "config" || name == "configs"):
+		d.Detail = "ballast does not manage the configs of single brokers. Remove it, and use kafka-configs or the broker's properties file."
+	case path == "cluster" && schema.HasName("cluster.sasl", name):
+		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
+	case strings.HasPrefix(path, "cluster."): // hcl suggests the right name, such as username for user
 	case hint != "":
 		d.Detail = hint
 	case hasConfig && key != "" && key != state.MinISRConfig:

@@ -78,6 +78,9 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 		return blocks
 	}
 	for _, b := range l.blocks[kind] {
+		if kind == "cluster" && b != l.cluster {
+			continue
+		}
 		header := kind
 		for _, label := range b.Labels {
 			header += " " + strconv.Quote(label)
@@ -91,6 +94,9 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string, inCluster bool) []reviewLine {
 	lines := []reviewLine{{shown: indent + header + " {"}}
 	for _, name := range slices.Sorted(maps.Keys(body.Attributes)) {
+		if name == "clusters" { // the block exists in this cluster, and the others do not matter
+			continue
+		}
 		e := body.Attributes[name].Expr
 		described := l.describeExpression(e)
 		if inCluster {

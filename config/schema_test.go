@@ -22,7 +22,11 @@ func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 					text += other + " = false\n"
 				}
 			}
-			l := load(t, text+strings.Repeat("}\n", depth))
+			text += strings.Repeat("}\n", depth)
+			if !strings.HasPrefix(text, "cluster") {
+				text += `cluster "1" {}` // for the label of on
+			}
+			l := load(t, text)
 			if !slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Line == depth+1 }) {
 				t.Errorf("nothing reads\n%s", text)
 			}

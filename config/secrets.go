@@ -50,6 +50,14 @@ func (l *loader) clusterScopes() (shown, private scope) {
 		variables[name] = v.value
 		isCredential[variablePrefix+name] = v.sensitive
 	}
+	for _, e := range l.credentialExpressions() { // also those of other clusters, which are not evaluated
+		for _, call := range callsOf(e, "env") {
+			if len(call.Args) > 0 {
+				name, _ := l.plainText(call.Args[0])
+				isCredential[name] = true
+			}
+		}
+	}
 	private = scope{ctx: l.ctx.NewChild(), reach: allSecrets, allowsUnknown: l.options.Offline}
 	private.ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(variables)}
 	private.ctx.Functions = map[string]function.Function{
@@ -170,8 +178,21 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	return isText && public == budget.TextOf(actual) && len(callsOf(call.Args[0], "file")) == 0
 }
 
+// credentialExpressions returns the expressions of the credentialAttributes of all clusters.
+func (l *loader) credentialExpressions() (found []hclsyntax.Expression) {
+	for _, b := range l.blocks["cluster"] {
+		_ = hclsyntax.VisitAll(b.Body.(*hclsyntax.Body), func(node hclsyntax.Node) hcl.Diagnostics {
+			if a, ok := node.(*hclsyntax.Attribute); ok && slices.Contains(credentialAttributes, a.Name) {
+				found = append(found, a.Expr)
+			}
+			return nil
+		})
+	}
+	return found
+}
+
 // credentialInputs returns the variables and locals, as "var.NAME" and "local.NAME", that the
-// cluster's credentials are made from, and the locals that use one of these.
+// credentials of any cluster are made from, and the locals that use one of these.
 func (l *loader) credentialInputs() map[string]bool {
 	inputs := map[string]bool{}
 	var add func(e hclsyntax.Expression)
@@ -185,13 +206,8 @@ func (l *loader) credentialInputs() map[string]bool {
 			}
 		}
 	}
-	for _, b := range l.blocks["cluster"] {
-		_ = hclsyntax.VisitAll(b.Body.(*hclsyntax.Body), func(node hclsyntax.Node) hcl.Diagnostics {
-			if a, ok := node.(*hclsyntax.Attribute); ok && slices.Contains(credentialAttributes, a.Name) {
-				add(a.Expr)
-			}
-			return nil
-		})
+	for _, e := range l.credentialExpressions() {
+		add(e)
 	}
 	for known := 0; known < len(inputs); {
 		known = len(inputs)

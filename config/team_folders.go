@@ -33,6 +33,7 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	own := l.loaderFor(team, hidden)
 	d.Files = append(d.Files, own.addTeamFiles(team)...)
 	own.readLocals()
+	own.dropOtherClusters()
 	principals := own.readPrincipals(team)
 	topics := slices.DeleteFunc(own.readDeclarations(d), func(t *declaration) bool { return !own.checkOwner(d, team, t) })
 
@@ -84,6 +85,9 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 		Functions: own.functions(team.Folder()),
 		Variables: map[string]cty.Value{"var": own.withoutHidden("var", l.ctx.Variables["var"].AsValueMap())},
 	}
+	if l.cluster != nil {
+		own.ctx.Variables["cluster"] = l.ctx.Variables["cluster"]
+	}
 	return &own
 }
 
@@ -134,7 +138,7 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 		t.broken = true
 		return true
 	}
-	if (t.name == "" && t.broken) || team.OwnsTopic(t.name) {
+	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true
 	}
 	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.Place())
@@ -205,12 +209,12 @@ func filter[T any](items []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
-// warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team.
-func (l *loader) warnOfUnreadFiles(teams []Team) {
+// warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team of any cluster.
+func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	const maxWarnings = 20
 	unread := slices.DeleteFunc(slices.Clone(l.subfolders.Files), func(name string) bool {
 		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
-		isOfTeam := slices.ContainsFunc(teams, func(t Team) bool { return strings.HasPrefix(name, t.Folder()) })
+		isOfTeam := slices.ContainsFunc(teamFolders, func(folder string) bool { return strings.HasPrefix(name, folder) })
 		return isOfTeam || isVarFile
 	})
 	warned := min(len(unread), maxWarnings)

@@ -1,15 +1,10 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
@@ -20,13 +15,11 @@ import (
 const (
 	maxPartitions = 1_000_000
 	maxReplicas   = 32_767
-	maxForEach    = 100_000 // topics in one block
 )
 
 // declaration is a topic or an absent topic with its name in Kafka.
 type declaration struct {
-	name   string
-	nameAt hcl.Range
+	instance
 	block  *block
 	topic  *Topic       // nil for an absent topic
 	absent *AbsentTopic // nil for a topic
@@ -36,26 +29,32 @@ type declaration struct {
 // readDeclarations reads the topic and absent_topic blocks of the loader's files.
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
-	for _, syntax := range l.blocks["topic"] {
-		for _, t := range l.instances(syntax) {
-			l.readTopic(t, d)
-			if l.budget.Spend(len(t.topic.Config)*budget.ConfigCost) != nil {
-				l.reportBudget(syntax.DefRange)
-				return nil
-			}
-			all = append(all, t)
+	for _, in := range l.instances("topic") {
+		t := l.openTopic(in)
+		l.readTopic(t, d)
+		if l.budget.Spend(len(t.topic.Config)*budget.ConfigCost) != nil {
+			l.reportBudget(in.syntax.DefRange)
+			return nil
 		}
+		all = append(all, t)
 	}
-	for _, syntax := range l.blocks["absent_topic"] {
-		b := l.open(syntax, l.ctx)
-		b.topic = syntax.Labels[0]
-		a := &AbsentTopic{Name: b.topic, Source: sourceOf(syntax.DefRange)}
-		read(b, "max_bytes", &a.MaxBytes, asBytes)
-		read(b, "allow_remote", &a.AllowRemote, asBool)
-		read(b, "allow_unknown_size", &a.AllowUnknownSize, asBool)
-		all = append(all, &declaration{name: b.topic, nameAt: syntax.LabelRanges[0], block: b, absent: a, broken: *b.failed})
+	for _, in := range l.instances("absent_topic") {
+		t := l.openTopic(in)
+		t.absent = &AbsentTopic{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
+		read(t.block, "max_bytes", &t.absent.MaxBytes, asBytes)
+		read(t.block, "allow_remote", &t.absent.AllowRemote, asBool)
+		read(t.block, "allow_unknown_size", &t.absent.AllowUnknownSize, asBool)
+		t.broken = *t.block.failed
+		all = append(all, t)
 	}
 	return all
+}
+
+// openTopic starts to read a topic or absent_topic block. Errors in its values are about that topic.
+func (l *loader) openTopic(in instance) *declaration {
+	t := &declaration{instance: in, block: l.openInstance(in)}
+	t.block.topic = in.name
+	return t
 }
 
 // readTopics reads the topics and deletions of all files. The names of those with errors
@@ -90,9 +89,7 @@ func (d *Desired) sortTopics() {
 
 // readTopic reads the block of a topic, and puts it over its defaults.
 func (l *loader) readTopic(t *declaration, d *Desired) {
-	var allowDataLoss bool
-	read(t.block, "allow_data_loss", &allowDataLoss, asBool)
-	own := readLayer(t.block)
+	own := readLayers(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
 		own = &layer{}
 	}
@@ -101,7 +98,6 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	topic := overlay(inheritedBy(t.name, matches.over(l.defaults.Settings)), own)
 	topic.Name = t.name
 	topic.Source = own.Settings.Source
-	topic.AllowDataLoss = allowDataLoss
 	t.topic = &topic
 
 	errs := checkTopic(&topic, d)
@@ -115,100 +111,6 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	}
 	inheritsError := l.defaults.breaks(&topic) || matches.breaks(&topic) || d.isBrokenClass(topic.Replicas.Class)
 	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
-}
-
-// instances returns the topics that a block declares: one, or one for each
-// element of for_each.
-func (l *loader) instances(syntax *hcl.Block) []*declaration {
-	attributes := syntax.Body.(*hclsyntax.Body).Attributes
-	forEach := attributes["for_each"]
-	if forEach == nil {
-		return []*declaration{l.openTopic(syntax, l.ctx)}
-	}
-	elements, ok := l.forEachElements(forEach.Expr)
-	if attributes["name"] == nil {
-		detail := fmt.Sprintf("A topic block with for_each needs it, for instance:\n  name = \"%s-${each.key}\"", syntax.Labels[0])
-		l.add(diag.ErrorAt("missing_attribute", "Missing attribute name", detail, forEach.NameRange))
-		ok = false
-	}
-	if !ok { // read it once, to find more errors
-		unknown := forEachElement{key: cty.UnknownVal(cty.String), value: cty.DynamicVal}
-		t := l.openTopic(syntax, unknown.context(l.ctx))
-		t.name = ""
-		t.block.topic = ""
-		return []*declaration{t}
-	}
-	var topics []*declaration
-	repeatedBytes := budget.LengthOf(syntax.Body.(*hclsyntax.Body)) - budget.LengthOf(forEach)
-	for _, each := range elements {
-		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
-			l.reportBudget(forEach.Expr.Range())
-			return nil
-		}
-		topics = append(topics, l.openTopic(syntax, each.context(l.ctx)))
-	}
-	return topics
-}
-
-// openTopic starts to read a topic block, and finds the topic's name.
-func (l *loader) openTopic(syntax *hcl.Block, ctx *hcl.EvalContext) *declaration {
-	t := &declaration{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], block: l.open(syntax, ctx)}
-	if name := t.block.expression("name"); name != nil {
-		read(t.block, "name", &t.name, asText)
-		t.nameAt = name.Range()
-		delete(t.block.lines, "name")
-	}
-	t.block.topic = t.name
-	return t
-}
-
-// forEachElement is each.key and each.value of one topic.
-type forEachElement struct{ key, value cty.Value }
-
-// context returns a context that also has the variable each.
-func (e forEachElement) context(parent *hcl.EvalContext) *hcl.EvalContext {
-	ctx := parent.NewChild()
-	each := cty.ObjectVal(map[string]cty.Value{"key": e.key, "value": e.value})
-	ctx.Variables = map[string]cty.Value{"each": each}
-	return ctx
-}
-
-// forEachElements evaluates a for_each. It reports an invalid one, and returns false.
-func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool) {
-	v, ok := l.value(e, scope{ctx: l.ctx})
-	if !ok {
-		return nil, false
-	}
-	elements, err := asForEach(v)
-	if err != nil {
-		l.add(diag.ErrorAt("invalid_for_each", "Invalid value for for_each", phrase.Sentence(err), e.Range()))
-		return nil, false
-	}
-	return elements, true
-}
-
-// asForEach takes a map, or a list of strings, which are both keys and values.
-func asForEach(v cty.Value) ([]forEachElement, error) {
-	const use = "a map or a list of strings"
-	if v.IsNull() || v.Type().IsPrimitiveType() {
-		return nil, errors.New("use " + use)
-	}
-	if v.LengthInt() > maxForEach {
-		return nil, fmt.Errorf("it has %d elements; the limit is %d", v.LengthInt(), maxForEach)
-	}
-	var elements []forEachElement
-	if v.Type().IsMapType() || v.Type().IsObjectType() {
-		for it := v.ElementIterator(); it.Next(); {
-			key, value := it.Element()
-			elements = append(elements, forEachElement{key: key, value: value})
-		}
-		return elements, nil
-	}
-	names, err := convertValue[[]string](v, cty.List(cty.String), use)
-	for _, name := range names {
-		elements = append(elements, forEachElement{key: cty.StringVal(name), value: cty.StringVal(name)})
-	}
-	return elements, err
 }
 
 // maxTopicName is the longest topic name (Kafka's class Topic).
@@ -236,8 +138,8 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 	byName := map[string]*declaration{}
 	byMetricName := map[string]*declaration{}
 	for _, t := range all {
-		if t.name == "" && t.broken {
-			continue // the name is not known
+		if t.nameUnknown {
+			continue
 		}
 		report := func(code, summary, detail string) {
 			t.broken = true
@@ -253,11 +155,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true
-			detail := fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first.block.at))
-			if first.block.at == t.block.at {
-				detail = "for_each declares it for several elements. Use each.key in its name."
-			}
-			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), detail)
+			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), t.repeated(first.instance))
 			continue
 		}
 		byName[t.name] = t

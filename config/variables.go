@@ -71,13 +71,23 @@ func (l *loader) readVariables() {
 }
 
 // readSensitiveVariables decides the values that only the cluster block sees. Offline they
-// stay unknown.
+// stay unknown. So do those of other clusters: a job has only its own secrets.
 func (l *loader) readSensitiveVariables() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
-		if v := l.variables[name]; v.sensitive && !l.options.Offline {
+		if v := l.variables[name]; v.sensitive && !l.options.Offline && !l.isSecretOfOtherCluster(v) {
 			l.evaluateVariable(v)
 		}
 	}
+}
+
+// isSecretOfOtherCluster reports whether a variable is sensitive, and only clusters other than the
+// chosen one use it.
+func (l *loader) isSecretOfOtherCluster(v *variable) bool {
+	usesIt := func(b *hcl.Block) bool {
+		syntax := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
+		return hclfile.UsedNames([]*hclsyntax.Block{syntax}, []string{b.Type}).Has("var", v.name)
+	}
+	return v.sensitive && slices.ContainsFunc(l.blocks["cluster"], usesIt) && !usesIt(l.cluster)
 }
 
 func (l *loader) evaluateVariable(v *variable) {
@@ -149,7 +159,10 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 // wins over files, and these over the environment.
 func (l *loader) inputs() map[string]*input {
 	out := map[string]*input{}
-	for name := range l.variables {
+	for name, v := range l.variables {
+		if l.isSecretOfOtherCluster(v) {
+			continue
+		}
 		if text, ok := l.options.Env(variablePrefix + name); ok {
 			out[name] = &input{text: text, from: variablePrefix + name}
 		}

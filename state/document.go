@@ -14,6 +14,7 @@ type snapshotDocument[T topicDocument | span] struct {
 	Format          string           `json:"format"`
 	Version         int              `json:"version"`
 	ClusterID       string           `json:"cluster_id"`
+	ClusterName     string           `json:"cluster_name,omitempty"`
 	TakenAt         time.Time        `json:"taken_at,omitzero"`
 	MinISRCapped    *bool            `json:"min_isr_capped,omitempty"`
 	TopicConfigKeys []string         `json:"topic_config_keys,omitempty"`
@@ -82,6 +83,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		Format:          Format,
 		Version:         Version,
 		ClusterID:       s.ClusterID,
+		ClusterName:     s.ClusterName,
 		TakenAt:         s.TakenAt.UTC(),
 		MinISRCapped:    s.MinISRCapped,
 		TopicConfigKeys: s.TopicConfigKeys,
@@ -166,6 +168,7 @@ func (doc *snapshotDocument[T]) checkRequiredFields() error {
 func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 	s := &Snapshot{
 		ClusterID:       doc.ClusterID,
+		ClusterName:     doc.ClusterName,
 		TakenAt:         doc.TakenAt.UTC(),
 		Unread:          doc.Unread,
 		NotOffered:      doc.NotOffered,

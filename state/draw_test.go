@@ -10,8 +10,9 @@ import (
 // drawSnapshot draws any snapshot that a cluster may have, normalised.
 func drawSnapshot(t *rapid.T) *Snapshot {
 	s := &Snapshot{
-		ClusterID: rapid.StringN(1, 22, -1).Draw(t, "cluster"),
-		TakenAt:   time.Unix(rapid.Int64Range(0, 1<<33).Draw(t, "taken"), 0).UTC(),
+		ClusterID:   rapid.StringN(1, 22, -1).Draw(t, "cluster"),
+		ClusterName: rapid.SampledFrom([]string{"", "prod"}).Draw(t, "label"),
+		TakenAt:     time.Unix(rapid.Int64Range(0, 1<<33).Draw(t, "taken"), 0).UTC(),
 	}
 	n := rapid.IntRange(1, 7).Draw(t, "brokers")
 	for i := range n {

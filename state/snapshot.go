@@ -60,12 +60,13 @@ const CordonConfig = "cordoned.log.dirs"
 // Snapshot is a cluster at one moment. Anything that could not be read is nil,
 // or a Size that is not Known; it is never zero or empty.
 type Snapshot struct {
-	ClusterID string
-	TakenAt   time.Time
-	Brokers   []Broker // sorted by id; includes known dead brokers
-	Topics    []Topic  // sorted by name
-	Unread    []Unread // what is missing, and why
-	Access    *Access  // nil if nobody asked for the ACLs
+	ClusterID   string
+	ClusterName string // the label of the cluster block that a saved snapshot was taken with, or ""
+	TakenAt     time.Time
+	Brokers     []Broker // sorted by id; includes known dead brokers
+	Topics      []Topic  // sorted by name
+	Unread      []Unread // what is missing, and why
+	Access      *Access  // nil if nobody asked for the ACLs
 
 	NotOffered NotOffered
 

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 
 	"ballast/apply"
@@ -76,7 +77,7 @@ func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	if err := r.ws.Connect(ctx); err != nil {
 		return err
 	}
-	return r.useJournalOfPlan()
+	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
 }
 
 // UseJournalsPlan connects to the cluster. Run then continues the plan in the journal.

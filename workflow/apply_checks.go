@@ -27,7 +27,7 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 		r.ws.View.Resuming(p)
 	case saved:
 	}
-	if err := cmp.Or(r.CheckPlan(), r.checkCauses(), r.checkDeclared()); err != nil {
+	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkCauses(), r.checkDeclared()); err != nil {
 		return err
 	}
 	return r.checkPolicies(live)

@@ -3,12 +3,14 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"strconv"
 
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/files"
+	"ballast/internal/phrase"
 	"ballast/merge/git"
 	"ballast/planner"
 	"ballast/plans"
@@ -49,13 +51,13 @@ func (ws *Workspace) Declarations() *config.Desired {
 }
 
 // LoadValid is Load for commands that need a valid configuration. It shows all
-// diagnostics, and returns failure.ErrShown if there are errors.
+// diagnostics, and returns diag.ErrShown if there are errors.
 func (ws *Workspace) LoadValid() error {
 	ws.Load()
 	return ws.checkLoaded(ws.scope)
 }
 
-// checkLoaded shows the diagnostics that matter to a scope, and returns failure.ErrShown if
+// checkLoaded shows the diagnostics that matter to a scope, and returns diag.ErrShown if
 // there are errors.
 func (ws *Workspace) checkLoaded(scope plans.Scope) error {
 	diags := planner.DiagnosticsIn(scope, ws.Loaded.Desired, ws.Loaded.Diagnostics)
@@ -64,6 +66,53 @@ func (ws *Workspace) checkLoaded(scope plans.Scope) error {
 		return diag.ErrShown
 	}
 	return nil
+}
+
+// Validate checks the configuration for the cluster of the options, or else for each of its clusters,
+// and returns what it declares for them. It shows each diagnostic once, and returns diag.ErrShown if
+// there are errors.
+func (ws *Workspace) Validate() ([]*config.Desired, error) {
+	o := ws.Options.Config
+	o.Offline = true // a pull request's configuration is not reviewed yet
+	ws.Loaded = load(ws.Options.Dir, o)
+	names := ws.Loaded.Clusters
+	if o.Cluster != "" || len(names) <= 1 {
+		return []*config.Desired{ws.Loaded.Desired}, ws.checkLoaded(plans.Scope{})
+	}
+	var declared []*config.Desired
+	var found diag.Set
+	clustersOf := map[string][]string{} // by the key of a diagnostic
+	for _, o.Cluster = range names {
+		loaded := load(ws.Options.Dir, o)
+		declared = append(declared, loaded.Desired)
+		ws.Loaded.AddFilesOf(loaded)
+		for _, d := range loaded.Diagnostics {
+			found.Add(d)
+			clustersOf[d.Key()] = append(clustersOf[d.Key()], o.Cluster)
+		}
+	}
+	diags := found.Sorted()
+	for i, d := range diags {
+		if clusters := clustersOf[d.Key()]; len(clusters) < len(names) {
+			diags[i].Clusters = clusters
+		}
+	}
+	ws.View.Diagnostics(ws.Loaded, diags)
+	if diag.HasErrors(diags) {
+		return nil, diag.ErrShown
+	}
+	return declared, nil
+}
+
+// checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration.
+// Their ids cannot show that, since cluster_id is optional and two labels can share one.
+func (ws *Workspace) checkLabel(what, label string) error {
+	d := ws.Loaded.Desired
+	if !d.IsOtherCluster(label) {
+		return nil
+	}
+	return diag.FailAt(diag.Source{}, "other_cluster", fmt.Sprintf("The %s is of cluster %q, not %q", what, label, d.Cluster.Name),
+		"Nothing was written. Use a %s of cluster %q, or -cluster %s.", what, d.Cluster.Name, phrase.ShellWord(label))
 }
 
 // LoadOptional is LoadValid for commands that work without a configuration, too. The directory must
@@ -77,6 +126,7 @@ func (ws *Workspace) LoadOptional() error {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
 	}
 	ws.Loaded = NoConfiguration()
+	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster
 	return nil
 }
 

@@ -55,11 +55,11 @@ func (ws *Workspace) loadForPlan() planner.Options {
 }
 
 // openForPlan connects to the cluster and opens its journal, unless that is done.
-func (ws *Workspace) openForPlan(ctx context.Context) (err error) {
+func (ws *Workspace) openForPlan(ctx context.Context) error {
 	if ws.Client != nil {
 		return nil
 	}
-	if ws.Client, err = Dial(ctx, ws.Options.Connect, ws.Loaded.Desired); err != nil {
+	if err := ws.dial(ctx); err != nil {
 		return diag.WithCode(CodeUnreachable, err)
 	}
 	return diag.WithCode("journal_unusable", ws.OpenJournal(ctx, nil))
@@ -73,7 +73,7 @@ func observe(ctx context.Context, ws *Workspace, options planner.Options, extra 
 	}
 	seen := observation{options: options}
 	if ws.Options.Snapshot != "" {
-		err = seen.readSaved(ws.saved, ws.Options.MaxSnapshotAge, traffic)
+		err = seen.readSaved(ws, traffic)
 	} else {
 		err = seen.readLive(ctx, ws, traffic, extra)
 	}
@@ -84,12 +84,13 @@ func observe(ctx context.Context, ws *Workspace, options planner.Options, extra 
 	return seen, nil
 }
 
-// readSaved checks the snapshot of -snapshot, and takes it. A maxAge of 0 allows any age.
-func (seen *observation) readSaved(saved savedSnapshot, maxAge time.Duration, t *TrafficMeter) error {
+// readSaved checks the snapshot of -snapshot, and takes it.
+func (seen *observation) readSaved(ws *Workspace, t *TrafficMeter) error {
+	saved := ws.saved
 	if saved.err != nil {
 		return diag.WithCode("snapshot_unreadable", saved.err)
 	}
-	if err := checkSnapshotAge(saved.snapshot, maxAge); err != nil {
+	if err := cmp.Or(ws.checkLabel("snapshot", saved.snapshot.ClusterName), checkSnapshotAge(saved.snapshot, ws.Options.MaxSnapshotAge)); err != nil {
 		return err
 	}
 	seen.snapshot = saved.snapshot

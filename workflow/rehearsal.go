@@ -60,6 +60,7 @@ func (r *Apply) StartRehearsal() error {
 	if r.rehearsal.dir, err = os.MkdirTemp("", "ballast-rehearsal-"); err != nil {
 		return diag.Fail("Cannot create a directory for the rehearsal", "%v", err)
 	}
+	r.ws.rehearsedCluster = snap.ClusterName
 	r.ws.Options.Connect = ConnectFlags{Bootstrap: box.Bootstrap(), Embedded: true}
 	return nil
 }

@@ -22,13 +22,11 @@ func Review(ctx context.Context, ws *Workspace, baseDir string) Planned {
 	collectLessOften()
 	dir := ws.Options.Dir
 	ws.Options.Config.InRepository = func(file string) bool { return !isSameFile(file, inBase(file, dir, baseDir)) || dir == baseDir }
-	loading := make(chan *config.Loaded)
-	go func() { loading <- loadBase(ws.Options, baseDir) }()
 	options := ws.loadForPlan()
-	base := <-loading
 	if len(merge.SharedErrors(ws.Loaded)) > 0 {
 		return Planned{Plan: planner.Errored(options, nil)}
 	}
+	base := loadBase(ws.Options, ws.Loaded.Desired, baseDir)
 	if errs := merge.SharedErrors(base); len(errs) > 0 {
 		return Planned{Plan: planner.Errored(planner.Options{Tool: ws.Options.Tool}, []diag.Diagnostic{unreadableBase(errs[0])})}
 	}
@@ -65,11 +63,11 @@ func unreadableBase(first diag.Diagnostic) diag.Diagnostic {
 
 // loadBase reads the configuration before a pull request, with its own variable files and without
 // secrets. An empty directory declares nothing.
-func loadBase(head Options, baseDir string) *config.Loaded {
+func loadBase(head Options, later *config.Desired, baseDir string) *config.Loaded {
 	if !files.HasConfiguration(baseDir) {
 		return NoConfiguration()
 	}
-	options := config.Options{Offline: true}
+	options := config.Options{Offline: true, EarlierThan: later}
 	for _, file := range head.Config.VarFiles {
 		if earlier := inBase(file, head.Dir, baseDir); earlier != "" {
 			options.VarFiles = append(options.VarFiles, earlier)

@@ -43,6 +43,7 @@ func (ws *Workspace) inheritedFlags(command string) (words []string) {
 			words = append(words, "-"+flag, value)
 		}
 	}
+	inherit("cluster", o.Config.Cluster)
 	// After a rehearsal, apply rehearses again, and plan reads its snapshot.
 	inherit("sandbox", o.Sandbox)
 	inherit("snapshot", cmp.Or(o.Snapshot, o.Sandbox))

@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"ballast/apply/journal"
@@ -66,6 +67,7 @@ type Workspace struct {
 	topicLog         *kafka.Log       // of Journal, if that is in the cluster
 	scope            plans.Scope      // LoadValid ignores errors at other addresses
 	saved            savedSnapshot    // set by loadForPlan
+	rehearsedCluster string           // the label in the snapshot of Options.Sandbox
 	declaredThrottle *config.Throttle // set if Options.Throttle has replaced it in Loaded
 }
 
@@ -89,8 +91,16 @@ func (ws *Workspace) Open(ctx context.Context) error {
 
 // Connect loads the configuration and connects to its cluster. If the options name the cluster,
 // it needs no configuration.
-func (ws *Workspace) Connect(ctx context.Context) (err error) {
+func (ws *Workspace) Connect(ctx context.Context) error {
 	if err := ws.LoadForCluster(); err != nil {
+		return err
+	}
+	return ws.dial(ctx)
+}
+
+// dial connects to the cluster of the loaded configuration, or to that of a rehearsal.
+func (ws *Workspace) dial(ctx context.Context) (err error) {
+	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
 		return err
 	}
 	ws.Client, err = Dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
@@ -114,8 +124,11 @@ func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 		return nil, err
 	}
 	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
+	if err != nil {
+		return nil, err
+	}
 	ws.View.Diagnostics(ws.Loaded, warnings)
-	return snap, err
+	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
 // ReadWithUsers is ReadState with consumer groups, ACLs, and the traffic that the options ask for.
@@ -182,7 +195,17 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddFixedOverrides(ctx, snap)
+	snap.ClusterName = ws.Loaded.Desired.Cluster.Name
 	return ws.Loaded.Desired.Cluster.View(snap), nil
+}
+
+// ClusterWords names the connected cluster for a question: `cluster "prod" (id "4L6g")`.
+func (ws *Workspace) ClusterWords() string {
+	name, id := ws.Loaded.Desired.Cluster.Name, ws.Client.ClusterID()
+	if name == "" {
+		return fmt.Sprintf("cluster %q", id)
+	}
+	return fmt.Sprintf("cluster %q (id %q)", name, id)
 }
 
 // SeemsHosted reports whether the cluster that a snapshot was just read from lacks or denies

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -138,7 +137,7 @@ func (r *applyRun) prepare(file string) error {
 	if err != nil || r.run.Plan.Empty() || r.run.IsRehearsal() || c.Bool("auto-approve") {
 		return err
 	}
-	return confirm(c, "Apply this plan to cluster "+strconv.Quote(r.run.Plan.Cluster.ID)+"?")
+	return confirm(c, "Apply this plan to "+r.ws.ClusterWords()+"?")
 }
 
 // showNewPlan gives the run a plan that was just made, shows it, and checks it.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -92,6 +91,5 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on cluster %s?",
-		chosen, len(moves)+len(dirMoves), strconv.Quote(ws.Client.ClusterID())))
+	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), ws.ClusterWords()))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -48,7 +47,7 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if n, err := confirmElections(c, snap, chosen); err != nil || n == 0 {
+	if n, err := confirmElections(c, ws, snap, chosen); err != nil || n == 0 {
 		return err
 	}
 	result, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
@@ -62,7 +61,7 @@ func runElect(c *cli.Context) error {
 
 // confirmElections shows the partitions that other replicas lead and asks for
 // confirmation. It returns how many preferred leaders can be elected.
-func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bool) (int, error) {
+func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, chosen map[string]bool) (int, error) {
 	electable, blocked := render.Elections(snap, chosen)
 	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
@@ -78,6 +77,5 @@ func confirmElections(c *cli.Context, snap *state.Snapshot, chosen map[string]bo
 		return len(electable), nil
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return len(electable), confirm(c, fmt.Sprintf("Elect %s on cluster %s?",
-		phrase.Count(len(electable), "preferred leader"), strconv.Quote(snap.ClusterID)))
+	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), ws.ClusterWords()))
 }

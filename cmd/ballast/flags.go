@@ -115,9 +115,10 @@ func between(least, most int, f *cli.IntFlag) cli.Flag {
 
 // Flags that several commands have.
 
-// configFlags adds the flags that set variables of a configuration.
+// configFlags adds the flags that choose the cluster of a configuration, and set its variables.
 func configFlags(flags ...cli.Flag) []cli.Flag {
 	return append(flags,
+		stringFlag("cluster", "use the cluster block with the label `NAME`, if there are several"),
 		listFlag("var", "set a variable of the configuration: `NAME=VALUE` (repeatable)"),
 		listFlag("var-file", "read variables from `FILE` (repeatable)"))
 }

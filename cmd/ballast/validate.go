@@ -13,22 +13,30 @@ func validateCommand() *cli.Command {
 		Name:  "validate",
 		Usage: "check the configuration without a cluster",
 		Description: "Prints all errors at once, each with its line, and exits with 1 if there are any. `ballast plan`\n" +
-			"checks the rest, such as whether the racks have enough brokers.\n\n" +
+			"checks the rest, such as whether the racks have enough brokers. Without -cluster, it checks the\n" +
+			"files for each cluster.\n\n" +
 			"Examples:\n" +
-			"  ballast validate prod\n" +
-			"  ballast validate -var-file prod.hclvars prod\twith values for its variables",
+			"  ballast validate kafka\n" +
+			"  ballast validate -cluster prod kafka\tfor only one of its clusters",
 		Flags:  configFlags(),
 		Action: runValidate,
 	}
 }
 
 func runValidate(c *cli.Context) error {
-	ws := newWorkspace(c, pathArgument(c))
-	ws.Options.Config.Offline = true // a pull request's configuration is not reviewed yet
-	if err := ws.LoadValid(); err != nil {
+	declared, err := newWorkspace(c, pathArgument(c)).Validate()
+	if err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(c.App.Writer, "The configuration is valid: %s in %s.\n",
-		phrase.Count(len(ws.Loaded.Desired.Topics), "topic"), phrase.Count(len(ws.Loaded.Desired.Files), "file"))
-	return err
+	for _, d := range declared {
+		verdict := "The configuration is valid"
+		if len(d.Clusters) > 1 {
+			verdict += " for cluster " + phrase.Quote(d.Cluster.Name)
+		}
+		if _, err := fmt.Fprintf(c.App.Writer, "%s: %s in %s.\n",
+			verdict, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file")); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -24,9 +24,14 @@ const workspaceKey = "workspace"
 // newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
 func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 	ws := &workflow.Workspace{View: view{c}, Options: workflow.Options{
-		Tool:           toolName(),
-		Dir:            dir,
-		Config:         config.Options{Vars: c.StringSlice("var"), VarFiles: c.StringSlice("var-file"), Env: os.LookupEnv},
+		Tool: toolName(),
+		Dir:  dir,
+		Config: config.Options{
+			Cluster:  c.String("cluster"),
+			Vars:     c.StringSlice("var"),
+			VarFiles: c.StringSlice("var-file"),
+			Env:      os.LookupEnv,
+		},
 		Connect:        workflow.ConnectFlags{Bootstrap: splitList(c.String("bootstrap")), CommandConfig: c.String("command-config")},
 		LocalJournal:   c.String("local-journal"),
 		Snapshot:       c.String("snapshot"),

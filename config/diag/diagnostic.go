@@ -48,6 +48,9 @@ type Diagnostic struct {
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
 
+	// Clusters is set if several clusters were checked, and the diagnostic is about only these.
+	Clusters []string `json:"-"`
+
 	At         hcl.Range        `json:"-"` // the part of the line to mark, if known
 	Expression hcl.Expression   `json:"-"` // its variables are shown with their values; can be nil
 	Ctx        *hcl.EvalContext `json:"-"` // of Expression
@@ -109,9 +112,14 @@ type Set struct {
 	HasGeneralError bool // see IsGeneralError
 }
 
+// Key returns a text that two diagnostics share if they say the same about the same place.
+func (d Diagnostic) Key() string {
+	return fmt.Sprint(d.File, d.Line, d.At.Start.Column, d.Topic, "\x00", d.Summary, "\x00", d.Detail)
+}
+
 // Add adds a diagnostic, unless the set has the same one.
 func (s *Set) Add(d Diagnostic) {
-	key := fmt.Sprint(d.File, d.Line, d.At.Start.Column, d.Topic, "\x00", d.Summary, "\x00", d.Detail)
+	key := d.Key()
 	if s.seen[key] {
 		return
 	}

@@ -35,6 +35,10 @@ var habits = []struct {
 	{Name, `policies`,
 		`Write one block per rule: policy "NAME" { … }. To turn off a built-in policy, use builtin_policies { … }.`},
 	{Name, `lifecycle|prevent_destroy`, `Remove it. ballast deletes a topic only if an absent_topic block names it.`},
+	{Name, `users?|kafka_user\w*|passwords?|scram\w*|credentials?`,
+		`ballast does not manage users and passwords, because Kafka cannot return them. Create them with kafka-configs. ` +
+			`To grant access, declare: principal "User:NAME" { … }`},
+	{Name, `environments?|workspaces?`, `Declare a cluster block for each environment, and choose one with -cluster NAME.`},
 	{Name, `balance_by`, UseBalanceBlock},
 
 	{Value, `(?i)forever|infinite|infinity|unlimited|never|none`, `For a retention without a limit, write -1.`},

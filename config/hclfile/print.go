@@ -84,7 +84,11 @@ func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
 	if d.Severity == diag.SeverityWarning {
 		severity = o.styled(ansiYellow, "Warning:")
 	}
-	fmt.Fprintln(out, severity, o.styled(ansiBold, phrase.Safe(d.Summary)))
+	summary := d.Summary
+	if len(d.Clusters) > 0 {
+		summary += " (" + phrase.NounAndList("cluster", "%q", d.Clusters) + ")"
+	}
+	fmt.Fprintln(out, severity, o.styled(ansiBold, phrase.Safe(summary)))
 }
 
 // printSource writes a line of the source with its marked part, and the values

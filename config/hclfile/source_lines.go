@@ -16,9 +16,12 @@ func isPublicBlock(name string) bool {
 	return schema.ByPath[name] != nil && name != "cluster" && name != "variable" && name != "locals"
 }
 
+// setsPassword matches a password in a block that has no such attribute.
+var setsPassword = regexp.MustCompile(`(?i)password"?\s*=[^=]`)
+
 // isPrintable reports whether the source line can be printed.
 func (f *File) isPrintable(line int) bool {
-	if f == nil || line < 1 || line > len(f.lines) {
+	if f == nil || line < 1 || line > len(f.lines) || setsPassword.Match(f.line(line)) {
 		return false
 	}
 	if f.Body == nil {

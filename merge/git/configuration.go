@@ -19,6 +19,7 @@ import (
 // History evaluates the configuration of a checkout at its commits.
 type History struct {
 	*Checkout
+	head     *config.Desired
 	varFiles []string                   // by their paths in the repository
 	loaded   map[string]*config.Loaded  // by commit
 	declared map[string]*config.Desired // the same, with what ConfigurationAt has recalled
@@ -44,6 +45,7 @@ func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles 
 	if now, err := c.text(ctx, "rev-parse", "--verify", "HEAD"); err != nil || now != c.Head {
 		return nil, fmt.Errorf("the checkout has left commit %.12s during this run\nRun the command again", c.Head)
 	}
+	h.head = head.Desired
 	if len(untracked) == 0 { // otherwise the head can have read what git does not have
 		h.loaded[c.Head] = head
 	}
@@ -138,7 +140,7 @@ func (h *History) loadWithout(ctx context.Context, commit string, folders []stri
 	if err := h.extract(ctx, tree, root); err != nil {
 		return nil, err
 	}
-	options := config.Options{Offline: true, Submodules: h.submodulesIn(tree)}
+	options := config.Options{Offline: true, EarlierThan: h.head, Submodules: h.submodulesIn(tree)}
 	for _, name := range h.varFiles {
 		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() {
 			options.VarFiles = append(options.VarFiles, filepath.Join(root, name))

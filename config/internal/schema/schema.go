@@ -14,24 +14,44 @@ type BlockSchema struct {
 	Required []string // attributes
 	Optional []string // attributes
 	Blocks   []BlockSchema
+
+	// Named is set for a top-level block whose label names something in Kafka. It also has the
+	// attributes name and for_each.
+	Named bool
+	// Clusters says whether a top-level block has the attribute clusters.
+	Clusters ClustersAttribute
 }
+
+// ClustersAttribute says whether a block can be limited to some clusters.
+type ClustersAttribute int
+
+// The values of BlockSchema.Clusters.
+const (
+	ClustersOptional ClustersAttribute = iota
+	// ClustersRequired is for blocks that would do harm in a cluster that they were not written for.
+	// They need the attribute if the configuration has several clusters.
+	ClustersRequired
+	ClustersNotAllowed
+)
 
 // Language declares the language. Tests check that the code reads each attribute, and that
 // docs/language.md describes it. A locals block can have any attribute.
-var Language = []BlockSchema{
+var Language = withCommonAttributes([]BlockSchema{
 	{
 		Name:     "variable",
 		Labels:   []string{"name"},
 		Optional: []string{"description", "sensitive", "default", "type"},
+		Clusters: ClustersNotAllowed,
 		Blocks: []BlockSchema{
 			{Name: "validation", Required: []string{"condition", "error_message"}},
 		},
 	},
-	{Name: "locals"},
+	{Name: "locals", Clusters: ClustersNotAllowed},
 	{
 		Name:     "cluster",
 		Labels:   []string{"name"},
 		Optional: []string{"bootstrap", "cluster_id", "properties_file", "place_replicas"},
+		Clusters: ClustersNotAllowed,
 		Blocks: []BlockSchema{
 			{
 				Name:     "sasl",
@@ -48,24 +68,28 @@ var Language = []BlockSchema{
 		Name:     "broker",
 		Labels:   []string{"id"},
 		Optional: []string{"drain", "leaders", "dead", "rack", "weight", "disk"},
+		Named:    true,
+		Clusters: ClustersRequired,
 		Blocks: []BlockSchema{
 			{Name: "log_dir", Labels: []string{"path"}, Optional: []string{"drain", "dead"}},
 		},
 	},
 	{Name: "broker_class", Labels: []string{"name"}, Optional: []string{"brokers", "racks"}},
 	{Name: "team", Labels: []string{"name"}, Optional: []string{"topics"}},
-	{Name: "defaults", Optional: append([]string{"topics", "undeclared"}, sharedAttributes...), Blocks: sharedBlocks},
+	{Name: "defaults", Optional: append([]string{"topics", "undeclared"}, sharedAttributes...), Blocks: withOn(sharedAttributes, sharedBlocks)},
+	{Name: "topic", Labels: []string{"name"}, Optional: topicAttributes, Blocks: withOn(topicAttributes, sharedBlocks), Named: true},
 	{
-		Name:     "topic",
+		Name:     "absent_topic",
 		Labels:   []string{"name"},
-		Optional: append([]string{"for_each", "name", "allow_data_loss"}, sharedAttributes...),
-		Blocks:   sharedBlocks,
+		Optional: []string{"max_bytes", "allow_remote", "allow_unknown_size"},
+		Named:    true,
+		Clusters: ClustersRequired,
 	},
-	{Name: "absent_topic", Labels: []string{"name"}, Optional: []string{"max_bytes", "allow_remote", "allow_unknown_size"}},
 	{
 		Name:     "principal",
 		Labels:   []string{"name"},
 		Optional: []string{"writes", "reads", "groups", "transactional_ids", "owns"},
+		Named:    true,
 		Blocks: []BlockSchema{
 			{Name: "allow", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
 			{Name: "deny", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
@@ -92,7 +116,7 @@ var Language = []BlockSchema{
 		},
 	},
 	{Name: "journal", Optional: []string{"backend", "topic"}},
-}
+})
 
 // The attributes and blocks that topic and defaults share.
 var (
@@ -102,6 +126,31 @@ var (
 		{Name: "leaders", Optional: []string{"racks", "brokers", "required", "balance"}},
 	}
 )
+
+var topicAttributes = append([]string{"allow_data_loss"}, sharedAttributes...)
+
+// withOn returns some blocks, and an on block that can override them and some attributes.
+func withOn(attributes []string, blocks []BlockSchema) []BlockSchema {
+	return append(slices.Clone(blocks), BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks})
+}
+
+// withCommonAttributes adds name, for_each and clusters to the top-level blocks that have them.
+func withCommonAttributes(blocks []BlockSchema) []BlockSchema {
+	for i, b := range blocks {
+		if b.Named {
+			blocks[i].Optional = slices.Concat(blocks[i].Optional, []string{"name", "for_each"})
+		}
+		if b.Clusters != ClustersNotAllowed {
+			blocks[i].Optional = slices.Concat(blocks[i].Optional, []string{"clusters"})
+		}
+	}
+	return blocks
+}
+
+// NeedsClusters reports whether a kind of top-level block has ClustersRequired.
+func NeedsClusters(kind string) bool {
+	return slices.ContainsFunc(Language, func(b BlockSchema) bool { return b.Name == kind && b.Clusters == ClustersRequired })
+}
 
 // TopLevel is the schema of a file, for hcl.
 var TopLevel = BlockSchema{Blocks: Language}.forHCL()

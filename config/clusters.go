@@ -1,0 +1,178 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/internal/schema"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+)
+
+// A configuration can describe several clusters, but each load evaluates it for one of them. This
+// file chooses that cluster, and decides which blocks count for it. The others are not evaluated.
+
+// ClusterNames returns the labels of the cluster blocks in a directory, in the order of its files.
+// It evaluates nothing, and ignores errors.
+func ClusterNames(dir string) []string {
+	return Load(dir, Options{Offline: true, Blocks: []string{"cluster"}}).Clusters
+}
+
+// IsOtherCluster reports whether a label is that of a declared cluster other than the chosen one.
+func (d *Desired) IsOtherCluster(name string) bool {
+	return name != d.Cluster.Name && slices.Contains(d.Clusters, name)
+}
+
+// chooseCluster finds the cluster block that the options ask for. It returns false if there is none
+// to choose, and then reports why, unless the cluster is new since these files were written.
+func (l *loader) chooseCluster() bool {
+	blocks := l.unique("cluster")
+	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
+	name, later := l.options.Cluster, l.options.EarlierThan
+	if later != nil {
+		name = later.Cluster.Name
+	}
+	needsNoName := len(blocks) <= 1 && (name == "" || (later != nil && len(later.Clusters) <= 1))
+	switch i := slices.Index(l.clusters, name); {
+	case needsNoName && len(blocks) == 0:
+		return true
+	case needsNoName:
+		l.cluster = blocks[0]
+	case slices.Contains(l.clusters, ""):
+		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster", "With several clusters, each needs a name for -cluster.",
+			blocks[slices.Index(l.clusters, "")].DefRange))
+		return false
+	case i >= 0:
+		l.cluster = blocks[i]
+	case later != nil || l.partial:
+		return false
+	case name == "":
+		flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
+		l.add(diag.ErrorAt("cluster_not_chosen", "The configuration has several clusters",
+			"Choose one with "+english.WordSeries(flags, "or")+".", hcl.Range{}))
+		return false
+	default:
+		l.reportUnknownCluster(name, hcl.Range{})
+		return false
+	}
+	l.ctx.Variables["cluster"] = cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(l.clusterName())})
+	return true
+}
+
+// clusterName returns the label of the chosen cluster, or "" if there is no cluster block.
+func (l *loader) clusterName() string {
+	if l.cluster == nil {
+		return ""
+	}
+	return l.cluster.Labels[0]
+}
+
+// reportUnknownCluster reports a name that no cluster block has. If a file could not be parsed, the
+// block can be in it: then nothing is reported.
+func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
+	if l.partial {
+		return
+	}
+	detail := "The configuration has no cluster block. Declare one: cluster " + phrase.Quote(name) + " { … }"
+	if len(l.clusters) > 0 {
+		quoted := lists.Map(l.clusters, phrase.Quote)
+		detail = "Use " + english.WordSeries(quoted, "or") + "." + phrase.DidYouMean(name, l.clusters)
+	}
+	l.add(diag.ErrorAt("unknown_cluster", "Unknown cluster "+phrase.Quote(name), detail, at))
+}
+
+// dropOtherClusters removes the blocks that do not exist in the chosen cluster. A clusters attribute
+// that uses each is left to instances, which evaluates it for each element.
+func (l *loader) dropOtherClusters() {
+	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
+		l.blocks[kind] = slices.DeleteFunc(l.blocks[kind], func(syntax *hcl.Block) bool {
+			return schema.HasName(syntax.Type, "clusters") && !hasClustersPerElement(syntax) && !l.existsInCluster(syntax, l.ctx)
+		})
+	}
+}
+
+// hasClustersPerElement reports whether each element of a block's for_each has its own clusters.
+func hasClustersPerElement(syntax *hcl.Block) bool {
+	attributes := syntax.Body.(*hclsyntax.Body).Attributes
+	hasForEach := attributes["for_each"] != nil && schema.HasName(syntax.Type, "for_each")
+	return hasForEach && attributes["clusters"] != nil && uses(attributes["clusters"].Expr, "each")
+}
+
+// existsInCluster evaluates the clusters attribute of a block. If that has an error, it is unknown what
+// the folder declares. The error has no address, so it stops all plans, or those of the team.
+func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
+	b := l.openUnchecked(syntax, ctx)
+	var names []string
+	read(b, "clusters", &names, asClusterNames)
+	if !b.has("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
+		b.fail("missing_attribute", "Missing attribute clusters",
+			fmt.Sprintf("With several clusters, each %s block must say which ones it is for. Add: clusters = [\"NAME\"]", syntax.Type),
+			syntax.DefRange)
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(l.clusters, name) }); i >= 0 {
+		l.reportUnknownCluster(names[i], b.expression("clusters").Range())
+		return false
+	}
+	if names != nil && !hasClustersPerElement(syntax) {
+		b.warnOfUnusedOverrides(names)
+	}
+	return !*b.failed && (names == nil || slices.Contains(names, l.clusterName()))
+}
+
+// warnOfUnusedOverrides warns of on blocks for clusters in which the block does not exist.
+func (b *block) warnOfUnusedOverrides(clusters []string) {
+	for _, on := range b.onBlocks() {
+		if name := on.Labels[0]; slices.Contains(b.loader.clusters, name) && !slices.Contains(clusters, name) {
+			b.loader.add(diag.WarningAt("unused_attribute", "This on block has no effect",
+				fmt.Sprintf("The clusters of the %s block do not include %s. Add it there, or remove the on block.", b.path, phrase.Quote(name)),
+				on.DefRange()))
+		}
+	}
+}
+
+// onBlocks returns the on blocks that have one label. checkNames reports the others.
+func (b *block) onBlocks() []*hclsyntax.Block {
+	return lists.Filter(b.body.Blocks, func(inner *hclsyntax.Block) bool { return inner.Type == "on" && len(inner.Labels) == 1 })
+}
+
+// asClusterNames takes a list of names that is not empty.
+func asClusterNames(v cty.Value) ([]string, error) {
+	names, err := asList[string](cty.String, `a list of clusters such as ["prod"]`)(v)
+	if err == nil && len(names) == 0 {
+		err = errors.New("the list is empty, so the block has no effect. For all clusters, leave out the attribute")
+	}
+	return names, err
+}
+
+// override returns the on block of the chosen cluster, or nil if the block has none. It checks the
+// labels of all on blocks, since one with a typo would count for no cluster.
+func (b *block) override() *block {
+	var chosen *block
+	first := map[string]hcl.Range{}
+	for _, syntax := range b.onBlocks() {
+		name := syntax.Labels[0]
+		earlier, isRepeated := first[name]
+		first[name] = cmp.Or(earlier, syntax.DefRange())
+		switch {
+		case !slices.Contains(b.loader.clusters, name):
+			*b.failed = true
+			b.loader.reportUnknownCluster(name, syntax.LabelRanges[0])
+		case isRepeated:
+			*b.failed = true
+			b.loader.add(duplicate("on "+phrase.Quote(name), "duplicate_block", earlier, syntax.DefRange()).About(b.topic))
+		case name == b.loader.clusterName():
+			chosen = b.openInner(syntax)
+			chosen.ownLines()
+		}
+	}
+	return chosen
+}

@@ -1,0 +1,292 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"ballast/internal/lists"
+)
+
+const devAndProd = "cluster \"dev\" {}\ncluster \"prod\" {}\n"
+
+// declaredFor loads a directory that must have no diagnostics for a cluster.
+func declaredFor(t *testing.T, dir, cluster string) *Desired {
+	t.Helper()
+	l := Load(dir, Options{Cluster: cluster})
+	if len(l.Diagnostics) > 0 {
+		t.Fatalf("unexpected for %s:\n%s", cluster, printed(t, l))
+	}
+	return l.Desired
+}
+
+func TestEachClusterGetsWhatItsOwnFilesWouldDeclare(t *testing.T) {
+	shared := write(t, "main.hcl", devAndProd+`
+locals { size = cluster.name == "prod" ? 48 : 2 }
+team "shop" { topics = ["shop.*"] }
+team "lab" {
+  clusters = ["dev"]
+  topics   = ["lab.*"]
+}
+defaults {
+  replication_factor  = 3
+  min_insync_replicas = 2
+  config              = { "retention.ms" = "7d", "compression.type" = "zstd" }
+  replicas {
+    racks   = ["a", "b", "c"]
+    balance = "topic"
+  }
+  on "dev" {
+    replication_factor = 1
+    config             = { "min.insync.replicas" = 1, "retention.ms" = null }
+    replicas { racks = null }
+  }
+}
+topic "orders" {
+  partitions = local.size
+  config     = { "segment.ms" = "1d" }
+  on "dev" {
+    allow_data_loss = true
+    config          = null
+  }
+}
+topic "trial" {
+  for_each = { a = ["dev"], b = ["dev", "prod"] }
+  name     = "trial-${each.key}"
+  clusters = each.value
+}
+absent_topic "trial-a" { clusters = ["prod"] }
+broker "old" {
+  for_each = [5, 6]
+  name     = each.key
+  clusters = ["prod"]
+  drain    = true
+}
+broker "6" {
+  clusters = ["dev"]
+  weight   = 2
+}
+apply {
+  clusters = ["dev"]
+  throttle = "none"
+}
+`, "teams/lab/t.hcl", `topic "lab.x" {}`, "teams/shop/t.hcl", `
+topic "shop.carts" {
+  partitions = 12
+  on "dev" { partitions = 1 }
+}
+principal "app" {
+  for_each = ["web", "api"]
+  name     = "User:${each.key}-${cluster.name}"
+  clusters = ["prod"]
+  reads    = ["shop.carts"]
+}
+`)
+	alone := map[string]string{
+		"dev": write(t, "main.hcl", `
+cluster "dev" {}
+team "shop" { topics = ["shop.*"] }
+team "lab" { topics = ["lab.*"] }
+defaults {
+  replication_factor  = 1
+  min_insync_replicas = 1
+  config              = { "compression.type" = "zstd" }
+  replicas { balance = "topic" }
+}
+topic "orders" {
+  partitions      = 2
+  allow_data_loss = true
+  config          = null
+}
+topic "trial-a" {}
+topic "trial-b" {}
+broker "6" { weight = 2 }
+apply { throttle = "none" }
+`, "teams/lab/t.hcl", `topic "lab.x" {}`, "teams/shop/t.hcl", `topic "shop.carts" { partitions = 1 }`),
+		"prod": write(t, "main.hcl", `
+cluster "prod" {}
+team "shop" { topics = ["shop.*"] }
+defaults {
+  replication_factor  = 3
+  min_insync_replicas = 2
+  config              = { "retention.ms" = "7d", "compression.type" = "zstd" }
+  replicas {
+    racks   = ["a", "b", "c"]
+    balance = "topic"
+  }
+}
+topic "orders" {
+  partitions = 48
+  config     = { "segment.ms" = "1d" }
+}
+topic "trial-b" {}
+absent_topic "trial-a" {}
+broker "5" { drain = true }
+broker "6" { drain = true }
+`, "teams/shop/t.hcl", `
+topic "shop.carts" { partitions = 12 }
+principal "User:web-prod" { reads = ["shop.carts"] }
+principal "User:api-prod" { reads = ["shop.carts"] }
+`),
+	}
+	for cluster, dir := range alone {
+		if got, want := declaredFor(t, shared, cluster), declaredFor(t, dir, ""); got.Digest != want.Digest {
+			t.Errorf("%s has\n%+v\nnot\n%+v", cluster, got, want)
+		}
+	}
+}
+
+func TestOnSettlesAndCausesConflictsOfNamedDefaults(t *testing.T) {
+	dir := write(t, "main.hcl", devAndProd+`
+defaults "a" {
+  topics     = "a*"
+  partitions = 3
+  on "dev" { partitions = 1 }
+}
+defaults "b" {
+  topics     = "*b"
+  partitions = 1
+}
+topic "ab" {}
+`)
+	if got := declaredFor(t, dir, "dev").Topic("ab"); got.Partitions != 1 {
+		t.Errorf("dev has %+v", got)
+	}
+	if got := printed(t, Load(dir, Options{Cluster: "prod"})); !strings.Contains(got, "disagree on partitions") {
+		t.Errorf("prod has:\n%s", got)
+	}
+}
+
+func TestAnInvalidDefaultBreaksOnlyTheTopicsThatInheritIt(t *testing.T) {
+	dir := write(t, "main.hcl", devAndProd+`
+defaults {
+  partitions = 0
+  on "dev" { replication_factor = 0 }
+}
+topic "own-factor" { replication_factor = 3 }
+topic "own-partitions" { partitions = 1 }
+topic "own-both" {
+  partitions = 1
+  on "dev" { replication_factor = 3 }
+}
+`)
+	for cluster, want := range map[string][]string{"dev": {"own-factor", "own-partitions"}, "prod": {"own-factor"}} {
+		if diff := cmp.Diff(want, Load(dir, Options{Cluster: cluster}).Desired.Broken); diff != "" {
+			t.Errorf("%s: %s", cluster, diff)
+		}
+	}
+}
+
+func TestNoClusterIsGuessed(t *testing.T) {
+	for _, c := range []struct{ text, flag, want string }{
+		{devAndProd, "", "Choose one with -cluster dev or -cluster prod."},
+		{devAndProd, "prdo", `Did you mean "prod"?`},
+		{`cluster "prod" {}`, "dev", `Unknown cluster "dev"`},
+		{`topic "a" {}`, "dev", "has no cluster block"},
+		{"cluster \"\" {}\n" + devAndProd, "", "Empty name"},
+	} {
+		l := Load(write(t, "main.hcl", c.text), Options{Cluster: c.flag})
+		if got := printed(t, l); l.Desired != nil || len(l.Diagnostics) != 1 || !strings.Contains(got, c.want) {
+			t.Errorf("-cluster %q with\n%s\ngives\n%s", c.flag, c.text, got)
+		}
+	}
+}
+
+func TestAFileThatCannotBeParsedHidesNoCluster(t *testing.T) {
+	dir := write(t, "a.hcl", `cluster "dev" {}`+"\n"+`topic "a" { clusters = ["prod"] }`, "b.hcl", `cluster "prod" {`)
+	for _, cluster := range []string{"", "dev", "prod"} {
+		l := Load(dir, Options{Cluster: cluster})
+		if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "syntax_error" {
+			t.Errorf("-cluster %q gives\n%s", cluster, printed(t, l))
+		}
+	}
+}
+
+func TestAnEarlierVersionIsEvaluatedForTheSameCluster(t *testing.T) {
+	const topic = "\ntopic \"t\" { name = cluster.name }"
+	for _, c := range []struct{ earlier, later, want string }{
+		{devAndProd, devAndProd, "[dev]"},
+		{devAndProd, `cluster "dev" {}`, "[dev]"},
+		{`cluster "dev" {}`, devAndProd, "[dev]"},
+		{`cluster "prod" {}`, devAndProd, "[]"},
+		{`cluster "old" {}`, `cluster "dev" {}`, "[old]"},
+	} {
+		later := declaredFor(t, write(t, "main.hcl", c.later), "dev")
+		l := Load(write(t, "main.hcl", c.earlier+topic), Options{EarlierThan: later})
+		if got := fmt.Sprint(lists.Map(l.Desired.Topics, func(t Topic) string { return t.Name })); got != c.want || len(l.Diagnostics) > 0 {
+			t.Errorf("from\n%s\nto\n%s\nit declares %s\n%s", c.earlier, c.later, got, printed(t, l))
+		}
+	}
+}
+
+const clustersWithSecrets = `
+team "shop" { topics = ["shop.*"] }
+variable "dev_token" { sensitive = true }
+variable "lab_password" { default = "hunter2" }
+cluster "dev" {
+  tls {}
+  sasl {
+    mechanism = "OAUTHBEARER"
+    token     = "${var.dev_token}${env("DEV_LOGIN")}"
+  }
+}
+cluster "lab" {
+  sasl {
+    mechanism = "SCRAM-SHA-512"
+    username  = "ballast"
+    password  = var.lab_password
+  }
+}
+`
+
+func TestOnlyTheChosenClustersSecretsAreNeeded(t *testing.T) {
+	dir := write(t, "main.hcl", clustersWithSecrets)
+	var asked []string
+	l := Load(dir, Options{Cluster: "lab", Env: func(name string) (string, bool) {
+		asked = append(asked, name)
+		return "", false
+	}})
+	if len(l.Diagnostics) > 0 || l.Desired.Cluster.SASL.Password.Reveal() != "hunter2" {
+		t.Errorf("lab has\n%s", printed(t, l))
+	}
+	if slices.Contains(asked, "DEV_LOGIN") || slices.Contains(asked, "BALLAST_VAR_dev_token") {
+		t.Errorf("it read %v", asked)
+	}
+	if got := printed(t, Load(dir, Options{Cluster: "dev"})); !strings.Contains(got, `No value for variable "dev_token"`) {
+		t.Errorf("dev has\n%s", got)
+	}
+}
+
+func TestNoClustersSecretIsInReach(t *testing.T) {
+	env := func(name string) (string, bool) { return "hunter2", name != "BALLAST_VAR_lab_password" }
+	for _, c := range []struct{ file, text string }{
+		{"teams/shop/t.hcl", `topic "shop.x" { name = "shop.${var.lab_password}" }`},
+		{"teams/shop/t.hcl", `topic "shop.x" { clusters = [var.lab_password] }`},
+		{"teams/shop/t.hcl", `topic "shop.x" { name = "shop.${var.dev_token}" }`},
+		{"teams/shop/t.hcl", `topic "shop.x" { name = "shop.${cluster.sasl.password}" }`},
+		{"teams/shop/t.hcl", "topic \"shop.x\" {\n on \"prod\" { partitions = env(\"DEV_LOGIN\") }\n}"},
+		{"teams/shop/t.hcl", `cluster "mine" {}`},
+		{"prod.hcl", `cluster "prod" { cluster_id = env("DEV_LOGIN") }`},
+	} {
+		l := Load(write(t, "main.hcl", clustersWithSecrets, "prod.hcl", `cluster "prod" {}`, c.file, c.text), Options{Cluster: "prod", Env: env})
+		if got := printed(t, l); !strings.Contains(got, "Error") || strings.Contains(got+fmt.Sprint(l.Desired), "hunter2") {
+			t.Errorf("%s gives\n%s", c.text, got)
+		}
+	}
+}
+
+func TestAReviewShowsOnlyTheBlocksOfItsCluster(t *testing.T) {
+	const policy = "policy \"p\" {\n clusters = %s\n condition = cluster.name != \"\"\n error_message = \"no\"\n}\n"
+	base := write(t, "main.hcl", devAndProd+fmt.Sprintf(policy, `["dev"]`))
+	head := write(t, "main.hcl", "cluster \"dev\" {}\ncluster \"prod\" { cluster_id = \"x\" }\n"+fmt.Sprintf(policy, `["dev", "prod"]`))
+	for cluster, want := range map[string][]string{"dev": {}, "prod": {`cluster "prod"`, `policy "p"`}} {
+		o := Options{Cluster: cluster}
+		got := lists.Map(ChangedBlocks(Load(base, o), Load(head, o)), func(c BlockChange) string { return c.Block })
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has %q", cluster, got)
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/internal/budget"
+	"ballast/internal/phrase"
+)
+
+// This file evaluates name and for_each, which every block has that names something in Kafka.
+
+// maxForEach is how many instances one block can have.
+const maxForEach = 100_000
+
+// instance is one thing that a block declares, such as a topic or a principal.
+type instance struct {
+	name   string // in Kafka
+	nameAt hcl.Range
+	// nameUnknown means that name or for_each has an error, which is reported without an address.
+	// Such an instance can be read to find the other errors of its block, but declares nothing.
+	nameUnknown bool
+
+	syntax *hcl.Block
+	ctx    *hcl.EvalContext // with each, if the block has for_each
+}
+
+// instances returns what the blocks of a kind declare in the chosen cluster: one instance for each
+// block, or one for each element of its for_each.
+func (l *loader) instances(kind string) []instance {
+	var all []instance
+	for _, syntax := range l.blocks[kind] {
+		if forEach := syntax.Body.(*hclsyntax.Body).Attributes["for_each"]; forEach != nil {
+			all = append(all, l.repeat(syntax, forEach)...)
+		} else {
+			all = append(all, l.instanceOf(syntax, l.ctx))
+		}
+	}
+	return all
+}
+
+// repeat returns the instances of a block with for_each.
+func (l *loader) repeat(syntax *hcl.Block, forEach *hclsyntax.Attribute) []instance {
+	body := syntax.Body.(*hclsyntax.Body)
+	elements, ok := l.forEachElements(forEach.Expr)
+	if body.Attributes["name"] == nil {
+		detail := "A block with for_each needs it, for instance:\n  name = each.key"
+		l.add(diag.ErrorAt("missing_attribute", "Missing attribute name", detail, forEach.NameRange))
+		ok = false
+	}
+	if !ok {
+		unknown := forEachElement{key: cty.UnknownVal(cty.String), value: cty.DynamicVal}
+		in := l.instanceOf(syntax, unknown.context(l.ctx))
+		in.name, in.nameUnknown = "", true
+		return []instance{in}
+	}
+	var all []instance
+	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
+	perElement := hasClustersPerElement(syntax)
+	for _, each := range elements {
+		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
+			l.reportBudget(forEach.Expr.Range())
+			return nil
+		}
+		if ctx := each.context(l.ctx); !perElement || l.existsInCluster(syntax, ctx) {
+			all = append(all, l.instanceOf(syntax, ctx))
+		}
+	}
+	return all
+}
+
+// instanceOf finds the name that a block declares: its attribute name, or else its label.
+func (l *loader) instanceOf(syntax *hcl.Block, ctx *hcl.EvalContext) instance {
+	in := instance{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], syntax: syntax, ctx: ctx}
+	if name := syntax.Body.(*hclsyntax.Body).Attributes["name"]; name != nil {
+		b := l.openUnchecked(syntax, ctx)
+		in.nameAt = name.Expr.Range()
+		read(b, "name", &in.name, asText)
+		if *b.failed {
+			in.name, in.nameUnknown = "", true
+		}
+	}
+	return in
+}
+
+// openInstance starts to read the block of an instance.
+func (l *loader) openInstance(in instance) *block {
+	b := l.open(in.syntax, in.ctx)
+	*b.failed = *b.failed || in.nameUnknown
+	return b
+}
+
+// repeated returns the advice for an instance whose name an earlier one has.
+func (in instance) repeated(first instance) string {
+	if first.syntax == in.syntax {
+		return "for_each declares it for several elements. Use each.key in its name."
+	}
+	return fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first.syntax.DefRange))
+}
+
+// forEachElement is each.key and each.value of one instance.
+type forEachElement struct{ key, value cty.Value }
+
+// context returns a context that also has the variable each.
+func (e forEachElement) context(parent *hcl.EvalContext) *hcl.EvalContext {
+	ctx := parent.NewChild()
+	each := cty.ObjectVal(map[string]cty.Value{"key": e.key, "value": e.value})
+	ctx.Variables = map[string]cty.Value{"each": each}
+	return ctx
+}
+
+// forEachElements evaluates a for_each. It reports an invalid one, and returns false.
+func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool) {
+	v, ok := l.value(e, scope{ctx: l.ctx})
+	if !ok {
+		return nil, false
+	}
+	elements, err := asForEach(v)
+	if err != nil {
+		l.add(diag.ErrorAt("invalid_for_each", "Invalid value for for_each", phrase.Sentence(err), e.Range()))
+		return nil, false
+	}
+	return elements, true
+}
+
+// asForEach takes a map, or a list of strings, which are both keys and values.
+func asForEach(v cty.Value) ([]forEachElement, error) {
+	const use = "a map or a list of strings"
+	if v.IsNull() || v.Type().IsPrimitiveType() {
+		return nil, errors.New("use " + use)
+	}
+	if v.LengthInt() > maxForEach {
+		return nil, fmt.Errorf("it has %d elements; the limit is %d", v.LengthInt(), maxForEach)
+	}
+	var elements []forEachElement
+	if v.Type().IsMapType() || v.Type().IsObjectType() {
+		for it := v.ElementIterator(); it.Next(); {
+			key, value := it.Element()
+			elements = append(elements, forEachElement{key: key, value: value})
+		}
+		return elements, nil
+	}
+	names, err := convertValue[[]string](v, cty.List(cty.String), use)
+	for _, name := range names {
+		elements = append(elements, forEachElement{key: cty.StringVal(name), value: cty.StringVal(name)})
+	}
+	return elements, err
+}
