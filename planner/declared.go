@@ -139,7 +139,7 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	for _, id := range added {
 		rack := c.broker(id).rackIndex
 		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
-		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Hi {
+		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Max {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
@@ -151,7 +151,7 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 	var rules placement.Topic
 	if want != nil {
-		rules.Spread, _ = rackRule(c, want)
+		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
 	racks := len(c.racks) + 1 // brokers without a rack count as one more

@@ -33,12 +33,12 @@ func scheduleBrokers(c *clusterModel, topics []*topicModel) []schedule.Broker {
 	out := make([]schedule.Broker, len(c.brokers))
 	for i, use := range diskUses(c.topology, topics) {
 		b := &c.brokers[i]
-		out[i] = schedule.Broker{Free: -1, Frees: len(b.LogDirs) <= 1 || !c.snapshot.FixedLogDirs}
+		out[i] = schedule.Broker{Free: -1, ReusesSpace: len(b.LogDirs) <= 1 || !c.snapshot.FixedLogDirs}
 		free, known := spaceOf(c, b).freeAfterArrivals(use)
-		if out[i].Frees {
+		if out[i].ReusesSpace {
 			free += use.leaving
 		}
-		if out[i].Frees && c.config.Apply.ReclaimFirst {
+		if out[i].ReusesSpace && c.config.Apply.ReclaimFirst {
 			free += use.deleted
 		}
 		if known {

@@ -165,8 +165,8 @@ func addTransfers(table []plans.Broker, sim *simulation) {
 	for i := range table {
 		b := &table[i]
 		b.Peak = plans.Load{
-			Bytes:    max(b.Before.Bytes+sim.Peak[i], b.After.Bytes),
-			Replicas: max(b.Before.Replicas+sim.Copies[i], b.After.Replicas),
+			Bytes:    max(b.Before.Bytes+sim.PeakBytes[i], b.After.Bytes),
+			Replicas: max(b.Before.Replicas+sim.PeakReplicas[i], b.After.Replicas),
 			Leaders:  max(b.Before.Leaders, b.After.Leaders),
 		}
 	}

@@ -183,9 +183,9 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
 	for rack, b := range rackBounds(c.topology, t, p, int(p.RF)) {
-		replicas := fmt.Sprintf("%d to %d replicas", b.Lo, b.Hi)
-		if b.Lo == b.Hi {
-			replicas = phrase.Count(int(b.Lo), "replica")
+		replicas := fmt.Sprintf("%d to %d replicas", b.Min, b.Max)
+		if b.Min == b.Max {
+			replicas = phrase.Count(int(b.Min), "replica")
 		}
 		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.racks[rack]))
 	}
@@ -256,11 +256,11 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	bounds := rackBounds(c.topology, t, p, int(p.RF))
 	from := c.broker(b).rackIndex
 	to := other.rackIndex
-	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Hi {
-		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Hi)
+	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Max {
+		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Max)
 	}
-	if int(from) < len(bounds) && inRack[from] < bounds[from].Lo {
-		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Lo)
+	if int(from) < len(bounds) && inRack[from] < bounds[from].Min {
+		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Min)
 	}
 	return ""
 }

@@ -177,7 +177,7 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 	rules := *t.rules
 	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, more)))
 	if len(c.rackless(more)) > 0 {
-		rules.Spread = placement.SpreadNone
+		rules.RackSpread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}
 	return placement.Feasible(brokers, problem.Racks, &rules)

@@ -67,7 +67,7 @@ func unmovedReplicas(topo *topology, t *topicModel) (out [][]state.BrokerID) {
 // acceptPlacement stores the solution for a topic. It returns false if it discards the solution.
 func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel, s *placement.TopicSolution) bool {
 	t.balanced = s.Balanced
-	t.noRoom = s.NoRoom
+	t.noSpace = s.NoSpace
 	if t.planned() && s.Infeasible != nil {
 		rejectInfeasible(c, problem, t, s.Infeasible)
 	}

@@ -84,12 +84,12 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	// A missing rack is an error for a topic with settings. Other topics can still leave
 	// draining brokers.
 	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
-		in.rules.Spread = spread
+		in.rules.RackSpread = spread
 		if balanceCanMove(c, t) && in.constraint == nil { // with a constraint, the order decides which replicas are observers
 			in.balance = balance
 		}
 	}
-	if in.rules.Spread == placement.SpreadPerRack {
+	if in.rules.RackSpread == placement.SpreadPerRack {
 		in.rules.PerRack = perRack(c.topology, in.want)
 	}
 	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {
@@ -142,7 +142,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks():
 		p.Bounds = keptRackBounds(topo, &p, in.rules.Eligible)
-	case p.Replicas != nil && !in.topic.choosesBrokers(int32(id)) && !p.Frozen && in.rules.Spread != placement.SpreadNone:
+	case p.Replicas != nil && !in.topic.choosesBrokers(int32(id)) && !p.Frozen && in.rules.RackSpread != placement.SpreadNone:
 		p.Bounds = in.relaxedRackBounds(&p)
 	}
 	return p
@@ -223,7 +223,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 // without the rack of a broker that is down.
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
-	needsRacks := in.rules.Spread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
+	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
 	canLeave := b.closed && in.topic.startsMoves() // see leaveCordons
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))

@@ -11,7 +11,7 @@ import (
 
 // rackRule returns a topic's rack rule, and the brokers whose missing racks make it
 // impossible to follow.
-func rackRule(c *clusterModel, want *config.Topic) (rule placement.Spread, rackless []state.BrokerID) {
+func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, rackless []state.BrokerID) {
 	if want.Replicas.PerRack != nil {
 		return placement.SpreadPerRack, nil
 	}
@@ -39,7 +39,7 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 // rackBounds returns how many replicas of a partition each rack can hold, by rack; nil if
 // racks do not matter.
 func rackBounds(topo *topology, t *topicModel, p *placement.Partition, rf int) []placement.Bound {
-	if p.Bounds != nil || t.rules.Spread == placement.SpreadNone {
+	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
 		return p.Bounds[:min(len(p.Bounds), len(topo.racks))]
 	}
 	eligibleIn := t.eligibleIn
@@ -54,8 +54,8 @@ func breaksRacks(topo *topology, t *topicModel, partition int32, list []state.Br
 	bounds := rackBounds(topo, t, &t.rules.Partitions[partition], rf)
 	inRack := topo.countRacks(topo.indexes(list))
 	for rack, b := range bounds {
-		tooFew := len(list) >= rf && inRack[rack] < b.Lo // a shorter list can still fill the rack
-		if tooFew || inRack[rack] > b.Hi {
+		tooFew := len(list) >= rf && inRack[rack] < b.Min // a shorter list can still fill the rack
+		if tooFew || inRack[rack] > b.Max {
 			return true
 		}
 	}

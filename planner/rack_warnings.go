@@ -53,12 +53,12 @@ func requiredByRack(topo *topology, topics []*topicModel) []int {
 		if !t.planned() || !t.hasSettings() {
 			continue
 		}
-		rules := placement.Topic{Spread: t.rules.Spread, PerRack: t.rules.PerRack}
-		if rules.Spread == placement.SpreadDistinct {
-			rules.Spread = placement.SpreadEven // the same placements, but with lower bounds
+		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
+		if rules.RackSpread == placement.SpreadDistinct {
+			rules.RackSpread = placement.SpreadEven // the same placements, but with lower bounds
 		}
 		for rack, bound := range rules.RackBounds(int16(t.factor()), t.eligibleIn)[:len(topo.racks)] {
-			required[rack] += int(bound.Lo) * (len(t.after) - len(t.want.Replicas.Pin))
+			required[rack] += int(bound.Min) * (len(t.after) - len(t.want.Replicas.Pin))
 		}
 	}
 	return required

@@ -20,7 +20,7 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 	if mustKeepRacks(topo, p, eligible) {
 		var exact []placement.Bound
 		for _, replicas := range evenestSpread(topo, p, eligible) {
-			exact = append(exact, placement.Bound{Lo: replicas, Hi: replicas})
+			exact = append(exact, placement.Bound{Min: replicas, Max: replicas})
 		}
 		return exact
 	}
@@ -36,7 +36,7 @@ func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []
 		inAbsentRack := func(b *brokerModel) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }
 		mostRacks += int16(len(topo.where(inAbsentRack)))
 	}
-	even := placement.Bound{Lo: placement.EvenBound(p.RF, racks).Lo, Hi: placement.EvenBound(p.RF, mostRacks).Hi}
+	even := placement.Bound{Min: placement.EvenBound(p.RF, racks).Min, Max: placement.EvenBound(p.RF, mostRacks).Max}
 	var bounds []placement.Bound
 	for _, replicas := range evenestSpread(topo, p, eligible) {
 		bounds = append(bounds, even.Including(replicas))

@@ -107,7 +107,7 @@ func checkDisks(c *clusterModel, topics []*topicModel, table []plans.Broker, sim
 		case b.BytesIn == 0:
 		case free < 0:
 			unknown = append(unknown, b.ID)
-		case sim.Tight[i] || free-growth < reserve:
+		case sim.WaitedForSpace[i] || free-growth < reserve:
 			lowSpace[b.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more.",
 				b.ID, phrase.Bytes(free), phrase.Bytes(growth))
 		}

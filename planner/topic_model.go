@@ -243,7 +243,7 @@ type topicPlacement struct {
 
 	after    [][]state.BrokerID           // by partition: its replicas after the plan
 	balanced map[int32]placement.Balanced // by partition: what the balance block changes
-	noRoom   []int16                      // brokers without the disk space for their share of the topic
+	noSpace  []int16                      // brokers without the disk space for their share of the topic
 }
 
 // partitionsWhere names the partitions of a topic for which a condition holds.

@@ -52,11 +52,11 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 		if len(constraint) > 0 {
 			wanted = constraint[topo.racks[rack]]
 		}
-		bounds = append(bounds, placement.Bound{Lo: wanted, Hi: wanted}.Including(now))
-		total.Lo += bounds[rack].Lo
-		total.Hi += bounds[rack].Hi
+		bounds = append(bounds, placement.Bound{Min: wanted, Max: wanted}.Including(now))
+		total.Min += bounds[rack].Min
+		total.Max += bounds[rack].Max
 	}
-	if rf < total.Lo || rf > total.Hi {
+	if rf < total.Min || rf > total.Max {
 		return nil
 	}
 	return bounds

@@ -29,7 +29,7 @@ var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 	warnUnread,
 	warnUnknownSizes,
 	warnUnevenBytes,
-	warnNoRoom,
+	warnNoSpace,
 	warnSmallRacks,
 	warnExistingThrottles,
 }
@@ -196,11 +196,11 @@ func warnSinglePartition(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r
 	}
 }
 
-// warnNoRoom warns of topics with balance = "topic" that stay uneven for lack of disk space.
-func warnNoRoom(c *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+// warnNoSpace warns of topics with balance = "topic" that stay uneven for lack of disk space.
+func warnNoSpace(c *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
 	names := make([][]string, len(c.brokers))
 	for _, t := range topics {
-		for _, at := range t.noRoom {
+		for _, at := range t.noSpace {
 			names[at] = append(names[at], t.name)
 		}
 	}

@@ -49,8 +49,8 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 	}
 	p := int64(partitions)
 	perRack := placement.EvenBound(int16(rf), int16(len(racks)))
-	minPerRack := int64(perRack.Lo) * p
-	maxPerRack := int64(perRack.Hi) * p
+	minPerRack := int64(perRack.Min) * p
+	maxPerRack := int64(perRack.Max) * p
 	fits := func(level int64) bool {
 		sum := int64(0)
 		for _, rack := range racks {

@@ -8,14 +8,18 @@ import (
 )
 
 const (
-	negligible  = 0.01 // of a disk: a smaller difference from its share starts nothing
-	aim         = 0.5  // of the tolerance: balance goes this far, so that it does not start again soon
-	minMoveSize = 1e-5 // of a disk: a smaller replica is not worth a move
+	// negligible is the fraction of a disk below which a difference from its share starts no move.
+	negligible = 0.01
+	// targetTolerance is the fraction of the tolerance that Balance tries to reach, so that it need not
+	// start again soon.
+	targetTolerance = 0.5
+	// minMoveSize is the fraction of a disk below which a replica is not worth a move.
+	minMoveSize = 1e-5
 )
 
 // Balance evens out the log dirs of each broker that has one outside of the tolerance. A log
 // dir's share of the broker's data follows its capacity. The tolerance is a fraction of that
-// share. All brokers together copy at most budget bytes, taking turns. Call Place first.
+// share. The brokers take turns, and together copy at most budget bytes. Call Place first.
 func Balance(brokers []*Broker, tolerance float64, budget int64) {
 	var uneven []*balancer
 	for _, b := range brokers {
@@ -23,7 +27,7 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 			uneven = append(uneven, newBalancer(b))
 		}
 	}
-	for _, goal := range []float64{tolerance, tolerance * aim} {
+	for _, goal := range []float64{tolerance, tolerance * targetTolerance} {
 		for improved := true; improved; {
 			improved = false
 			for _, b := range uneven {
@@ -63,22 +67,22 @@ func (b *Broker) shares() shares {
 
 // outside reports whether a log dir is further from its share than a tolerance allows.
 func (s shares) outside(d *Dir, tolerance float64) bool {
-	return math.Abs(d.fullness()-s.mean) > max(tolerance*s.mean, negligible)
+	return math.Abs(d.utilization()-s.mean) > max(tolerance*s.mean, negligible)
 }
 
-// fullness returns the fraction of the log dir that is used.
-func (d *Dir) fullness() float64 { return float64(d.Used) / float64(d.Total) }
+// utilization returns the fraction of the log dir that is used.
+func (d *Dir) utilization() float64 { return float64(d.Used) / float64(d.Total) }
 
 // balancer moves the replicas of one broker.
 type balancer struct {
 	*Broker
 	shares
-	movable map[*Dir][]*Replica // the smallest first
+	movable map[*Dir][]*Replica // the replicas that can leave each log dir, the smallest first
 }
 
 func newBalancer(b *Broker) *balancer {
 	out := &balancer{Broker: b, shares: b.shares(), movable: map[*Dir][]*Replica{}}
-	for _, r := range slices.Backward(b.Replicas) { // Place has sorted them, the largest first
+	for _, r := range slices.Backward(b.Replicas) { // Place has put the largest first.
 		if r.Movable && r.To != nil {
 			out.movable[r.To] = append(out.movable[r.To], r)
 		}
@@ -89,7 +93,7 @@ func newBalancer(b *Broker) *balancer {
 // improve moves one replica from a fuller log dir to an emptier one, of which at least one is
 // outside of the tolerance. It reports whether there was such a move.
 func (b *balancer) improve(tolerance float64, budget *int64) bool {
-	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.fullness(), x.fullness()) })
+	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirs {
 		for _, to := range slices.Backward(b.dirs[i+1:]) {
 			if !b.outside(from, tolerance) && !b.outside(to, tolerance) {
@@ -109,11 +113,11 @@ func (b *balancer) improve(tolerance float64, budget *int64) bool {
 func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	replicas := b.movable[from]
 	// Moving this many bytes would leave both equally full.
-	equalizing := (from.fullness() - to.fullness()) / (1/float64(from.Total) + 1/float64(to.Total))
-	const overshoot = 1.8 // at 2, the log dirs would only change places
-	most := min(int64(overshoot*equalizing), b.room(to), budget)
-	surplus := (from.fullness() - b.mean) * float64(from.Total)
-	deficit := (b.mean - to.fullness()) * float64(to.Total)
+	equalizing := (from.utilization() - to.utilization()) / (1/float64(from.Total) + 1/float64(to.Total))
+	const overshoot = 1.8 // At 2, the two log dirs would only swap their utilization.
+	most := min(int64(overshoot*equalizing), b.maxCopySize(to), budget)
+	surplus := (from.utilization() - b.mean) * float64(from.Total)
+	deficit := (b.mean - to.utilization()) * float64(to.Total)
 	ideal := min(int64(min(surplus, deficit)), most)
 
 	smallest := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))

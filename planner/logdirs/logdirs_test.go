@@ -96,7 +96,7 @@ func TestASecondBalanceMovesNothing(t *testing.T) {
 			r.From = r.To
 		}
 		for _, d := range b.Dirs {
-			d.vacated = 0
+			d.movedToOtherDirs = 0
 		}
 		if copied := b.balance(math.MaxInt64); copied > 0 {
 			t.Fatalf("copied %d again", copied)

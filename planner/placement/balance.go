@@ -8,15 +8,14 @@ import (
 // maxPasses bounds how often balance plans again on its own result.
 const maxPasses = 5
 
-// balance is the second stage: it brings the load of each broker close to its share.
+// balance is the second stage: it brings the load of each broker close to its share. It also returns
+// the result of orderFollowers.
 //
-// The search is a heuristic, so a second run could find more, and its moves can let a topic
-// spread its leaders better. So balance plans again on its result, as the user's next plan
-// would, and adds what that finds until it finds nothing.
-//
-// It also returns the result of orderFollowers.
+// The search is a heuristic, so a second run could find more. Its moves can also let a topic
+// spread its leaders better. So balance plans again on its own result, as the user's next plan
+// would. It adds what that finds, until nothing more is found.
 func (m *model) balance() (report *BalanceReport, lists []int16) {
-	if absent := m.awaitedBrokers(); len(absent) > 0 || len(m.usable) == 0 {
+	if absent := m.unavailableBrokers(); len(absent) > 0 || len(m.usable) == 0 {
 		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
 	}
 	b := newBalancer(m)
@@ -35,7 +34,7 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 			overBudget = again.run(budget)
 		}
 		if !next.copiesAtMost(budget) {
-			break // released disk space lets a rule copy more than the budget has left
+			break // Released disk space lets a rule copy more than the budget has left.
 		}
 		ordering.Wait()
 		foundMore = foundMore || next.changesAnyList()
@@ -49,9 +48,9 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 	return b.report(m, overBudget), lists
 }
 
-// awaitedBrokers returns the brokers that keep replicas, and are down or refilling. Other brokers do
+// unavailableBrokers returns the brokers that keep replicas, and are down or refilling. Other brokers do
 // their work meanwhile, so it is a bad time to copy, and shares would change with their return.
-func (m *model) awaitedBrokers() (awaited []int16) {
+func (m *model) unavailableBrokers() (awaited []int16) {
 	for b, n := range m.replicas {
 		if n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills) {
 			awaited = append(awaited, int16(b))
@@ -86,7 +85,7 @@ func (m *model) balanceBytes() (sum int64) {
 }
 
 // afterPlan returns a model of the cluster once the placement so far is applied. It has the
-// same partitions and slots. Its copies share the space at the peak with those of m.
+// same partitions and slots. Both models become one plan, so their copies must fit on a disk together.
 func (m *model) afterPlan() *model {
 	in := *m.Problem
 	in.Topics = slices.Clone(in.Topics)
@@ -135,7 +134,7 @@ func (m *model) adopt(next *model) {
 		if later.balanced {
 			p.serves = later.serves
 		} else if !p.balanced {
-			p.serves = LeaderCount // moves for balance let EvenLeaders spread the topic better
+			p.serves = LeaderCount // Earlier moves have let EvenLeaders spread the topic better.
 		}
 		p.balanced = true
 	}

@@ -3,8 +3,6 @@ package placement
 import (
 	"math"
 	"slices"
-
-	"ballast/planner/placement/internal/waterfill"
 )
 
 const measureCount = 5
@@ -27,22 +25,21 @@ func (m Measure) isCount() bool    { return m == ReplicaCount || m == LeaderCoun
 func (m Measure) isTraffic() bool  { return m == NetworkIn || m == NetworkOut }
 func (m Measure) isOfLeader() bool { return m >= NetworkOut }
 
-// loadWith returns what a partition with so many replicas puts on its leader's broker. A follower
-// has the same, without the leader's measures.
+// loadWith returns the load of a partition on its leader's broker, for a number of replicas. A follower
+// has the same load, without the leader's measures.
 func (p *Partition) loadWith(replicas int) loads {
 	return loads{
 		DiskUse:      float64(p.bytes()),
 		NetworkIn:    float64(p.WriteRate),
 		ReplicaCount: 1,
-		NetworkOut:   p.networkOut(replicas),
+		NetworkOut:   networkOut(float64(p.ReadRate), float64(p.WriteRate), replicas),
 		LeaderCount:  1,
 	}
 }
 
-// networkOut returns the bytes per second that the leader sends, with so many live replicas.
-func (p *Partition) networkOut(replicas int) float64 {
-	return float64(p.ReadRate) + float64(p.WriteRate)*float64(replicas-1)
-}
+// networkOut returns the bytes per second that a leader sends to its consumers and followers.
+// replicas counts the live replicas, including the leader.
+func networkOut(read, write float64, replicas int) float64 { return read + write*float64(replicas-1) }
 
 // LoadOn returns what the partition puts on a broker if it has this replica list. The unit is that
 // of the measure. Unknown sizes and rates count as 0.
@@ -67,17 +64,17 @@ func (p *Partition) addLoad(byBroker []loads, load loads, brokers []int16, leade
 	}
 }
 
-// setShares sets the load and the share of each gauge.
+// setShares sets the load and the share of each constraint.
 func (b *balancer) setShares() {
 	for _, m := range b.Balance.Measures {
 		b.setFractions(m)
 	}
 	b.capHeavyPartitions()
 	total := b.totalLoad()
-	for broker := range b.gauges {
-		for m := range b.gauges[broker] {
-			g := &b.gauges[broker][m]
-			g.share = g.fraction * total[m]
+	for broker := range b.constraints {
+		for m := range b.constraints[broker] {
+			c := &b.constraints[broker][m]
+			c.share = c.fraction * total[m]
 		}
 	}
 }
@@ -100,20 +97,20 @@ func (b *balancer) setFractions(m Measure) {
 		sum += weight(broker)
 	}
 	for _, broker := range b.usable {
-		b.gauges[broker][m].fraction = weight(broker) / max(1, sum)
+		b.constraints[broker][m].fraction = weight(broker) / max(1, sum)
 	}
 }
 
-// capHeavyPartitions sets maxLoad, and the load of each gauge under it. No placement helps
+// capHeavyPartitions sets loadCap, and the load of each constraint under that cap. No placement helps
 // a partition that exceeds a broker's share by itself. It counts as almost filling the band,
 // so it gets a broker of its own, and the other brokers share the rest. That lowers the
-// shares, so this is repeated until they settle.
+// shares, so this is repeated until they converge.
 func (b *balancer) capHeavyPartitions() {
 	const maxRepeats = 30
-	const converged = 0.999 // a cap that sinks less than this has settled
-	const filled = 0.6      // of the tolerance; a little less than narrowAim
-	for m := range b.maxLoad {
-		b.maxLoad[m] = math.Inf(1)
+	const converged = 0.999 // A cap has converged if it keeps this fraction of its value.
+	const filled = 0.6      // This fraction of the tolerance is a little less than narrowWidths.
+	for m := range b.loadCap {
+		b.loadCap[m] = math.Inf(1)
 	}
 	heaviest := b.measureLoads()
 	for range maxRepeats {
@@ -122,11 +119,11 @@ func (b *balancer) capHeavyPartitions() {
 		for _, m := range b.Balance.Measures {
 			most := 0.0
 			for _, broker := range b.usable {
-				share := b.gauges[broker][m].fraction * total[m]
+				share := b.constraints[broker][m].fraction * total[m]
 				most = max(most, share+filled*max(b.Balance.Tolerance*share, b.negligible(broker, m)))
 			}
 			if !m.isCount() && most < heaviest[m]*converged {
-				b.maxLoad[m] = most
+				b.loadCap[m] = most
 				lowered = true
 			}
 		}
@@ -141,12 +138,12 @@ func (b *balancer) capHeavyPartitions() {
 func (b *balancer) cappedLoad(p *partition) loads {
 	load := p.loadWith(len(p.brokers))
 	for m := range load {
-		load[m] = min(load[m], b.maxLoad[m])
+		load[m] = min(load[m], b.loadCap[m])
 	}
 	return load
 }
 
-// measureLoads sets the load of each gauge, and returns the highest load of one partition.
+// measureLoads sets the load of each constraint, and returns the highest load of one partition.
 func (b *balancer) measureLoads() (heaviest loads) {
 	byBroker := make([]loads, len(b.Brokers))
 	for i := range b.partitions {
@@ -159,7 +156,7 @@ func (b *balancer) measureLoads() (heaviest loads) {
 	}
 	for broker, load := range byBroker {
 		for m := range load {
-			b.gauges[broker][m].load = load[m]
+			b.constraints[broker][m].load = load[m]
 		}
 	}
 	return heaviest
@@ -169,19 +166,19 @@ func (b *balancer) measureLoads() (heaviest loads) {
 func (b *balancer) totalLoad() (total loads) {
 	for _, broker := range b.usable {
 		for m := range total {
-			total[m] += b.gauges[broker][m].load
+			total[m] += b.constraints[broker][m].load
 		}
 	}
 	return total
 }
 
-// pool is the load of all partitions with the same rules.
-type pool struct {
-	sample *partition // any of them
-	load   loads      // of one replica of each
+// loadPool is the load of all partitions with the same rules.
+type loadPool struct {
+	sample *partition // any one of the partitions
+	load   loads      // the load of one replica of each partition
 }
 
-// setReachableShares sets the immovable and the reachable load of each gauge. Rules can forbid
+// setReachableShares sets the immovable and the reachable load of each constraint. Rules can forbid
 // equal shares: a small rack carries more per broker, a broker class has its own topics, and undeclared
 // topics do not move. The search must not chase what it cannot reach.
 func (b *balancer) setReachableShares() {
@@ -193,31 +190,31 @@ func (b *balancer) setReachableShares() {
 	}
 	pools := b.pools()
 	for _, m := range b.Balance.Measures {
-		vessels := make([]waterfill.Vessel, len(b.Brokers))
-		for broker := range vessels {
-			vessels[broker] = waterfill.Vessel{Share: b.gauges[broker][m].share, Load: immovable[broker][m]}
+		brokers := make([]fillBroker, len(b.Brokers))
+		for broker := range brokers {
+			brokers[broker] = fillBroker{share: b.constraints[broker][m].share, load: immovable[broker][m]}
 		}
-		var basins []waterfill.Basin
+		var roots []fillNode
 		for _, p := range pools {
-			basins = append(basins, b.newBasin(p, m, vessels))
+			roots = append(roots, b.fillTree(p, m, brokers))
 		}
-		waterfill.Fill(basins)
-		for broker, v := range vessels {
-			g := &b.gauges[broker][m]
-			g.immovable, g.reachable = immovable[broker][m], v.Load
+		waterFill(roots)
+		for broker, filled := range brokers {
+			c := &b.constraints[broker][m]
+			c.immovable, c.reachable = immovable[broker][m], filled.load
 		}
 	}
 }
 
 // pools groups the items by their rules.
-func (b *balancer) pools() []pool {
+func (b *balancer) pools() []loadPool {
 	type rules struct {
 		brokers    *brokerSet
 		bounds     *Bound // see internBounds
 		replicas   int
 		leaderRank int16
 	}
-	var pools []pool
+	var pools []loadPool
 	index := map[rules]int{}
 	for i := range b.items {
 		it := &b.items[i]
@@ -231,7 +228,7 @@ func (b *balancer) pools() []pool {
 		if !ok {
 			at = len(pools)
 			index[key] = at
-			pools = append(pools, pool{sample: it.partition})
+			pools = append(pools, loadPool{sample: it.partition})
 		}
 		for m := range it.load {
 			pools[at].load[m] += it.load[m]
@@ -240,24 +237,24 @@ func (b *balancer) pools() []pool {
 	return pools
 }
 
-// newBasin returns one measure of a pool, with the brokers that can carry it.
-func (b *balancer) newBasin(p pool, m Measure, vessels []waterfill.Vessel) waterfill.Basin {
+// fillTree returns the racks and brokers that can carry one measure of a pool.
+func (b *balancer) fillTree(p loadPool, m Measure, brokers []fillBroker) fillNode {
 	t := p.sample.topic
 	load := p.load[m]
-	out := waterfill.Basin{Total: load * float64(len(p.sample.brokers))}
+	total := load * float64(len(p.sample.brokers))
+	var racks []fillNode
 	for _, bound := range p.sample.bounds {
 		if m.isOfLeader() {
-			out.Total = load
-			bound.Lo = 0
+			total = load
+			bound.Min = 0
 		}
-		out.Racks = append(out.Racks, waterfill.Rack{Least: load * float64(bound.Lo), Most: load * float64(bound.Hi), PerBroker: load})
+		racks = append(racks, fillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load})
 	}
 	for _, broker := range t.Eligible {
 		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, p.sample.leader)
-		if vessels[broker].Share > 0 && !ranksWorse {
-			out.Racks[b.rackOf[broker]].Add(&vessels[broker])
+		if brokers[broker].share > 0 && !ranksWorse {
+			racks[b.rackOf[broker]].addBroker(&brokers[broker])
 		}
 	}
-	out.Racks = slices.DeleteFunc(out.Racks, waterfill.Rack.Empty)
-	return out
+	return fillNode{least: total, most: total, children: slices.DeleteFunc(racks, fillNode.isEmpty)}
 }

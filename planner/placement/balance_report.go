@@ -7,24 +7,32 @@ import (
 
 // BalanceReport is what the second stage achieved.
 type BalanceReport struct {
-	PausedFor []int16         // brokers that have replicas, and are down or refilling; if there are any, nothing was balanced
-	Measures  []MeasureReport // as Balance.Measures; none if paused
+	// PausedFor lists the brokers that have replicas, and are down or refilling. If there are any,
+	// nothing was balanced, and Measures is empty.
+	PausedFor []int16
+	// Measures has an entry for each of Balance.Measures.
+	Measures []MeasureReport
 }
 
 // MeasureReport is how even one measure is.
 type MeasureReport struct {
-	Measure       Measure
-	Before, After Deviation // the largest of any broker
-	Obstacle      Obstacle  // why After is beyond the tolerance; "" if it is not
-	Topic         int       // with Partition: the one that is too heavy, for HeavyPartition
-	Partition     int32
+	Measure Measure
+	// Before and After are the largest deviations of any broker.
+	Before, After Deviation
+	// Obstacle is why After is beyond the tolerance, or "" if it is not.
+	Obstacle Obstacle
+	// Topic and Partition name the partition that is too heavy, if Obstacle is HeavyPartition.
+	Topic     int
+	Partition int32
 }
 
 // Deviation is how far a broker is from its share.
 type Deviation struct {
-	Broker   int16
-	Fraction float64 // of the share; negative if the load is below it
-	Matters  bool    // it is beyond the tolerance, and not negligible
+	Broker int16
+	// Fraction is the difference as a fraction of the share. It is negative below the share.
+	Fraction float64
+	// Matters means that the difference is beyond the tolerance, and not negligible.
+	Matters bool
 }
 
 // Obstacle is a reason why balance is out of reach.
@@ -37,7 +45,7 @@ const (
 	UnequalRacks   Obstacle = "racks"          // rack rules give the broker's rack more or less than its share
 	ImmovableLoad  Obstacle = "immovable"      // partitions that balance cannot move exceed some broker's share
 	TopicRules     Obstacle = "rules"          // topics are restricted to some brokers, or prefer them as leaders
-	DiskSpace      Obstacle = "disk_space"     // brokers lack the room for more copies
+	DiskSpace      Obstacle = "disk_space"     // brokers lack the space for more copies
 	NoUsefulStep   Obstacle = "no_useful_move" // partitions are too coarse, or measures conflict
 )
 
@@ -68,7 +76,8 @@ func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	return out
 }
 
-// largestDeviation returns the broker that is furthest from its share. One that matters goes first.
+// largestDeviation returns the broker that is furthest from its share. A deviation that matters
+// counts as larger than any that does not.
 func (b *balancer) largestDeviation(byBroker []loads, m Measure) Deviation {
 	total := 0.0
 	for _, broker := range b.usable {
@@ -76,7 +85,7 @@ func (b *balancer) largestDeviation(byBroker []loads, m Measure) Deviation {
 	}
 	largest := Deviation{Broker: b.usable[0]}
 	for _, broker := range b.usable {
-		share := b.gauges[broker][m].fraction * total
+		share := b.constraints[broker][m].fraction * total
 		if share == 0 {
 			continue
 		}
@@ -93,20 +102,20 @@ func (b *balancer) largestDeviation(byBroker []loads, m Measure) Deviation {
 
 // obstacle returns the main reason why a broker stays beyond the tolerance.
 func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
-	g := &b.gauges[broker][m]
-	couldBeCloser := g.limit.outside(g.load) > 0
-	shiftedByRules := b.center(g, m) != g.share
+	c := &b.constraints[broker][m]
+	couldBeCloser := c.limit.outside(c.load) > 0
+	shiftedByRules := b.center(c, m) != c.share
 	isStuck := func(other int16) bool {
-		o := &b.gauges[other][m]
+		o := &b.constraints[other][m]
 		return o.immovable > o.share*(1+reachMargin*b.Balance.Tolerance)
 	}
-	lacksRoom := func(other int16) bool {
-		return b.lackedRoom[other] && b.gauges[other][m].load < b.gauges[other][m].share
+	lacksSpace := func(other int16) bool {
+		return b.lackedSpace[other] && b.constraints[other][m].load < b.constraints[other][m].share
 	}
 	switch {
 	case couldBeCloser && (overBudget || b.Balance.MaxCopy == 0):
 		return CopyLimit
-	case !math.IsInf(b.maxLoad[m], 1):
+	case !math.IsInf(b.loadCap[m], 1):
 		return HeavyPartition
 	case shiftedByRules && b.racksForbidShares(m):
 		return UnequalRacks
@@ -114,7 +123,7 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 		return ImmovableLoad
 	case shiftedByRules:
 		return TopicRules
-	case slices.ContainsFunc(b.usable, lacksRoom):
+	case slices.ContainsFunc(b.usable, lacksSpace):
 		return DiskSpace
 	}
 	return NoUsefulStep
@@ -134,13 +143,13 @@ func (b *balancer) racksForbidShares(m Measure) bool {
 		}
 		total += p.load[m] * float64(len(p.sample.brokers))
 		for rack, bound := range p.sample.bounds {
-			possible[rack].low += p.load[m] * float64(bound.Lo)
-			possible[rack].high += p.load[m] * float64(bound.Hi)
+			possible[rack].low += p.load[m] * float64(bound.Min)
+			possible[rack].high += p.load[m] * float64(bound.Max)
 		}
 	}
 	shares := make([]float64, b.rackCount)
 	for _, broker := range b.usable {
-		shares[b.rackOf[broker]] += b.gauges[broker][m].fraction * total
+		shares[b.rackOf[broker]] += b.constraints[broker][m].fraction * total
 	}
 	for rack, share := range shares {
 		if possible[rack].outside(share) > reachMargin*b.Balance.Tolerance*share {

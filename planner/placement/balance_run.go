@@ -3,61 +3,62 @@ package placement
 import (
 	"math"
 	"slices"
-
-	"ballast/planner/placement/internal/arbitrary"
 )
 
-// balancer searches for a placement in which every gauge is within its band.
+// balancer searches for a placement in which every load is within its band.
 type balancer struct {
 	*model
-	gauges           []gauges           // by broker
-	items            []item             // during a search, the heaviest first
-	isChanged        []bool             // by item: its list differs from the one before the plan
-	maxLoad          loads              // of one partition, see capHeavyPartitions
-	triggered        [measureCount]bool // some broker was beyond the tolerance at the start
-	spreads          []*topicSpread     // by topic; nil until it is needed
-	maxConcentration float64            // see concentrationLimit
+	constraints      []constraints      // the constraints of each broker
+	items            []item             // sorted during a search, the heaviest first
+	isChanged        []bool             // whether each item's list differs from the one before the plan
+	loadCap          loads              // the most that one partition counts as; see capHeavyPartitions
+	triggered        [measureCount]bool // whether some broker was beyond the tolerance at the start
+	counts           []*topicCounts     // the cache of countsOf
+	maxConcentration float64            // the result of concentrationLimit
 
-	onlyFree   bool   // take only steps that add no copy and no leader change
-	shuffled   bool   // visit the items in an arbitrary order
-	budget     int64  // for balanceBytes
-	spent      int64  // the part of it that is used
-	lackedRoom []bool // by broker: it was passed over for lack of disk space
+	onlyFree    bool   // the search takes only steps that add no copy and no leader change
+	shuffled    bool   // the search visits the items in an arbitrary order
+	budget      int64  // the limit for balanceBytes
+	spent       int64  // the part of the budget that is used
+	lackedSpace []bool // whether each broker was skipped because its disk was too full
 
 	round        int32
-	slopes       []loads   // by broker: the penalty for one more unit of load
-	underloaded  [][]int16 // by rack: brokers below a band at the start of the round
-	lowestSlopes loads     // of any of them
-	scratch      []float64 // memory for stepFinder
+	slopes       []loads   // the penalty of each broker for one more unit of load
+	underloaded  [][]int16 // the brokers of each rack that were below a band at the start of the round
+	lowestSlopes loads     // the lowest slope of any broker
+	scratch      []float64 // a buffer for stepFinder
 	prefetched   int       // keeps the compiler from dropping the reads of prefetch
 }
 
 // item is a partition that the search can change.
 type item struct {
 	*partition
-	brokers      []int16 // the same slice as partition.brokers; having it here saves the search a cache miss
-	load         loads
-	heaviness    float64 // its largest part of an average broker's bytes or traffic
-	copyCost     float64 // of one replica; copying an average broker costs about 1
+	// brokers is the same slice as partition.brokers. Having it here saves the search a cache miss.
+	brokers []int16
+	load    loads
+	// relativeLoad is its bytes or its traffic as a fraction of an average broker's. The larger one counts.
+	relativeLoad float64
+	// copyCost is the cost of copying one replica. Copying an average broker costs about 1.
+	copyCost     float64
 	electionCost float64
 	oldBrokers   []int16 // the replicas before the plan
 	oldLeader    int16   // the preferred leader before the plan, or none
-	index        int32   // in balancer.items
+	index        int32   // its place in balancer.items
 }
 
-// Besides its bytes, each change costs a fee, as a part of an average replica. Without it, plans
-// have several times as many moves for the same bytes.
+// Besides its bytes, each change has a fixed cost, as a fraction of the cost of an average replica.
+// Without it, plans have several times as many moves for the same bytes.
 const (
-	copyFee     = 0.2
-	electionFee = copyFee / 4
+	fixedCopyCost     = 0.2
+	fixedElectionCost = fixedCopyCost / 4
 )
 
 func newBalancer(m *model) *balancer {
 	b := &balancer{
 		model:       m,
-		gauges:      make([]gauges, len(m.Brokers)),
-		spreads:     make([]*topicSpread, len(m.topics)),
-		lackedRoom:  make([]bool, len(m.Brokers)),
+		constraints: make([]constraints, len(m.Brokers)),
+		counts:      make([]*topicCounts, len(m.topics)),
+		lackedSpace: make([]bool, len(m.Brokers)),
 		slopes:      make([]loads, len(m.Brokers)),
 		underloaded: make([][]int16, m.rackCount),
 	}
@@ -84,18 +85,18 @@ func (b *balancer) collectItems() {
 		if !p.canBalance() {
 			continue
 		}
-		slices.Sort(p.brokers) // the result must not depend on the order of followers
+		slices.Sort(p.brokers) // The result must not depend on the order of followers.
 		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, index: int32(len(b.items))}
 		for _, m := range b.Balance.Measures {
 			if !m.isCount() {
-				it.heaviness = max(it.heaviness, it.load[m]*brokers/max(1, total[m]))
+				it.relativeLoad = max(it.relativeLoad, it.load[m]*brokers/max(1, total[m]))
 			}
 		}
 		if !p.isNew() {
 			it.oldBrokers = p.Replicas
 			it.oldLeader = p.Replicas[0]
-			it.copyCost = float64(p.bytes())*brokers/max(1, bytes) + copyFee*averageReplica
-			it.electionCost = electionFee * averageReplica
+			it.copyCost = float64(p.bytes())*brokers/max(1, bytes) + fixedCopyCost*averageReplica
+			it.electionCost = fixedElectionCost * averageReplica
 		}
 		b.items = append(b.items, it)
 		b.isChanged = append(b.isChanged, !p.keepsList())
@@ -124,7 +125,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	b.sortItems()
 	byRules := b.save()
 	defer b.markBalanced(byRules)
-	b.setBands(narrowAim)
+	b.setBands(narrowWidths)
 	b.budget = math.MaxInt64
 	if b.changesAnyList() {
 		b.takeFreeSteps()
@@ -147,7 +148,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 
 // sortItems puts the heaviest items first.
 func (b *balancer) sortItems() {
-	arbitrary.SortHeaviestFirst(b.items, func(it *item) (float64, int32) { return it.heaviness, it.firstSlot })
+	sortHeaviestFirst(b.items, func(it *item) (float64, int32) { return it.relativeLoad, it.firstSlot })
 	wasChanged := slices.Clone(b.isChanged)
 	for i := range b.items {
 		it := &b.items[i]
@@ -182,23 +183,23 @@ func (b *balancer) takeFreeSteps() {
 // search brings all brokers into the narrowest bands that it can. If even the widest are out of
 // reach, it takes the steps that gain much per byte.
 func (b *balancer) search(start checkpoint) {
-	defer b.setBands(narrowAim)
-	for aim := narrowAim; ; {
-		b.setBands(aim)
+	defer b.setBands(narrowWidths)
+	for widths := narrowWidths; ; {
+		b.setBands(widths)
 		if b.descend(initialMultiplier, maxMultiplier) || b.restart(start) {
 			b.undoMarginalSteps()
-			b.centerTraffic(aim)
+			b.centerTraffic(widths)
 			return
 		}
-		wider := widen(aim, b.excess())
-		outOfReach := wider == aim || b.isBeyondLimits(b.Balance.Tolerance)
+		wider := widen(widths, b.excess())
+		outOfReach := wider == widths || b.isBeyondLimits(b.Balance.Tolerance)
 		b.restore(start)
 		if outOfReach {
 			break
 		}
-		aim = wider
+		widths = wider
 	}
-	b.setBands(narrowAim)
+	b.setBands(narrowWidths)
 	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
@@ -246,8 +247,8 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		// A broker that nothing helps must not hide a large gain on another one.
 		large := b.Balance.Tolerance
 		gainsMuch := func(broker int16) bool {
-			g := &b.gauges[broker][m]
-			return g.distance(start.gauges[broker][m].load)-g.distance(g.load) >= large
+			c := &b.constraints[broker][m]
+			return c.distance(start.constraints[broker][m].load)-c.distance(c.load) >= large
 		}
 		if gain >= large*importance[m] && slices.ContainsFunc(b.usable, gainsMuch) {
 			return true
@@ -257,15 +258,15 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 }
 
 // isCloserToLimits reports whether the brokers exceed their limits by less in total than at start.
-// Bands depend on which measures are triggered, so by them alone, two placements can each look
-// better than the other. Plans would then move the same replicas back and forth.
+// Comparing bands is not enough, since they depend on which measures are triggered. Two placements
+// could each look better than the other, and plans would move the same replicas back and forth.
 func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
-			g := &b.gauges[broker][m]
-			before := g.limit.outside(start.gauges[broker][m].load)
-			gain += importance[m] * (before - g.limit.outside(g.load)) * g.perShare
+			c := &b.constraints[broker][m]
+			before := c.limit.outside(start.constraints[broker][m].load)
+			gain += importance[m] * (before - c.limit.outside(c.load)) * c.perShare
 		}
 	}
 	return gain > roundingError
@@ -273,9 +274,9 @@ func (b *balancer) isCloserToLimits(start checkpoint) bool {
 
 // checkpoint is a placement that the search can return to.
 type checkpoint struct {
-	brokerOf      []int16 // by slot
-	leaders       []int16 // by item
-	gauges        []gauges
+	brokerOf      []int16 // the broker of each slot
+	leaders       []int16 // the preferred leader of each item
+	constraints   []constraints
 	spent         int64
 	excess        loads
 	clearlyUneven bool // some broker is beyond the tolerance by more than noise explains
@@ -285,7 +286,7 @@ func (b *balancer) save() checkpoint {
 	c := checkpoint{
 		brokerOf:      slices.Clone(b.brokerOf),
 		leaders:       make([]int16, len(b.items)),
-		gauges:        slices.Clone(b.gauges),
+		constraints:   slices.Clone(b.constraints),
 		spent:         b.spent,
 		excess:        b.excess(),
 		clearlyUneven: b.isBeyondLimits(b.noise()),
@@ -297,7 +298,7 @@ func (b *balancer) save() checkpoint {
 }
 
 // brokers returns the brokers that a partition had at the checkpoint.
-func (c *checkpoint) brokers(p *partition) []int16 { return p.in(c.brokerOf) }
+func (c *checkpoint) brokers(p *partition) []int16 { return p.slotsIn(c.brokerOf) }
 
 func (b *balancer) restore(c checkpoint) {
 	for i := range b.items {
@@ -306,8 +307,8 @@ func (b *balancer) restore(c checkpoint) {
 		it.leader = c.leaders[i]
 		b.isChanged[i] = !it.keepsList()
 	}
-	copy(b.gauges, c.gauges)
-	clear(b.spreads)
+	copy(b.constraints, c.constraints)
+	clear(b.counts)
 	b.spent = c.spent
 }
 

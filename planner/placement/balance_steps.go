@@ -3,8 +3,6 @@ package placement
 import (
 	"math"
 	"slices"
-
-	"ballast/planner/placement/internal/arbitrary"
 )
 
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
@@ -60,7 +58,7 @@ func (it *item) replicaCost(broker int16) float64 {
 	return it.copyCost
 }
 
-// Whether a broker gets load or loses it.
+// Signs say whether a broker gets load or loses it.
 const (
 	gets  = 1
 	loses = -1
@@ -69,21 +67,21 @@ const (
 // replicaPenalty returns how a broker's penalty changes if it gets or loses a replica.
 func (b *balancer) replicaPenalty(it *item, broker int16, sign float64) (sum float64) {
 	for m := DiskUse; m <= ReplicaCount; m++ {
-		sum += b.gauges[broker][m].penaltyChange(sign * it.load[m])
+		sum += b.constraints[broker][m].penaltyChange(sign * it.load[m])
 	}
 	return sum
 }
 
-// leaderPrice returns how cost and penalty change if a broker gets or loses the leadership.
-func (b *balancer) leaderPrice(it *item, broker int16, sign float64) float64 {
+// leaderDelta returns how cost and penalty change if a broker gets or loses the leadership.
+func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	sum := sign * it.leaderCost(broker)
 	for m := NetworkOut; m <= LeaderCount; m++ {
-		sum += b.gauges[broker][m].penaltyChange(sign * it.load[m])
+		sum += b.constraints[broker][m].penaltyChange(sign * it.load[m])
 	}
 	return sum
 }
 
-// ofReplica returns what the slopes l charge for a replica with a load.
+// ofReplica returns the penalty that the slopes in l predict for a replica with a load.
 func (l *loads) ofReplica(load *loads) float64 {
 	return l[DiskUse]*load[DiskUse] + l[NetworkIn]*load[NetworkIn] + l[ReplicaCount]
 }
@@ -93,8 +91,8 @@ func (l *loads) ofLeader(load *loads) float64 {
 	return l[NetworkOut]*load[NetworkOut] + l[LeaderCount]
 }
 
-// canGain reports whether the slopes leave any hope for a step of an unchanged item. That rules most
-// items out without a look at their partition, which is far away in memory.
+// canGain reports whether any step of an unchanged item could gain, judging by the slopes. That rules
+// out most items without reading their partition, which would be a cache miss.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
 	handover := it.electionCost - b.slopes[it.oldLeader].ofLeader(load)
@@ -107,27 +105,28 @@ func (b *balancer) canGain(it *item) bool {
 	return false
 }
 
-// stepFinder looks for the best step of one item. The price of a step is its cost plus the change
-// of penalties. Replicas and leaders have separate measures, so their prices add up.
+// stepFinder looks for the best step of one item. The delta of a step is its cost plus the change
+// of penalties, so a negative delta is a gain. Replicas and leaders have separate measures, so their
+// deltas add up.
 type stepFinder struct {
 	*balancer
 	it            *item
 	best          step
-	bestPrice     float64
-	handoverPrice float64   // of taking the leadership from the present leader
-	leaderPrices  []float64 // by replica: of making it the leader
+	bestDelta     float64
+	handoverDelta float64   // the delta of taking the leadership from the present leader
+	leaderDeltas  []float64 // the delta of making each replica the leader
 }
 
 // bestStep returns the step of an item that gains most, if any gains.
 func (b *balancer) bestStep(it *item) (step, bool) {
-	f := stepFinder{balancer: b, it: it, bestPrice: -roundingError, handoverPrice: b.leaderPrice(it, it.leader, loses)}
-	f.leaderPrices = slices.Grow(b.scratch[:0], len(it.brokers))[:len(it.brokers)]
-	b.scratch = f.leaderPrices
+	f := stepFinder{balancer: b, it: it, bestDelta: -roundingError, handoverDelta: b.leaderDelta(it, it.leader, loses)}
+	f.leaderDeltas = slices.Grow(b.scratch[:0], len(it.brokers))[:len(it.brokers)]
+	b.scratch = f.leaderDeltas
 	for i, broker := range it.brokers {
-		f.leaderPrices[i] = 0
+		f.leaderDeltas[i] = 0
 		if broker != it.leader {
-			f.leaderPrices[i] = f.handoverPrice + b.leaderPrice(it, broker, gets)
-			f.consider(it.leaderStep(broker), f.leaderPrices[i])
+			f.leaderDeltas[i] = f.handoverDelta + b.leaderDelta(it, broker, gets)
+			f.consider(it.leaderStep(broker), f.leaderDeltas[i])
 		}
 	}
 	for _, from := range it.brokers {
@@ -137,47 +136,47 @@ func (b *balancer) bestStep(it *item) (step, bool) {
 }
 
 // consider keeps a step if it is the best so far, and allowed.
-func (f *stepFinder) consider(s step, price float64) {
-	if price < f.bestPrice && f.isAllowed(s) && f.keepsReplicasSpread(s) && f.keepsLeadersSpread(s) {
+func (f *stepFinder) consider(s step, delta float64) {
+	if delta < f.bestDelta && f.isAllowed(s) && f.keepsReplicasSpread(s) && f.keepsLeadersSpread(s) {
 		f.best = s
-		f.bestPrice = price
+		f.bestDelta = delta
 	}
 }
 
 // considerMovesFrom looks for a better broker for one replica.
 func (f *stepFinder) considerMovesFrom(from int16) {
 	it := f.it
-	leavePrice := f.replicaPenalty(it, from, loses)
-	if f.isChanged[it.index] { // a return to an old broker needs no copy
-		leavePrice -= it.replicaCost(from)
+	leaveDelta := f.replicaPenalty(it, from, loses)
+	if f.isChanged[it.index] { // A return to an old broker needs no copy.
+		leaveDelta -= it.replicaCost(from)
 		for _, to := range it.oldBrokers {
-			f.considerMove(from, to, leavePrice)
+			f.considerMove(from, to, leaveDelta)
 		}
 	}
-	copyPrice := leavePrice + it.copyCost
-	if copyPrice+f.lowestArrivalPrice(&f.lowestSlopes) >= f.bestPrice {
+	copyDelta := leaveDelta + it.copyCost
+	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
 		return
 	}
-	// Unless leaving pays by itself, only a broker that lacks load can make the move pay.
-	paysAnywhere := copyPrice+f.lowestArrivalPrice(&loads{}) < f.bestPrice
+	// Unless leaving the source gains enough by itself, only an underloaded target makes the move a gain.
+	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&loads{}) < f.bestDelta
 	for i := range it.topic.groups {
 		g := &it.topic.groups[i]
 		if !f.racksAllow(it.partition, from, g.rack) {
 			continue
 		}
-		f.considerTargets(from, f.underloaded[g.rack], copyPrice)
-		if paysAnywhere {
-			f.considerTargets(from, g.brokers, copyPrice)
+		f.considerTargets(from, f.underloaded[g.rack], copyDelta)
+		if gainsAnywhere {
+			f.considerTargets(from, g.brokers, copyDelta)
 		}
 	}
 }
 
-// lowestArrivalPrice returns a lower bound for what a target with these slopes, and a change of
-// leader to it, add to the price of a move.
-func (f *stepFinder) lowestArrivalPrice(slopes *loads) float64 {
+// lowestArrivalDelta returns a lower bound for what a target with these slopes adds to the delta of a
+// move. The target can also become the leader.
+func (f *stepFinder) lowestArrivalDelta(slopes *loads) float64 {
 	load := &f.it.load
 	replica := slopes.ofReplica(load)
-	leader := f.handoverPrice + f.it.electionCost + slopes.ofLeader(load)
+	leader := f.handoverDelta + f.it.electionCost + slopes.ofLeader(load)
 	if leader < 0 {
 		return replica + leader
 	}
@@ -186,22 +185,22 @@ func (f *stepFinder) lowestArrivalPrice(slopes *loads) float64 {
 
 // considerTargets tries brokers for a copy. There are many light partitions, so each tries only a
 // few brokers, and other ones in each round.
-func (f *stepFinder) considerTargets(from int16, brokers []int16, copyPrice float64) {
-	const light = 0.005 // of an average broker's load
+func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta float64) {
+	const light = 0.005 // as a fraction of an average broker's load
 	const fewBrokers = 4
 	n := len(brokers)
 	if n == 0 {
 		return
 	}
-	if f.it.heaviness < light && len(f.items) > manyItems {
+	if f.it.relativeLoad < light && len(f.items) > manyItems {
 		n = min(n, fewBrokers)
 	}
-	for _, piece := range arbitrary.Rotated(brokers, f.it.firstSlot+f.round) {
+	for _, piece := range rotated(brokers, f.it.firstSlot+f.round) {
 		piece = piece[:min(n, len(piece))]
 		n -= len(piece)
 		for _, to := range piece {
-			if copyPrice+f.lowestArrivalPrice(&f.slopes[to]) < f.bestPrice {
-				f.considerMove(from, to, copyPrice)
+			if copyDelta+f.lowestArrivalDelta(&f.slopes[to]) < f.bestDelta {
+				f.considerMove(from, to, copyDelta)
 			}
 		}
 	}
@@ -210,20 +209,20 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyPrice floa
 // manyItems is the number of partitions from which light ones try only a few brokers.
 const manyItems = 1000
 
-// considerMove tries a move with each possible leader. price is that of the move without the
+// considerMove tries a move with each possible leader. delta has all parts of the move except the
 // penalty of its target.
-func (f *stepFinder) considerMove(from, to int16, price float64) {
+func (f *stepFinder) considerMove(from, to int16, delta float64) {
 	it := f.it
 	if has(it.brokers, to) {
 		return
 	}
-	price += f.replicaPenalty(it, to, gets)
+	delta += f.replicaPenalty(it, to, gets)
 	for i, broker := range it.brokers {
 		if broker != from {
-			f.consider(step{item: it, from: from, to: to, newLeader: broker}, price+f.leaderPrices[i])
+			f.consider(step{item: it, from: from, to: to, newLeader: broker}, delta+f.leaderDeltas[i])
 		}
 	}
-	f.consider(step{item: it, from: from, to: to, newLeader: to}, price+f.handoverPrice+f.leaderPrice(it, to, gets))
+	f.consider(step{item: it, from: from, to: to, newLeader: to}, delta+f.handoverDelta+f.leaderDelta(it, to, gets))
 }
 
 // ends returns the brokers between which a step moves a measure. They are equal if it moves none.
@@ -254,28 +253,28 @@ func (b *balancer) measureServed(s step) Measure {
 
 // transferPenalty returns how the penalties change if load moves between two brokers.
 func (b *balancer) transferPenalty(m Measure, from, to int16, load float64) float64 {
-	return b.gauges[from][m].penaltyChange(-load) + b.gauges[to][m].penaltyChange(load)
+	return b.constraints[from][m].penaltyChange(-load) + b.constraints[to][m].penaltyChange(load)
 }
 
 // take carries a step out.
 func (b *balancer) take(s step) {
 	for m := range Measure(measureCount) {
 		if from, to := s.ends(m); from != to {
-			b.gauges[from][m].load -= s.load[m]
-			b.gauges[to][m].load += s.load[m]
-			b.slopes[from][m] = b.gauges[from][m].slope()
-			b.slopes[to][m] = b.gauges[to][m].slope()
+			b.constraints[from][m].load -= s.load[m]
+			b.constraints[to][m].load += s.load[m]
+			b.slopes[from][m] = b.constraints[from][m].slope()
+			b.slopes[to][m] = b.constraints[to][m].slope()
 		}
 	}
-	spread := b.spreadOf(s.topic)
+	counts := b.countsOf(s.topic)
 	if s.movesReplica() {
 		b.spent += s.addedBytes()
-		spread.replicas[s.from]--
-		spread.replicas[s.to]++
+		counts.replicas[s.from]--
+		counts.replicas[s.to]++
 		b.assign(s.partition, slices.Index(s.brokers, s.from), s.to)
 	}
-	spread.leaders[s.leader]--
-	spread.leaders[s.newLeader]++
+	counts.leaders[s.leader]--
+	counts.leaders[s.newLeader]++
 	s.leader = s.newLeader
 	b.isChanged[s.index] = !s.keepsList()
 }
@@ -295,15 +294,15 @@ func (b *balancer) isAllowed(s step) bool {
 		return true
 	}
 	keepsLaggingReplica := has(s.OutOfISR, s.to)
-	mustStay := !s.allows(s.from) // see isExempt
+	mustStay := !s.allows(s.from) // The replica is exempt: see isExempt.
 	if keepsLaggingReplica || mustStay {
 		return false
 	}
 	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
 		return false
 	}
-	if !b.hasRoom(s.partition, s.from, s.to, atPeak) {
-		b.lackedRoom[s.to] = true
+	if !b.hasSpace(s.partition, s.from, s.to, atPeak) {
+		b.lackedSpace[s.to] = true
 		return false
 	}
 	return true
@@ -336,17 +335,17 @@ func (b *balancer) followsLeaderPreference(s step) bool {
 	return canLead && !slices.ContainsFunc(s.brokers, ranksBetter)
 }
 
-// topicSpread counts the replicas and the leaders of one topic by broker.
-type topicSpread struct {
+// topicCounts counts the replicas and the leaders of one topic by broker.
+type topicCounts struct {
 	replicas  []int32
 	leaders   []int32
 	perWeight float64 // replicas per unit of weight, if they are spread evenly
 }
 
-// spreadOf returns the counts of a topic. take keeps them up to date.
-func (b *balancer) spreadOf(t *topic) *topicSpread {
-	if b.spreads[t.index] == nil {
-		s := &topicSpread{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
+// countsOf returns the counts of a topic. take keeps them up to date.
+func (b *balancer) countsOf(t *topic) *topicCounts {
+	if b.counts[t.index] == nil {
+		s := &topicCounts{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
 		t.countReplicas(s.replicas)
 		t.countLeaders(s.leaders)
 		var replicas, weight float64
@@ -355,9 +354,9 @@ func (b *balancer) spreadOf(t *topic) *topicSpread {
 			weight += b.weight(broker)
 		}
 		s.perWeight = replicas / max(1, weight)
-		b.spreads[t.index] = s
+		b.counts[t.index] = s
 	}
-	return b.spreads[t.index]
+	return b.counts[t.index]
 }
 
 // keepsReplicasSpread reports whether a step leaves the topic's replicas spread well enough. With
@@ -368,26 +367,26 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	if !s.movesReplica() {
 		return true
 	}
-	spread := b.spreadOf(s.topic)
-	if b.skewChange(s.topic.replicaQuota, spread.replicas, s.from, s.to) <= 0 {
+	counts := b.countsOf(s.topic)
+	if b.skewChange(s.topic.replicaTotals, counts.replicas, s.from, s.to) <= 0 {
 		return true
 	}
 	if s.topic.EvenReplicas || s.isNew() {
 		return false
 	}
-	byWeight := spread.perWeight * b.weight(s.to)
-	byCapacity := b.gauges[s.to][DiskUse].fraction * float64(len(s.topic.partitions)*len(s.brokers))
-	return s.wasOn(s.to) || float64(spread.replicas[s.to]) <= b.maxConcentration*max(byWeight, byCapacity)
+	byWeight := counts.perWeight * b.weight(s.to)
+	byCapacity := b.constraints[s.to][DiskUse].fraction * float64(len(s.topic.partitions)*len(s.brokers))
+	return s.wasOn(s.to) || float64(counts.replicas[s.to]) <= b.maxConcentration*max(byWeight, byCapacity)
 }
 
 // concentrationLimit returns how many times its share of a topic a broker can get, plus one replica.
-// Unequal disks need up to twice as much freedom: small ones must specialize in topics with
+// With unequal disks the limit is up to twice as high, because small disks must take the topics with
 // much traffic and little data.
 func (b *balancer) concentrationLimit() float64 {
 	const usual = 1.5
 	var perWeight []float64
 	for _, broker := range b.usable {
-		if fraction := b.gauges[broker][DiskUse].fraction; fraction > 0 {
+		if fraction := b.constraints[broker][DiskUse].fraction; fraction > 0 {
 			perWeight = append(perWeight, fraction/b.weight(broker))
 		}
 	}
@@ -397,12 +396,12 @@ func (b *balancer) concentrationLimit() float64 {
 	return usual * min(2, slices.Max(perWeight)/slices.Min(perWeight))
 }
 
-// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders, which cannot pile up
-// beyond the replicas.
+// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders. They need no limit against
+// piling up, since a broker leads only partitions that it has.
 func (b *balancer) keepsLeadersSpread(s step) bool {
 	mustStayEven := s.topic.EvenLeaders || s.isNew()
 	if !s.movesLeader() || !mustStayEven {
 		return true
 	}
-	return b.skewChange(s.topic.leaderQuota, b.spreadOf(s.topic).leaders, s.leader, s.newLeader) <= 0
+	return b.skewChange(s.topic.leaderTotals, b.countsOf(s.topic).leaders, s.leader, s.newLeader) <= 0
 }

@@ -3,8 +3,6 @@ package placement
 import (
 	"cmp"
 	"slices"
-
-	"ballast/planner/placement/internal/arbitrary"
 )
 
 // If no single step helps, two brokers can still swap: each gives the other a replica, a
@@ -13,24 +11,24 @@ import (
 
 // Limits of the search for swaps, per round.
 const (
-	maxSwappers   = 16 // brokers that look for a swap, those with the highest penalty
-	maxPartners   = 12 // brokers that each of them tries
-	heavyOffers   = 24 // each broker offers its heaviest partitions,
-	sampledOffers = 16 // and a sample of the others
+	maxSwappers      = 16 // This many brokers with the highest penalties look for a swap.
+	maxPartners      = 12 // Each of them tries this many other brokers.
+	heavySwapItems   = 24 // Each broker offers this many of its heaviest partitions.
+	sampledSwapItems = 16 // It also offers a sample of about this many others.
 )
 
-// offer is one half of a swap.
-type offer struct {
+// halfSwap is the step that one of the two brokers contributes to a swap.
+type halfSwap struct {
 	step
 	moved loads
-	price float64 // the cost of the step
+	delta float64 // the cost of the step
 }
 
-// swap is two opposite offers.
+// swap is two steps in opposite directions.
 type swap struct {
-	give, get offer
+	give, get halfSwap
 	partner   int16
-	price     float64
+	delta     float64
 }
 
 // swapAll lets the brokers that are furthest outside of their bands make their best swap.
@@ -38,9 +36,9 @@ func (b *balancer) swapAll() {
 	penalties := make([]float64, len(b.Brokers))
 	var outside []int16
 	for _, broker := range b.usable {
-		for m := range b.gauges[broker] {
-			g := &b.gauges[broker][m]
-			penalties[broker] += g.penalty(g.load)
+		for m := range b.constraints[broker] {
+			c := &b.constraints[broker][m]
+			penalties[broker] += c.penalty(c.load)
 		}
 		if penalties[broker] > 0 {
 			outside = append(outside, broker)
@@ -58,7 +56,7 @@ func (b *balancer) swapAll() {
 	}
 }
 
-// swappableItems returns by broker the items that it offers in this round.
+// swappableItems returns the items that each broker offers in this round.
 func (b *balancer) swappableItems() [][]*item {
 	out := make([][]*item, len(b.Brokers))
 	for i := range b.items {
@@ -66,10 +64,10 @@ func (b *balancer) swappableItems() [][]*item {
 		if b.onlyFree && !b.isChanged[it.index] {
 			continue
 		}
-		draw := uint32(arbitrary.Hash(uint64(i)<<16 + uint64(b.round)))
+		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
-			others := uint32(max(1, b.replicas[broker]-heavyOffers))
-			if len(out[broker]) < heavyOffers || draw%others < sampledOffers {
+			others := uint32(max(1, b.replicas[broker]-heavySwapItems))
+			if len(out[broker]) < heavySwapItems || draw%others < sampledSwapItems {
 				out[broker] = append(out[broker], it)
 			}
 		}
@@ -79,27 +77,27 @@ func (b *balancer) swappableItems() [][]*item {
 
 // bestSwap returns the swap of a broker that gains most. Its partner is none if none gains.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
-	best := swap{partner: none, price: -roundingError}
-	pieces := arbitrary.Rotated(b.usable, b.round<<16+int32(broker))
+	best := swap{partner: none, delta: -roundingError}
+	pieces := rotated(b.usable, b.round<<16+int32(broker))
 	partners := 0
 	for _, partner := range slices.Concat(pieces[:]...) {
 		if partner == broker || partners == maxPartners {
 			continue
 		}
-		gives := b.offers(items[broker], broker, partner)
+		gives := b.halfSwaps(items[broker], broker, partner)
 		if len(gives) == 0 {
 			continue
 		}
 		partners++
-		for _, get := range b.offers(items[partner], partner, broker) {
+		for _, get := range b.halfSwaps(items[partner], partner, broker) {
 			for i := range gives {
 				give := &gives[i]
-				price := give.price + get.price
+				delta := give.delta + get.delta
 				for _, m := range b.Balance.Measures {
-					price += b.transferPenalty(m, broker, partner, give.moved[m]-get.moved[m])
+					delta += b.transferPenalty(m, broker, partner, give.moved[m]-get.moved[m])
 				}
-				if price < best.price && b.canCombine(give.step, get.step) {
-					best = swap{give: *give, get: get, partner: partner, price: price}
+				if delta < best.delta && b.canCombine(give.step, get.step) {
+					best = swap{give: *give, get: get, partner: partner, delta: delta}
 				}
 			}
 		}
@@ -107,8 +105,8 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	return best
 }
 
-// offers returns the allowed steps that hand one broker's part in some items to another broker.
-func (b *balancer) offers(items []*item, from, to int16) (out []offer) {
+// halfSwaps returns the allowed steps that hand one broker's part in some items to another broker.
+func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	for _, it := range items {
 		s := step{item: it, from: from, to: to, newLeader: it.leader}
 		if it.leader == from {
@@ -121,7 +119,7 @@ func (b *balancer) offers(items []*item, from, to int16) (out []offer) {
 		if !has(it.brokers, from) || !changesSomething || !b.isAllowed(s) {
 			continue
 		}
-		o := offer{step: s, price: s.cost()}
+		o := halfSwap{step: s, delta: s.cost()}
 		for m := range Measure(measureCount) {
 			if source, target := s.ends(m); source != target {
 				o.moved[m] = it.load[m]

@@ -4,13 +4,12 @@
 // answer to the same problem. docs/placement.md has examples.
 //
 // Read problem.go for the input and the output, then solve.go. There are two stages, and
-// both use the same tests of what is legal:
+// they share these files:
 //
-//	model.go  the problem in flat arrays, with the placement so far
-//	rules.go  where the rules allow a replica, and whether they can be met at all
-//	space.go  where the disks have room for it
-//
-// The packages in internal are algorithms that know nothing of topics or rules.
+//	model.go       the problem in flat arrays, with the placement so far
+//	rules.go       where the rules allow a replica, and whether they can be met at all
+//	space.go       where the disks have space for it
+//	tie_breaks.go  repeatable choices between equally good brokers (also pairs.go)
 //
 // # First stage: rules
 //
@@ -18,16 +17,16 @@
 // brokers that could receive a replica. Take a partition on brokers [1 2 3], of which 1 drains:
 //
 //  1. keep.go keeps as many replicas as the rules allow: those on 2 and 3.
-//  2. fill.go gives the missing replica to a legal broker with room and with the fewest replicas
+//  2. fill.go gives the missing replica to a legal broker with space and with the fewest replicas
 //     of the topic, say 4. That is greedy: it can take the only good place of a later partition.
-//  3. spread.go corrects that with a min-cost flow (internal/mincost, cost.go). It sends copies elsewhere
+//  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
 //     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
 //     could stay, the smallest first.
 //  4. level.go chooses among equally good receivers, by their bytes and traffic.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
 //     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
 //
-// bound.go computes a lower bound for the copies, independently of these steps.
+// lower_bound.go computes a lower bound for the copies, independently of these steps.
 //
 // # Second stage: balance
 //
@@ -35,16 +34,23 @@
 // Partitions differ in size and traffic, so they are not the equal units that a flow needs.
 // This stage is a local search with growing penalties, and does not prove its result.
 //
-//	balance.go         plans again until nothing changes
-//	balance_run.go     one run: whether to search, and which result to keep
-//	balance_loads.go   the load and the share of each broker, and what the rules allow (internal/waterfill)
-//	balance_bands.go   the range of load that is good enough for each broker
-//	balance_search.go  the rounds of the search, and their penalties
-//	balance_steps.go   the best allowed step for one partition (balance_swaps.go: for two)
-//	balance_report.go  what remains uneven, and why
+//	balance.go                repeats the search until nothing changes
+//	balance_run.go            one run: whether to search, and which result to keep
+//	balance_loads.go          the load and the share of each broker
+//	balance_water_filling.go  the most even load that the rules allow
+//	balance_bands.go          the range of load that is good enough for each broker
+//	balance_search.go         the rounds of the search, and their penalties
+//	balance_steps.go          the best allowed step for one partition
+//	balance_swaps.go          the best exchange between two brokers
+//	balance_report.go         what remains uneven, and why
 //
 // # Last: the order of followers
 //
-// failover.go orders the followers of each list that changes, so that the load stays even if a
-// broker or a rack fails. With a Balance, it also reorders other lists. internal/failover has the search.
+// If a leader fails, Kafka elects its successor: the first replica of the list that is alive and in
+// sync. So the order of followers decides who carries the load after a failure. Changing it costs
+// neither a copy nor an election.
+//
+//	failover.go         which lists are ordered: those that change, and with a Balance also others
+//	failover_loads.go   the load of each broker after each failure
+//	failover_search.go  the best order of each list
 package placement

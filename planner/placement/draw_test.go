@@ -43,7 +43,7 @@ func drawTopic(t *rapid.T, p *Problem, racked bool) Topic {
 		EvenLeaders:  rapid.Bool().Draw(t, "even leaders"),
 	}
 	if racked {
-		topic.Spread = Spread(rapid.IntRange(0, 2).Draw(t, "spread"))
+		topic.RackSpread = RackSpread(rapid.IntRange(0, 2).Draw(t, "spread"))
 	}
 	for b, broker := range p.Brokers {
 		if broker.Alive && !broker.Drains && rapid.IntRange(0, 9).Draw(t, "eligible") > 0 {

@@ -122,7 +122,7 @@ func legalSets(p *Problem, topic, partition int, solved []int16) (out [][]int16)
 			if len(racks) > 0 {
 				share, rest = int(part.RF)/len(racks), int(part.RF)%len(racks)
 			}
-			switch t.Spread {
+			switch t.RackSpread {
 			case SpreadEven:
 				ok = ok && (!racks[r] || n >= share && n <= share+min(rest, 1))
 			case SpreadDistinct:

@@ -3,32 +3,30 @@ package placement
 import (
 	"cmp"
 	"slices"
-
-	"ballast/planner/placement/internal/failover"
 )
 
 // orderFollowers returns the replica list of each partition, by slot. Lists that change anyway
 // get the order that is best after a failure. Other lists are reordered only for a Balance.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
-	if measure, ok := m.failoverMeasure(); ok && len(m.awaitedBrokers()) == 0 {
+	if measure, ok := m.failoverMeasure(); ok && len(m.unavailableBrokers()) == 0 {
 		m.reorder(measure, lists)
 	}
 	return lists
 }
 
-// orderChangedLists returns the replica lists by slot. It orders those that change by numbers of
-// leaders, and then by traffic, as far as they have any.
+// orderChangedLists returns the replica lists by slot. It orders the lists that change, first for an
+// even number of leaders after a failure. It then orders those with traffic for even traffic.
 func (m *model) orderChangedLists() []int16 {
 	lists := make([]int16, len(m.brokerOf))
 	var changed, busy []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.appendOrdered(p.in(lists)[:0])
+		list := p.appendOrdered(p.slotsIn(lists)[:0])
 		if p.pinned || p.keepsList() || p.leader == none {
 			continue
 		}
-		m.putSuitableFirst(p, list)
+		m.sortBySuccessorRank(p, list)
 		if !m.hasFailoverChoice(p) {
 			continue
 		}
@@ -41,57 +39,57 @@ func (m *model) orderChangedLists() []int16 {
 		m.orderByCounts(changed, lists)
 	}
 	if len(busy) > 0 {
-		m.failoverLoads(NetworkOut, lists).Search(failoverChoices(busy, NetworkOut, lists), reorderFee, roundsFor(len(busy), maxRounds))
+		m.loadsAfterFailures(NetworkOut, lists).search(failoverChoices(busy, NetworkOut, lists), fixedReorderCost, roundsFor(len(busy), maxRounds))
 	}
 	return lists
 }
 
-// orderByCounts orders some lists for an even number of leaders. It keeps orders that are just as
-// good only if they lead to a gain.
+// orderByCounts orders some lists for an even number of leaders after a failure. It also tries orders
+// that are just as good, but keeps them only if a gain follows.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
-	const effort = 20_000 // visits of a partition for ties
-	loads, choices := m.failoverLoads(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)
-	loads.Search(choices, 0, roundsFor(len(choices), maxRounds))
+	const maxTieVisits = 20_000
+	loads, choices := m.loadsAfterFailures(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)
+	loads.search(choices, 0, roundsFor(len(choices), maxRounds))
 	best := slices.Clone(lists)
-	for round := range min(maxRounds, effort/len(choices)) {
-		if loads.SearchTies(choices, round) {
+	for round := range min(maxRounds, maxTieVisits/len(choices)) {
+		if loads.searchTies(choices, round) {
 			copy(best, lists)
 		}
 	}
 	copy(lists, best)
 }
 
-// failoverLoads returns the loads after each failure, for NetworkOut or LeaderCount.
-func (m *model) failoverLoads(measure Measure, lists []int16) *failover.Loads {
-	brokers := make([]failover.Broker, len(m.Brokers))
+// loadsAfterFailures returns the loads after each failure, for NetworkOut or LeaderCount.
+func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
+	brokers := make([]failoverBroker, len(m.Brokers))
 	for i, b := range m.Brokers {
-		brokers[i] = failover.Broker{Weight: m.weight(int16(i)), Rack: b.Rack, Alive: b.Alive, Usable: b.Alive && !b.Drains, Leads: !b.NoLeaders}
+		brokers[i] = failoverBroker{weight: m.weight(int16(i)), rack: b.Rack, alive: b.Alive, usable: b.Alive && !b.Drains, leads: !b.NoLeaders}
 	}
-	all := func(yield func(failover.Partition) bool) {
+	all := func(yield func(failoverPartition) bool) {
 		for i := range m.partitions {
 			if !yield(m.partitions[i].forFailover(measure, lists)) {
 				return
 			}
 		}
 	}
-	return failover.New(brokers, m.Racks, all, func(slot int32, b int16) int32 { return m.heirRank(m.partitionAt(slot), b) })
+	return newFailoverLoads(brokers, m.Racks, all, func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) })
 }
 
-func (p *partition) forFailover(measure Measure, lists []int16) failover.Partition {
-	out := failover.Partition{ID: p.firstSlot, List: p.in(lists), Offline: p.Offline, Read: 1}
+func (p *partition) forFailover(measure Measure, lists []int16) failoverPartition {
+	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline, read: 1}
 	if measure == NetworkOut {
-		out.Read, out.Write = float64(p.ReadRate), float64(p.WriteRate)
+		out.read, out.write = float64(p.ReadRate), float64(p.WriteRate)
 	}
 	return out
 }
 
-// failoverChoices returns partitions as a search needs them.
-func failoverChoices(partitions []*partition, measure Measure, lists []int16) []failover.Partition {
-	choices := make([]failover.Partition, len(partitions))
+// failoverChoices returns partitions in the form and the order that a search needs: the heaviest first.
+func failoverChoices(partitions []*partition, measure Measure, lists []int16) []failoverPartition {
+	choices := make([]failoverPartition, len(partitions))
 	for i, p := range partitions {
 		choices[i] = p.forFailover(measure, lists)
 	}
-	failover.Sort(choices)
+	sortHeaviestFirst(choices, func(p *failoverPartition) (float64, int32) { return p.load(len(p.list)), p.id })
 	return choices
 }
 
@@ -99,7 +97,7 @@ func failoverChoices(partitions []*partition, measure Measure, lists []int16) []
 func (m *model) failoverMeasure() (Measure, bool) {
 	for _, measure := range []Measure{NetworkOut, LeaderCount} {
 		if m.Balance != nil && slices.Contains(m.Balance.Measures, measure) {
-			return measure, len(m.Brokers)*len(m.Brokers) <= maxPairs
+			return measure, canCountPairs(len(m.Brokers))
 		}
 	}
 	return 0, false
@@ -107,12 +105,12 @@ func (m *model) failoverMeasure() (Measure, bool) {
 
 // hasFailoverChoice reports whether the order of a partition's followers can matter.
 func (m *model) hasFailoverChoice(p *partition) bool {
-	return len(p.brokers) > 2 && m.Brokers[p.leader].Alive && len(m.Brokers)*len(m.Brokers) <= maxPairs
+	return len(p.brokers) > 2 && m.Brokers[p.leader].Alive && canCountPairs(len(m.Brokers))
 }
 
-// heirRank returns how well a follower suits to take over, 0 best: by its health, then by the
-// leader preference. If the preferred leader is down, the broker that has taken over comes first.
-func (m *model) heirRank(p *partition, b int16) int32 {
+// successorRank ranks a follower as the next leader, by its health and then by the leader preference.
+// 0 is the best. If the preferred leader is down, the broker that has taken over comes first.
+func (m *model) successorRank(p *partition, b int16) int32 {
 	const lagging, offline = 1 << 16, 1 << 17
 	switch rank := int32(m.leaderRank(p.topic, b)); {
 	case !m.Brokers[b].Alive || has(p.Offline, b):
@@ -126,17 +124,18 @@ func (m *model) heirRank(p *partition, b int16) int32 {
 	}
 }
 
-// putSuitableFirst sorts the followers of a list by heirRank.
-func (m *model) putSuitableFirst(p *partition, list []int16) {
-	slices.SortStableFunc(list[1:], func(a, b int16) int { return cmp.Compare(m.heirRank(p, a), m.heirRank(p, b)) })
+// sortBySuccessorRank sorts the followers of a list by successorRank.
+func (m *model) sortBySuccessorRank(p *partition, list []int16) {
+	slices.SortStableFunc(list[1:], func(a, b int16) int { return cmp.Compare(m.successorRank(p, a), m.successorRank(p, b)) })
 }
 
-// reorderFee is what it costs to reorder a list, in the penalties of a mean partition. It is
+// fixedReorderCost is what it costs to reorder a list, in the penalties of a mean partition. It is
 // about the gain from moving such a partition between brokers that differ by 2 % of their share.
-const reorderFee = 2.5
+const fixedReorderCost = 2.5
 
-// reorder changes the order of lists that could stay, if that relieves the busiest broker after a
-// failure. It searches again from its result, as the user's next plan would, until that gains too little.
+// reorder changes the order of lists that could stay, if that lowers the load of the busiest broker
+// after a failure. It searches again from its result, as the user's next plan would. It stops when a
+// search gains too little.
 func (m *model) reorder(measure Measure, lists []int16) {
 	var movable []*partition
 	for i := range m.partitions {
@@ -145,12 +144,12 @@ func (m *model) reorder(measure Measure, lists []int16) {
 			movable = append(movable, p)
 		}
 	}
-	loads, choices := m.failoverLoads(measure, lists), failoverChoices(movable, measure, lists)
+	loads, choices := m.loadsAfterFailures(measure, lists), failoverChoices(movable, measure, lists)
 	leastGain := m.gainToReorder()
 	for range maxPasses {
-		before, peaks := slices.Clone(lists), loads.Peaks()
-		loads.Search(choices, reorderFee, roundsFor(len(choices), maxRounds))
-		if !relieves(measure, peaks, loads.Peaks(), leastGain) {
+		before, peaks := slices.Clone(lists), loads.peaks()
+		loads.search(choices, fixedReorderCost, roundsFor(len(choices), maxRounds))
+		if !lowersPeak(measure, peaks, loads.peaks(), leastGain) {
 			copy(lists, before)
 			return
 		}
@@ -158,14 +157,14 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	}
 }
 
-// The gains that reordering needs, as parts of the tolerance.
+// These are the gains that reordering needs, as fractions of the tolerance.
 const gainToStart, gainToContinue = 0.4, 0.1
 
-// gainToReorder returns by which fraction a peak must sink. A plan that does nothing else needs a
-// larger gain, so that noise starts none.
+// gainToReorder returns by which fraction a peak must fall. A plan that does nothing else needs a
+// larger gain, so that noise alone causes no plan.
 func (m *model) gainToReorder() float64 {
-	// An order that is best by traffic is up to 12 % worse by counts, and must outlast a plan without
-	// rates. Once balance has to move something, that order is out of date anyway.
+	// An order that is best by traffic is up to 12 % worse by counts. A plan without rates must not
+	// undo it. If the balance moves replicas or leaders, that order is out of date anyway.
 	const toOverruleTraffic = 0.15
 	switch tolerance := m.Balance.Tolerance; {
 	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
@@ -183,16 +182,17 @@ func (m *model) copiesAnything() bool {
 	return slices.ContainsFunc(m.partitions, func(p partition) bool { return p.copies() > 0 })
 }
 
-// reorderingElects reports whether a new order alone would move a partition's leader. A changed list
-// comes with an election, and so does every list of a topic that chooses its leaders.
+// reorderingElects reports whether a new order of followers would cause an election that the plan
+// does not have otherwise. Every changed list comes with an election. A topic that chooses its
+// leaders gets its elections anyway.
 func (p *partition) reorderingElects() bool {
 	choosesLeaders := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
 	return p.keepsList() && p.leader != p.Leader && !choosesLeaders
 }
 
-// relieves reports whether the peak after one kind of failure has sunk by a fraction, and by
-// more than the other one has risen.
-func relieves(measure Measure, before, after [2]failover.Peak, fraction float64) bool {
+// lowersPeak reports whether the peak after some kind of failure has fallen by a fraction, and the
+// peaks of all kinds have fallen in total.
+func lowersPeak(measure Measure, before, after [2]failoverPeak, fraction float64) bool {
 	negligible := 0.5 // leaders
 	if measure == NetworkOut {
 		negligible = negligibleRate
@@ -200,22 +200,23 @@ func relieves(measure Measure, before, after [2]failover.Peak, fraction float64)
 	var gainsEnough bool
 	var total float64
 	for kind := range after {
-		gain := before[kind].Level - after[kind].Level
+		gain := before[kind].relativeLoad - after[kind].relativeLoad
 		total += gain
-		gainsEnough = gainsEnough || (gain > fraction*before[kind].Level && gain*before[kind].Even >= negligible)
+		gainsEnough = gainsEnough || (gain > fraction*before[kind].relativeLoad && gain*before[kind].share >= negligible)
 	}
 	return gainsEnough && total > 0
 }
 
-// redirectForFailures sends a copy to another broker of the same rack if its receiver would have too
-// much to take over, and the bands allow it. With two replicas, that is the only choice there is.
+// redirectForFailures sends a copy to another broker of the same rack if a failure would overload its
+// receiver, and the bands allow it. A partition with two replicas has no order of followers to choose,
+// so only this helps it.
 func (b *balancer) redirectForFailures() {
 	measure, ok := b.failoverMeasure()
 	if !ok || b.copiesAtMost(0) {
 		return
 	}
 	lists := b.orderChangedLists()
-	loads := b.failoverLoads(measure, lists)
+	loads := b.loadsAfterFailures(measure, lists)
 	var candidates []int16
 	for i := range b.items {
 		it := &b.items[i]
@@ -223,17 +224,17 @@ func (b *balancer) redirectForFailures() {
 			continue
 		}
 		p := it.forFailover(measure, lists)
-		if len(p.List) < 2 || it.wasOn(p.List[1]) || !loads.Overloads(&p, 1+b.Balance.Tolerance) {
+		if len(p.list) < 2 || it.wasOn(p.list[1]) || !loads.overloads(&p, 1+b.Balance.Tolerance) {
 			continue
 		}
-		s := step{item: it, from: p.List[1], newLeader: it.leader}
+		s := step{item: it, from: p.list[1], newLeader: it.leader}
 		candidates = candidates[:0]
 		for _, to := range it.topic.Eligible {
-			if b.rackOf[to] == b.rackOf[s.from] && !has(p.List, to) && !it.wasOn(to) {
+			if b.rackOf[to] == b.rackOf[s.from] && !has(p.list, to) && !it.wasOn(to) {
 				candidates = append(candidates, to)
 			}
 		}
-		s.to = loads.Redirect(&p, candidates, reorderFee, func(to int16) bool {
+		s.to = loads.redirect(&p, candidates, fixedReorderCost, func(to int16) bool {
 			s.to = to
 			return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
 		})
@@ -243,10 +244,10 @@ func (b *balancer) redirectForFailures() {
 	}
 }
 
-// staysInBands reports whether the move of a follower takes no gauge further out of its band.
+// staysInBands reports whether the move of a follower takes no load further out of its band.
 func (b *balancer) staysInBands(s step) bool {
 	for m := DiskUse; m <= ReplicaCount; m++ {
-		source, target := &b.gauges[s.from][m], &b.gauges[s.to][m]
+		source, target := &b.constraints[s.from][m], &b.constraints[s.to][m]
 		if source.distance(source.load-s.load[m]) > source.distance(source.load) ||
 			target.distance(target.load+s.load[m]) > target.distance(target.load) {
 			return false

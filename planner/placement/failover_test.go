@@ -47,7 +47,7 @@ func created(brokers, racks, topics, partitions int) *Problem {
 		spread = SpreadNone
 	}
 	for range topics {
-		t := Topic{Eligible: upTo(brokers), Spread: spread}
+		t := Topic{Eligible: upTo(brokers), RackSpread: spread}
 		for range partitions {
 			t.Partitions = append(t.Partitions, Partition{RF: 3, Leader: -1})
 		}

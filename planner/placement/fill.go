@@ -3,11 +3,9 @@ package placement
 import (
 	"cmp"
 	"slices"
-
-	"ballast/planner/placement/internal/arbitrary"
 )
 
-// fill gives every missing replica a broker, topic by topic. Among the brokers with room, it
+// fill gives every missing replica a broker, topic by topic. Among the brokers with space, it
 // takes the one with the fewest replicas of the topic, then the fewest of all topics.
 func (m *model) fill() {
 	f := filler{model: m, ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
@@ -31,10 +29,10 @@ func (m *model) fill() {
 // filler places missing replicas.
 type filler struct {
 	*model
-	ofTopic       []int32 // by broker: replicas of the topic
-	inRack        []int16 // by rack: replicas of the partition
-	ranOutOfSpace bool    // some replica had no broker with room
-	byFreeSpace   bool    // choose by free space instead of numbers of replicas
+	ofTopic       []int32 // the number of the topic's replicas on each broker
+	inRack        []int16 // the number of the partition's replicas in each rack
+	ranOutOfSpace bool    // no broker had the space for some replica
+	byFreeSpace   bool    // it chooses brokers by free space instead of numbers of replicas
 }
 
 // repack places all copies again, the largest first, each on the broker with the most free
@@ -56,7 +54,7 @@ func (f *filler) repack(partitions []*partition) {
 }
 
 // complete gives the missing replicas of a partition their brokers. If no replica has the
-// leader rank that the partition needs, the first one goes to a broker that has.
+// partition's neededRank yet, the first new one goes to a broker with that rank.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {
@@ -89,7 +87,7 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 		if g.rank > worstRank || !p.fitsInRack(f.inRack, g.rack) {
 			continue
 		}
-		for _, brokers := range arbitrary.Rotated(g.brokers, p.firstSlot) {
+		for _, brokers := range rotated(g.brokers, p.firstSlot) {
 			for _, b := range brokers {
 				score := f.score(p, b)
 				order := slices.Compare(score[:], bestScore[:])
@@ -121,5 +119,5 @@ func (f *filler) score(p *partition, b int16) [3]int64 {
 	if f.byFreeSpace {
 		return [3]int64{grade, -f.disks[b].freeAtEnd}
 	}
-	return [3]int64{grade, f.marginalTopicSkew(p.topic.replicaQuota, b, f.ofTopic[b]), f.marginalSkew(b, f.replicas[b])}
+	return [3]int64{grade, f.marginalTopicSkew(p.topic.replicaTotals, b, f.ofTopic[b]), f.marginalSkew(b, f.replicas[b])}
 }

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// keep gives every partition the present replicas that can stay. It takes the best first, and
-// takes one if the others can still be placed within the rack bounds. This greedy choice keeps
-// as many as possible (the sets form a matroid), so any plan has to copy what is missing.
+// keep gives every partition the present replicas that can stay. It looks at the healthiest first,
+// and keeps a replica if the rest can still be placed within the bounds. The sets that can stay form
+// a matroid, so this greedy choice keeps as many as possible. Any plan has to copy what is missing.
 func (m *model) keep() {
-	k := keeper{model: m, inRack: make([]int16, m.rackCount), present: slices.Clone(m.replicas)}
+	k := keeper{model: m, inRack: make([]int16, m.rackCount), replicasBefore: slices.Clone(m.replicas)}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
 			for _, b := range p.Replicas {
-				k.present[b]++
+				k.replicasBefore[b]++
 			}
 		}
 	}
@@ -28,10 +28,10 @@ func (m *model) keep() {
 // keeper chooses the replicas that stay, one partition after the other.
 type keeper struct {
 	*model
-	present []int32          // by broker: replicas before the plan
-	inRack  []int16          // by rack: replicas of the partition
-	graded  []presentReplica // memory for bestFirst
-	chosen  []int16          // memory for the selections of the partition
+	replicasBefore []int32          // the number of replicas on each broker before the plan
+	inRack         []int16          // the number of the partition's replicas in each rack
+	candidates     []presentReplica // a buffer for bestFirst
+	chosen         []int16          // a buffer for the selections of the partition
 }
 
 // selection is a choice of replicas that stay.
@@ -119,26 +119,26 @@ func (k *keeper) healthOf(p *partition, b int16) health {
 // bestFirst returns the replicas of a partition that can stay. Of equally healthy ones, those
 // on brokers with fewer replicas come first.
 func (k *keeper) bestFirst(p *partition) []presentReplica {
-	k.graded = slices.Grow(k.graded[:0], len(p.Replicas))
-	out := k.graded
+	k.candidates = slices.Grow(k.candidates[:0], len(p.Replicas))
+	out := k.candidates
 	for _, b := range p.Replicas {
-		if p.allows(b) || k.isExempt(p.Partition, b) {
+		if k.canKeep(p, b) {
 			out = append(out, presentReplica{broker: b, health: k.healthOf(p, b)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b presentReplica) int {
 		if p.topic.mustBeEven && len(p.Replicas) > len(p.brokers) {
-			// Dropped replicas decide which partitions the spread has to copy. If other topics had
-			// a say, these could differ between the review and the apply.
+			// The replicas that are dropped decide which partitions the spreader must copy. If that
+			// depended on other topics, it could differ between the review and the apply.
 			return cmp.Compare(a.health, b.health)
 		}
-		return cmp.Or(cmp.Compare(a.health, b.health), cmp.Compare(k.present[a.broker], k.present[b.broker]))
+		return cmp.Or(cmp.Compare(a.health, b.health), cmp.Compare(k.replicasBefore[a.broker], k.replicasBefore[b.broker]))
 	})
 	return out
 }
 
-// take takes replicas in their order if they fit. It leaves a place free in reservedRack,
-// unless that is none.
+// take keeps each of the replicas that fits the bounds, in their order. It leaves a place free in
+// reservedRack, unless that is none.
 func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int16) (out selection) {
 	clear(k.inRack)
 	if reservedRack != none {

@@ -43,7 +43,7 @@ func (l layout) problem() *Problem {
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range l.topics {
-		t := Topic{Eligible: eligible, Spread: SpreadEven, EvenReplicas: l.even, EvenLeaders: l.even}
+		t := Topic{Eligible: eligible, RackSpread: SpreadEven, EvenReplicas: l.even, EvenLeaders: l.even}
 		var lists [][]state.BrokerID
 		var err error
 		if l.striped {

@@ -2,8 +2,6 @@ package placement
 
 import (
 	"slices"
-
-	"ballast/planner/placement/internal/mincost"
 )
 
 // chooseLeaders chooses each partition's preferred leader among its replicas. That copies nothing.
@@ -14,7 +12,7 @@ import (
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:     m,
-		flow:      mincost.NewFlow(len(m.Brokers)),
+		flow:      newFlow(len(m.Brokers)),
 		leadCost:  make([]int8, len(m.brokerOf)),
 		total:     make([]int32, len(m.Brokers)),
 		ofTopic:   make([]int32, len(m.Brokers)),
@@ -36,19 +34,20 @@ func (m *model) chooseLeaders() {
 	l.levelLeaders()
 }
 
-// leaderChooser moves leadership between the replicas of each partition. It is a mincost.Network whose
+// leaderChooser moves leadership between the replicas of each partition. It is a flowNetwork whose
 // units are indexes of open.
 type leaderChooser struct {
 	*model
-	flow      *mincost.Flow
-	leadCost  []int8      // by slot: the cost of making it the leader, or cannotLead
-	total     []int32     // by broker: leaders of all topics
-	followers *pairCounts // by leader and follower: their partitions
+	flow      *flow
+	leadCost  []int8      // the cost of making each slot the leader, or cannotLead
+	total     []int32     // the number of leaders of all topics on each broker
+	followers *pairCounts // the number of partitions for each pair of leader and follower
 
-	quota   quota        // of the leaders of one topic
-	open    []*partition // of that topic: those whose leader can change
-	ofTopic []int32      // by broker: leaders of that topic
-	inRack  []int32      // the same by rack
+	// These fields describe the topic whose leaders are being spread.
+	totals  topicTotals
+	open    []*partition // the partitions whose leader can change
+	ofTopic []int32      // the number of its leaders on each broker
+	inRack  []int32      // the number of its leaders in each rack
 }
 
 const (
@@ -56,7 +55,7 @@ const (
 	noLeadersRank = anyRank - 1 // worse than any place in a preference
 )
 
-// leaderRank returns how well a broker suits a leader of the topic, 0 best.
+// leaderRank returns a broker's rank as a leader of the topic. 0 is the best.
 func (m *model) leaderRank(t *topic, b int16) int16 {
 	if m.Brokers[b].NoLeaders {
 		return noLeadersRank
@@ -64,8 +63,8 @@ func (m *model) leaderRank(t *topic, b int16) int16 {
 	return t.rank(b)
 }
 
-// canBecomeLeader reports whether a replica on b can be made the preferred leader. One that is
-// out of sync can only if no other is in sync, or will be after its copy.
+// canBecomeLeader reports whether a replica on b can be made the preferred leader. A replica that is
+// out of sync can lead only if all others are out of sync, too. A new copy counts as in sync.
 func (p *partition) canBecomeLeader(b int16) bool {
 	if !has(p.OutOfISR, b) {
 		return p.allows(b)
@@ -116,9 +115,10 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 	return l.leaderRank(p.topic, b)
 }
 
-// canKeepLeading reports whether a present leader can stay, if the best replica has bestRank.
+// canKeepLeading reports whether a present leader on b can stay. bestRank is the best leader rank
+// among the partition's replicas.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
-	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToNoLeaders(p) {
+	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToExcluded(p) {
 		return false
 	}
 	// A new list comes with an election, which would have to wait for the replica.
@@ -129,9 +129,9 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	return rank <= bestRank || (p.topic.Passive && rank != noLeadersRank)
 }
 
-// failsOverToNoLeaders reports whether a broker that must give up its leaders stands in for a
-// preferred leader that is down. Only a live preferred leader can be elected in its place.
-func (l *leaderChooser) failsOverToNoLeaders(p *partition) bool {
+// failsOverToExcluded reports whether a broker with NoLeaders leads, or would lead, in place of a
+// preferred leader that is down. Kafka elects only preferred leaders, so the list then needs a live one.
+func (l *leaderChooser) failsOverToExcluded(p *partition) bool {
 	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
 	return mustNotLead(p.Leader) || mustNotLead(l.firstAlive(staying, none))
@@ -171,22 +171,22 @@ func (l *leaderChooser) setLeader(p *partition, b int16) {
 // spread evens out the leaders of a topic by changing those of the open partitions.
 func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.open = open
-	l.quota = t.leaderQuota
-	l.flow.Nodes = t.Eligible
+	l.totals = t.leaderTotals
+	l.flow.nodes = t.Eligible
 	t.countLeaders(l.ofTopic)
 	clear(l.inRack)
 	for b, n := range l.ofTopic {
 		l.inRack[l.rackOf[b]] += n
 	}
-	for _, b := range l.flow.Nodes {
+	for _, b := range l.flow.nodes {
 		l.updateCosts(b)
 	}
 	for unit, p := range open {
 		if p.leader == none {
-			l.Move(int32(unit), l.leastBusyReplica(int32(unit)))
+			l.move(int32(unit), l.leastBusyReplica(int32(unit)))
 		}
 	}
-	l.flow.Optimize(l)
+	l.flow.optimize(l)
 }
 
 // leastBusyReplica returns the broker that can lead a partition and leads the fewest.
@@ -198,9 +198,9 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 			continue
 		}
 		switch {
-		case best == none || l.flow.NextUnit[b].Less(&l.flow.NextUnit[best]):
+		case best == none || l.flow.nextUnit[b].less(&l.flow.nextUnit[best]):
 			best = b
-		case l.flow.NextUnit[b] == l.flow.NextUnit[best] && l.Prefers(unit, b, best):
+		case l.flow.nextUnit[b] == l.flow.nextUnit[best] && l.prefers(unit, b, best):
 			best = b
 		}
 	}
@@ -209,16 +209,16 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 
 // updateCosts sets what a broker's last leader and one more cost.
 func (l *leaderChooser) updateCosts(b int16) {
-	l.flow.NextUnit[b] = l.marginalCost(l.quota, b, l.ofTopic[b], l.total[b])
-	l.flow.LastUnit[b] = l.marginalCost(l.quota, b, l.ofTopic[b]-1, l.total[b]-1)
+	l.flow.nextUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b], l.total[b])
+	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
 // maxExactLeaders is the largest topic for which the number of leader changes is minimal. For
 // larger ones, undoing a change earns nothing: that is much faster, for a few more changes.
 const maxExactLeaders = 20_000
 
-// RelaxArcs offers the leadership of each open partition to its other replicas.
-func (l *leaderChooser) RelaxArcs() {
+// relaxArcs offers the leadership of each open partition to its other replicas.
+func (l *leaderChooser) relaxArcs() {
 	for unit, p := range l.open {
 		costs := l.leadCost[p.firstSlot:]
 		var present int8
@@ -231,17 +231,17 @@ func (l *leaderChooser) RelaxArcs() {
 			if costs[i] == cannotLead || b == p.leader {
 				continue
 			}
-			arcCost := mincost.Cost{changes: int64(costs[i] - present)}
+			arcCost := cost{changeCount: int64(costs[i] - present)}
 			if len(l.open) > maxExactLeaders {
-				arcCost[changes] = 1
+				arcCost[changeCount] = 1
 			}
-			l.flow.Relax(p.leader, b, int32(unit), &arcCost)
+			l.flow.relax(p.leader, b, int32(unit), &arcCost)
 		}
 	}
 }
 
-// Move makes another replica the preferred leader.
-func (l *leaderChooser) Move(unit int32, to int16) {
+// move makes another replica the preferred leader.
+func (l *leaderChooser) move(unit int32, to int16) {
 	p := l.open[unit]
 	from := p.leader
 	l.setLeader(p, to)
@@ -258,12 +258,12 @@ func (l *leaderChooser) count(b int16, n int32) {
 	l.updateCosts(b)
 }
 
-// Legal is always true: any replica with the best rank can lead.
-func (l *leaderChooser) Legal(int32) bool { return true }
+// legal is always true: any replica with the best rank can lead.
+func (l *leaderChooser) legal(int32) bool { return true }
 
-// Prefers favours racks that lead less of the topic per broker, then brokers that lead few
-// partitions with the same followers: one of these takes over if the leader fails.
-func (l *leaderChooser) Prefers(unit int32, a, b int16) bool {
+// prefers favours the rack that leads less of the topic per broker. Then it favours the broker that
+// leads fewer partitions with the same followers, since one of those takes over if it fails.
+func (l *leaderChooser) prefers(unit int32, a, b int16) bool {
 	p := l.open[unit]
 	perBroker := func(rack int16) float64 { return float64(l.inRack[rack]) / float64(p.topic.eligibleIn[rack]) }
 	if difference := perBroker(l.rackOf[a]) - perBroker(l.rackOf[b]); difference != 0 {

@@ -3,106 +3,104 @@ package placement
 import (
 	"math"
 	"slices"
-
-	"ballast/planner/placement/internal/arbitrary"
 )
 
 // The flows of the first stage count replicas and leaders, and leave many choices open: a topic
 // with one partition is even on any broker. This file settles these choices by bytes and traffic.
 // It adds no copy and no leader change, and makes no topic less even.
 
-// levelReceivers sends copies and new replicas to the brokers with the least load.
-func (m *model) levelReceivers() {
+// levelReplicas sends copies and new replicas to the brokers with the least load.
+func (m *model) levelReplicas() {
 	arrivals := 0
 	for i := range m.partitions {
 		arrivals += m.partitions[i].arrivals()
 	}
-	transfers := make([]transfer, 0, arrivals)
+	choices := make([]openChoice, 0, arrivals)
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		for j, b := range p.brokers {
 			if !p.fixed && !p.wasOn(b) {
-				transfers = append(transfers, transfer{partition: p, broker: &p.brokers[j]})
+				choices = append(choices, openChoice{partition: p, broker: &p.brokers[j]})
 			}
 		}
 	}
-	m.level(transfers, transferKind{
+	m.level(choices, unitKind{
 		measures: []Measure{DiskUse, NetworkIn, ReplicaCount},
 		count:    (*topic).countReplicas,
-		quota:    func(t *topic) quota { return t.replicaQuota },
-		targets:  func(u transfer) []int16 { return u.topic.Eligible },
-		canMove: func(u transfer, to int16) bool {
-			return !u.wasOn(to) && m.canMove(u.partition, *u.broker, to) && m.hasRoom(u.partition, *u.broker, to, atPeak)
+		totals:   func(t *topic) topicTotals { return t.replicaTotals },
+		targets:  func(u openChoice) []int16 { return u.topic.Eligible },
+		canMove: func(u openChoice, to int16) bool {
+			return !u.wasOn(to) && m.canMove(u.partition, *u.broker, to) && m.hasSpace(u.partition, *u.broker, to, atPeak)
 		},
-		move: func(u transfer, to int16) { m.assign(u.partition, slices.Index(u.brokers, *u.broker), to) },
+		move: func(u openChoice, to int16) { m.assign(u.partition, slices.Index(u.brokers, *u.broker), to) },
 	})
 }
 
 // levelLeaders gives the leaderships that move anyway to the brokers that send least.
 func (l *leaderChooser) levelLeaders() {
-	var transfers []transfer
+	var choices []openChoice
 	for i := range l.partitions {
 		p := &l.partitions[i]
 		moves := !p.fixed && !p.isNew() && p.leader != none && p.leader != p.Replicas[0]
 		if moves && p.WriteRate+p.ReadRate > 0 {
-			transfers = append(transfers, transfer{partition: p, broker: &p.leader})
+			choices = append(choices, openChoice{partition: p, broker: &p.leader})
 		}
 	}
-	costOn := func(u transfer, b int16) int8 { return l.leadCost[int(u.firstSlot)+slices.Index(u.brokers, b)] }
-	l.level(transfers, transferKind{
+	costOn := func(u openChoice, b int16) int8 { return l.leadCost[int(u.firstSlot)+slices.Index(u.brokers, b)] }
+	l.level(choices, unitKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
-		quota:    func(t *topic) quota { return t.leaderQuota },
-		targets:  func(u transfer) []int16 { return u.brokers },
-		canMove: func(u transfer, to int16) bool {
+		totals:   func(t *topic) topicTotals { return t.leaderTotals },
+		targets:  func(u openChoice) []int16 { return u.brokers },
+		canMove: func(u openChoice, to int16) bool {
 			return has(u.brokers, to) && costOn(u, to) != cannotLead && costOn(u, to) == costOn(u, u.leader)
 		},
-		move: func(u transfer, to int16) { l.setLeader(u.partition, to) },
+		move: func(u openChoice, to int16) { l.setLeader(u.partition, to) },
 	})
 }
 
-// transfer is a replica or a leadership that could as well go to another broker.
-type transfer struct {
+// openChoice is a replica or a leadership that could as well go to another broker.
+type openChoice struct {
 	*partition
-	broker *int16 // where it is now
+	broker *int16 // the broker that has it in the placement so far
 	load   loads
 }
 
-// transferKind is what differs between replicas and leaderships.
-type transferKind struct {
+// unitKind has the functions that differ between replicas and leaderships.
+type unitKind struct {
 	measures []Measure
 	count    func(t *topic, byBroker []int32)
-	quota    func(t *topic) quota
-	targets  func(u transfer) []int16
-	canMove  func(u transfer, to int16) bool // at no extra cost
-	move     func(u transfer, to int16)
+	totals   func(t *topic) topicTotals
+	targets  func(u openChoice) []int16
+	canMove  func(u openChoice, to int16) bool // reports whether the move is legal and costs nothing
+	move     func(u openChoice, to int16)
 }
 
-// leveler moves and swaps transfers while that lowers the sum of the brokers' squared loads.
+// leveler moves and swaps open choices while that lowers the sum of the brokers' squared loads.
 type leveler struct {
 	*model
-	transferKind
-	load     []loads   // by broker
-	perShare []loads   // by broker: turns load into a multiple of its share
+	unitKind
+	load     []loads   // the load of each broker
+	perShare []loads   // for each broker, the factor that turns load into a multiple of its share
 	weights  loads     // turns load into a multiple of the mean share, times its importance
-	ofTopic  [][]int32 // by topic and broker: replicas or leaders; nil until it is needed
+	ofTopic  [][]int32 // the cache of countsOf
 }
 
-// level evens out the load with some transfers, which are sorted by topic. If there are many, each
-// tries only a few brokers, and other ones in each round.
-func (m *model) level(transfers []transfer, kind transferKind) {
-	const effort = 200_000 // tries per round, if each transfer gets more than fewestTries
+// level evens out the load by changing open choices, which must be sorted by topic. If there are
+// many, each tries only a few brokers, and other ones in each round.
+func (m *model) level(choices []openChoice, kind unitKind) {
+	const triesPerRound = 200_000
 	const fewestTries = 8
 	const maxRounds = 8
-	if len(transfers) == 0 {
+	if len(choices) == 0 {
 		return
 	}
-	l := newLeveler(m, kind, transfers)
-	tries := max(fewestTries, effort/len(transfers))
-	for round := range int32(roundsFor(len(transfers), maxRounds)) {
+	l := newLeveler(m, kind, choices)
+	tries := max(fewestTries, triesPerRound/len(choices))
+	for round := range int32(roundsFor(len(choices), maxRounds)) {
 		moved := false
-		for i := range transfers {
-			if l.moveToBest(&transfers[i], tries, round) || l.swapWithBest(transfers, i, tries, round) {
+		for i := range choices {
+			if l.moveToBest(&choices[i], tries, round) || l.swapWithBest(choices, i, tries, round) {
 				moved = true
 			}
 		}
@@ -119,14 +117,14 @@ func roundsFor(n, limit int) int {
 	return min(limit, max(fewest, visits/max(1, n)))
 }
 
-// newLeveler measures the brokers, and sets the load of each transfer.
-func newLeveler(m *model, kind transferKind, transfers []transfer) *leveler {
+// newLeveler measures the brokers, and sets the load of each open choice.
+func newLeveler(m *model, kind unitKind, choices []openChoice) *leveler {
 	l := &leveler{
-		model:        m,
-		transferKind: kind,
-		load:         make([]loads, len(m.Brokers)),
-		perShare:     make([]loads, len(m.Brokers)),
-		ofTopic:      make([][]int32, len(m.topics)),
+		model:    m,
+		unitKind: kind,
+		load:     make([]loads, len(m.Brokers)),
+		perShare: make([]loads, len(m.Brokers)),
+		ofTopic:  make([][]int32, len(m.topics)),
 	}
 	unknown := m.assumedLoad()
 	expected := func(p *partition) loads {
@@ -140,30 +138,30 @@ func newLeveler(m *model, kind transferKind, transfers []transfer) *leveler {
 		p := &m.partitions[i]
 		p.addLoad(l.load, expected(p), p.brokers, p.leader)
 	}
-	for i := range transfers {
-		transfers[i].load = expected(transfers[i].partition)
+	for i := range choices {
+		choices[i].load = expected(choices[i].partition)
 	}
 	for _, measure := range kind.measures {
 		l.setShares(measure)
 	}
 	if m.Balance == nil && slices.Contains(kind.measures, DiskUse) {
-		l.ignoreSmallDifferences(transfers)
+		l.ignoreSmallDifferences(choices)
 	}
 	return l
 }
 
-// ignoreSmallDifferences lets brokers that hold about their share of bytes count as if they held
-// exactly that. They then receive equal bytes, and a drain does not wait for the one that was a little
-// emptier. New partitions take no time, so nothing is ignored if no byte is copied.
-func (l *leveler) ignoreSmallDifferences(transfers []transfer) {
-	const small = 0.1 // of a share, like the default tolerance of balance
+// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly
+// that. They then receive equal bytes. Otherwise a broker that is a little emptier would receive
+// most, and a drain would wait for it. If no byte is copied, nothing waits, so nothing is ignored.
+func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
+	const small = 0.1 // This fraction of a share is the default tolerance of balance.
 	held := make([]float64, len(l.Brokers))
 	var total, copied float64
 	for _, b := range l.usable {
 		held[b] = l.load[b][DiskUse]
 	}
-	for i := range transfers {
-		u := &transfers[i]
+	for i := range choices {
+		u := &choices[i]
 		held[*u.broker] -= u.load[DiskUse]
 		copied += float64(u.bytes())
 	}
@@ -181,8 +179,9 @@ func (l *leveler) ignoreSmallDifferences(transfers []transfer) {
 	}
 }
 
-// assumedLoad returns the load with which a new partition counts: a quarter of the mean. With
-// none, new partitions would ignore full brokers. With more, idle ones would pile up on empty brokers.
+// assumedLoad returns the load that a new partition is assumed to have: a quarter of the mean. With
+// no load, new partitions would ignore how full brokers are. With more, idle topics would pile up on
+// empty brokers.
 func (m *model) assumedLoad() (load loads) {
 	const part = 0.25
 	existing := 0.0
@@ -199,7 +198,8 @@ func (m *model) assumedLoad() (load loads) {
 	return load
 }
 
-// smallestShare keeps counts ahead of bytes and traffic in a cluster that has almost none.
+// smallestShare is the lowest share of each measure. If a cluster has almost no bytes and no traffic,
+// the counts then decide.
 var smallestShare = loads{DiskUse: 10e6, NetworkIn: negligibleRate, ReplicaCount: 1, NetworkOut: negligibleRate, LeaderCount: 1}
 
 // setShares divides a measure among the usable brokers: bytes by capacity if all capacities are
@@ -225,7 +225,7 @@ func (l *leveler) setShares(m Measure) {
 // gain returns how much more even the load gets if some of it moves between two brokers. It
 // is positive only if the brokers differ by more than is worth the trouble.
 func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
-	const closeEnough = 0.005 // of a share
+	const closeEnough = 0.005 // as a fraction of a share
 	for _, m := range l.measures {
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
@@ -234,17 +234,17 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	return sum
 }
 
-// moveToBest moves a transfer to the broker on which it gains most, and reports whether there is one.
-func (l *leveler) moveToBest(u *transfer, tries int, round int32) bool {
+// moveToBest moves an open choice to the broker on which it gains most, and reports whether there is one.
+func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 	targets := l.targets(*u)
-	start := int(arbitrary.Hash(uint64(u.firstSlot)) % uint64(len(targets)))
+	start := int(hash(uint64(u.firstSlot)) % uint64(len(targets)))
 	best, most := int16(none), 0.0
 	for i := range min(tries, len(targets)) {
 		to := targets[(start+int(round)*tries+i)%len(targets)]
 		if !l.keepsTopicEven(u, to) {
 			continue
 		}
-		if gain := l.gain(*u.broker, to, &u.load); gain > most && l.transferKind.canMove(*u, to) {
+		if gain := l.gain(*u.broker, to, &u.load); gain > most && l.unitKind.canMove(*u, to) {
 			best, most = to, gain
 		}
 	}
@@ -254,14 +254,14 @@ func (l *leveler) moveToBest(u *transfer, tries int, round int32) bool {
 	return best != none
 }
 
-// swapWithBest lets a transfer change places with the one that gains most, and reports whether there
-// is one. It tries its neighbours: those of the same topic can always swap without making it uneven.
-func (l *leveler) swapWithBest(transfers []transfer, at, tries int, round int32) bool {
-	u := &transfers[at]
-	var best *transfer
+// swapWithBest swaps the brokers of two open choices if that gains, and reports whether it did. It tries
+// the next choices in the list, because a swap within one topic never makes the topic uneven.
+func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32) bool {
+	u := &choices[at]
+	var best *openChoice
 	most := 0.0
-	for i := range min(tries, len(transfers)-1) {
-		other := &transfers[(at+1+int(round)*tries+i)%len(transfers)]
+	for i := range min(tries, len(choices)-1) {
+		other := &choices[(at+1+int(round)*tries+i)%len(choices)]
 		from, to := *u.broker, *other.broker
 		if from == to || (u.topic != other.topic && !(l.keepsTopicEven(u, to) && l.keepsTopicEven(other, from))) {
 			continue
@@ -270,7 +270,7 @@ func (l *leveler) swapWithBest(transfers []transfer, at, tries int, round int32)
 		for _, m := range l.measures {
 			moved[m] = u.load[m] - other.load[m]
 		}
-		if gain := l.gain(from, to, &moved); gain > most && l.transferKind.canMove(*u, to) && l.transferKind.canMove(*other, from) {
+		if gain := l.gain(from, to, &moved); gain > most && l.unitKind.canMove(*u, to) && l.unitKind.canMove(*other, from) {
 			best, most = other, gain
 		}
 	}
@@ -282,8 +282,8 @@ func (l *leveler) swapWithBest(transfers []transfer, at, tries int, round int32)
 	return best != nil
 }
 
-func (l *leveler) keepsTopicEven(u *transfer, to int16) bool {
-	return l.skewChange(l.quota(u.topic), l.countsOf(u.topic), *u.broker, to) <= 0
+func (l *leveler) keepsTopicEven(u *openChoice, to int16) bool {
+	return l.skewChange(l.totals(u.topic), l.countsOf(u.topic), *u.broker, to) <= 0
 }
 
 // countsOf returns the replicas or leaders of a topic by broker. put keeps them up to date.
@@ -295,8 +295,8 @@ func (l *leveler) countsOf(t *topic) []int32 {
 	return l.ofTopic[t.index]
 }
 
-// put moves a transfer to another broker.
-func (l *leveler) put(u *transfer, to int16) {
+// put moves an open choice to another broker.
+func (l *leveler) put(u *openChoice, to int16) {
 	from := *u.broker
 	counts := l.countsOf(u.topic)
 	counts[from]--

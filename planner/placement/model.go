@@ -6,23 +6,23 @@ import "slices"
 const none = -1
 
 // model is a problem in flat arrays, with the placement so far.
+//
+// A slot is one replica of one partition. The slots of a partition are next to each other.
 type model struct {
 	*Problem
-	rackCount  int     // Problem.Racks, and one more for brokers without a rack
-	rackOf     []int16 // by broker
-	usable     []int16 // brokers that are alive and do not drain
+	rackCount  int     // Problem.Racks, plus one for the brokers without a rack
+	rackOf     []int16 // the rack of each broker
+	usable     []int16 // the brokers that are alive and do not drain
 	topics     []topic
-	partitions []partition // topic by topic
+	partitions []partition // the partitions of all topics, in the order of topics
 
-	// A slot is one replica of one partition. The slots of a partition are next to
-	// each other.
-	brokerOf    []int16 // by slot; none while the replica has no broker
-	partitionOf []int32 // by slot
+	brokerOf    []int16 // the broker of each slot, or none while it has no broker
+	partitionOf []int32 // the partition of each slot
 
-	replicas    []int32            // by broker: how many it has
-	disks       []disk             // by broker
-	shared      *pairCounts        // partitions that two brokers both hold
-	knownBounds map[string][]Bound // see internBounds
+	replicas    []int32            // the number of replicas on each broker
+	disks       []disk             // the disk space of each broker
+	shared      *pairCounts        // how many partitions each two brokers both hold
+	knownBounds map[string][]Bound // the cache of internBounds
 }
 
 // topic is a Topic with what is computed from it.
@@ -32,45 +32,47 @@ type topic struct {
 	index      int
 	partitions []partition // its part of model.partitions
 	infeasible *Infeasible
-	mustBeEven bool // an even spread is worth extra copies: EvenReplicas, unless Passive
-	lackedRoom bool // spreading it passed over a broker for lack of disk space
+	// mustBeEven means that an even spread over brokers is worth extra copies.
+	mustBeEven bool
+	// lackedSpace means that the spreader skipped a broker because its disk was too full.
+	lackedSpace bool
 
-	replicaQuota, leaderQuota quota
+	replicaTotals, leaderTotals topicTotals
 }
 
 // brokerSet is the brokers that a topic can use. Topics with the same eligible brokers and
 // the same leader preference share one.
 type brokerSet struct {
-	eligible   []bool  // by broker
-	eligibleIn []int16 // by rack: how many
-	ranks      []int16 // by broker: Topic.LeaderRank
-	groups     []group
+	eligible   []bool  // whether each broker is eligible
+	eligibleIn []int16 // the number of eligible brokers in each rack
+	ranks      []int16 // the same as Topic.LeaderRank
+	groups     []brokerGroup
 }
 
-// group is the eligible brokers of one rack with the same leader rank. If the rules allow a
+// brokerGroup is the eligible brokers of one rack with the same leader rank. If the rules allow a
 // replica on one of them, they allow it on all.
-type group struct {
+type brokerGroup struct {
 	rack, rank int16
 	brokers    []int16
 }
 
 // partition is a Partition with its placement so far. Replicas and Leader are the state before
-// the plan, brokers and leader the state after it.
+// the plan. The fields brokers and leader are the state after it.
 type partition struct {
 	*Partition
 	topic      *topic
 	brokers    []int16 // its part of model.brokerOf
-	bounds     []Bound // by rack; nil if no stage can move it
-	id         int32   // within its topic
+	bounds     []Bound // the bound of each rack, or nil if no stage can move the partition
+	id         int32   // its index within the topic
 	firstSlot  int32
 	leader     int16 // the preferred leader, or none
 	neededRank int16 // one replica must be on a broker of this leader rank or a better one
 	fixed      bool  // the first stage does not choose its brokers
 	pinned     bool  // it gets the list in Pin
 
-	ruleCopies int16   // copies after the first stage
-	balanced   bool    // the second stage changed it
-	serves     Measure // and did so for this measure
+	ruleCopies int16   // the number of its copies after the first stage
+	balanced   bool    // the second stage has changed it
+	serves     Measure // the measure for which the second stage changed it
 }
 
 // newBrokerModel returns a model with only the brokers of a problem.
@@ -110,14 +112,14 @@ func newModel(in *Problem) *model {
 		t.infeasible = m.firstInfeasible(t)
 		m.addPartitions(t)
 		if hasWeights {
-			m.setQuotas(t)
+			m.setTotals(t)
 		}
 	}
 	return m
 }
 
-// setQuotas divides a topic among all brokers that its rules allow.
-func (m *model) setQuotas(t *topic) {
+// setTotals sets what a topic's shares by weight are computed from.
+func (m *model) setTotals(t *topic) {
 	var weight, replicas int64
 	for _, b := range slices.Concat(t.Eligible, t.Unusable) {
 		weight += int64(m.weight(b))
@@ -125,8 +127,8 @@ func (m *model) setQuotas(t *topic) {
 	for i := range t.partitions {
 		replicas += int64(len(t.partitions[i].brokers))
 	}
-	t.replicaQuota = quota{units: replicas, weight: weight}
-	t.leaderQuota = quota{units: int64(len(t.partitions)), weight: weight}
+	t.replicaTotals = topicTotals{units: replicas, weight: weight}
+	t.leaderTotals = topicTotals{units: int64(len(t.partitions)), weight: weight}
 }
 
 // reserve allocates the flat arrays. They must never grow, since topics and partitions
@@ -230,7 +232,7 @@ func (m *model) firstAlive(list []int16, except int16) int16 {
 	return none
 }
 
-// brokerSetKey is equal for topics that can share a brokerSet.
+// brokerSetKey returns a key that is equal for topics that can share a brokerSet.
 func brokerSetKey(t *Topic) string {
 	key := make([]byte, 0, 2*(len(t.Eligible)+len(t.LeaderRank)+1))
 	key = appendKey(key, t.Eligible...)
@@ -252,10 +254,10 @@ func (m *model) newBrokerSet(t *Topic) *brokerSet {
 		rack := m.rackOf[b]
 		s.eligible[b] = true
 		s.eligibleIn[rack]++
-		i := slices.IndexFunc(s.groups, func(g group) bool { return g.rack == rack && g.rank == s.rank(b) })
+		i := slices.IndexFunc(s.groups, func(g brokerGroup) bool { return g.rack == rack && g.rank == s.rank(b) })
 		if i < 0 {
 			i = len(s.groups)
-			s.groups = append(s.groups, group{rack: rack, rank: s.rank(b)})
+			s.groups = append(s.groups, brokerGroup{rack: rack, rank: s.rank(b)})
 		}
 		s.groups[i].brokers = append(s.groups[i].brokers, b)
 	}

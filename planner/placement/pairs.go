@@ -1,18 +1,21 @@
 package placement
 
-// maxPairs bounds the memory of a pairCounts.
-const maxPairs = 4 << 20
+// canCountPairs reports whether a number for each pair of brokers takes little enough memory.
+func canCountPairs(brokers int) bool {
+	const maxPairs = 4 << 20
+	return brokers*brokers <= maxPairs
+}
 
 // pairCounts counts partitions by pairs of brokers. If two brokers share many partitions and one
 // fails, the other takes over most of its work. So ties go to brokers that share few.
 type pairCounts struct {
 	brokers int
-	counts  []int32 // nil for very large clusters
+	counts  []int32 // nil if the cluster has too many brokers
 }
 
 func newPairCounts(brokers int) *pairCounts {
 	s := &pairCounts{brokers: brokers}
-	if brokers*brokers <= maxPairs {
+	if canCountPairs(brokers) {
 		s.counts = make([]int32, brokers*brokers)
 	}
 	return s

@@ -6,30 +6,42 @@ import "slices"
 // place in Brokers, a rack a number below Racks, a topic its place in Topics. The
 // caller sorts all of them, so that equal clusters give equal answers.
 type Problem struct {
-	Brokers  []Broker
-	Racks    int
-	Topics   []Topic
-	Headroom float64  // free space that a copy needs, as a multiple of its size; below 1 counts as 1
-	Balance  *Balance // nil: only rules move replicas
+	Brokers []Broker
+	Racks   int
+	Topics  []Topic
+	// Headroom is the free space that a copy needs, as a multiple of its size. Below 1 counts as 1.
+	Headroom float64
+	// Balance is nil if only rules can move replicas.
+	Balance *Balance
 }
 
 // Broker is one broker.
 type Broker struct {
-	Rack         int16 // -1 if it has none or it is unknown
-	Alive        bool
-	Drains       bool  // no replica may stay on it, except those in Partition.Stays
-	Refills      bool  // it still has to fetch much of its data
-	NoLeaders    bool  // it may hold replicas, but others should lead
-	KeepsLeaders bool  // with NoLeaders: it gets no new leaders, but rules take none away
-	Weight       int64 // its share compared with others, from 1 to 10,000
-	Disk         *Disk // nil if unknown: then any replica fits
+	// Rack is -1 if the broker has no rack, or its rack is unknown.
+	Rack  int16
+	Alive bool
+	// Drains means that no replica can stay on the broker, except those in Partition.Stays.
+	Drains bool
+	// Refills means that the broker must still fetch much of its data, as after a disk was replaced.
+	Refills bool
+	// NoLeaders means that the broker can hold replicas, but others should lead them.
+	NoLeaders bool
+	// KeepsLeaders weakens NoLeaders: the broker gets no new leaders, but rules take none away.
+	KeepsLeaders bool
+	// Weight is the broker's share of the load compared with others, from 1 to 10,000.
+	Weight int64
+	// Disk is nil if the broker's space is unknown. Any replica fits then.
+	Disk *Disk
 }
 
 // Disk is the space in all usable log directories of a broker, in bytes.
 type Disk struct {
-	Capacity int64 // 0 if unknown
-	Free     int64 // once the copies in flight have arrived; negative if they do not fit
-	Released int64 // becomes free later: deleted topics, and replicas that moves in flight remove
+	// Capacity is 0 if it is unknown.
+	Capacity int64
+	// Free is the free space once the copies in flight have arrived. It is negative if they do not fit.
+	Free int64
+	// Released is space that becomes free later, when topics are deleted and moves in flight end.
+	Released int64
 	// Scattered is the part of Free outside of the directory with the most free space. One
 	// large replica cannot use it.
 	Scattered int64
@@ -38,35 +50,43 @@ type Disk struct {
 	Cordoned int64
 }
 
-// Spread is a rack rule.
-type Spread uint8
+// RackSpread is how the replicas of a partition are spread over racks.
+type RackSpread uint8
 
-// The rack rules.
+// The rack spreads.
 const (
-	SpreadNone     Spread = iota // racks do not matter
-	SpreadEven                   // floor to ceil of RF / racks in each rack
-	SpreadDistinct               // at most one per rack
-	SpreadPerRack                // exactly Topic.PerRack
+	SpreadNone     RackSpread = iota // racks do not matter
+	SpreadEven                       // each rack holds RF / racks replicas, rounded up or down
+	SpreadDistinct                   // each rack holds at most one replica
+	SpreadPerRack                    // each rack holds exactly the number in Topic.PerRack
 )
 
 // Topic is the partitions of a topic, and its rules.
 type Topic struct {
-	Fixed    bool    // nothing of it changes; it only counts as load
-	Passive  bool    // EvenReplicas, EvenLeaders and LeaderRank guide changes, but start none
-	Eligible []int16 // brokers that can get its replicas, ascending: alive, not draining, allowed
-	Unusable []int16 // brokers that are allowed, but down, cordoned or draining; they count for shares
-	Spread   Spread
-	PerRack  []int16 // by rack, for SpreadPerRack
+	// Fixed means that the topic does not change, and only counts as load.
+	Fixed bool
+	// Passive means that EvenReplicas, EvenLeaders and LeaderRank guide changes, but start none.
+	Passive bool
+	// Eligible lists the brokers that can get new replicas of the topic, in ascending order.
+	Eligible []int16
+	// Unusable lists the brokers that the rules allow, but that are down, cordoned or draining.
+	// Their weights still count when the topic is divided into shares.
+	Unusable   []int16
+	RackSpread RackSpread
+	// PerRack has the number of replicas in each rack, for SpreadPerRack.
+	PerRack []int16
 	// EvenReplicas gives each eligible broker its share of the topic's replicas. Without it,
 	// only replicas that are copied or new anyway go to brokers with few.
 	EvenReplicas bool
-	EvenLeaders  bool // the same for preferred leaders
-	// LeaderRank has the place of each broker in the order of preference for
-	// leaders, 0 first. Brokers that nobody named have LeaderRanks. It is nil
-	// without a preference.
-	LeaderRank     []int16
-	LeaderRanks    int16
-	LeaderRequired bool // some replica must be on a broker that is named
+	// EvenLeaders is like EvenReplicas for preferred leaders.
+	EvenLeaders bool
+	// LeaderRank has each broker's place in the leader preference, 0 first. It is nil without a
+	// preference.
+	LeaderRank []int16
+	// LeaderRanks is the number of places in the preference, and the rank of all other brokers.
+	LeaderRanks int16
+	// LeaderRequired means that one replica must be on a broker in the preference.
+	LeaderRequired bool
 	Partitions     []Partition
 }
 
@@ -78,34 +98,50 @@ func (t *Topic) IsEligible(broker int16) bool {
 
 // Partition is one partition as it is now, and its rules.
 type Partition struct {
-	RF        int16   // the replication factor that it must get
-	Leader    int16   // the live leader, or -1
-	Frozen    bool    // rules must not change its list
-	Movable   bool    // balance can change its list, even if it is Frozen; never set with Pin
-	Replicas  []int16 // in order; nil for a new partition. Moves in flight count as done
-	OutOfISR  []int16 // replicas that are out of sync or offline, also if a move removes them; they lead only if no other can
-	Offline   []int16 // those of Replicas that cannot become the leader, because their disk failed
-	Lost      []int16 // brokers whose replica is lost: they neither keep it nor get a new one
-	Stays     []int16 // those of Replicas that can stay, although their broker is not eligible
-	Pin       []int16 // exactly this list; nil if not pinned
-	Bounds    []Bound // by rack, instead of what Topic.Spread says; nil for most
-	Size      int64   // bytes of one replica, -1 if unknown
-	WriteRate int64   // bytes per second that producers write
-	ReadRate  int64   // bytes per second that consumers read
+	// RF is the replication factor that the partition must get.
+	RF int16
+	// Leader is the broker that leads it now, or -1.
+	Leader int16
+	// Frozen means that rules must not change its replica list.
+	Frozen bool
+	// Movable means that a Balance can change its list, even if it is Frozen. It is never set with Pin.
+	Movable bool
+	// Replicas is its list once the moves in flight have ended. It is nil for a new partition.
+	Replicas []int16
+	// OutOfISR lists the replicas that are out of sync or offline, including those that a move
+	// removes. They lead only if no other replica can.
+	OutOfISR []int16
+	// Offline lists the replicas on a failed disk. They can never lead.
+	Offline []int16
+	// Lost lists the brokers whose replica is lost. They neither keep it nor get a new one.
+	Lost []int16
+	// Stays lists the replicas that can stay although their broker is not eligible.
+	Stays []int16
+	// Pin is the exact list that the partition must get, or nil.
+	Pin []int16
+	// Bounds has a bound for each rack, and replaces Topic.RackSpread. It is nil for most partitions.
+	Bounds []Bound
+	// Size is the bytes of one replica, or -1 if it is unknown.
+	Size int64
+	// WriteRate and ReadRate are the bytes per second that producers write and consumers read.
+	WriteRate, ReadRate int64
 }
 
-// IsDropped reports whether a broker's replica is lost and need not be rebuilt, because the factor
-// sinks. The broker then does not count for the spread over racks.
+// IsDropped reports whether a broker's replica is lost, and is not rebuilt because the replication
+// factor is lowered. The broker then does not count for the spread over racks.
 func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
 
 // Bound is the fewest and the most replicas of a partition that a rack can hold.
-type Bound struct{ Lo, Hi int16 }
+type Bound struct{ Min, Max int16 }
 
 // Balance asks for an even load over the whole cluster.
 type Balance struct {
-	Measures  []Measure
-	Tolerance float64 // how far a broker can be from its share, as a fraction of it
-	MaxCopy   int64   // bytes to copy beyond what the rules need; 0: only leaders change; math.MaxInt64: no limit
+	Measures []Measure
+	// Tolerance is how far a broker can be from its share, as a fraction of that share.
+	Tolerance float64
+	// MaxCopy is how many bytes can be copied beyond those that the rules need. With 0, only leaders
+	// change. math.MaxInt64 means no limit.
+	MaxCopy int64
 	// LacksTraffic means that NetworkOut is wanted, but unknown. An earlier plan may have known it.
 	LacksTraffic bool
 }
@@ -123,32 +159,41 @@ const (
 	LeaderCount
 )
 
-// Solution is where everything goes.
+// Solution is the result of [Solve].
 type Solution struct {
-	Topics []TopicSolution // as Problem.Topics
-	// Copies counts replicas of existing partitions on brokers that had none of the
-	// partition. No plan that meets the rules needs fewer than CopiesBound.
+	// Topics has an entry for each of Problem.Topics.
+	Topics []TopicSolution
+	// Copies counts the replicas of existing partitions on brokers that did not have them.
+	// No plan that meets the rules needs fewer than CopiesBound.
 	Copies, CopiesBound int
-	// LeaderMoves counts existing partitions that get another leader. LeaderMovesBound
-	// are those whose leader must leave its broker.
+	// LeaderMoves counts the existing partitions that get another leader. LeaderMovesBound
+	// counts those whose leader must leave its broker.
 	LeaderMoves, LeaderMovesBound int
-	Balance                       *BalanceReport // nil without Problem.Balance
+	// Balance is nil if the problem has none.
+	Balance *BalanceReport
 }
 
-// TopicSolution is the replica lists of a topic, by partition. A topic with an
-// Infeasible keeps the lists that it has, and nil for new partitions.
+// TopicSolution is the placement of one topic.
 type TopicSolution struct {
-	Replicas   [][]int16
+	// Replicas has the replica list of each partition.
+	Replicas [][]int16
+	// Infeasible is set if the rules cannot be met. The topic then keeps its lists, and those of new
+	// partitions are nil.
 	Infeasible *Infeasible
-	Balanced   map[int32]Balanced // by partition: those that balance changed
-	NoRoom     []int16            // brokers that lack the disk space for their share under EvenReplicas
+	// Balanced has an entry for each partition that the Balance changed.
+	Balanced map[int32]Balanced
+	// NoSpace lists the brokers that lack the disk space for their share under EvenReplicas.
+	NoSpace []int16
 }
 
-// Balanced is what balance changed in a partition.
+// Balanced is what the Balance changed in a partition.
 type Balanced struct {
-	Serves   Measure // the measure that gained most
-	Copies   int     // beyond those that the rules need
-	Failover bool    // only the order of its followers changes, for an even load after a failure; Serves is not set
+	// Serves is the measure that gained most. It is not set with Failover.
+	Serves Measure
+	// Copies counts the copies beyond those that the rules need.
+	Copies int
+	// Failover means that only the order of followers changes, for an even load after a failure.
+	Failover bool
 }
 
 // Infeasible names the first partition of a topic that cannot be placed, and the
@@ -157,9 +202,10 @@ type Infeasible struct {
 	Rule      Rule
 	Partition int32
 	RF        int
-	Rack      int // the rack that cannot meet the rule, -1 if it is not about one
-	Need      int // replicas, brokers or racks that the rule needs
-	Have      int // and that there are
+	// Rack is the rack that cannot meet the rule, or -1 if no single rack is at fault.
+	Rack int
+	// Need is how many replicas or brokers the rule needs, and Have is how many are possible.
+	Need, Have int
 }
 
 // Rule is a rule that cannot be met.

@@ -13,6 +13,9 @@ const anyRank = math.MaxInt16
 // allows reports whether a broker is eligible for a replica of the partition.
 func (p *partition) allows(b int16) bool { return p.topic.eligible[b] && !has(p.Lost, b) }
 
+// canKeep reports whether the partition's present replica can stay on a broker.
+func (m *model) canKeep(p *partition, b int16) bool { return p.allows(b) || m.isExempt(p.Partition, b) }
+
 // canAdd reports whether a broker is eligible for the partition and has no replica of it yet.
 func (p *partition) canAdd(b int16) bool { return !has(p.brokers, b) && p.allows(b) }
 
@@ -31,7 +34,7 @@ func (m *model) racksAllow(p *partition, from, toRack int16) bool {
 			inTarget++
 		}
 	}
-	return inSource > p.bounds[fromRack].Lo && inTarget < p.bounds[toRack].Hi
+	return inSource > p.bounds[fromRack].Min && inTarget < p.bounds[toRack].Max
 }
 
 // rulesAllow reports whether the replica on a broker can move to a rack, and to a broker of
@@ -43,7 +46,7 @@ func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 	return toRank <= p.neededRank || p.bestRank(from) <= p.neededRank
 }
 
-// canMove reports whether the rules let a replica move between two brokers. hasRoom tests
+// canMove reports whether the rules let a replica move between two brokers. hasSpace tests
 // the disk space.
 func (m *model) canMove(p *partition, from, to int16) bool {
 	return p.canAdd(to) && m.rulesAllow(p, from, m.rackOf[to], p.topic.rank(to))
@@ -60,8 +63,8 @@ func (p *partition) bestRank(except int16) int16 {
 	return best
 }
 
-// fitsInRack reports whether a partition with so many replicas by rack can have one more in
-// a rack, and still place the rest within its bounds.
+// fitsInRack reports whether a partition can have one more replica in a rack, and still place the
+// rest within its bounds. inRack has the replicas that it has so far in each rack.
 func (p *partition) fitsInRack(inRack []int16, rack int16) bool {
 	needed := 0
 	for r, bound := range p.bounds {
@@ -69,10 +72,10 @@ func (p *partition) fitsInRack(inRack []int16, rack int16) bool {
 		if int16(r) == rack {
 			n++
 		}
-		if n > bound.Hi {
+		if n > bound.Max {
 			return false
 		}
-		needed += int(max(n, bound.Lo))
+		needed += int(max(n, bound.Min))
 	}
 	return needed <= len(p.brokers)
 }
@@ -90,41 +93,41 @@ func (m *model) countByRack(p *partition, inRack []int16) {
 // isDown reports whether a broker is down and expected to come back with its replicas.
 func (m *model) isDown(b int16) bool { return !m.Brokers[b].Alive && !m.Brokers[b].Drains }
 
-// isExempt reports whether a present replica can stay on b although b is not eligible.
+// isExempt reports whether a present replica can stay on a broker that is not eligible.
 func (m *model) isExempt(p *Partition, b int16) bool {
 	return (m.isDown(b) || has(p.Stays, b)) && !has(p.Lost, b)
 }
 
-// hasOwnRules reports whether a partition can have other bounds than the other partitions of
+// hasOwnBounds reports whether a partition can have other bounds than the other partitions of
 // its topic with the same replication factor.
-func (m *model) hasOwnRules(p *Partition) bool {
+func (m *model) hasOwnBounds(p *Partition) bool {
 	if p.Pin != nil || p.Bounds != nil || len(p.Lost) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(p.Replicas, func(b int16) bool { return m.isExempt(p, b) })
 }
 
-// EvenBound returns how many of rf replicas each of some racks holds in an even spread.
+// EvenBound returns how many of rf replicas each rack holds if they are spread evenly over a number of racks.
 func EvenBound(rf, racks int16) Bound {
 	least, most := state.EvenSpread(int(rf), int(racks))
-	return Bound{Lo: int16(least), Hi: int16(most)}
+	return Bound{Min: int16(least), Max: int16(most)}
 }
 
 // Allows reports whether a rack can hold a number of replicas.
-func (b Bound) Allows(replicas int16) bool { return b.Lo <= replicas && replicas <= b.Hi }
+func (b Bound) Allows(replicas int16) bool { return b.Min <= replicas && replicas <= b.Max }
 
 // Including widens a bound so that it allows a number of replicas.
 func (b Bound) Including(replicas int16) Bound {
-	return Bound{Lo: min(b.Lo, replicas), Hi: max(b.Hi, replicas)}
+	return Bound{Min: min(b.Min, replicas), Max: max(b.Max, replicas)}
 }
 
-// RackBounds returns how many replicas of a partition with that replication factor
-// each rack may hold, by rack. One more entry at the end is for brokers without a
-// rack. brokersIn counts the brokers that the partition can be on in the same way.
+// RackBounds returns how many replicas of a partition each rack can hold. brokersIn has the number of
+// brokers that the partition can use in each rack. Both lists have one more entry at the end, for
+// brokers without a rack.
 func (t *Topic) RackBounds(rf int16, brokersIn []int16) []Bound {
-	out := slices.Repeat([]Bound{{Lo: 0, Hi: rf}}, len(brokersIn))
+	out := slices.Repeat([]Bound{{Min: 0, Max: rf}}, len(brokersIn))
 	racks := out[:len(out)-1]
-	switch t.Spread {
+	switch t.RackSpread {
 	case SpreadNone:
 	case SpreadEven:
 		inUse := int16(0)
@@ -140,19 +143,19 @@ func (t *Topic) RackBounds(rf int16, brokersIn []int16) []Bound {
 		}
 	case SpreadDistinct:
 		for r := range racks {
-			racks[r].Hi = 1
+			racks[r].Max = 1
 		}
 	case SpreadPerRack:
 		clear(out)
 		for r, n := range t.PerRack {
-			racks[r] = Bound{Lo: n, Hi: n}
+			racks[r] = Bound{Min: n, Max: n}
 		}
 	}
 	return out
 }
 
-// rackBounds returns the rack bounds of a partition, and by rack how many brokers it can be
-// on. A broker that is down counts if it has a replica, so a restart never changes the bounds.
+// rackBounds returns the rack bounds of a partition, and how many brokers it can use in each rack.
+// A broker that is down counts if it has a replica, so a restart never changes the bounds.
 func (m *model) rackBounds(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
 	brokersIn = slices.Clone(t.eligibleIn)
 	for _, b := range p.Replicas {
@@ -170,20 +173,20 @@ func (m *model) rackBounds(t *topic, p *Partition) (bounds []Bound, brokersIn []
 	leaveOutLost(true)
 	bounds = t.RackBounds(p.RF, brokersIn)
 	copy(bounds, p.Bounds)
-	leaveOutLost(false) // they are rebuilt in their racks
+	leaveOutLost(false) // These replicas are rebuilt, so their racks have counted for the bounds.
 	return bounds, brokersIn
 }
 
-// reachableBounds returns the rack bounds of a partition, cut to the brokers of each rack.
-// usual caches them by replication factor.
+// reachableBounds returns the rack bounds of a partition, in which no rack holds more replicas than
+// it has brokers. usual caches the bounds that most partitions have, by replication factor.
 func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound) []Bound {
-	isUsual := !m.hasOwnRules(p)
+	isUsual := !m.hasOwnBounds(p)
 	if isUsual && usual[p.RF] != nil {
 		return usual[p.RF]
 	}
 	bounds, brokersIn := m.rackBounds(t, p)
 	for r := range bounds {
-		bounds[r].Hi = min(bounds[r].Hi, brokersIn[r])
+		bounds[r].Max = min(bounds[r].Max, brokersIn[r])
 	}
 	bounds = m.internBounds(bounds)
 	if isUsual {
@@ -196,7 +199,7 @@ func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound)
 func (m *model) internBounds(bounds []Bound) []Bound {
 	var key []byte
 	for _, b := range bounds {
-		key = appendKey(key, b.Lo, b.Hi)
+		key = appendKey(key, b.Min, b.Max)
 	}
 	if m.knownBounds[string(key)] == nil {
 		m.knownBounds[string(key)] = bounds
@@ -204,7 +207,7 @@ func (m *model) internBounds(bounds []Bound) []Bound {
 	return m.knownBounds[string(key)]
 }
 
-// Feasible reports whether a topic can meet its rules on some brokers.
+// Feasible reports whether a topic can meet its rules on the given brokers.
 func Feasible(brokers []Broker, racks int, t *Topic) bool {
 	m := newBrokerModel(&Problem{Brokers: brokers, Racks: racks})
 	return m.firstInfeasible(&topic{Topic: t, brokerSet: m.newBrokerSet(t)}) == nil
@@ -218,7 +221,7 @@ func (m *model) firstInfeasible(t *topic) *Infeasible {
 	checkedRF := int16(none)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		isUsual := !m.hasOwnRules(p)
+		isUsual := !m.hasOwnBounds(p)
 		if p.Frozen || (isUsual && p.RF == checkedRF) {
 			continue
 		}
@@ -249,11 +252,11 @@ func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 		return &Infeasible{Rule: RuleEnoughBrokers, Need: rf, Have: brokers, Rack: none}
 	}
 	for r, bound := range bounds {
-		if brokersIn[r] < bound.Lo {
-			return &Infeasible{Rule: t.spreadRule(), Need: int(bound.Lo), Have: int(brokersIn[r]), Rack: r}
+		if brokersIn[r] < bound.Min {
+			return &Infeasible{Rule: t.spreadRule(), Need: int(bound.Min), Have: int(brokersIn[r]), Rack: r}
 		}
-		least += int(bound.Lo)
-		most += int(min(bound.Hi, brokersIn[r]))
+		least += int(bound.Min)
+		most += int(min(bound.Max, brokersIn[r]))
 	}
 	if least > rf {
 		return &Infeasible{Rule: t.spreadRule(), Need: least, Have: rf, Rack: none}
@@ -267,15 +270,15 @@ func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 	return nil
 }
 
-// admitsRequiredLeader reports whether the rack bounds admit a replica on a broker that
-// leaders must be on. spare means that the lower bounds leave a replica for any rack.
+// admitsRequiredLeader reports whether the rack bounds admit a replica on a broker in the
+// leader preference. spare means that the lower bounds leave one replica that can go to any rack.
 func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound, spare bool) bool {
 	for i := range m.Brokers {
 		b := int16(i)
 		canGet := t.eligible[b] && !has(p.Lost, b)
 		canKeep := p.wasOn(b) && m.isExempt(p, b)
 		bound := bounds[m.rackOf[b]]
-		rackAdmits := bound.Hi > 0 && (bound.Lo > 0 || spare)
+		rackAdmits := bound.Max > 0 && (bound.Min > 0 || spare)
 		if (canGet || canKeep) && rackAdmits && t.rank(b) < t.LeaderRanks {
 			return true
 		}
@@ -302,10 +305,10 @@ func (m *model) infeasiblePin(t *topic, p *Partition) *Infeasible {
 }
 
 func (t *Topic) spreadRule() Rule {
-	if t.Spread == SpreadDistinct {
+	if t.RackSpread == SpreadDistinct {
 		return RuleDistinct
 	}
-	if t.Spread == SpreadPerRack {
+	if t.RackSpread == SpreadPerRack {
 		return RulePerRack
 	}
 	return RuleEven

@@ -20,12 +20,12 @@ func Solve(in *Problem) *Solution {
 		out.Topics[i] = TopicSolution{
 			Replicas:   make([][]int16, len(t.partitions)),
 			Infeasible: t.infeasible,
-			NoRoom:     m.brokersWithoutRoom(t),
+			NoSpace:    m.brokersWithoutSpace(t),
 		}
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.in(lists)
+		list := p.slotsIn(lists)
 		out.Topics[p.topic.index].add(p, list)
 		out.count(m, p, list)
 	}
@@ -41,7 +41,7 @@ func (m *model) followRules() {
 	for i := range m.topics {
 		s.spread(&m.topics[i])
 	}
-	m.levelReceivers()
+	m.levelReplicas()
 	s.useReleasedSpace()
 	m.chooseLeaders()
 	for i := range m.partitions {
@@ -69,8 +69,8 @@ func (p *partition) appendOrdered(out []int16) []int16 {
 	return out
 }
 
-// in returns the partition's part of an array by slot, or nil if it has no replicas.
-func (p *partition) in(bySlot []int16) []int16 {
+// slotsIn returns the partition's part of an array by slot, or nil if it has no replicas.
+func (p *partition) slotsIn(bySlot []int16) []int16 {
 	if len(p.brokers) == 0 {
 		return nil
 	}

@@ -8,13 +8,13 @@ import (
 
 // disk is the space on a broker under the placement so far, in bytes.
 type disk struct {
-	*Disk           // nil if unknown
-	freeAtEnd int64 // once the plan is applied
-	arriving  int64 // all copies
+	*Disk           // nil if the space is unknown
+	freeAtEnd int64 // the free space once the plan is applied
+	arriving  int64 // the size of all copies to the broker
 }
 
-// freeAtPeak returns the space for more copies at the worst moment of the run, less a reserve.
-// That is if all copies arrive before any replica leaves.
+// freeAtPeak returns the space for more copies at the worst moment of the run, minus a reserve.
+// In the worst case, all copies arrive before any replica leaves.
 func (d *disk) freeAtPeak() int64 {
 	reserve := min(d.Capacity/100*peakReservePercent, max(0, d.Free/2))
 	return d.Free - reserve - d.arriving
@@ -33,17 +33,18 @@ func (d *disk) capacity() float64 {
 type pressure int
 
 const (
-	plentyFree pressure = iota
-	low                 // less than lowPercent is free at the end
-	critical            // less than criticalPercent is free at the end
-	fullAtPeak          // the copies fit only if other replicas leave first
-	full                // the copies do not fit
+	plentyOfSpace pressure = iota
+	lowSpace               // less than state.DiskReserve is free at the end
+	criticalSpace          // less than criticalPercent is free at the end
+	fullAtPeak             // the copies fit only if other replicas leave first
+	full                   // the copies do not fit
 )
 
 // Limits for free space, in percent of the capacity.
 const (
-	criticalPercent    = 3
-	peakReservePercent = 5 // left to producers during the run, but at most half of the free space
+	criticalPercent = 3
+	// peakReservePercent is left to producers during the run, but at most half of the free space.
+	peakReservePercent = 5
 )
 
 // newDisks returns the disks without any replica of the problem. assign adds them.
@@ -80,15 +81,15 @@ func (m *model) occupy(p *partition, b int16, bytes int64) {
 	}
 }
 
-// pressureAtEnd grades a disk after the plan, if it gets so many more bytes.
+// pressureAtEnd grades a disk after the plan, if bytes are added to it.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
-		return plentyFree
+		return plentyOfSpace
 	case free >= d.Capacity/100*criticalPercent:
-		return low
+		return lowSpace
 	case free >= 0:
-		return critical
+		return criticalSpace
 	}
 	return full
 }
@@ -118,20 +119,20 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	return d.pressureAtEnd(p.bytes())
 }
 
-// hasRoom reports whether the disk space lets a replica move between two brokers: it must
+// hasSpace reports whether the disk space lets a replica move between two brokers: it must
 // fit, and must not go to a disk with a higher pressure.
-func (m *model) hasRoom(p *partition, from, to int16, when moment) bool {
+func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
 	target := m.pressureWith(p, to, when)
-	return target == plentyFree || target <= min(critical, m.disks[from].pressureAtEnd(0))
+	return target == plentyOfSpace || target <= min(criticalSpace, m.disks[from].pressureAtEnd(0))
 }
 
-// brokersWithoutRoom returns the brokers that would get more replicas of a topic with
+// brokersWithoutSpace returns the brokers that would get more replicas of a topic with
 // EvenReplicas if they had the disk space.
-func (m *model) brokersWithoutRoom(t *topic) []int16 {
-	if !t.mustBeEven || !t.lackedRoom {
+func (m *model) brokersWithoutSpace(t *topic) []int16 {
+	if !t.mustBeEven || !t.lackedSpace {
 		return nil
 	}
 	counts := make([]int32, len(m.Brokers))
@@ -146,10 +147,10 @@ func (m *model) brokersWithoutRoom(t *topic) []int16 {
 	return out
 }
 
-// onlySpacePrevents reports whether a legal move to a broker would even out counts, but has no room.
+// onlySpacePrevents reports whether a legal move to a broker would even out counts, but lacks the space.
 func (m *model) onlySpacePrevents(p *partition, to int16, counts []int32) bool {
 	return slices.ContainsFunc(p.brokers, func(from int16) bool {
-		evensOut := p.allows(from) && m.skewChange(p.topic.replicaQuota, counts, from, to) < 0
-		return evensOut && m.canMove(p, from, to) && !m.hasRoom(p, from, to, atEnd)
+		evensOut := p.allows(from) && m.skewChange(p.topic.replicaTotals, counts, from, to) < 0
+		return evensOut && m.canMove(p, from, to) && !m.hasSpace(p, from, to, atEnd)
 	})
 }

@@ -2,29 +2,27 @@ package placement
 
 import (
 	"slices"
-
-	"ballast/planner/placement/internal/mincost"
 )
 
 // spreader spreads the replicas of one topic after the other evenly over their brokers. It is a
-// mincost.Network whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
+// flowNetwork whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
 // new anyway.
 type spreader struct {
 	*model
-	flow        *mincost.Flow
+	flow        *flow
 	topic       *topic
-	ofTopic     []int32 // by broker: replicas of the topic
-	inRack      []int16 // by rack: replicas of one partition
-	queues      []queue // by group and broker: replicas that the broker could give to the group
+	ofTopic     []int32 // the number of the topic's replicas on each broker
+	inRack      []int16 // the number of one partition's replicas in each rack
+	queues      []queue // the replicas that each broker could give to each group
 	blockedSeen int     // how many units were blocked when the heads of the queues were found
 
-	displaced    []*partition // have left a broker that they could return to
-	isDisplaced  []bool       // by partition of the topic
-	returnBudget int          // how many more of displaced are tested for a return
+	displaced    []*partition // the partitions that have left a broker and could return to it
+	isDisplaced  []bool       // whether each partition of the topic is in displaced
+	returnBudget int          // how many more displaced partitions can be tested for a return
 }
 
 func newSpreader(m *model) *spreader {
-	return &spreader{model: m, flow: mincost.NewFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
+	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
 }
 
 // maxReturnTests bounds the search for replicas that can return, per topic. It is enough for
@@ -41,13 +39,13 @@ func (s *spreader) spread(t *topic) bool {
 	s.prepare(t)
 	isSimple := len(s.displaced) == 0 && t.hasOneReplicaPerRack()
 	byMoves := s.moveGreedily()
-	if isSimple && !t.lackedRoom {
-		return byMoves // any broker of a rack can take any of its replicas, so no path gains more
+	if isSimple && !t.lackedSpace {
+		return byMoves // Any broker of a rack can take any of its replicas, so no path gains more.
 	}
 	s.returnBudget = 0
-	byPaths := s.flow.Optimize(s)
+	byPaths := s.flow.optimize(s)
 	s.returnBudget = maxReturnTests
-	byReturns := s.flow.Optimize(s)
+	byReturns := s.flow.optimize(s)
 	return byMoves || byPaths || byReturns
 }
 
@@ -58,7 +56,7 @@ func (s *spreader) useReleasedSpace() {
 	for range maxPasses {
 		moved := false
 		for i := range s.topics {
-			if t := &s.topics[i]; t.mustBeEven && t.lackedRoom && s.spread(t) {
+			if t := &s.topics[i]; t.mustBeEven && t.lackedSpace && s.spread(t) {
 				moved = true
 			}
 		}
@@ -82,7 +80,7 @@ func (t *topic) hasReplicasToSpread() bool {
 
 // hasOneReplicaPerRack reports whether the rules tie each replica to a different rack, and to nothing else.
 func (t *topic) hasOneReplicaPerRack() bool {
-	isLoose := func(b Bound) bool { return b.Lo != b.Hi || b.Hi > 1 }
+	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
 		if p := &t.partitions[i]; len(p.Lost) > 0 || slices.ContainsFunc(p.bounds, isLoose) {
 			return false
@@ -94,13 +92,13 @@ func (t *topic) hasOneReplicaPerRack() bool {
 // prepare sets up the costs and the queues for a topic.
 func (s *spreader) prepare(t *topic) {
 	s.topic = t
-	s.flow.Nodes = t.Eligible
-	s.flow.Blocked = nil
+	s.flow.nodes = t.Eligible
+	s.flow.blocked = nil
 	s.displaced = s.displaced[:0]
 	s.isDisplaced = make([]bool, len(t.partitions))
 	s.resetQueues()
 	t.countReplicas(s.ofTopic)
-	for _, b := range s.flow.Nodes {
+	for _, b := range s.flow.nodes {
 		s.updateCosts(b)
 	}
 	for i := range t.partitions {
@@ -110,7 +108,7 @@ func (s *spreader) prepare(t *topic) {
 		}
 		p.neededRank = p.rankToKeep()
 		if !slices.ContainsFunc(t.Eligible, p.canAdd) {
-			continue // it is on all of its brokers
+			continue // It is already on all eligible brokers.
 		}
 		s.enqueueAll(p)
 		if t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd) {
@@ -120,7 +118,7 @@ func (s *spreader) prepare(t *topic) {
 }
 
 // rankToKeep returns the leader rank that one replica must still have after spreading.
-// EvenReplicas goes before a leader preference that is not required.
+// EvenReplicas takes precedence over a leader preference that is not required.
 func (p *partition) rankToKeep() int16 {
 	switch t := p.topic; {
 	case t.ranks == nil:
@@ -142,14 +140,14 @@ func (s *spreader) markDisplaced(p *partition) {
 
 // updateCosts sets what a broker's last replica and one more cost.
 func (s *spreader) updateCosts(b int16) {
-	s.flow.NextUnit[b] = s.marginalCost(s.topic.replicaQuota, b, s.ofTopic[b], s.replicas[b])
-	s.flow.LastUnit[b] = s.marginalCost(s.topic.replicaQuota, b, s.ofTopic[b]-1, s.replicas[b]-1)
+	s.flow.nextUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b], s.replicas[b])
+	s.flow.lastUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b]-1, s.replicas[b]-1)
 	s.invalidateHeads(b)
 }
 
-// accepts reports whether a broker of a group that the rules allow can take a replica.
-// EvenReplicas looks at the disk space after the plan only, and leaves the peak to the order
-// of the moves. Otherwise a second plan would continue the work.
+// accepts reports whether a broker can take a replica. The caller has checked that the rules allow
+// the broker's group. With EvenReplicas, only the disk space after the plan counts, and the order of
+// the moves must handle the peak. Otherwise a second plan would find more to move.
 func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
 		return false
@@ -158,15 +156,15 @@ func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if s.topic.mustBeEven {
 		when = atEnd
 	}
-	if s.disks[to].Disk != nil && !s.hasRoom(p, from, to, when) {
-		s.topic.lackedRoom = true
+	if s.disks[to].Disk != nil && !s.hasSpace(p, from, to, when) {
+		s.topic.lackedSpace = true
 		return false
 	}
 	return true
 }
 
-// Move puts a replica on another broker.
-func (s *spreader) Move(slot int32, to int16) {
+// move puts a replica on another broker.
+func (s *spreader) move(slot int32, to int16) {
 	p := s.partitionAt(slot)
 	from := s.brokerOf[slot]
 	s.assign(p, int(slot-p.firstSlot), to)
@@ -175,7 +173,7 @@ func (s *spreader) Move(slot int32, to int16) {
 	s.updateCosts(from)
 	s.updateCosts(to)
 	if s.rackOf[from] != s.rackOf[to] || s.topic.ranks != nil {
-		s.enqueueAll(p) // its other replicas can now go to other groups
+		s.enqueueAll(p) // Its other replicas may now be allowed in other groups.
 	} else {
 		s.enqueue(p, slot)
 	}
@@ -184,8 +182,8 @@ func (s *spreader) Move(slot int32, to int16) {
 	}
 }
 
-// Legal reports whether the replica's partition still meets its placement rules.
-func (s *spreader) Legal(slot int32) bool {
+// legal reports whether the replica's partition still meets its placement rules.
+func (s *spreader) legal(slot int32) bool {
 	p := s.partitionAt(slot)
 	for i, b := range p.brokers {
 		if has(p.brokers[:i], b) {
@@ -194,24 +192,24 @@ func (s *spreader) Legal(slot int32) bool {
 	}
 	s.countByRack(p, s.inRack)
 	for r, bound := range p.bounds {
-		if s.inRack[r] < bound.Lo || s.inRack[r] > bound.Hi {
+		if !bound.Allows(s.inRack[r]) {
 			return false
 		}
 	}
 	return p.bestRank(none) <= p.neededRank
 }
 
-// Prefers favours brokers that share few partitions with the partition's other brokers.
-func (s *spreader) Prefers(slot int32, a, b int16) bool {
+// prefers favours brokers that share few partitions with the partition's other brokers.
+func (s *spreader) prefers(slot int32, a, b int16) bool {
 	return s.shared.sharesFewer(a, b, s.partitionAt(slot).brokers)
 }
 
-// RelaxArcs offers each broker the cheapest replica that it can take. Most brokers of a group
+// relaxArcs offers each broker the cheapest replica that it can take. Most brokers of a group
 // can take the same one, so that is found once per group.
-func (s *spreader) RelaxArcs() {
-	if len(s.flow.Blocked) != s.blockedSeen {
-		s.blockedSeen = len(s.flow.Blocked)
-		for _, b := range s.flow.Nodes {
+func (s *spreader) relaxArcs() {
+	if len(s.flow.blocked) != s.blockedSeen {
+		s.blockedSeen = len(s.flow.blocked)
+		for _, b := range s.flow.nodes {
 			s.invalidateHeads(b)
 		}
 	}
@@ -224,9 +222,9 @@ func (s *spreader) RelaxArcs() {
 		p := s.partitionAt(c.slot)
 		for _, to := range s.topic.groups[g].brokers {
 			switch {
-			case !s.flow.PathCost(from).PlusLess(&c.cost, s.flow.PathCost(to)): // no arc is cheap enough
+			case !s.flow.pathCost(from).plusLess(&c.cost, s.flow.pathCost(to)): // No arc is cheap enough.
 			case s.accepts(p, from, to):
-				s.flow.Relax(from, to, c.slot, &c.cost)
+				s.flow.relax(from, to, c.slot, &c.cost)
 			default:
 				s.relaxArcsTo(g, to)
 			}
@@ -244,13 +242,13 @@ func (s *spreader) RelaxArcs() {
 // or none.
 func (s *spreader) cheapestSource(g int) int16 {
 	best := int16(none)
-	var least mincost.Cost
-	for _, from := range s.flow.Nodes {
+	var least cost
+	for _, from := range s.flow.nodes {
 		c := s.head(g, from)
-		pathCost := s.flow.PathCost(from)
-		if c.slot != none && (best == none || pathCost.PlusLess(&c.cost, &least)) {
+		pathCost := s.flow.pathCost(from)
+		if c.slot != none && (best == none || pathCost.plusLess(&c.cost, &least)) {
 			best = from
-			least = pathCost.Plus(&c.cost)
+			least = pathCost.plus(&c.cost)
 		}
 	}
 	return best
@@ -258,7 +256,7 @@ func (s *spreader) cheapestSource(g int) int16 {
 
 // relaxArcsTo offers a broker the cheapest replica of each other broker that it can take.
 func (s *spreader) relaxArcsTo(g int, to int16) {
-	for _, from := range s.flow.Nodes {
+	for _, from := range s.flow.nodes {
 		slot := s.head(g, from).slot
 		if slot == none || from == to {
 			continue
@@ -268,7 +266,7 @@ func (s *spreader) relaxArcsTo(g int, to int16) {
 		}
 		if slot != none {
 			arcCost := s.partitionAt(slot).moveCost(from)
-			s.flow.Relax(from, to, slot, &arcCost)
+			s.flow.relax(from, to, slot, &arcCost)
 		}
 	}
 }
@@ -282,14 +280,14 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 		}
 		for i, from := range p.brokers {
 			slot := p.firstSlot + int32(i)
-			if !p.allows(from) || s.flow.Blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
+			if !p.allows(from) || s.flow.blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
-			arcCost := mincost.Cost{changes: -1}
+			arcCost := cost{changeCount: -1}
 			if p.wasOn(from) {
-				arcCost = mincost.Cost{disruption: p.disruption(from) - p.disruption(to)}
+				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}
 			}
-			s.flow.Relax(from, to, slot, &arcCost)
+			s.flow.relax(from, to, slot, &arcCost)
 		}
 	}
 }

@@ -1,10 +1,5 @@
 package placement
 
-import (
-	"ballast/planner/placement/internal/arbitrary"
-	"ballast/planner/placement/internal/mincost"
-)
-
 // moveGreedily makes single moves, always the one that gains most, until none gains anything.
 // If no replica can change its rack, that is already optimal: the fullest broker of each rack
 // gives its cheapest replica to the emptiest, again and again.
@@ -28,7 +23,7 @@ func (s *spreader) moveGreedily() (moved bool) {
 			return moved
 		}
 		from := s.brokerOf[best.slot]
-		s.Move(best.slot, best.to)
+		s.move(best.slot, best.to)
 		moved = true
 		for g := range moves {
 			// The rules can now forbid the move of another replica of the same partition.
@@ -41,18 +36,18 @@ func (s *spreader) moveGreedily() (moved bool) {
 	}
 }
 
-// groupMove is the move to a group of brokers that gains most.
+// groupMove is the best move of a replica to one group of brokers.
 type groupMove struct {
-	sources []int16 // brokers that have something for the group
+	sources []int16 // the brokers that have a replica for the group
 	slot    int32   // none if no move gains anything
 	to      int16
-	cost    mincost.Cost // negative
-	stale   bool         // it has to be found again
+	cost    cost // negative, since it is a gain
+	stale   bool // the move must be found again
 }
 
-// sourcesFor returns the brokers that have something to give to a group.
+// sourcesFor returns the brokers that have a replica that could move to a group.
 func (s *spreader) sourcesFor(g int) (out []int16) {
-	for _, b := range s.flow.Nodes {
+	for _, b := range s.flow.nodes {
 		if len(s.queue(g, b).entries) > 0 {
 			out = append(out, b)
 		}
@@ -67,9 +62,9 @@ func (s *spreader) affects(b int16, g int) bool {
 
 func (s *spreader) gainsMore(a, b *groupMove) bool {
 	if a.cost == b.cost {
-		return s.Prefers(a.slot, a.to, b.to)
+		return s.prefers(a.slot, a.to, b.to)
 	}
-	return a.cost.Less(&b.cost)
+	return a.cost.less(&b.cost)
 }
 
 // bestMoveTo finds the broker that gains most by giving a replica to a group, and the
@@ -77,13 +72,13 @@ func (s *spreader) gainsMore(a, b *groupMove) bool {
 func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	var best *candidate
 	for _, b := range sources {
-		if c := s.head(g, b); c.slot != none && (best == nil || best.gain.Less(&c.gain)) {
+		if c := s.head(g, b); c.slot != none && (best == nil || best.gain.less(&c.gain)) {
 			best = c
 		}
 	}
 	if best != nil {
 		if to := s.emptiestTarget(g, best); to != none {
-			return groupMove{sources: sources, slot: best.slot, to: to, cost: s.flow.NextUnit[to].Minus(&best.gain)}
+			return groupMove{sources: sources, slot: best.slot, to: to, cost: s.flow.nextUnit[to].minus(&best.gain)}
 		}
 	}
 	return groupMove{sources: sources, slot: none}
@@ -95,13 +90,13 @@ func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	p := s.partitionAt(c.slot)
 	best := int16(none)
 	least := &c.gain
-	for _, brokers := range arbitrary.Rotated(s.topic.groups[g].brokers, c.slot) {
+	for _, brokers := range rotated(s.topic.groups[g].brokers, c.slot) {
 		for _, b := range brokers {
-			next := &s.flow.NextUnit[b]
-			if least.Less(next) {
+			next := &s.flow.nextUnit[b]
+			if least.less(next) {
 				continue
 			}
-			isBetter := next.Less(least) || (best != none && s.Prefers(c.slot, b, best))
+			isBetter := next.less(least) || (best != none && s.prefers(c.slot, b, best))
 			if isBetter && s.accepts(p, s.brokerOf[c.slot], b) {
 				best = b
 				least = next

@@ -2,9 +2,6 @@ package placement
 
 import (
 	"math/bits"
-
-	"ballast/planner/placement/internal/arbitrary"
-	"ballast/planner/placement/internal/mincost"
 )
 
 // queue has the replicas that one broker could give to one group, the cheapest first. Deletion
@@ -17,9 +14,9 @@ type queue struct {
 
 // candidate is the replica that a broker would give to a group first.
 type candidate struct {
-	slot int32        // or none
-	cost mincost.Cost // of moving it
-	gain mincost.Cost // what its broker saves without it, less that cost
+	slot int32 // none if the broker has no such replica
+	cost cost  // what it costs to move the replica
+	gain cost  // what its broker saves without it, minus that cost
 }
 
 // queue returns what broker b could give to the group with index g.
@@ -61,9 +58,9 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 
 // sortKey packs the cost of a move into one number. Equal costs get an arbitrary order, or all
 // replicas of the same partitions would move together.
-func sortKey(c mincost.Cost, slot int32) uint64 {
+func sortKey(c cost, slot int32) uint64 {
 	sizeClass := bits.Len64(uint64(c[copiedBytes]))
-	return uint64(c[changes])<<63 | uint64(sizeClass)<<48 | uint64(c[disruption])<<32 | arbitrary.Hash(uint64(slot))>>32
+	return uint64(c[changeCount])<<63 | uint64(sizeClass)<<48 | uint64(c[disruption])<<32 | hash(uint64(slot))>>32
 }
 
 // canGive reports whether a replica is on a broker, and the rules let it move to a group.
@@ -92,12 +89,12 @@ func (s *spreader) findHead(g int, from int16) {
 	if len(q.entries) > 0 {
 		q.head.slot = q.entries[0].slot
 	}
-	if s.flow.Blocked[q.head.slot] {
+	if s.flow.blocked[q.head.slot] {
 		q.head.slot = s.scanQueue(g, from, none)
 	}
 	if q.head.slot != none {
 		q.head.cost = s.partitionAt(q.head.slot).moveCost(from)
-		q.head.gain = s.flow.LastUnit[from].Minus(&q.head.cost)
+		q.head.gain = s.flow.lastUnit[from].minus(&q.head.cost)
 	}
 }
 
@@ -107,7 +104,7 @@ func (s *spreader) scanQueue(g int, from, to int16) int32 {
 	best := entry{slot: none}
 	for _, e := range s.queue(g, from).entries {
 		isCheaper := best.slot == none || e.key < best.key
-		if !isCheaper || s.flow.Blocked[e.slot] || !s.canGive(g, from, e.slot) {
+		if !isCheaper || s.flow.blocked[e.slot] || !s.canGive(g, from, e.slot) {
 			continue
 		}
 		if to == none || s.accepts(s.partitionAt(e.slot), from, to) {

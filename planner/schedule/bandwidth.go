@@ -4,14 +4,16 @@ import "math"
 
 // Flow is the data that one broker sends to another.
 type Flow struct {
-	From, To int32   // From is None if there is no leader. Then only the receiver limits the flow
-	Rate     float64 // bytes per second, set by [ShareBandwidth]
+	// From is None if the partition has no leader. Then only the receiver limits the flow.
+	From, To int32
+	// Rate is in bytes per second. [ShareBandwidth] sets it.
+	Rate float64
 }
 
 // link is one direction of a broker's network.
 type link struct {
-	unused    float64 // bytes per second that no flow has got yet
-	claimants float64 // flows that can use more of it
+	unused float64 // the bytes per second that no flow uses yet
+	flows  float64 // the number of flows that could use more
 }
 
 // ShareBandwidth sets the rate of each flow. in and out are the bytes per second that each
@@ -48,14 +50,14 @@ func shareUnused(flows []*Flow, ends func(*Flow) (sender, receiver *link)) {
 	for _, f := range flows {
 		if sender, receiver := ends(f); sender.unused > 1 && receiver.unused > 1 {
 			claimants = append(claimants, f)
-			sender.claimants++
-			receiver.claimants++
+			sender.flows++
+			receiver.flows++
 		}
 	}
 	increases := make([]float64, len(claimants))
 	for i, f := range claimants {
 		sender, receiver := ends(f)
-		increases[i] = min(sender.unused/sender.claimants, receiver.unused/receiver.claimants)
+		increases[i] = min(sender.unused/sender.flows, receiver.unused/receiver.flows)
 	}
 	for i, f := range claimants {
 		sender, receiver := ends(f)

@@ -1,15 +1,15 @@
 package schedule
 
-// Handovers must shorten a run by this part and by these seconds. Otherwise it is simpler that
-// each leader stays until its copy has ended, so that a cancel leaves it in place.
+// Handovers are planned only if they shorten a run by this fraction and by this many seconds.
+// Otherwise each leader stays until its copy has ended, so that a cancel leaves it in place.
 const (
 	minHandoverGain    = 0.1
 	minHandoverSeconds = 30
 )
 
-// Handovers returns the indexes of the moves whose Successor should lead from the start of their
-// copy, and send it. A draining broker would otherwise send all partitions that it leads. No
-// leader changes more often for it. The throttle is in bytes per second, and 0 means none.
+// Handovers returns the indexes of the moves whose Successor should become the leader before the
+// copy starts, and so send the data. Otherwise a draining broker sends all partitions that it leads.
+// That adds no leader change. The throttle is in bytes per second, and 0 means none.
 func Handovers(moves []*Move, brokers int, throttle int64) (chosen []int) {
 	t := trafficOf(moves, brokers)
 	before := t.minSeconds(throttle)

@@ -2,8 +2,8 @@ package schedule
 
 import "slices"
 
-// Unthrottled is how many bytes per second a broker is assumed to copy if nothing
-// throttles it: about what producers leave of 10 Gbit/s and common disks.
+// Unthrottled is how many bytes per second a broker is assumed to copy without a throttle. That is
+// about what common disks and a link of 10 Gbit/s can spare while producers write.
 const Unthrottled = 200_000_000
 
 // throttleEfficiency is the part of a throttle's rate that a run achieves on real Kafka.
@@ -48,9 +48,9 @@ func deliveredRate(throttle int64) float64 {
 	return float64(throttle) * throttleEfficiency
 }
 
-// catchUpRate returns how fast a copy catches up at a rate while producers write to its partition, in
-// bytes per second. Apply adds their rate to its own throttle, so they only slow other copies.
-// A copy that may never end counts as ten times as slow.
+// catchUpRate returns the bytes per second by which a copy catches up while producers write to its
+// partition. Apply adds their rate to its throttle, so they slow only copies without a throttle.
+// A copy that may never catch up counts as ten times as slow.
 func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	if throttled {
 		return rate
@@ -64,9 +64,9 @@ func CopySeconds(bytes, throttle, writeRate int64) float64 {
 	return float64(bytes) / catchUpRate(deliveredRate(throttle), writeRate, throttle > 0)
 }
 
-// NeededThrottle returns the lowest throttle under which a copy surely catches up with producers,
-// both in bytes per second. Apply adds their rate to the throttle, but Kafka can deliver less
-// than the sum, and the rest of the throttle has to make up for that.
+// NeededThrottle returns the lowest throttle under which a copy surely catches up with producers.
+// Both are in bytes per second. Apply adds the producers' rate to the throttle, but Kafka can deliver
+// less than that sum. The throttle itself has to make up for the difference.
 func NeededThrottle(writeRate int64) int64 {
 	const margin = 2
 	return int64(margin * float64(writeRate) * (1 - throttleEfficiency) / throttleEfficiency)

@@ -14,17 +14,29 @@ const None = -1
 // Move is the reassignment of one partition. Each new replica is one copy from the leader.
 // Brokers are numbered from 0.
 type Move struct {
-	Bytes     int64   // size of each copy; -1 if unknown
-	Skipped   int64   // bytes that need disk space, but are not copied: they are in tiered storage
-	Arrived   int64   // the part of Bytes that a move in flight has already copied
-	WriteRate int64   // bytes per second that producers add; 0 if unknown
-	Source    int32   // the leader, or None
-	To        []int32 // brokers that get a replica
-	From      []int32 // brokers whose replica is removed at the end
-	NewLeader bool    // the present leader's replica is removed, so another one takes over
-	Successor int32   // with NewLeader and a Source: the planned leader if it is in sync already, or None
-	Urgent    bool    // the partition gets more live replicas than it has
-	Live      int     // live replicas before the move
+	// Bytes is the size of each copy, or -1 if it is unknown.
+	Bytes int64
+	// Skipped is bytes that need disk space, but are not copied because they are in tiered storage.
+	Skipped int64
+	// Arrived is the part of Bytes that a move in flight has already copied.
+	Arrived int64
+	// WriteRate is the bytes per second that producers add, or 0 if that is unknown.
+	WriteRate int64
+	// Source is the leader, or None.
+	Source int32
+	// To lists the brokers that get a replica.
+	To []int32
+	// From lists the brokers whose replica is removed at the end.
+	From []int32
+	// NewLeader means that the leader's replica is removed, so another one takes over.
+	NewLeader bool
+	// Successor is the planned leader if it is already in sync, and otherwise None. It is only set
+	// for a move with NewLeader and a Source.
+	Successor int32
+	// Urgent means that the partition gets more live replicas than it has.
+	Urgent bool
+	// Live is the number of live replicas before the move.
+	Live int
 }
 
 // size returns the bytes of each copy, or 0 if they are unknown.
@@ -36,8 +48,9 @@ func (m *Move) Space() int64 { return m.size() + m.Skipped }
 // remaining returns the bytes that each new replica must still copy.
 func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
 
-// Compare orders moves as they start. Urgent ones come first, those with the fewest live replicas
-// before others. Then the largest come first, so that no long copy is left for the end.
+// Compare sorts moves in the order in which they start. Urgent moves come first, beginning with those
+// that have the fewest live replicas. Larger moves come before smaller ones, so that no long copy is
+// left for the end.
 func Compare(a, b *Move) int { return a.Rank().Compare(b.Rank()) }
 
 // Rank is all that [Compare] needs of a move.
@@ -60,52 +73,58 @@ func (r Rank) Compare(other Rank) int {
 }
 
 // Limits says how much can be in flight at the same time. A small copy ends within a round, so
-// PerBroker and Bytes never hold it back.
+// PerBroker and Bytes never delay it.
 type Limits struct {
-	PerBroker  int     // large copies that one broker receives, and that it sends
-	Partitions int     // moves in the whole cluster
-	Bytes      int64   // bytes that one broker receives, and that it sends; a larger copy goes alone
-	Headroom   float64 // free disk space that a copy needs, as a multiple of its size
-	Rate       int64   // the throttle, in bytes per second and broker; 0 if there is none
-	Leaders    int     // leader changes that can start per interval
-	Every      float64 // the length of that interval in seconds
+	// PerBroker is how many large copies one broker can receive, and how many it can send.
+	PerBroker int
+	// Partitions is how many moves the whole cluster can have.
+	Partitions int
+	// Bytes is how much one broker can receive, and how much it can send. A larger copy runs alone.
+	Bytes int64
+	// Headroom is the free disk space that a copy needs, as a multiple of its size.
+	Headroom float64
+	// Rate is the throttle of each broker in bytes per second, or 0 if there is none.
+	Rate int64
+	// Leaders is how many leader changes can start in an interval of Every seconds.
+	Leaders int
+	Every   float64
 }
 
-// Window counts the moves in flight, and decides which others fit beside them.
+// Window counts the moves in flight, and decides which others can start.
 type Window struct {
 	Limits
 	// LeaderChanges is how many leaders can still change in the present interval.
 	LeaderChanges int
-	// Seconds is how much time is left for a copy; 0 if there is no deadline.
+	// Seconds is how much time is left for a copy, or 0 if there is no deadline.
 	Seconds float64
 	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
-	// Rates has by broker the bytes per second at which it copies now, if that can be below Rate.
+	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Rate.
 	Rates []int64
-	// SingleCopyRates has a rate above 0 for each broker whose next large copy starts only in the last
-	// round of those before, at that rate.
+	// SingleCopyRates limits some brokers to one large copy at a time. It has the bytes per second of
+	// each such broker, and 0 for others. The next copy starts once the rest takes at most one round.
 	SingleCopyRates []int64
 
-	free       []int64     // by broker: bytes of disk space; -1 if unknown
-	in, out    []transfers // by broker: what it receives, and what it sends
+	free       []int64     // the free bytes on each broker's disks, or -1 if they are unknown
+	in, out    []transfers // the copies that each broker receives, and those that it sends
 	partitions int
 }
 
 // transfers is the copies in flight that a broker receives, or those that it sends.
 type transfers struct {
-	peers       []int32 // by copy: the broker at the other end
-	bytes       int64
-	smallBytes  int64 // the part of bytes in small copies
-	largeCopies int
-	writeRate   int64 // bytes per second that producers write to all these partitions
-	hottest     int64 // the same of the busiest one
+	peers        []int32 // the broker at the other end of each copy
+	bytes        int64
+	smallBytes   int64 // the part of bytes that is in small copies
+	largeCopies  int
+	writeRate    int64 // the bytes per second that producers write to all these partitions
+	maxWriteRate int64 // the bytes per second that they write to the busiest one
 }
 
 func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 	t.peers = append(t.peers, peer)
 	t.bytes += m.remaining()
 	t.writeRate += m.WriteRate
-	t.hottest = max(t.hottest, m.WriteRate)
+	t.maxWriteRate = max(t.maxWriteRate, m.WriteRate)
 	if isSmall {
 		t.smallBytes += m.remaining()
 	} else {
@@ -120,14 +139,14 @@ func (t *transfers) clear() {
 }
 
 // starves reports whether one more copy would leave some copy slower than its producers. Kafka
-// divides a broker's throttle equally, whatever is written to each partition.
+// divides a broker's throttle equally, regardless of how much is written to each partition.
 func (t *transfers) starves(m *Move, rate float64) bool {
 	share := (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
-	return share <= float64(max(t.hottest, m.WriteRate))
+	return share <= float64(max(t.maxWriteRate, m.WriteRate))
 }
 
-// NewWindow returns a window with nothing in flight. free is the disk space by broker in bytes,
-// or -1 if it is unknown.
+// NewWindow returns a window with nothing in flight. free has the free bytes on each broker's disks,
+// or -1 if they are unknown.
 func NewWindow(l Limits, free []int64) *Window {
 	w := &Window{Limits: l, in: make([]transfers, len(free)), out: make([]transfers, len(free))}
 	w.reset(free)
@@ -171,7 +190,8 @@ func (w *Window) Add(m *Move) {
 // would share its rate, and occupy senders that other brokers wait for.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	started := make([]bool, len(waiting))
-	isBusy := make([]bool, len(w.in)) // known not to be underused; only a new copy can change that
+	// isBusy caches the brokers that are not underused. Only a new copy can change that.
+	isBusy := make([]bool, len(w.in))
 	isUnderused := func(b int32) bool {
 		isBusy[b] = isBusy[b] || !w.isUnderused(b)
 		return !isBusy[b]
@@ -214,7 +234,7 @@ func (w *Window) fits(m *Move) bool {
 }
 
 // isSmall reports whether the brokers of a move can finish it within a round, together with
-// their other small copies. Live writes count, too: a busy copy can starve beside a large one.
+// their other small copies. New writes count, too: a large copy can starve that of a busy partition.
 func (w *Window) isSmall(m *Move) bool {
 	if m.Bytes < 0 {
 		return false
@@ -234,7 +254,7 @@ func (w *Window) isSmall(m *Move) bool {
 func (w *Window) fitsBrokerLimits(m *Move) bool {
 	canTake := func(b int32, t *transfers, copies int) bool {
 		if t.largeCopies == 0 {
-			return true // otherwise a move that exceeds a limit by itself would never start
+			return true // Otherwise a move that exceeds a limit by itself would never start.
 		}
 		if w.waitsForSingleCopy(b, t) || t.starves(m, w.rate(b)) {
 			return false
@@ -249,6 +269,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 	return m.Source == None || canTake(m.Source, &w.out[m.Source], len(m.To))
 }
 
+// waitsForSingleCopy reports whether SingleCopyRates keeps a broker from starting another large copy.
 func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 	if w.SingleCopyRates == nil || w.SingleCopyRates[b] == 0 {
 		return false

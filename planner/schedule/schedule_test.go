@@ -90,7 +90,7 @@ func TestALargeCopyGoesAlone(t *testing.T) {
 func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 	moves := []*Move{copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1)}
 	p := Simulate(moves, limits, []Broker{{Free: -1}, {Free: 13 * gb}})
-	if len(p.Blocked) != 1 || !p.Tight[1] || p.Free[1] != 3*gb {
+	if len(p.Blocked) != 1 || !p.WaitedForSpace[1] || p.Free[1] != 3*gb {
 		t.Errorf("%+v", p)
 	}
 	ends := []*Move{copyOf(5*gb, 0, 1, 2), copyOf(5*gb, 0, 1)}
@@ -98,7 +98,7 @@ func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 		t.Errorf("a copy that has ended before the others of its move takes space, too: %+v", p)
 	}
 	away := &Move{Bytes: 8 * gb, Source: 1, To: []int32{0}, From: []int32{1}}
-	if p := Simulate(append(moves, away), limits, []Broker{{Free: -1}, {Free: 13 * gb, Frees: true}}); len(p.Blocked) != 0 {
+	if p := Simulate(append(moves, away), limits, []Broker{{Free: -1}, {Free: 13 * gb, ReusesSpace: true}}); len(p.Blocked) != 0 {
 		t.Errorf("what leaves makes room: %+v", p)
 	}
 }
@@ -237,7 +237,7 @@ func TestSmallMovesMakeRoomInALargePlan(t *testing.T) {
 		return slices.Repeat([]*Move{{Bytes: bytes, Source: from, From: []int32{from}, To: []int32{to}}}, n)
 	}
 	moves := slices.Concat(between(0, 1, 20*gb, 10), between(1, 0, 20*gb, 10), between(0, 1, 10*gb/maxExactMoves, maxExactMoves))
-	disk := Broker{Free: 15 * gb, Frees: true}
+	disk := Broker{Free: 15 * gb, ReusesSpace: true}
 	if blocked := Simulate(moves, limits, []Broker{disk, disk}).Blocked; len(blocked) > 0 {
 		t.Errorf("%d moves are blocked", len(blocked))
 	}

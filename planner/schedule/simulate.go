@@ -7,21 +7,32 @@ import (
 
 // Broker has the disk space and the throttles of a broker.
 type Broker struct {
-	Free    int64 // bytes of disk space; -1 if unknown
-	Frees   bool  // new replicas can use the space of those that leave
-	In, Out int64 // its other throttles for receiving and sending, in bytes per second; 0 for none
+	// Free is the free bytes on its disks, or -1 if they are unknown.
+	Free int64
+	// ReusesSpace means that new replicas can use the space of those that leave.
+	ReusesSpace bool
+	// In and Out are throttles for receiving and sending that the broker already has. They are in bytes
+	// per second, and 0 means none.
+	In, Out int64
 }
 
 // Simulation is the result of simulating the moves of a plan, without failures.
 type Simulation struct {
-	Seconds  float64 // until the last move has ended
-	Restored float64 // seconds until the last urgent move has ended
-	Requests int     // reassignment requests
-	Peak     []int64 // by broker: the most bytes beyond what it held at first
-	Copies   []int   // by broker: the most replicas beyond what it held at first
-	Tight    []bool  // by broker: whether a move had to wait for its disk space
-	Blocked  []int   // indexes of the moves that never get the disk space to start
-	Free     []int64 // by broker: bytes of disk space in the end; -1 if unknown
+	// Seconds is the time until the last move has ended.
+	Seconds float64
+	// Restored is the seconds until the last urgent move has ended.
+	Restored float64
+	// Requests is the number of reassignment requests.
+	Requests int
+	// PeakBytes and PeakReplicas are the most that each broker holds beyond what it held at first.
+	PeakBytes    []int64
+	PeakReplicas []int
+	// WaitedForSpace says for each broker whether a move had to wait for its disk space.
+	WaitedForSpace []bool
+	// Blocked has the indexes of the moves that never get the disk space to start.
+	Blocked []int
+	// Free has the free bytes of each broker in the end, or -1 if they are unknown.
+	Free []int64
 }
 
 // Simulate runs the moves in simulated time. [Window.Start] starts them, and they copy at the
@@ -39,7 +50,7 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 		case s.leaderChanges > 0:
 			s.Seconds = s.intervalEnd
 		case s.lookahead < waiting:
-			s.lookahead = 2*s.lookahead + 1 // a smaller move further back can fit, and make room
+			s.lookahead = 2*s.lookahead + 1 // A smaller move further back can fit, and free some space.
 		default:
 			s.Blocked = slices.Concat(s.queues...)
 			slices.Sort(s.Blocked)
@@ -56,32 +67,36 @@ const maxExactMoves = 2000
 // simulator is the state of a running simulation.
 type simulator struct {
 	Simulation
-	moves     []*Move
-	window    *Window
-	queues    [][]int // indexes of waiting moves: a queue for each first receiver, and one for moves without any
-	started   []bool  // by move
+	moves  []*Move
+	window *Window
+	// queues has the indexes of the waiting moves. A move is in the queue of its first receiver. Moves
+	// without a receiver share one queue.
+	queues    [][]int
+	started   []bool // whether each move has started
 	active    []*activeMove
-	lookahead int     // how many moves of each queue are considered, see maxExactMoves
-	minStep   float64 // in seconds, see maxExactMoves
+	lookahead int     // how many moves of each queue are considered; see maxExactMoves
+	minStep   float64 // the shortest step in seconds; see maxExactMoves
 
-	candidates []*Move // of this round
-	indexes    []int   // of the candidates in moves
+	candidates []*Move // the moves that are considered in this round
+	indexes    []int   // the index in moves of each candidate
 
-	// By broker.
+	// These lists have an entry for each broker.
 	brokers       []Broker
-	in, out       []float64 // bytes per second that it can receive and send
+	in, out       []float64 // the bytes per second that it can receive and send
 	addedBytes    []int64
 	addedReplicas []int
-	spareBytes    []float64 // what it could still have received in the last step; its next copies get that
+	// spareBytes is how much more the broker could have received in the last step. Its next copies start
+	// with these bytes.
+	spareBytes []float64
 
-	leaderChanges int     // in the present interval of Limits.Every
-	intervalEnd   float64 // in seconds
+	leaderChanges int     // how many leaders have changed in the present interval of Limits.Every
+	intervalEnd   float64 // when that interval ends, in seconds
 }
 
 // activeMove is a move in flight. Its To has only the brokers whose copy has not ended.
 type activeMove struct {
 	Move
-	copies []activeCopy // as To
+	copies []activeCopy // one for each broker in To
 }
 
 // activeCopy is one new replica that is catching up.
@@ -94,7 +109,7 @@ type activeCopy struct {
 func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	n := len(brokers)
 	s := &simulator{
-		Simulation:    Simulation{Peak: make([]int64, n), Copies: make([]int, n), Tight: make([]bool, n)},
+		Simulation:    Simulation{PeakBytes: make([]int64, n), PeakReplicas: make([]int, n), WaitedForSpace: make([]bool, n)},
 		moves:         make([]*Move, len(moves)),
 		queues:        make([][]int, n+1),
 		started:       make([]bool, len(moves)),
@@ -120,13 +135,13 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	}
 	s.queues = slices.DeleteFunc(s.queues, func(queue []int) bool { return len(queue) == 0 })
 	for _, queue := range s.queues {
-		s.copyTogether(moves, queue)
+		s.compactInMemory(moves, queue)
 	}
 	if len(moves) > maxExactMoves {
 		s.minStep = trafficOf(moves, n).minSeconds(l.Rate) / 100
 		s.lookahead = l.PerBroker
 	}
-	if l.Every > 0 && l.Every < s.minStep { // a step has the leader changes of all its intervals
+	if l.Every > 0 && l.Every < s.minStep { // One step gets the leader changes of all intervals in it.
 		l.Leaders = int(float64(l.Leaders) * s.minStep / l.Every)
 		l.Every = s.minStep
 	}
@@ -134,9 +149,9 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	return s
 }
 
-// copyTogether copies the moves of a queue to one place in memory. Each round reads the front of
+// compactInMemory copies the moves of a queue to one place in memory. Each round reads the front of
 // all queues, and would otherwise spend most of its time on cache misses.
-func (s *simulator) copyTogether(moves []*Move, queue []int) {
+func (s *simulator) compactInMemory(moves []*Move, queue []int) {
 	copies := make([]Move, len(queue))
 	receivers := make([]int32, 0, 2*len(queue))
 	for at, i := range queue {
@@ -155,7 +170,7 @@ func (s *simulator) startMoves() int {
 	if len(chosen) == 0 {
 		for _, m := range s.candidates {
 			if b := s.window.brokerWithoutSpace(m); b != None {
-				s.Tight[b] = true
+				s.WaitedForSpace[b] = true
 			}
 		}
 		return 0
@@ -220,8 +235,8 @@ func (s *simulator) start(m *Move) {
 	for _, b := range m.To {
 		s.addedBytes[b] += m.Space()
 		s.addedReplicas[b]++
-		s.Peak[b] = max(s.Peak[b], s.addedBytes[b])
-		s.Copies[b] = max(s.Copies[b], s.addedReplicas[b])
+		s.PeakBytes[b] = max(s.PeakBytes[b], s.addedBytes[b])
+		s.PeakReplicas[b] = max(s.PeakReplicas[b], s.addedReplicas[b])
 		headStart := min(float64(m.size()), s.spareBytes[b])
 		s.spareBytes[b] -= headStart
 		active.copies = append(active.copies, activeCopy{
@@ -264,7 +279,7 @@ func (s *simulator) shareBandwidth() {
 
 // advance takes one step: until the next copy has ended, but at least minStep.
 func (s *simulator) advance() {
-	const millisecond = 0.001 // ends a copy of which only a rounding error remains
+	const millisecond = 0.001 // Such a step ends a copy of which only a rounding error remains.
 	clear(s.spareBytes)
 	s.shareBandwidth()
 	step := math.Inf(1)
@@ -314,7 +329,7 @@ func (s *simulator) finish(m *Move) {
 	for _, b := range m.From {
 		s.addedBytes[b] -= m.Space()
 		s.addedReplicas[b]--
-		if s.Free[b] >= 0 && s.brokers[b].Frees {
+		if s.Free[b] >= 0 && s.brokers[b].ReusesSpace {
 			s.Free[b] += m.Space()
 		}
 	}

@@ -1,39 +1,42 @@
-package arbitrary
+package placement
 
 import (
 	"cmp"
 	"slices"
 )
 
-// Hash returns an arbitrary number for each n, always the same (SplitMix64).
-func Hash(n uint64) uint64 {
+// Ties must not always go to the same broker, but plans must be repeatable. So hashes take the
+// place of random numbers.
+
+// hash returns an arbitrary number that depends only on n (SplitMix64).
+func hash(n uint64) uint64 {
 	n += 0x9e3779b97f4a7c15
 	n = (n ^ n>>30) * 0xbf58476d1ce4e5b9
 	n = (n ^ n>>27) * 0x94d049bb133111eb
 	return n ^ n>>31
 }
 
-// Rotated returns a list in two pieces, beginning at an arbitrary place that depends on seed.
+// rotated returns a list in two pieces, beginning at an arbitrary place that depends on seed.
 // Otherwise the first of equally good brokers would always win.
-func Rotated(brokers []int16, seed int32) [2][]int16 {
-	start := Hash(uint64(seed)) % uint64(len(brokers))
+func rotated(brokers []int16, seed int32) [2][]int16 {
+	start := hash(uint64(seed)) % uint64(len(brokers))
 	return [2][]int16{brokers[start:], brokers[:start]}
 }
 
-// Order returns the numbers below n in an order that depends on seed (Fisher-Yates).
-func Order(n int, seed int32) []int {
+// permutation returns the numbers below n in an order that depends on seed (Fisher-Yates).
+func permutation(n int, seed int32) []int {
 	order := make([]int, n)
 	for i := range order {
-		j := Hash(uint64(seed)<<32+uint64(i)) % uint64(i+1)
+		j := hash(uint64(seed)<<32+uint64(i)) % uint64(i+1)
 		order[i] = order[j]
 		order[j] = i
 	}
 	return order
 }
 
-// SortHeaviestFirst sorts items by their weight, and equal ones in an order that depends on their
+// sortHeaviestFirst sorts items by their weight, and equal ones in an order that depends on their
 // ids. It sorts small keys and moves each item once, since there can be a million large items.
-func SortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id int32)) {
+func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id int32)) {
 	type key struct {
 		weight float64
 		tie    uint64
@@ -42,7 +45,7 @@ func SortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id i
 	keys := make([]key, len(items))
 	for i := range items {
 		weight, id := describe(&items[i])
-		keys[i] = key{weight: weight, tie: Hash(uint64(id)), from: i}
+		keys[i] = key{weight: weight, tie: hash(uint64(id)), from: i}
 	}
 	slices.SortFunc(keys, func(a, b key) int {
 		if a.weight != b.weight {

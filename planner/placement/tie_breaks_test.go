@@ -1,4 +1,4 @@
-package arbitrary
+package placement
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ func TestSortingDoesNotDependOnTheOrderBefore(t *testing.T) {
 	for n := range 50 {
 		var sorted [2][]int
 		for seed := range sorted {
-			sorted[seed] = Order(n, int32(seed))
-			SortHeaviestFirst(sorted[seed], func(id *int) (float64, int32) { return float64(weight(*id)), int32(*id) })
+			sorted[seed] = permutation(n, int32(seed))
+			sortHeaviestFirst(sorted[seed], func(id *int) (float64, int32) { return float64(weight(*id)), int32(*id) })
 		}
 		descends := slices.IsSortedFunc(sorted[0], func(a, b int) int { return cmp.Compare(weight(b), weight(a)) })
 		keepsAll := len(slices.Compact(slices.Sorted(slices.Values(sorted[0])))) == n

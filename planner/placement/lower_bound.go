@@ -43,15 +43,15 @@ func (m *model) forcedCopies(p *partition) int {
 	present := make([]int16, m.rackCount)
 	lacksLeader := t.LeaderRequired
 	for _, b := range p.Replicas {
-		if p.allows(b) || m.isExempt(p.Partition, b) {
+		if m.canKeep(p, b) {
 			present[m.rackOf[b]]++
 			lacksLeader = lacksLeader && t.rank(b) >= t.LeaderRanks
 		}
 	}
 	var canStay, unfilled int16
 	for r, bound := range p.bounds {
-		canStay += min(present[r], bound.Hi)
-		unfilled += max(0, bound.Lo-present[r])
+		canStay += min(present[r], bound.Max)
+		unfilled += max(0, bound.Min-present[r])
 	}
 	copies := int(max(p.RF-canStay, unfilled))
 	if lacksLeader {
@@ -60,23 +60,24 @@ func (m *model) forcedCopies(p *partition) int {
 	return copies
 }
 
-// forcedArrivals returns how many replicas must arrive at brokers that hold before, if they
-// end as even as after. In an equally even placement, a broker has at most one more or one
-// less, and only if another has it instead at the same marginal skew.
+// forcedArrivals returns how many replicas must arrive at brokers in any placement that is as even
+// as this one. before and after count the topic's replicas on each broker. In an equally even
+// placement, a broker has at most one replica more or less. Another broker then has it instead,
+// at the same marginal skew.
 //
 // Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, none
 // must arrive: the first could as well keep its third one. If they hold 4, 3 and 0 and end
 // with 3, 2 and 2, two must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// By marginal skew: brokers that receive their last replica, less those that could keep
-	// one instead.
+	// For each marginal skew, lastArrivals counts the brokers that receive their last replica at that
+	// skew. It subtracts the brokers that could keep a replica instead.
 	lastArrivals := map[int64]int{}
 	for _, b := range t.Eligible {
 		switch {
 		case before[b] > after[b]:
-			lastArrivals[m.marginalTopicSkew(t.replicaQuota, b, after[b])]--
+			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b])]--
 		case before[b] < after[b]:
-			lastArrivals[m.marginalTopicSkew(t.replicaQuota, b, after[b]-1)]++
+			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b]-1)]++
 			n += int(after[b] - before[b] - 1)
 		}
 	}

@@ -1,0 +1,109 @@
+package placement
+
+// search gives each partition its best order, round after round, until few partitions gain. An order
+// other than the first one has a fixed cost, in units of the penalty of a mean partition.
+func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64, rounds int) {
+	first := make([][2]int16, len(partitions))
+	for i := range partitions {
+		first[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
+	}
+	for range rounds {
+		gains := 0
+		for i := range partitions {
+			if f.takeBestOrder(&partitions[i], first[i], fixedCost*f.meanPartition, false) {
+				gains++
+			}
+		}
+		if gains <= len(partitions)/100 {
+			return
+		}
+	}
+}
+
+// searchTies is one round of a search without a fixed cost. It also takes about half of the orders that
+// are just as good. With equal loads, one partition often gains only after another has changed. It
+// reports whether any order gained.
+func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
+	for i := range partitions {
+		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
+		gained = f.takeBestOrder(&partitions[i], [2]int16{}, 0, takesTies) || gained
+	}
+	return gained
+}
+
+// takeBestOrder gives a partition the order with the lowest penalty and cost, and reports whether that
+// gains. Only the second replica of the list matters. If it is in the leader's rack, the third matters, too.
+func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [2]int16, fixedCost float64, takesTies bool) bool {
+	list := p.list
+	present := f.successorsOf(p, list)
+	costOf := func(h successors) float64 {
+		if h.brokers == first {
+			return 0
+		}
+		return fixedCost
+	}
+	lowest := -roundingError
+	if takesTies {
+		lowest = roundingError
+	}
+	f.best = f.best[:0]
+	for second := 1; second < len(list); second++ {
+		for third := 2; third == 2 || (third < len(list) && f.inOneRack(list[0], list[second])); third++ {
+			if second == 1 && third == 2 {
+				continue
+			}
+			f.tried = append(f.tried[:0], list...)
+			moveForward(f.tried, second, 1)
+			moveForward(f.tried, third, 2)
+			tried := f.successorsOf(p, f.tried)
+			delta := f.penaltyChange(list[0], present, tried) + costOf(tried) - costOf(present)
+			if delta < lowest && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
+				lowest = delta
+				f.best = append(f.best[:0], f.tried...)
+			}
+		}
+	}
+	if len(f.best) == 0 {
+		return false
+	}
+	f.replaceSuccessors(list[0], present, f.successorsOf(p, f.best))
+	copy(list, f.best)
+	return lowest < -roundingError
+}
+
+// ranksNoWorse reports whether no new successor has a worse rank than the one that it replaces.
+func (f *failoverLoads) ranksNoWorse(p *failoverPartition, next, present successors) bool {
+	for kind, b := range next.brokers {
+		if b != none && f.rank(p.id, b) > f.rank(p.id, present.brokers[kind]) {
+			return false
+		}
+	}
+	return true
+}
+
+// moveForward moves an element of a list to an earlier place. The others keep their order.
+func moveForward(list []int16, from, to int) {
+	moved := list[from]
+	copy(list[to+1:from+1], list[to:from])
+	list[to] = moved
+}
+
+// redirect replaces the second replica of a partition with the candidate that gains most, if the gain
+// exceeds a fixed cost as in search. It returns the new broker, or none. A candidate must also pass
+// isAllowed, which can be slow. Candidates must be in the rack of the replica, and not in the list.
+func (f *failoverLoads) redirect(p *failoverPartition, candidates []int16, fixedCost float64, isAllowed func(to int16) bool) int16 {
+	present := f.successorsOf(p, p.list)
+	best, lowest := int16(none), -fixedCost*f.meanPartition
+	for _, to := range candidates {
+		tried := present.replace(p.list[1], to)
+		if delta := f.penaltyChange(p.list[0], present, tried); delta < lowest && f.ranksNoWorse(p, tried, present) && isAllowed(to) {
+			best, lowest = to, delta
+		}
+	}
+	if best != none {
+		f.add(p, -1)
+		p.list[1] = best
+		f.add(p, 1)
+	}
+	return best
+}

@@ -1,0 +1,43 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+)
+
+// failoverLoadsOf returns the loads of three brokers without racks. Broker 0 leads all partitions.
+func failoverLoadsOf(rank func(int32, int16) int32, lists ...[]int16) (*failoverLoads, []failoverPartition) {
+	var partitions []failoverPartition
+	for i, list := range lists {
+		partitions = append(partitions, failoverPartition{id: int32(i), list: list, read: 10})
+	}
+	brokers := slices.Repeat([]failoverBroker{{weight: 1, rack: none, alive: true, usable: true, leads: true}}, 3)
+	return newFailoverLoads(brokers, 0, slices.Values(partitions), rank), partitions
+}
+
+func equalRanks(int32, int16) int32 { return 0 }
+
+func TestFollowersShareWhatTheyTakeOver(t *testing.T) {
+	lowerIsBetter := func(_ int32, b int16) int32 { return int32(b) }
+	for want, rank := range map[int]func(int32, int16) int32{1: equalRanks, 0: lowerIsBetter} {
+		f, partitions := failoverLoadsOf(rank, []int16{0, 1, 2}, []int16{0, 1, 2})
+		f.search(partitions, 0, 10)
+		if reordered := int(partitions[0].list[1]+partitions[1].list[1]) - 2; reordered != want {
+			t.Errorf("%v, want %d reordered", partitions, want)
+		}
+	}
+}
+
+func TestACopyGoesToTheBrokerThatTakesOverLeast(t *testing.T) {
+	f, partitions := failoverLoadsOf(equalRanks, []int16{0, 1}, []int16{0, 1})
+	p := &partitions[0]
+	if !f.overloads(p, 1.1) {
+		t.Fatal("broker 1 takes over all, and is not overloaded")
+	}
+	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return false }); to != none {
+		t.Errorf("it goes to the forbidden broker %d", to)
+	}
+	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return true }); to != 2 || p.list[1] != 2 || f.overloads(p, 1.1) {
+		t.Errorf("it goes to broker %d: %v", to, p.list)
+	}
+}
