@@ -22,6 +22,7 @@ type Desired struct {
 	Journal    Journal
 	Brokers    []Broker      // sorted by id
 	Classes    []BrokerClass // sorted by name
+	Sites      Sites         `json:",omitempty"`
 	Topics     []Topic       // sorted by name
 	Absent     []AbsentTopic // sorted by name
 	Principals []Principal   // in the order of Files
@@ -207,11 +208,16 @@ type Replicas struct {
 type Leaders struct {
 	Racks    []string         `json:"racks,omitempty"`    // in order of preference
 	Brokers  []state.BrokerID `json:"brokers,omitempty"`  // in order of preference
+	Sites    []string         `json:"sites,omitempty"`    // in order of preference
 	Required bool             `json:"required,omitempty"` // copy replicas to have leaders there
 	Balance  Balance          `json:"balance,omitempty"`
 }
 
-// RackSpread is how the replicas of a partition are spread over racks.
+// Places returns how many brokers, racks and sites the preference names.
+func (l *Leaders) Places() int { return len(l.Brokers) + len(l.Racks) + len(l.Sites) }
+
+// RackSpread is how the replicas of a partition are spread over racks. With sites, all values except
+// none also spread them evenly over the sites, and then apply to the racks within each.
 type RackSpread string
 
 // The rack spreads. SpreadDefault is even if all live brokers have a rack, and

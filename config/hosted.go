@@ -54,6 +54,7 @@ func (c *topicCheck) hosted() {
 		{"replicas.balance", r.Balance == BalanceTopic},
 		{"leaders.racks", len(l.Racks) > 0},
 		{"leaders.brokers", len(l.Brokers) > 0},
+		{"leaders.sites", len(l.Sites) > 0},
 		{"leaders.balance", l.Balance == BalanceTopic},
 	} {
 		if rule.isSet && c.desired.Cluster.Hosted {

@@ -40,6 +40,7 @@ var settings = []setting{
 
 	newSetting("leaders.racks", asNames, func(t *Topic) *[]string { return &t.Leaders.Racks }),
 	newSetting("leaders.brokers", asBrokers, func(t *Topic) *[]state.BrokerID { return &t.Leaders.Brokers }),
+	newSetting("leaders.sites", asNames, func(t *Topic) *[]string { return &t.Leaders.Sites }),
 	newSetting("leaders.required", asBool, func(t *Topic) *bool { return &t.Leaders.Required }),
 	newSetting("leaders.balance", asBalance, func(t *Topic) *Balance { return &t.Leaders.Balance }),
 }

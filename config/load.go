@@ -180,6 +180,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Apply = l.readApply()
 	d.Brokers = l.readBrokers()
 	d.Classes = l.readClasses()
+	d.Sites = l.readSites()
 	d.Unmanaged = l.readUnmanaged()
 	d.Balance = l.readBalance()
 	l.checkHosted(d)

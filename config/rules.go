@@ -148,9 +148,14 @@ func (c *topicCheck) pins() {
 func (c *topicCheck) leaders() {
 	leaders := &c.Leaders
 	racks := c.Replicas.Racks
-	if leaders.Required && leaders.Racks == nil && leaders.Brokers == nil {
+	if leaders.Required && leaders.Places() == 0 {
 		c.fail("invalid_leaders", "leaders.required", "required = true without a preference",
-			"Also set leaders.racks or leaders.brokers, or remove the line.")
+			"Also set leaders.sites, leaders.racks or leaders.brokers, or remove the line.")
+	}
+	if i := slices.IndexFunc(leaders.Sites, func(name string) bool { return c.desired.Sites.Named(name) == nil }); i >= 0 {
+		name := phrase.Quote(leaders.Sites[i])
+		c.fail("unknown_site", "leaders.sites", "Unknown site "+name,
+			"%s", cmp.Or(phrase.DidYouMean(leaders.Sites[i], c.desired.Sites.Names()), "Declare it: site "+name+" { racks = […] }"))
 	}
 	for _, rack := range leaders.Racks {
 		if racks != nil && !slices.Contains(racks, rack) {

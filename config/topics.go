@@ -187,7 +187,7 @@ func comparisonCost(t *Topic) int {
 	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
 	const inherited = 100 // bytes of keys and racks from defaults
 	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
-	racks := bytesOf(t.Leaders.Racks, slices.Collect(maps.Keys(t.Replicas.PerRack)))
+	racks := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {
 		brokers += len(pin)

@@ -195,7 +195,7 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 // brokersWithoutLeaders names the brokers that could lead their share but lead nothing. That happens
 // to new brokers, and after leaders = false is removed.
 func brokersWithoutLeaders(c *cluster) (found []Finding) {
-	prefersLeaders := func(t config.Topic) bool { return len(t.Leaders.Racks)+len(t.Leaders.Brokers) > 0 }
+	prefersLeaders := func(t config.Topic) bool { return t.Leaders.Places() > 0 }
 	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
 		return nil // that can explain it
 	}

@@ -62,6 +62,9 @@ func (c *cluster) rack(b *state.Broker) string {
 	return cmp.Or(b.Rack, c.config.DeclaredBroker(b.ID).Rack)
 }
 
+// site returns a broker's site, or "".
+func (c *cluster) site(b *state.Broker) string { return c.config.Sites.Of(c.rack(b)) }
+
 // partitionsWhere returns the partitions for which a condition holds.
 func (c *cluster) partitionsWhere(holds func(p *state.Partition) bool) (list []state.TopicPartition) {
 	for tp, p := range c.snapshot.Partitions {

@@ -14,7 +14,7 @@ import (
 	"ballast/state"
 )
 
-// This file works out what the failure of one broker or one rack does to partitions.
+// This file works out what the failure of one broker, rack or site does to partitions.
 
 // effect is what a failure does to a partition.
 type effect int
@@ -26,7 +26,7 @@ const (
 	survives      = effects
 )
 
-// domains are the brokers, or the racks: the things that can fail.
+// domains are the things of one kind that can fail: the brokers, the racks or the sites.
 type domains struct {
 	losses   []plans.Loss
 	numberOf state.ByBroker[int] // the place in losses, from 1
@@ -38,9 +38,16 @@ type domains struct {
 // maxNamedOffline is how many offline partitions a plans.Loss names.
 const maxNamedOffline = 5
 
-// failureDomains returns the losses of each broker and each rack.
-func failureDomains(c *cluster) (brokers, racks *domains) {
-	brokers, racks = newDomains(c)
+// failureDomains returns the losses of each broker, each rack and each site.
+func failureDomains(c *cluster) (brokers, racks, sites *domains) {
+	brokers = &domains{}
+	for i := range c.snapshot.Brokers {
+		id := &c.snapshot.Brokers[i].ID
+		brokers.numberOf.Set(*id, i+1)
+		brokers.losses = append(brokers.losses, plans.Loss{Broker: id})
+	}
+	racks = groupBrokers(c, c.rack, func(name string) plans.Loss { return plans.Loss{Rack: name} })
+	sites = groupBrokers(c, c.site, func(name string) plans.Loss { return plans.Loss{Site: name} })
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR := max(1, c.minISR(t))
@@ -53,6 +60,7 @@ func failureDomains(c *cluster) (brokers, racks *domains) {
 			inSync = slices.DeleteFunc(append(inSync[:0], p.ISR...), func(id state.BrokerID) bool { return !c.alive.Get(id) })
 			ofBroker := brokers.count(tp, inSync, needed)
 			ofRack := racks.count(tp, inSync, needed)
+			ofSite := sites.count(tp, inSync, needed)
 			// A new partition can only be exposed to one broker if its topic is weak.
 			if ofBroker != survives && j < existing {
 				brokers.exposed[ofBroker] = append(brokers.exposed[ofBroker], tp)
@@ -60,33 +68,38 @@ func failureDomains(c *cluster) (brokers, racks *domains) {
 			if ofRack < ofBroker {
 				racks.exposed[ofRack] = append(racks.exposed[ofRack], tp)
 			}
+			if ofSite < min(ofRack, ofBroker) {
+				sites.exposed[ofSite] = append(sites.exposed[ofSite], tp)
+			}
 		}
 	}
-	return brokers, racks
+	return brokers, racks, sites
 }
 
-func newDomains(c *cluster) (brokers, racks *domains) {
-	brokers, racks = &domains{}, &domains{}
+// groupBrokers returns the racks or the sites, sorted by name. nameOf returns that of a broker, or "".
+func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(name string) plans.Loss) *domains {
 	members := map[string][]state.BrokerID{}
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
-		brokers.numberOf.Set(b.ID, i+1)
-		brokers.losses = append(brokers.losses, plans.Loss{Broker: &b.ID})
-		if rack := c.rack(b); rack != "" {
-			members[rack] = append(members[rack], b.ID)
+		if name := nameOf(b); name != "" {
+			members[name] = append(members[name], b.ID)
 		}
 	}
-	for i, rack := range slices.Sorted(maps.Keys(members)) {
-		racks.losses = append(racks.losses, plans.Loss{Rack: rack})
-		for _, id := range members[rack] {
-			racks.numberOf.Set(id, i+1)
+	groups := &domains{}
+	for i, name := range slices.Sorted(maps.Keys(members)) {
+		groups.losses = append(groups.losses, newLoss(name))
+		for _, id := range members[name] {
+			groups.numberOf.Set(id, i+1)
 		}
 	}
-	return brokers, racks
+	return groups
 }
 
 // count adds a partition to the loss of each domain whose failure harms it, and returns the worst effect.
 func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
+	if len(d.losses) == 0 {
+		return survives
+	}
 	var buffer [8]int
 	places := buffer[:0]
 	for _, id := range inSync {
@@ -114,9 +127,18 @@ func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed
 	return worst
 }
 
-// WorstFailures returns the damage of the broker and of the rack whose failure takes the most
+// SiteFailures returns the damage if each site fails, sorted by name. It is nil without sites.
+func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.Loss {
+	if len(d.Sites) == 0 {
+		return nil
+	}
+	_, _, sites := failureDomains(newCluster(d, s, s))
+	return sites.losses
+}
+
+// WorstFailures returns the damage of the broker, the rack and the site whose failure takes the most
 // partitions offline, or else stops the most writes. Each is nil if the cluster has fewer than two.
-func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack *plans.Loss) {
+func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *plans.Loss) {
 	worst := func(all *domains) *plans.Loss {
 		if len(all.losses) < 2 {
 			return nil
@@ -125,15 +147,17 @@ func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack *plans.Lo
 			return cmp.Or(cmp.Compare(a.Offline, b.Offline), cmp.Compare(a.BelowMinISR, b.BelowMinISR))
 		}))
 	}
-	brokers, racks := failureDomains(newCluster(d, s, s))
-	return worst(brokers), worst(racks)
+	brokers, racks, sites := failureDomains(newCluster(d, s, s))
+	return worst(brokers), worst(racks), worst(sites)
 }
 
 func failures(c *cluster) (found []Finding) {
-	brokers, racks := failureDomains(c)
+	brokers, racks, sites := failureDomains(c)
 	for e := range effects {
 		found = append(found, brokers.finding(e, "broker", "Give them more replicas, and keep these in sync.")...)
 		found = append(found, racks.finding(e, "rack", "Spread their replicas over more racks.")...)
+		found = append(found, sites.finding(e, "site",
+			"Each partition needs min.insync.replicas in-sync replicas outside of every site, such as 2 + 2 for two sites.")...)
 	}
 	return found
 }
@@ -145,7 +169,7 @@ func (d *domains) finding(e effect, noun, advice string) []Finding {
 	}
 	harmed := func(l plans.Loss) int { return [effects]int{l.Offline, l.BelowMinISR}[e] }
 	worst := slices.MaxFunc(d.losses, func(a, b plans.Loss) int { return cmp.Compare(harmed(a), harmed(b)) })
-	who := fmt.Sprintf("rack %q", worst.Rack)
+	who := fmt.Sprintf("%s %q", noun, cmp.Or(worst.Rack, worst.Site))
 	if worst.Broker != nil {
 		who = fmt.Sprintf("broker %d", *worst.Broker)
 	}

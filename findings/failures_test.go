@@ -50,13 +50,13 @@ func TestWhatTheWorstFailuresDo(t *testing.T) {
 		"a broker without a rack":  {racked("", "b", "a"), broker(1, 0, 1), rack("b", 0, 1)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ofBroker, ofRack := findings.WorstFailures(&config.Desired{}, test.s)
+			ofBroker, ofRack, _ := findings.WorstFailures(&config.Desired{}, test.s)
 			equal(t, ofBroker, test.broker)
 			equal(t, ofRack, test.rack)
 		})
 	}
 
-	_, ofRack := findings.WorstFailures(declaring(config.Broker{ID: 1, Rack: "x"}, config.Broker{ID: 2, Rack: "y"}), racked("a", ""))
+	_, ofRack, _ := findings.WorstFailures(declaring(config.Broker{ID: 1, Rack: "x"}, config.Broker{ID: 2, Rack: "y"}), racked("a", ""))
 	equal(t, ofRack, rack("a", 0, 1))
 	expect(t, diagnosed(&config.Desired{}, racked("a"), "broker_failure"))
 	expect(t, diagnosed(&config.Desired{}, racked("a", "a"), "rack_failure"))

@@ -22,6 +22,8 @@ var rules = []func(c *cluster) []Finding{
 	topicsInUse,
 	removedDenials,
 	ineffectiveGrants,
+	placedByBallast(brokersWithoutSite),
+	placedByBallast(emptySites),
 	placedByBallast(failures),
 	weakTopics,
 	placedByBallast(overloadedBrokers),

@@ -226,6 +226,9 @@ func describeObstacle(c *clusterModel, topics []*topicModel, m *placement.Measur
 		name := state.TopicPartition{Topic: topics[m.Topic].name, Partition: m.Partition}
 		return outOfReach(fmt.Sprintf("partition %s alone exceeds a broker's share", name),
 			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
+	case placement.UnequalSites:
+		return outOfReach("an even spread over sites gives some sites more load per broker",
+			fmt.Sprintf("Brokers by site: %s. Add brokers to the small sites.", c.bySite(c.eligible(nil))))
 	case placement.UnequalRacks:
 		return outOfReach("the rack rules give some racks more load per broker",
 			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.",

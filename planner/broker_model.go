@@ -8,13 +8,14 @@ import (
 
 // brokerModel is what the snapshot and the configuration say about one broker.
 type brokerModel struct {
-	state.Broker       // as in the snapshot, with the declared rack if that has none
-	index        int16 // into Topology.Brokers
-	rackIndex    int16 // into racks; len(racks) without one
-	drains       bool  // all replicas must leave it
-	dead         bool  // it never comes back, so it drains even undeclared topics
-	noLeaders    bool  // it leads nothing
-	cordons      *bool // true: apply cordons it; false: apply removes its cordon
+	state.Broker        // as in the snapshot, with the declared rack if that has none
+	index        int16  // into Topology.Brokers
+	rackIndex    int16  // into racks; len(racks) without one
+	site         string // "" if its rack is in no site
+	drains       bool   // all replicas must leave it
+	dead         bool   // it never comes back, so it drains even undeclared topics
+	noLeaders    bool   // it leads nothing
+	cordons      *bool  // true: apply cordons it; false: apply removes its cordon
 	weight       int64
 	disk         int64       // its declared capacity in bytes, or 0
 	source       diag.Source // of its block

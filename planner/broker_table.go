@@ -12,7 +12,9 @@ func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
 	loadsAfter := brokerLoads(topo, after)
 	for i := range topo.brokers {
 		b := &topo.brokers[i]
-		out[i] = plans.Broker{ID: b.ID, Rack: b.Rack, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i]}
+		out[i] = plans.Broker{
+			ID: b.ID, Rack: b.Rack, Site: b.site, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i],
+		}
 	}
 	return out
 }

@@ -97,9 +97,13 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	// A replaced replica that nothing above explains is due to the first of these rules that applies.
 	replaced := min(len(added), len(removed))
 	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies
-	forRack := unexplained && breaksRacks(c.topology, t, p.ID, before, len(after))
-	forLeader := unexplained && !forRack && t.want != nil && t.want.Leaders.Required
-	forEvenTopic := unexplained && !forRack && !forLeader
+	var broken domain
+	var forSpread bool
+	if unexplained {
+		broken, forSpread = brokenBound(c.topology, boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after)), before, len(after))
+	}
+	forLeader := unexplained && !forSpread && t.want != nil && t.want.Leaders.Required
+	forEvenTopic := unexplained && !forSpread && !forLeader
 
 	reasons := []plans.Reason{}
 	addIf := func(applies bool, reason plans.Reason) {
@@ -115,7 +119,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
 	addIf(drained > 0, plans.ReasonDrain)
 	addIf(disallowed > 0, plans.ReasonBrokerSet)
-	addIf(forRack, plans.ReasonRack)
+	addIf(forSpread && broken.isSite(), plans.ReasonSite)
+	addIf(forSpread && !broken.isSite(), plans.ReasonRack)
 	addIf(forBalance || forEvenTopic, plans.ReasonBalance)
 	addIf(forLeader || (reordered && !pinned), plans.ReasonLeader)
 	return reasons

@@ -133,8 +133,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
-	inRackBefore := c.countRacks(c.indexes(a.Before))
-	inRackAfter := c.countRacks(c.indexes(a.After))
+	inRackBefore := c.countByDomain(c.indexes(a.Before))
+	inRackAfter := c.countByDomain(c.indexes(a.After))
 	bounds := declaredRackBounds(c, t.want)
 	for _, id := range added {
 		rack := c.broker(id).rackIndex
@@ -154,8 +154,11 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
-	racks := len(c.racks) + 1 // brokers without a rack count as one more
-	return rules.RackBounds(maxBrokers, make([]int16, racks+1))
+	bounds := rules.Bounds(c.domains, maxBrokers, make([]int16, c.domains.Len()))
+	if rules.RackSpread == placement.SpreadDistinct {
+		bounds[c.domains.NoRack()].Max = 1
+	}
+	return bounds
 }
 
 // asksFor reports whether the topic's declaration leads to a change of an override.

@@ -9,6 +9,7 @@ import (
 type EligibleBroker struct {
 	ID     state.BrokerID
 	Rack   string // "" if it has none
+	Site   string // "" if it has none
 	Weight int    // 1 is an even share
 }
 
@@ -18,7 +19,7 @@ func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleB
 	out := []EligibleBroker{}
 	for _, at := range c.eligible(t) {
 		b := &c.brokers[at]
-		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Weight: int(b.weight)})
+		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Site: b.site, Weight: int(b.weight)})
 	}
 	return out
 }

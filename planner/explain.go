@@ -72,7 +72,7 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	scope, _ := ScopeOf(d, s, o)
 	c, topics := newScopedModel(d, s, scope)
 	findOverflow(c, topics)
-	if !checkCluster(c, r) {
+	if !checkCluster(c, r) || !checkSites(c, topics, r) {
 		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
 	}
 	validateTopics(c, topics, o.Refused, r)
@@ -182,12 +182,17 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	}
 	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
-	for rack, b := range rackBounds(c.topology, t, p, int(p.RF)) {
+	bounds := boundsOf(c.topology, t, p, int(p.RF))
+	for d := range c.namedDomains {
+		if bounds == nil || (d.isSite() && bounds[d.index] == placement.Bound{Max: p.RF}) {
+			continue
+		}
+		b := bounds[d.index]
 		replicas := fmt.Sprintf("%d to %d replicas", b.Min, b.Max)
 		if b.Min == b.Max {
 			replicas = phrase.Count(int(b.Min), "replica")
 		}
-		rules = append(rules, fmt.Sprintf("%s in rack %q", replicas, c.racks[rack]))
+		rules = append(rules, fmt.Sprintf("%s in %s", replicas, d))
 	}
 	if t.rules.LeaderRequired {
 		rules = append(rules, "leaders only "+preferredPlaces(&t.want.Leaders))
@@ -252,15 +257,20 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
 		return "no replica would be in the required place for leaders"
 	}
-	inRack := c.countRacks(c.indexes(list))
-	bounds := rackBounds(c.topology, t, p, int(p.RF))
-	from := c.broker(b).rackIndex
-	to := other.rackIndex
-	if int(to) < len(bounds) && to != from && inRack[to] > bounds[to].Max {
-		return fmt.Sprintf("rack %q has %d of at most %d replicas", other.Rack, inRack[to]-1, bounds[to].Max)
+	bounds := boundsOf(c.topology, t, p, int(p.RF))
+	if bounds == nil {
+		return ""
 	}
-	if int(from) < len(bounds) && inRack[from] < bounds[from].Min {
-		return fmt.Sprintf("rack %q needs at least %d", c.racks[from], bounds[from].Min)
+	held := c.countByDomain(c.indexes(list))
+	for d := range c.namedDomains {
+		if c.isIn(other, d) && !c.isIn(c.broker(b), d) && held[d.index] > bounds[d.index].Max {
+			return fmt.Sprintf("%s has %d of at most %d replicas", d, held[d.index]-1, bounds[d.index].Max)
+		}
+	}
+	for d := range c.namedDomains {
+		if c.isIn(c.broker(b), d) && held[d.index] < bounds[d.index].Min {
+			return fmt.Sprintf("%s needs at least %d", d, bounds[d.index].Min)
+		}
 	}
 	return ""
 }

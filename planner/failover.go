@@ -7,7 +7,7 @@ import (
 	"ballast/state"
 )
 
-// compareFailover returns what happens if any one broker, or any one rack, fails after the plan. It
+// compareFailover returns what happens if any one broker, rack or site fails after the plan. It
 // is nil if fewer than two brokers are alive.
 func compareFailover(d *config.Desired, before, after *state.Snapshot) *plans.Takeover {
 	most, failed := before.MostLeaders(after)
@@ -16,8 +16,8 @@ func compareFailover(d *config.Desired, before, after *state.Snapshot) *plans.Ta
 	}
 	mostBefore, _ := before.MostLeaders(before)
 	out := &plans.Takeover{MostLeadersAfter: most, MostLeadersBefore: mostBefore, WorstBroker: failed}
-	out.BrokerLoss, out.RackLoss = findings.WorstFailures(d, after)
-	out.TrafficBefore = before.Failover(before)
-	out.TrafficAfter = before.Failover(after)
+	out.BrokerLoss, out.RackLoss, out.SiteLoss = findings.WorstFailures(d, after)
+	out.TrafficBefore = before.Failover(before, d.Sites.Of)
+	out.TrafficAfter = before.Failover(after, d.Sites.Of)
 	return out
 }

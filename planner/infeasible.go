@@ -84,6 +84,11 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 		problem:   "no even spread over racks",
 		fix:       spreadLess,
 	},
+	placement.RuleSites: {
+		attribute: "replicas.rack_spread",
+		problem:   "no even spread over sites",
+		fix:       "add brokers to the small site, change replication_factor, or choose the numbers with per_rack",
+	},
 	placement.RuleDistinct: {
 		attribute: "replicas.rack_spread",
 		problem:   "too few racks with brokers",
@@ -123,8 +128,10 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 		rule.fix = "drain fewer brokers at once, or list the topic in unmanaged.exclude"
 	}
 	where := ""
-	if in.Rack >= 0 && in.Rack < len(c.racks) {
-		where = fmt.Sprintf(" in rack %q", c.racks[in.Rack])
+	for d := range c.namedDomains {
+		if d.index == in.Domain {
+			where = " in " + d.String()
+		}
 	}
 	eligible := c.eligible(t.want)
 	unusable := ""
@@ -180,7 +187,7 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 		rules.RackSpread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}
-	return placement.Feasible(brokers, problem.Racks, &rules)
+	return placement.Feasible(&placement.Problem{Brokers: brokers, Racks: problem.Racks, Sites: problem.Sites}, &rules)
 }
 
 // limitsOf returns the attributes that keep a topic off brokers.

@@ -20,9 +20,11 @@ func warnLeaderPlaces(c *clusterModel, topics []*topicModel, _ *plans.Plan, r *d
 		names := t.partitionsWhere(func(i int) bool {
 			return !hasPreferredPlace(c.topology, t.rules, t.after[i])
 		})
-		attribute := "leaders.racks"
+		attribute := "leaders.sites"
 		if len(t.want.Leaders.Brokers) > 0 {
 			attribute = "leaders.brokers"
+		} else if len(t.want.Leaders.Racks) > 0 {
+			attribute = "leaders.racks"
 		}
 		if len(names) > 0 {
 			r.warn("leaders_no_replica", t.name, t.source(attribute),

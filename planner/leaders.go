@@ -54,8 +54,8 @@ func leaderAfterMove(topo *topology, p *state.Partition) state.BrokerID {
 	return p.Leader
 }
 
-// leaderRanks returns each broker's rank in a leader preference: brokers in their order,
-// then racks in theirs.
+// leaderRanks returns each broker's rank in a leader preference: brokers in their order, then racks in
+// theirs, then sites.
 func leaderRanks(brokers []brokerModel, l *config.Leaders) []int16 {
 	ranks := make([]int16, len(brokers))
 	for i := range brokers {
@@ -64,8 +64,10 @@ func leaderRanks(brokers []brokerModel, l *config.Leaders) []int16 {
 			ranks[i] = int16(at)
 		} else if at := slices.Index(l.Racks, b.Rack); at >= 0 {
 			ranks[i] = int16(len(l.Brokers) + at)
+		} else if at := slices.Index(l.Sites, b.site); at >= 0 {
+			ranks[i] = int16(len(l.Brokers) + len(l.Racks) + at)
 		} else {
-			ranks[i] = int16(len(l.Brokers) + len(l.Racks))
+			ranks[i] = int16(l.Places())
 		}
 	}
 	return ranks

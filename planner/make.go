@@ -9,6 +9,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -27,7 +28,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Scope = scope
 	c, topics := newScopedModel(d, s, scope)
 	findOverflow(c, topics)
-	if !checkCluster(c, r) {
+	if !checkCluster(c, r) || !checkSites(c, topics, r) {
 		return finish(p, d, o, r)
 	}
 	r.list = append(r.list, unknownTargets...)
@@ -171,6 +172,23 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice+".")
 	}
 	return len(r.list) == 0
+}
+
+// checkSites reports an error for each rack that is in no site, and whether the plan can be made. A
+// plan with a limited scope can, if it places no replicas. So a new rack blocks no change of a config.
+func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
+	emptiesSomething := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
+	followsRules := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
+	placesReplicas := !c.scope.Limited || c.config.Balance != nil ||
+		slices.ContainsFunc(c.config.Brokers, emptiesSomething) || slices.ContainsFunc(topics, followsRules)
+	if !placesReplicas || c.config.Cluster.Hosted {
+		return true
+	}
+	outside := findings.BrokersWithoutSite(c.declared, c.snapshot)
+	for _, f := range outside {
+		r.fail(f.Code, "", f.Source, f.Summary, f.Detail)
+	}
+	return len(outside) == 0
 }
 
 // finish adds the diagnostics, and the digest over the changes.

@@ -18,21 +18,18 @@ func isLost(topo *topology, p *state.Partition) bool {
 }
 
 // withoutSurplusDead removes replicas on dead brokers and disks from a list that has more than rf.
-// It starts with the rack that has the most replicas. A rack rule must never keep
+// It starts with the site and the rack that have the most replicas. A rack rule must never keep
 // a dead replica instead of a live one: Kafka would not end such a move before the broker
 // is back.
 func withoutSurplusDead(topo *topology, p *state.Partition, list []state.BrokerID, rf int) []state.BrokerID {
 	list = slices.Clone(list)
 	for len(list) > rf {
-		inRack := map[string]int{}
+		held := topo.countByDomain(topo.indexes(list))
 		surplus := -1
-		for _, b := range list {
-			inRack[topo.broker(b).Rack]++
-		}
 		for i, id := range list {
 			b := topo.broker(id)
 			down := !b.Alive || slices.Contains(p.Offline, id)
-			inFullestRack := surplus < 0 || inRack[b.Rack] >= inRack[topo.broker(list[surplus]).Rack]
+			inFullestRack := surplus < 0 || topo.compareReplicas(held, b.rackIndex, topo.broker(list[surplus]).rackIndex) >= 0
 			if down && !b.drains && inFullestRack {
 				surplus = i
 			}

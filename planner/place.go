@@ -16,6 +16,7 @@ func place(c *clusterModel, topics []*topicModel, r *diagnostics) (*placement.So
 	problem := &placement.Problem{
 		Brokers:  placementBrokers(c, topics),
 		Racks:    len(c.racks),
+		Sites:    c.racksOf,
 		Headroom: c.config.Apply.DiskHeadroom,
 		Balance:  balanceGoal(c, r),
 	}
@@ -30,7 +31,7 @@ func place(c *clusterModel, topics []*topicModel, r *diagnostics) (*placement.So
 		lists.InParallel(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
 		for i, t := range placing {
 			t.rules = &problem.Topics[i]
-			t.eligibleIn = c.countRacks(t.rules.Eligible)
+			t.eligibleIn = c.countByDomain(t.rules.Eligible)
 		}
 		solution := placement.Solve(problem)
 		accepted := true

@@ -56,7 +56,7 @@ type topicInput struct {
 	topic      *topicModel
 	want       *config.Topic // empty if the topic has no declaration
 	rules      placement.Topic
-	eligibleIn []int16 // by rack
+	eligibleIn []int16 // the number of eligible brokers in each rack and site
 	newFactor  int16
 	constraint rackConstraint     // nil for most topics
 	balance    *placement.Balance // nil if it cannot move the topic
@@ -76,11 +76,14 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 		EvenReplicas: in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:  in.want.Leaders.Balance == config.BalanceTopic,
 	}
+	in.constraint = vendorConstraint(t)
+	in.eligibleIn = c.countByDomain(in.rules.Eligible)
 	if hasUnknownShares(c, in.want) {
 		in.rules.EvenReplicas, in.rules.EvenLeaders = false, false
 	}
-	in.constraint = vendorConstraint(t)
-	in.eligibleIn = c.countRacks(in.rules.Eligible)
+	if in.lacksRackOfSite() {
+		in.rules.EvenReplicas = false
+	}
 	// A missing rack is an error for a topic with settings. Other topics can still leave
 	// draining brokers.
 	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
@@ -92,9 +95,9 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	if in.rules.RackSpread == placement.SpreadPerRack {
 		in.rules.PerRack = perRack(c.topology, in.want)
 	}
-	if leaders := &in.want.Leaders; len(leaders.Brokers)+len(leaders.Racks) > 0 {
+	if leaders := &in.want.Leaders; leaders.Places() > 0 {
 		in.rules.LeaderRank = leaderRanks(c.brokers, leaders)
-		in.rules.LeaderRanks = int16(len(leaders.Brokers) + len(leaders.Racks))
+		in.rules.LeaderRanks = int16(leaders.Places())
 		in.rules.LeaderRequired = leaders.Required && (t.startsMoves() || t.grows())
 	}
 	return in
@@ -109,6 +112,19 @@ func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	}
 	return slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.weight > 1 }) &&
 		slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.isRestarting() && b.hasUnknownRack() })
+}
+
+// lacksRackOfSite reports whether a whole rack of a site is unusable for now: it may be down, or it
+// waits for a drain outside of the scope. The other racks of that site can then hold more replicas of a
+// partition. An even spread over brokers would use that, but neither cause must start moves.
+func (in *topicInput) lacksRackOfSite() bool {
+	c := in.cluster
+	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
+		if in.eligibleIn[b.rackIndex] > 0 || (!b.hasUnknownRack() && !c.allows(in.want, &b)) {
+			return false
+		}
+		return b.isRestarting() || (b.closed && in.topic.live.HasReplicasOn(b.ID))
+	})
 }
 
 // partition returns a live or new partition with its rules.
@@ -141,9 +157,9 @@ func (in *topicInput) partition(id int) placement.Partition {
 	case in.constraint != nil && !in.declaresRacks():
 		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks():
-		p.Bounds = keptRackBounds(topo, &p, in.rules.Eligible)
+		p.Bounds = keptBounds(topo, &p, in.rules.Eligible)
 	case p.Replicas != nil && !in.topic.choosesBrokers(int32(id)) && !p.Frozen && in.rules.RackSpread != placement.SpreadNone:
-		p.Bounds = in.relaxedRackBounds(&p)
+		p.Bounds = in.relaxedBounds(&p)
 	}
 	return p
 }
@@ -223,7 +239,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 // without the rack of a broker that is down.
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
-	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks) > 0
+	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
 	canLeave := b.closed && in.topic.startsMoves() // see leaveCordons
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
@@ -247,13 +263,19 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
 }
 
-// relaxedRackBounds returns the bounds of the topic's rack rule, widened to include a
-// partition's present replicas. So the spread can only get better, and costs no copy.
-func (in *topicInput) relaxedRackBounds(p *placement.Partition) []placement.Bound {
-	bounds := in.rules.RackBounds(p.RF, in.eligibleIn) // the last is for brokers without a rack
-	present := in.cluster.countRacks(p.Replicas)
-	for rack := range bounds {
-		bounds[rack] = bounds[rack].Including(present[rack])
+// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present
+// replicas. So the spread can only get better, and costs no copy. A replica that must move anyway goes
+// to the site that lacks one, if the racks allow that.
+func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
+	topo := in.cluster.topology
+	strict := in.rules.Bounds(topo.domains, p.RF, in.eligibleIn)
+	bounds := including(strict, topo.countByDomain(p.Replicas))
+	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
+		return bounds
+	}
+	if best := evenestSpread(topo, p, in.rules.Eligible); slices.EqualFunc(bounds, best, placement.Bound.Allows) {
+		firstSite := topo.domains.NoRack() + 1
+		copy(bounds[firstSite:], including(strict, best)[firstSite:])
 	}
 	return bounds
 }

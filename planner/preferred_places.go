@@ -19,6 +19,9 @@ func preferredPlaces(l *config.Leaders) string {
 	if len(l.Racks) > 0 {
 		places = append(places, "in "+phrase.NounAndList("rack", "%q", l.Racks))
 	}
+	if len(l.Sites) > 0 {
+		places = append(places, "in "+phrase.NounAndList("site", "%q", l.Sites))
+	}
 	return strings.Join(places, ", then ")
 }
 

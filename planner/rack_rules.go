@@ -16,7 +16,7 @@ func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, r
 		return placement.SpreadPerRack, nil
 	}
 	switch want.Replicas.RackSpread {
-	case config.SpreadNone, config.SpreadKeep: // see keptRackBounds
+	case config.SpreadNone, config.SpreadKeep: // see keptBounds
 		return placement.SpreadNone, nil
 	case config.SpreadEven:
 		return placement.SpreadEven, c.rackless(c.eligible(want))
@@ -36,28 +36,39 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 	return lists.Map(topo.racks, func(rack string) int16 { return int16(want.Replicas.PerRack[rack]) })
 }
 
-// rackBounds returns how many replicas of a partition each rack can hold, by rack; nil if
-// racks do not matter.
-func rackBounds(topo *topology, t *topicModel, p *placement.Partition, rf int) []placement.Bound {
+// boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if
+// they do not matter.
+func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int) []placement.Bound {
 	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
-		return p.Bounds[:min(len(p.Bounds), len(topo.racks))]
+		return p.Bounds
 	}
 	eligibleIn := t.eligibleIn
 	if len(p.Lost) > 0 {
-		eligibleIn = topo.countRacks(slices.DeleteFunc(slices.Clone(t.rules.Eligible), p.IsDropped))
+		eligibleIn = topo.countByDomain(slices.DeleteFunc(slices.Clone(t.rules.Eligible), p.IsDropped))
 	}
-	return t.rules.RackBounds(int16(rf), eligibleIn)[:len(topo.racks)]
+	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)
 }
 
-// breaksRacks reports whether a list of replicas breaks a partition's rack rule.
-func breaksRacks(topo *topology, t *topicModel, partition int32, list []state.BrokerID, rf int) bool {
-	bounds := rackBounds(topo, t, &t.rules.Partitions[partition], rf)
-	inRack := topo.countRacks(topo.indexes(list))
-	for rack, b := range bounds {
-		tooFew := len(list) >= rf && inRack[rack] < b.Min // a shorter list can still fill the rack
-		if tooFew || inRack[rack] > b.Max {
-			return true
+// including returns bounds that are widened to allow a number of replicas in each domain.
+func including(bounds []placement.Bound, replicas []int16) []placement.Bound {
+	widened := make([]placement.Bound, len(bounds))
+	for i, b := range bounds {
+		widened[i] = b.Including(replicas[i])
+	}
+	return widened
+}
+
+// brokenBound returns the first site or rack in which a list has too many or too few of a partition's rf
+// replicas, and whether there is one. A shorter list never has too few, since it can still be completed.
+func brokenBound(topo *topology, bounds []placement.Bound, list []state.BrokerID, rf int) (domain, bool) {
+	if bounds == nil {
+		return domain{}, false
+	}
+	held := topo.countByDomain(topo.indexes(list))
+	for d := range topo.namedDomains {
+		if b, n := bounds[d.index], held[d.index]; n > b.Max || (n < b.Min && len(list) >= rf) {
+			return d, true
 		}
 	}
-	return false
+	return domain{}, false
 }

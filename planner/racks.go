@@ -4,44 +4,42 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/planner/placement"
 )
 
-// keptRackBounds returns a partition's bounds by rack for rack_spread = "keep". They are
-// those of an even spread, widened just enough that no replica moves because of its rack.
-// It returns nil if an eligible broker has no rack.
-func keptRackBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
+// keptBounds returns a partition's bounds for rack_spread = "keep". They are those of an even spread,
+// widened just enough that no replica moves because of its rack or site. It returns nil if an
+// eligible broker has no rack.
+func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
 	if len(p.Lost) > 0 {
 		eligible = slices.DeleteFunc(slices.Clone(eligible), p.IsDropped)
 	}
 	if len(eligible) == 0 || len(topo.rackless(eligible)) > 0 {
 		return nil
 	}
-	if mustKeepRacks(topo, p, eligible) {
-		var exact []placement.Bound
-		for _, replicas := range evenestSpread(topo, p, eligible) {
-			exact = append(exact, placement.Bound{Min: replicas, Max: replicas})
-		}
-		return exact
-	}
-	var racks int16
-	eligibleIn := topo.countRacks(eligible)
-	for _, brokers := range eligibleIn {
-		racks += min(brokers, 1)
-	}
+	eligibleIn := topo.countByDomain(eligible)
+	evenest := evenestSpread(topo, p, eligible)
+	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
+
 	// A rack that is down must not raise the limit of the others, or its restart would start moves.
 	// The same holds for one whose drain is outside of the scope.
-	mostRacks := racks
+	absent := 0
 	if len(p.Replicas) == int(p.RF) {
-		inAbsentRack := func(b *brokerModel) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }
-		mostRacks += int16(len(topo.where(inAbsentRack)))
+		absent = len(topo.where(func(b *brokerModel) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }))
 	}
-	even := placement.Bound{Min: placement.EvenBound(p.RF, racks).Min, Max: placement.EvenBound(p.RF, mostRacks).Max}
-	var bounds []placement.Bound
-	for _, replicas := range evenestSpread(topo, p, eligible) {
-		bounds = append(bounds, even.Including(replicas))
+	switch racks := bounds[:len(topo.racks)]; {
+	case mustKeepRacks(topo, p, eligible), absent > 0 && len(topo.sites) > 0:
+		for rack := range racks {
+			racks[rack] = placement.Exactly(evenest[rack])
+		}
+	case absent > 0:
+		inUse := len(lists.Filter(eligibleIn[:len(racks)], func(brokers int16) bool { return brokers > 0 }))
+		for rack := range racks {
+			racks[rack].Max = placement.Exactly(p.RF).Split(inUse + absent).Max
+		}
 	}
-	return bounds
+	return including(bounds, evenest)
 }
 
 // mustKeepRacks reports whether a partition needs no other replicas, and has one in an unknown rack.
@@ -58,20 +56,32 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 	return (isExempt || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
 }
 
-// evenestSpread returns a partition's replicas by rack if all stay that can, new ones go
-// to the racks with the fewest, and surplus ones leave the racks with the most.
+// evenestSpread returns a partition's replicas in each rack and site, if all stay that can. New replicas
+// go to the emptiest rack of the emptiest site, and surplus ones leave the fullest rack of the fullest site.
 func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool { return !canStayOn(topo, p, eligible, at) })
-	unused := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(p.Replicas, at) })
-	inRack := topo.countRacks(staying)
-	for n := len(staying); n > int(p.RF); n-- {
-		inRack[slices.Index(inRack, slices.Max(inRack))]--
+	held := topo.countByDomain(staying)
+	byReplicas := func(a, b int16) int { return topo.compareReplicas(held, a, b) }
+	rackOf := func(at int16) int16 { return topo.brokers[at].rackIndex }
+	if surplus := len(staying) - int(p.RF); surplus >= 0 {
+		racks := slices.Sorted(slices.Values(lists.Map(staying, rackOf)))
+		for range surplus {
+			topo.domains.Add(held, slices.MaxFunc(racks, byReplicas), -1)
+		}
+		return held
 	}
-	inSameRack := func(at int16) int16 { return inRack[topo.brokers[at].rackIndex] }
+	unused := lists.Map(slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(p.Replicas, at) }), rackOf)
 	for n := len(staying); n < int(p.RF) && len(unused) > 0; n++ {
-		next := slices.MinFunc(unused, func(a, b int16) int { return cmp.Compare(inSameRack(a), inSameRack(b)) })
-		inRack[topo.brokers[next].rackIndex]++
-		unused = slices.DeleteFunc(unused, func(at int16) bool { return at == next })
+		rack := slices.MinFunc(unused, byReplicas)
+		topo.domains.Add(held, rack, 1)
+		at := slices.Index(unused, rack)
+		unused = slices.Delete(unused, at, at+1)
 	}
-	return inRack[:len(topo.racks)]
+	return held
+}
+
+// compareReplicas orders two racks by the replicas in their sites, and then by their own. held has the
+// replicas of a partition in each domain.
+func (t *topology) compareReplicas(held []int16, a, b int16) int {
+	return cmp.Or(cmp.Compare(held[t.domains.SiteOf(a)], held[t.domains.SiteOf(b)]), cmp.Compare(held[a], held[b]))
 }

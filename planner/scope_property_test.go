@@ -26,38 +26,43 @@ type scoped struct {
 func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawEverything(t)
-		isLeftOut := func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) }
-		addresses := slices.DeleteFunc(declaredAddresses(d, s), isLeftOut)
-		in := scoped{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
-		t.Logf("scope: %v", addresses)
-		p := planner.Make(d, s, planner.Options{Scope: in.scope})
-		noProofFailed(t, p)
-		for _, c := range p.Changes {
-			in.checkChange(c)
-		}
-		for _, m := range p.LogDirMoves {
-			if !in.blockInScope(m.Broker).LogDirs.At(m.From).Drain && !in.balances(m.Topic) {
-				t.Fatalf("nothing in scope causes %+v", m)
-			}
-		}
-		for _, step := range p.Steps {
-			onlyMoves := slices.Contains([]plans.Kind{plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
-			if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) && !onlyMoves {
-				t.Fatalf("a step is outside of the scope: %+v", step)
-			}
-		}
-		for address := range p.Work() { // also those of ACLs and cordons
-			if !in.scope.Has(address) {
-				t.Fatalf("the plan changes %s: %+v", address, p.Changes)
-			}
-		}
-		if len(addresses) == 0 && (p.Errored || len(p.Steps) > 0) {
-			t.Fatalf("an empty scope gives %s and %v", kinds(p), codes(p))
-		}
-		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-			t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
-		}
+		checkAnyScope(t, d, s)
 	})
+}
+
+// checkAnyScope draws a scope of addresses, and checks that nothing else starts a change.
+func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
+	isLeftOut := func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) }
+	addresses := slices.DeleteFunc(declaredAddresses(d, s), isLeftOut)
+	in := scoped{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
+	t.Logf("scope: %v", addresses)
+	p := planner.Make(d, s, planner.Options{Scope: in.scope})
+	noProofFailed(t, p)
+	for _, c := range p.Changes {
+		in.checkChange(c)
+	}
+	for _, m := range p.LogDirMoves {
+		if !in.blockInScope(m.Broker).LogDirs.At(m.From).Drain && !in.balances(m.Topic) {
+			t.Fatalf("nothing in scope causes %+v", m)
+		}
+	}
+	for _, step := range p.Steps {
+		onlyMoves := slices.Contains([]plans.Kind{plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
+		if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) && !onlyMoves {
+			t.Fatalf("a step is outside of the scope: %+v", step)
+		}
+	}
+	for address := range p.Work() { // also those of ACLs and cordons
+		if !in.scope.Has(address) {
+			t.Fatalf("the plan changes %s: %+v", address, p.Changes)
+		}
+	}
+	if len(addresses) == 0 && (p.Errored || len(p.Steps) > 0) {
+		t.Fatalf("an empty scope gives %s and %v", kinds(p), codes(p))
+	}
+	if what := planner.Undeclared(d, p); what != "" && !p.Errored {
+		t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
+	}
 }
 
 func declaredAddresses(d *config.Desired, s *state.Snapshot) []plans.Address {
@@ -203,21 +208,29 @@ func (in scoped) blockInScope(id state.BrokerID) config.Broker {
 func TestABrokerOutsideOfTheScopeChangesNoTopicInScope(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawApplied(t)
-		block := d.DeclaredBroker(rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker"))
-		if block.Drain {
-			return
-		}
-		block.Drain = rapid.Bool().Draw(t, "drain")
-		block.NoLeaders = !block.Drain
-		setBlock(d, block)
-		logInput(t, d, s)
-		scope := plans.Only(slices.DeleteFunc(declaredAddresses(d, s), func(a plans.Address) bool {
-			return a == plans.BrokerAddress(block.ID)
-		})...)
-		p := planner.Make(d, s, planner.Options{Scope: scope})
-		noProofFailed(t, p)
-		if len(p.Changes) > 0 {
-			t.Fatalf("%+v causes %+v", block, p.Changes)
-		}
+		checkBrokerOutsideOfTheScope(t, d, s)
 	})
+}
+
+func checkBrokerOutsideOfTheScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
+	block := d.DeclaredBroker(rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker"))
+	if block.Drain {
+		return
+	}
+	block.Drain = rapid.Bool().Draw(t, "drain")
+	block.NoLeaders = !block.Drain
+	setBlock(d, block)
+	logInput(t, d, s)
+	scope := plans.Only(slices.DeleteFunc(declaredAddresses(d, s), func(a plans.Address) bool {
+		return a == plans.BrokerAddress(block.ID)
+	})...)
+	p := planner.Make(d, s, planner.Options{Scope: scope})
+	noProofFailed(t, p)
+	for _, c := range p.Changes {
+		// For a topic that has nothing on the broker, the drain is complete. If its site then has one rack
+		// less, the other racks can take more.
+		if len(d.Sites) == 0 || s.Topic(c.Topic).HasReplicasOn(block.ID) {
+			t.Fatalf("%+v causes %+v", block, c)
+		}
+	}
 }

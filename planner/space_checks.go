@@ -68,7 +68,7 @@ func onlyRackRulePrevents(c *clusterModel, m *move, receiver *brokerModel) bool 
 	inOtherRack := func(at int16) bool {
 		return c.brokers[at].Rack != receiver.Rack && !slices.Contains(m.assignment.After, c.brokers[at].ID)
 	}
-	hasRule := rackBounds(c.topology, m.topic, p, int(p.RF)) != nil
+	hasRule := boundsOf(c.topology, m.topic, p, int(p.RF)) != nil
 	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.rules.Eligible, inOtherRack)
 }
 

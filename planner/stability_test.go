@@ -36,7 +36,11 @@ func drawHealthyCluster(t *rapid.T, maxPartitions int) *state.Snapshot {
 // drawApplied draws any rules, and a healthy cluster on which they have been applied.
 func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	s := drawHealthyCluster(t, 12)
-	d := drawDesired(t, s)
+	return applied(drawDesired(t, s), s)
+}
+
+// applied returns a cluster after its plan. Topics that have errors count as broken from then on.
+func applied(d *config.Desired, s *state.Snapshot) (*config.Desired, *state.Snapshot) {
 	p := planOf(d, s)
 	for _, problem := range p.Diagnostics {
 		if problem.Severity == diag.SeverityError && problem.Topic != "" {
@@ -70,20 +74,24 @@ func TestCreatingOrDeletingATopicChangesNoOther(t *testing.T) {
 func TestBrokersThatAreDownChangeNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawApplied(t)
-		for range rapid.IntRange(1, 2).Draw(t, "brokers down") {
-			id := rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker")
-			if slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.ID == id && b.Drain }) {
-				continue
-			}
-			takeDown(s, id)
-			if rapid.Bool().Draw(t, "rack unknown") {
-				s.Broker(id).Rack = ""
-			}
-		}
-		if p := planOf(d, s); len(p.Changes) > 0 || p.Errored {
-			t.Fatalf("%+v\n%v", p.Changes, codes(p))
-		}
+		checkRestartsChangeNothing(t, d, s)
 	})
+}
+
+func checkRestartsChangeNothing(t *rapid.T, d *config.Desired, s *state.Snapshot) {
+	for range rapid.IntRange(1, 2).Draw(t, "brokers down") {
+		id := rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker")
+		if slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.ID == id && b.Drain }) {
+			continue
+		}
+		takeDown(s, id)
+		if rapid.Bool().Draw(t, "rack unknown") {
+			s.Broker(id).Rack = ""
+		}
+	}
+	if p := planOf(d, s); len(p.Changes) > 0 || p.Errored {
+		t.Fatalf("%+v\n%v", p.Changes, codes(p))
+	}
 }
 
 // takeDown stops a broker, and lets other replicas take over as Kafka does.

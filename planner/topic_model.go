@@ -237,7 +237,7 @@ func partitionName(topic string, p int32) string {
 // topicPlacement is the input and the result of placement for one topic.
 type topicPlacement struct {
 	rules         *placement.Topic           // nil if the topic does not count as load
-	eligibleIn    []int16                    // by rack: the number of eligible brokers
+	eligibleIn    []int16                    // the number of eligible brokers in each rack and site
 	leavesCordons map[int32]bool             // by partition, see leaveCordons
 	awaitsSync    map[int32][]state.BrokerID // by partition: the lagging replicas that it waits for, see awaitSync
 
@@ -274,7 +274,7 @@ func (t *topicModel) choosesLeaders() bool {
 		return false
 	}
 	leaders := &t.want.Leaders
-	return leaders.Balance == config.BalanceTopic || len(leaders.Racks)+len(leaders.Brokers) > 0
+	return leaders.Balance == config.BalanceTopic || leaders.Places() > 0
 }
 
 // pinWaits reports whether a partition is on the brokers of its pin, and one of them is down.

@@ -8,15 +8,20 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/placement"
 	"ballast/state"
 )
 
-// topology is the brokers and racks of a cluster. Package placement knows both by their index in
+// topology is the brokers, racks and sites of a cluster. Package placement knows them by their index in
 // these lists.
 type topology struct {
 	brokers []brokerModel // sorted by id: those in the snapshot, and those that only replica lists name
 	racks   []string      // sorted
+	sites   []string      // the declared sites that have one of the racks, sorted
+	racksOf [][]int16     // the racks of each site
+	domains *placement.Domains
 
 	byID state.ByBroker[*brokerModel]
 }
@@ -34,10 +39,54 @@ func newTopology(d *config.Desired, s *state.Snapshot) *topology {
 		}
 	}
 	t.racks = knownRacks(d, t.brokers)
+	t.addSites(d.Sites)
 	for i := range t.brokers {
 		t.brokers[i].rackIndex = t.rackIndex(t.brokers[i].Rack)
+		t.brokers[i].site = d.Sites.Of(t.brokers[i].Rack)
 	}
 	return t
+}
+
+// addSites groups the racks into sites, and numbers both as domains.
+func (t *topology) addSites(declared config.Sites) {
+	isUnknown := func(rack int16) bool { return int(rack) == len(t.racks) }
+	for _, site := range declared {
+		if racks := slices.DeleteFunc(lists.Map(site.Racks, t.rackIndex), isUnknown); len(racks) > 0 {
+			t.sites = append(t.sites, site.Name)
+			t.racksOf = append(t.racksOf, racks)
+		}
+	}
+	t.domains = placement.NewDomains(len(t.racks), t.racksOf)
+}
+
+// domain is a rack or a site.
+type domain struct {
+	index int16  // its number in topology.domains
+	kind  string // "rack" or "site"
+	name  string
+}
+
+func (d domain) String() string { return fmt.Sprintf("%s %q", d.kind, d.name) }
+
+func (d domain) isSite() bool { return d.kind == "site" }
+
+// namedDomains yields the sites, and then the racks.
+func (t *topology) namedDomains(yield func(domain) bool) {
+	for i, name := range t.sites {
+		if !yield(domain{index: t.domains.SiteOf(t.racksOf[i][0]), kind: "site", name: name}) {
+			return
+		}
+	}
+	for i, name := range t.racks {
+		if !yield(domain{index: int16(i), kind: "rack", name: name}) {
+			return
+		}
+	}
+}
+
+// isIn reports whether a broker is in a rack or a site.
+func (t *topology) isIn(b *brokerModel, d domain) bool {
+	return b.rackIndex == d.index || t.domains.SiteOf(b.rackIndex) == d.index
 }
 
 // knownBrokers returns the brokers that are registered or have a replica, by id.
@@ -156,13 +205,13 @@ func (t *topology) rackless(indexes []int16) []state.BrokerID {
 	return t.ids(slices.DeleteFunc(slices.Clone(indexes), func(at int16) bool { return t.brokers[at].Rack != "" }))
 }
 
-// countRacks counts brokers by rack. One more entry at the end is for those without one.
-func (t *topology) countRacks(indexes []int16) []int16 {
-	out := make([]int16, len(t.racks)+1)
+// countByDomain returns how many of the given brokers each rack and each site has.
+func (t *topology) countByDomain(indexes []int16) []int16 {
+	counts := make([]int16, t.domains.Len())
 	for _, at := range indexes {
-		out[t.brokers[at].rackIndex]++
+		t.domains.Add(counts, t.brokers[at].rackIndex, 1)
 	}
-	return out
+	return counts
 }
 
 // online returns those of a partition's replicas in a list that can be in sync: their broker is
@@ -184,12 +233,24 @@ func (t *topology) countOnline(p *state.Partition, list []state.BrokerID) (n int
 // byRack counts brokers for a message: `rack "r1": 2, rack "r2": 0`.
 func (t *topology) byRack(indexes []int16) string {
 	var parts []string
-	counts := t.countRacks(indexes)
+	counts := t.countByDomain(indexes)
 	for i, rack := range t.racks {
 		parts = append(parts, fmt.Sprintf("rack %q: %d", rack, counts[i]))
 	}
 	if n := counts[len(t.racks)]; n > 0 || len(parts) == 0 {
 		parts = append(parts, fmt.Sprintf("without a rack: %d", n))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// bySite is like byRack for sites.
+func (t *topology) bySite(indexes []int16) string {
+	var parts []string
+	counts := t.countByDomain(indexes)
+	for d := range t.namedDomains {
+		if d.isSite() {
+			parts = append(parts, fmt.Sprintf("%s: %d", d, counts[d.index]))
+		}
 	}
 	return strings.Join(parts, ", ")
 }

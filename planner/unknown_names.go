@@ -66,7 +66,7 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 	case isDeclared || n.onlyLeaders:
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
-			listRacks(c.topology, rack))
+			listRacks(c.topology, rack)+siteAdvice(c.config, rack))
 	case canAwaitRack(c.topology, t):
 		t.awaitsRack = true
 		r.warn("rack_down", t.name, n.source,
@@ -76,7 +76,7 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 	default:
 		t.reject("no_such_rack", n.source,
 			fmt.Sprintf("Unknown rack %q in %s", rack, n.rule),
-			listRacks(c.topology, rack)+unknownNameAdvice)
+			listRacks(c.topology, rack)+siteAdvice(c.config, rack)+unknownNameAdvice)
 	}
 }
 
@@ -106,6 +106,14 @@ func listRacks(topo *topology, given string) string {
 		out += fmt.Sprintf(" Did you mean %q?", near)
 	}
 	return out
+}
+
+// siteAdvice is for a site's name in a place for racks. For other names, it returns "".
+func siteAdvice(d *config.Desired, given string) string {
+	if d.Sites.Named(given) == nil {
+		return ""
+	}
+	return fmt.Sprintf(" %q is a site: list its racks instead, or name it in leaders.sites.", given)
 }
 
 // canAwaitRack reports whether a rack that the cluster does not show can be that of a

@@ -87,7 +87,8 @@ func checkBrokers(c *clusterModel, r *diagnostics) {
 		if b.Rack != "" && live.Rack != "" && b.Rack != live.Rack {
 			r.warnAbout(plans.BrokerAddress(b.ID), "rack_differs", b.Source,
 				fmt.Sprintf("Broker %d is in rack %q, not %q as declared", b.ID, live.Rack, b.Rack),
-				"The plan uses the cluster's rack. A declared rack only counts while the broker is down.")
+				fmt.Sprintf("The cluster's rack always wins, so correct or remove the declared one. "+
+					"To group racks into a larger unit, declare a site block: site %q { racks = [%q] }", b.Rack, live.Rack))
 		}
 	}
 }

@@ -41,18 +41,18 @@ func vendorConstraint(t *topicModel) rackConstraint {
 	return constraint
 }
 
-// bounds returns by rack how many replicas a partition can have: as many as now, as many as
+// bounds returns how many replicas a partition can have in each rack: as many as now, as many as
 // the constraint requires, or a number in between. So it starts no move, and allows none against it.
 // It returns nil if rf replicas do not fit.
 func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
-	var bounds []placement.Bound
+	bounds := topo.domains.Unbounded(rf)
 	var total placement.Bound
-	for rack, now := range topo.countRacks(replicas)[:len(topo.racks)] {
+	for rack, now := range topo.countByDomain(replicas)[:len(topo.racks)] {
 		wanted := now
 		if len(constraint) > 0 {
 			wanted = constraint[topo.racks[rack]]
 		}
-		bounds = append(bounds, placement.Bound{Min: wanted, Max: wanted}.Including(now))
+		bounds[rack] = placement.Exactly(wanted).Including(now)
 		total.Min += bounds[rack].Min
 		total.Max += bounds[rack].Max
 	}
@@ -75,8 +75,8 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 			before = t.live.Partitions[i].Target()
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
-		inRacks := topo.countRacks(topo.indexes(after))[:len(topo.racks)]
-		if !state.SameSet(before, after) && !slices.EqualFunc(bounds, inRacks, placement.Bound.Allows) {
+		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
+		if fitsNoRack := bounds == nil && len(topo.racks) > 0; (breaksBounds || fitsNoRack) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+

@@ -166,8 +166,8 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	if !waits && breaksRacks(topo, t, partition, list, len(list)) {
-		return "breaks the rack rule"
+	if d, isBroken := brokenBound(topo, boundsOf(topo, t, p, len(list)), list, len(list)); isBroken && !waits {
+		return fmt.Sprintf("breaks the %s rule", d.kind)
 	}
 	return ""
 }
@@ -190,11 +190,9 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 	if len(p.Stays) > 0 {
 		return "" // their racks count for the spread, too
 	}
-	inRackBefore := topo.countRacks(p.Replicas)
-	inRackAfter := topo.countRacks(topo.indexes(list))
-	for rack, bound := range rackBounds(topo, t, p, len(list)) {
-		if !bound.Including(inRackBefore[rack]).Allows(inRackAfter[rack]) {
-			return "breaks the rack rule"
+	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
+		if d, isBroken := brokenBound(topo, including(bounds, topo.countByDomain(p.Replicas)), list, len(list)); isBroken {
+			return fmt.Sprintf("breaks the %s rule", d.kind)
 		}
 	}
 	return ""

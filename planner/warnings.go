@@ -30,7 +30,7 @@ var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 	warnUnknownSizes,
 	warnUnevenBytes,
 	warnNoSpace,
-	warnSmallRacks,
+	warnSmallDomains,
 	warnExistingThrottles,
 }
 

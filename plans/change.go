@@ -83,6 +83,7 @@ const (
 	ReasonNew               Reason = "new"
 	ReasonReplicationFactor Reason = "replication_factor"
 	ReasonRack              Reason = "rack"
+	ReasonSite              Reason = "site"
 	ReasonBrokerSet         Reason = "broker_set"
 	ReasonDrain             Reason = "drain"
 	ReasonBalance           Reason = "balance"

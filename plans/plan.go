@@ -93,6 +93,7 @@ type InFlight struct {
 type Broker struct {
 	ID       state.BrokerID `json:"id"`
 	Rack     string         `json:"rack,omitempty"`
+	Site     string         `json:"site,omitempty"`
 	Drains   bool           `json:"drains,omitempty"`  // all replicas must leave it
 	Cordons  *bool          `json:"cordons,omitempty"` // true: apply cordons it (KIP-1066); false: apply removes the cordon
 	Before   Load           `json:"before"`
@@ -119,15 +120,17 @@ type Takeover struct {
 	WorstBroker       state.BrokerID `json:"worst_broker"`        // whose failure leaves another with MostLeadersAfter
 	BrokerLoss        *Loss          `json:"broker_loss"`         // of the worst broker, once the plan is applied
 	RackLoss          *Loss          `json:"rack_loss,omitempty"` // the same for racks; nil with fewer than two
+	SiteLoss          *Loss          `json:"site_loss,omitempty"` // the same for sites; nil with fewer than two
 	// TrafficBefore and TrafficAfter are the busiest senders after a failure; nil if a rate is unknown.
 	TrafficBefore *state.Failover `json:"traffic_before,omitempty"`
 	TrafficAfter  *state.Failover `json:"traffic_after,omitempty"`
 }
 
-// Loss is the damage if one broker or rack fails.
+// Loss is the damage if one broker, rack or site fails.
 type Loss struct {
 	Broker      *state.BrokerID `json:"broker,omitempty"`
 	Rack        string          `json:"rack,omitempty"`
+	Site        string          `json:"site,omitempty"`
 	Offline     int             `json:"offline"`              // partitions without an in-sync replica
 	Partitions  []string        `json:"partitions,omitempty"` // the first of them
 	BelowMinISR int             `json:"below_min_isr"`        // other partitions to which producers with acks=all cannot write

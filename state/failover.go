@@ -10,12 +10,14 @@ import (
 type Failover struct {
 	Broker *Peak `json:"broker_loss"`
 	Rack   *Peak `json:"rack_loss,omitempty"` // nil unless live brokers are in two racks or more
+	Site   *Peak `json:"site_loss,omitempty"` // the same for sites
 }
 
 // Peak is the broker that sends most after a failure.
 type Peak struct {
 	Failed     []BrokerID `json:"failed"`
 	FailedRack string     `json:"failed_rack,omitempty"`
+	FailedSite string     `json:"failed_site,omitempty"`
 	Broker     BrokerID   `json:"broker"`
 	NetworkOut int64      `json:"network_out_bytes_per_second"` // to consumers and followers
 }
@@ -35,9 +37,10 @@ func (s *Snapshot) hasEnoughRates() bool {
 	return slices.ContainsFunc(s.Topics, Topic.HasRates) && unmeasured*100 <= all*MaxUnmeasuredPercent
 }
 
-// Failover returns the worst failures if the partitions of s are placed as in layout, which can
-// be s itself. It returns nil if too many rates are unknown, or fewer than two brokers are alive.
-func (s *Snapshot) Failover(layout *Snapshot) *Failover {
+// Failover returns the worst failures if the partitions of s are placed as in layout, which can be s
+// itself. siteOf returns the site of a rack, or "". The result is nil if too many rates are unknown, or
+// fewer than two brokers are alive.
+func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *Failover {
 	if !s.hasEnoughRates() {
 		return nil
 	}
@@ -46,21 +49,39 @@ func (s *Snapshot) Failover(layout *Snapshot) *Failover {
 		return nil
 	}
 	out := &Failover{}
-	var racks []string
-	inRack := map[string][]BrokerID{}
 	for _, b := range t.brokers {
-		out.Broker = higher(out.Broker, t.peakWithout([]BrokerID{b.ID}, ""))
-		if b.Rack != "" && inRack[b.Rack] == nil {
-			racks = append(racks, b.Rack)
-		}
-		inRack[b.Rack] = append(inRack[b.Rack], b.ID)
+		out.Broker = higher(out.Broker, t.peakWithout([]BrokerID{b.ID}))
 	}
-	for _, rack := range racks {
-		if len(racks) > 1 {
-			out.Rack = higher(out.Rack, t.peakWithout(inRack[rack], rack))
-		}
+	if peak, rack := t.worstGroup(func(b *Broker) string { return b.Rack }); peak != nil {
+		out.Rack, peak.FailedRack = peak, rack
+	}
+	if peak, site := t.worstGroup(func(b *Broker) string { return siteOf(b.Rack) }); peak != nil {
+		out.Site, peak.FailedSite = peak, site
 	}
 	return out
+}
+
+// worstGroup returns the highest peak after the loss of one rack or site, and its name. nameOf returns
+// that of a broker, or "". The peak is nil with fewer than two names.
+func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed string) {
+	var names []string
+	members := map[string][]BrokerID{}
+	for _, b := range t.brokers {
+		name := nameOf(b)
+		if name != "" && members[name] == nil {
+			names = append(names, name)
+		}
+		members[name] = append(members[name], b.ID)
+	}
+	if len(names) < 2 {
+		return nil, ""
+	}
+	for _, name := range names {
+		if peak := t.peakWithout(members[name]); higher(worst, peak) == peak {
+			worst, failed = peak, name
+		}
+	}
+	return worst, failed
 }
 
 // MostLeaders is like Failover, but counts partitions. It returns the most that a broker leads after
@@ -241,9 +262,9 @@ func (s *stream) addTo(sends []int64, down []bool, sign int64) {
 	}
 }
 
-// peakWithout needs a broker that does not fail.
-func (t *traffic) peakWithout(failed []BrokerID, rack string) *Peak {
-	peak := &Peak{Failed: failed, FailedRack: rack, NetworkOut: -1}
+// peakWithout returns the busiest broker once some others have failed. At least one must be left.
+func (t *traffic) peakWithout(failed []BrokerID) *Peak {
+	peak := &Peak{Failed: failed, NetworkOut: -1}
 	for at, rate := range t.without(failed) {
 		if id := t.brokers[at].ID; rate > peak.NetworkOut && !slices.Contains(failed, id) {
 			peak.Broker, peak.NetworkOut = id, rate

@@ -25,7 +25,7 @@ func busy(lists ...[]state.BrokerID) *state.Snapshot {
 
 func TestTheWorstFailuresAreFound(t *testing.T) {
 	s := busy([]state.BrokerID{1, 2, 3}, []state.BrokerID{2, 3, 4}, []state.BrokerID{3, 4})
-	f := s.Failover(s)
+	f := s.Failover(s, noSites)
 	if p := f.Broker; p.Failed[0] != 1 || p.Broker != 2 || p.NetworkOut != 110+120 {
 		t.Errorf("%+v", p)
 	}
@@ -33,8 +33,22 @@ func TestTheWorstFailuresAreFound(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	s.Topics[0].Partitions[2].ReadRate = state.Rate{}
-	if f := s.Failover(s); f != nil {
+	if f := s.Failover(s, noSites); f != nil {
 		t.Errorf("with an unknown rate: %+v", f)
+	}
+}
+
+func noSites(string) string { return "" }
+
+func TestTheLossOfASiteIsAFailure(t *testing.T) {
+	s := busy([]state.BrokerID{1, 2, 4}, []state.BrokerID{3, 1, 4})
+	s.Brokers[1].Rack = "c"
+	siteOf := func(rack string) string { return map[string]string{"a": "east", "c": "east", "b": "west"}[rack] }
+	if p := s.Failover(s, siteOf).Site; p.FailedSite != "west" || p.Broker != 1 || p.NetworkOut != 110+100 {
+		t.Errorf("%+v", p)
+	}
+	if p := s.Failover(s, noSites).Site; p != nil {
+		t.Errorf("without sites: %+v", p)
 	}
 }
 
@@ -52,7 +66,7 @@ func TestOnlyAReplicaInSyncTakesOverTraffic(t *testing.T) {
 func TestANewTopicDoesNotHideTheTrafficAfterAFailure(t *testing.T) {
 	s := busy(slices.Repeat([][]state.BrokerID{{1, 2}}, 20)...)
 	s.Topics[0].Partitions[0].ReadRate, s.Topics[0].Partitions[0].WriteRate = state.Rate{}, state.Rate{}
-	if f := s.Failover(s); f == nil || f.Broker.NetworkOut != 19*110 {
+	if f := s.Failover(s, noSites); f == nil || f.Broker.NetworkOut != 19*110 {
 		t.Errorf("%+v", f)
 	}
 }
@@ -61,7 +75,7 @@ func TestAPlanDoesNotMakeALaggingFollowerAnHeir(t *testing.T) {
 	measured := busy([]state.BrokerID{1, 2, 3, 4}, []state.BrokerID{3, 4})
 	measured.Topics[0].Partitions[0].ISR = []state.BrokerID{1, 3, 4}
 	layout := busy([]state.BrokerID{1, 2, 3}, []state.BrokerID{3, 4})
-	if p := measured.Failover(layout).Broker; p.Broker != 3 || p.NetworkOut != 110+110 {
+	if p := measured.Failover(layout, noSites).Broker; p.Broker != 3 || p.NetworkOut != 110+110 {
 		t.Errorf("%+v", p)
 	}
 	if most, failed := measured.MostLeaders(layout); most != 2 || failed != 1 {

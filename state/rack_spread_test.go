@@ -11,7 +11,22 @@ func TestIsEven(t *testing.T) {
 		"a": true, "a,b": true, "a,b,a": true, "a,a": false, "a,a,a": false, "a,b,b,b": false,
 		"a,b,down": true, "a,a,down": false, "a,": false,
 	} {
-		if got := IsEvenSpread(strings.Split(list, ","), racks); got != want {
+		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
+			t.Errorf("%s: %v", list, got)
+		}
+	}
+}
+
+func noSites(string) string { return "" }
+
+// The first letter of a rack is its site.
+func TestSitesAreEvenBeforeRacks(t *testing.T) {
+	racks := map[string]bool{"e1": true, "e2": true, "e3": true, "w1": true}
+	for list, want := range map[string]bool{
+		"e1,e2,w1,w1": true, "e1,e2,w1": true, "e1,w1,w1": true,
+		"e1,e2,e3,w1": false, "e1,e1,w1,w1": false, "e1,e2": false,
+	} {
+		if got := IsEvenSpread(strings.Split(list, ","), racks, func(rack string) string { return rack[:1] }); got != want {
 			t.Errorf("%s: %v", list, got)
 		}
 	}

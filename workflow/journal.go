@@ -37,7 +37,8 @@ func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 		}
 		ws.setJournal(log)
 	}
-	ws.topicLog.PlaceTopic(leavingBrokers(ws.Loaded.Desired, p), ws.Loaded.Desired.Cluster.Hosted || (p != nil && p.Hosted()))
+	d := ws.Loaded.Desired
+	ws.topicLog.PlaceTopic(leavingBrokers(d, p), siteOf(d, p), d.Cluster.Hosted || (p != nil && p.Hosted()))
 	return nil
 }
 
@@ -106,6 +107,16 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 		}
 	}
 	return ids
+}
+
+// siteOf returns the function that finds the site of a rack. A saved plan can be applied without its
+// configuration, so the plan's brokers count, too. p can be nil.
+func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
+	planned := map[string]string{}
+	for _, b := range cmp.Or(p, &plans.Plan{}).Brokers {
+		planned[b.Rack] = b.Site
+	}
+	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
 }
 
 // localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.

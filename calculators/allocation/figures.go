@@ -26,7 +26,7 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 // figures returns how even a placement of the topic is.
 func figures(r *Request, d *Document, topic replicas) *Figures {
 	f := spread(d.Brokers, loadsOf(topic))
-	f.UnevenRacks = unevenRacks(d.Brokers, topic[d.Existing:])
+	f.UnevenRacks = unevenRacks(d.Brokers, topic[d.Existing:], r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
 		if t := &r.Snapshot.Topics[i]; t.Name != r.Topic.Name {
@@ -84,9 +84,9 @@ func spanOf(list []int) Span {
 	return Span{Least: slices.Min(list), Most: slices.Max(list)}
 }
 
-// unevenRacks counts the partitions with too few or too many replicas in a rack. It
+// unevenRacks counts the partitions with too few or too many replicas in a rack or a site. It
 // returns nil if an eligible broker has no rack.
-func unevenRacks(brokers []Broker, partitions replicas) *int {
+func unevenRacks(brokers []Broker, partitions replicas, siteOf func(rack string) string) *int {
 	rackOf := map[state.BrokerID]string{}
 	racks := map[string]bool{}
 	for _, b := range brokers {
@@ -103,7 +103,7 @@ func unevenRacks(brokers []Broker, partitions replicas) *int {
 	}
 	n := 0
 	for _, list := range partitions {
-		if !state.IsEvenSpread(lists.Map(list, func(b state.BrokerID) string { return rackOf[b] }), racks) {
+		if !state.IsEvenSpread(lists.Map(list, func(b state.BrokerID) string { return rackOf[b] }), racks, siteOf) {
 			n++
 		}
 	}

@@ -156,9 +156,9 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 // above it; nil if no broker can be measured.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 	rf := min(in.RF, len(brokers))
-	shares, ok := spread(brokers, byRack(brokers), r.Partitions, rf)
+	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
 	if !in.Spread || !ok { // after a failure, a rack can have too few brokers
-		shares, ok = spread(brokers, asOneRack(brokers), r.Partitions, rf)
+		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
 	if !ok || in.RF > len(in.Brokers) {
 		return nil

@@ -18,6 +18,7 @@ const (
 type Broker struct {
 	ID       state.BrokerID
 	Rack     string // "" if it has none
+	Site     string // "" if it has none
 	Weight   int    // relative to other brokers
 	Replicas int    // of other topics
 	Held     int64  // bytes of this topic
@@ -41,7 +42,7 @@ type Input struct {
 	Multiple     int   // round up to a multiple of this; 0: of brokers or racks
 
 	Brokers []Broker
-	Spread  bool // each rack holds floor or ceil of RF/racks
+	Spread  bool // replicas are spread evenly over sites and racks
 
 	MaxReplicas     int     // limit per broker
 	Network         int64   // bandwidth of a broker in each direction; 0 if unknown
@@ -164,7 +165,7 @@ func Make(in Input) (*Report, error) {
 		Growth:   in.Growth,
 		RF:       in.RF,
 		Brokers:  len(in.Brokers),
-		Racks:    len(byRack(in.Brokers)),
+		Racks:    countRacks(in.Brokers),
 		Existing: in.Existing,
 	}
 	r.countPartitions(&in)

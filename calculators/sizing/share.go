@@ -1,10 +1,10 @@
 package sizing
 
 import (
-	"maps"
 	"slices"
 	"sort"
 
+	"ballast/internal/lists"
 	"ballast/planner/placement"
 )
 
@@ -15,55 +15,58 @@ type share struct {
 	followers int // of each partition that it leads
 }
 
-// byRack returns the indexes of brokers by rack, without brokers that have none.
-func byRack(brokers []Broker) (racks [][]int) {
-	byName := map[string][]int{}
-	for i, b := range brokers {
-		if b.Rack != "" {
-			byName[b.Rack] = append(byName[b.Rack], i)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		racks = append(racks, byName[name])
-	}
-	return racks
+// domain is the whole cluster, a site or a rack.
+type domain struct {
+	bound   placement.Bound // how many replicas of a partition it holds
+	parts   []domain        // the sites of the cluster, or the racks of a site
+	brokers []int           // the indexes of its brokers, if it has no parts
 }
 
-// asOneRack is like byRack if racks do not matter.
-func asOneRack(brokers []Broker) [][]int {
-	all := make([]int, len(brokers))
-	for i := range all {
-		all[i] = i
+// oneDomain returns a cluster in which racks do not matter.
+func oneDomain(brokers []Broker, rf int) domain {
+	all := domain{bound: placement.Exactly(int16(rf))}
+	for i := range brokers {
+		all.brokers = append(all.brokers, i)
 	}
-	return [][]int{all}
+	return all
 }
 
-// spread places partitions evenly: at most one replica of a partition per broker,
-// and floor or ceil of rf/racks per rack. It returns false if that is impossible.
+// evenDomains returns a cluster that spreads rf replicas evenly over its sites, and over the racks of
+// each. It leaves out brokers without a rack.
+func evenDomains(brokers []Broker, rf int) domain {
+	cluster := oneDomain(brokers, rf)
+	cluster.brokers = lists.Filter(cluster.brokers, func(b int) bool { return brokers[b].Rack != "" })
+	cluster.split(func(b int) string { return brokers[b].Site })
+	for i := range cluster.parts {
+		cluster.parts[i].split(func(b int) string { return brokers[b].Rack })
+	}
+	return cluster
+}
+
+// split groups the brokers of a domain into parts by name.
+func (d *domain) split(nameOf func(broker int) string) {
+	groups := lists.GroupBy(d.brokers, nameOf)
+	for _, group := range groups {
+		d.parts = append(d.parts, domain{bound: d.bound.Split(len(groups)), brokers: group})
+	}
+	d.brokers = nil
+}
+
+// countRacks returns the number of racks that have brokers.
+func countRacks(brokers []Broker) int {
+	racks := lists.Set(lists.Map(brokers, func(b Broker) string { return b.Rack }))
+	delete(racks, "")
+	return len(racks)
+}
+
+// spread places partitions evenly: at most one replica of a partition per broker, and within the
+// bounds of each domain. It returns false if that is impossible.
 //
 // The method is water-filling: it finds the lowest level, in replicas per unit of weight, at
-// which all replicas fit. A rack that reaches its maximum before that stays at a lower level.
-func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool) {
-	if len(racks) == 0 || rf > len(brokers) {
-		return nil, false
-	}
+// which all replicas fit. A domain that reaches its maximum before that stays at a lower level.
+func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool) {
 	p := int64(partitions)
-	perRack := placement.EvenBound(int16(rf), int16(len(racks)))
-	minPerRack := int64(perRack.Min) * p
-	maxPerRack := int64(perRack.Max) * p
-	fits := func(level int64) bool {
-		sum := int64(0)
-		for _, rack := range racks {
-			room := capacity(brokers, rack, level, p)
-			if room < minPerRack {
-				return false
-			}
-			sum += min(room, maxPerRack)
-		}
-		return sum >= p*int64(rf)
-	}
-	level := lowestLevel(p, fits)
-	if !fits(level) {
+	if _, fits := cluster.capacity(brokers, p*levelScale, p); !fits || len(brokers) == 0 {
 		return nil, false
 	}
 	totalWeight := int64(0)
@@ -72,18 +75,26 @@ func spread(brokers []Broker, racks [][]int, partitions, rf int) ([]share, bool)
 	}
 	hasWeights := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
 	out := make([]share, len(brokers))
-	for _, rack := range racks {
-		inRack := min(capacity(brokers, rack, level, p), maxPerRack)
-		rackLevel := lowestLevel(p, func(level int64) bool { return capacity(brokers, rack, level, p) >= inRack })
-		for _, b := range rack {
-			replicas := replicasAt(brokers[b], rackLevel, p)
+	var fill func(d domain, amount int64)
+	fill = func(d domain, amount int64) {
+		level := lowestLevel(p, func(level int64) bool {
+			n, fits := d.capacity(brokers, level, p)
+			return fits && n >= amount
+		})
+		for _, part := range d.parts {
+			n, _ := part.capacity(brokers, level, p)
+			fill(part, n)
+		}
+		for _, b := range d.brokers {
+			replicas := replicasAt(brokers[b], level, p)
 			if roundedUp := min(p, ceilDiv(p*int64(rf)*weight(brokers[b]), totalWeight)); hasWeights && roundedUp == replicas+1 {
-				replicas = roundedUp // placement can round up the share of any broker
+				replicas = roundedUp // Placement can round up the share of any broker.
 			}
 			leaders := min(replicas, ceilDiv(p*weight(brokers[b]), totalWeight))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
 	}
+	fill(cluster, p*int64(rf))
 	return out, true
 }
 
@@ -98,12 +109,19 @@ func replicasAt(b Broker, level, partitions int64) int64 {
 	return min((level*weight(b)+levelScale/2)/levelScale, partitions)
 }
 
-// capacity returns how many replicas the brokers of a rack hold at a level.
-func capacity(brokers []Broker, rack []int, level, partitions int64) (sum int64) {
-	for _, b := range rack {
+// capacity returns how many replicas a domain holds at a level. It also reports whether the domain and
+// all of its parts then reach their minimum.
+func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, fits bool) {
+	fits = true
+	for _, part := range d.parts {
+		n, partFits := part.capacity(brokers, level, partitions)
+		sum += n
+		fits = fits && partFits
+	}
+	for _, b := range d.brokers {
 		sum += replicasAt(brokers[b], level, partitions)
 	}
-	return sum
+	return min(sum, int64(d.bound.Max)*partitions), fits && sum >= int64(d.bound.Min)*partitions
 }
 
 // lowestLevel returns the lowest level that is enough. If none is, it returns one at which each

@@ -95,10 +95,16 @@ func TestSharesAreWhatThePlannerGives(t *testing.T) {
 		}
 		partitions, rf := rapid.IntRange(1, 30).Draw(t, "partitions"), rapid.IntRange(1, len(list)).Draw(t, "rf")
 		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t", Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{}}}}
+		if racks > 0 && rapid.Bool().Draw(t, "sites") {
+			d.Sites = config.Sites{{Name: "east", Racks: []string{"r0", "r1"}}, {Name: "west", Racks: []string{"r2"}}}
+			for i := range list {
+				list[i].Site = d.Sites.Of(list[i].Rack)
+			}
+		}
 		p := planner.Make(d, s, planner.Options{})
-		grouped := asOneRack(list)
+		grouped := oneDomain(list, rf)
 		if racks > 0 {
-			grouped = byRack(list)
+			grouped = evenDomains(list, rf)
 		}
 		shares, ok := spread(list, grouped, partitions, rf)
 		if ok == p.Errored {
@@ -247,7 +253,7 @@ func TestInvalidInputIsRefused(t *testing.T) {
 
 func TestAnyBrokerCanGetItsShareRoundedUp(t *testing.T) {
 	list := []Broker{{ID: 1, Weight: 2}, {ID: 2, Weight: 3}}
-	if shares, _ := spread(list, asOneRack(list), 3, 1); shares[0].replicas != 2 || shares[1].replicas != 2 {
+	if shares, _ := spread(list, oneDomain(list, 1), 3, 1); shares[0].replicas != 2 || shares[1].replicas != 2 {
 		t.Errorf("%+v", shares)
 	}
 }
@@ -258,7 +264,7 @@ func TestSharesDependOnlyOnTheRatioOfWeights(t *testing.T) {
 		for i := range list {
 			list[i].Weight = weights[i]
 		}
-		shares, _ := spread(list, asOneRack(list), 12, 1)
+		shares, _ := spread(list, oneDomain(list, 1), 12, 1)
 		if shares[0].replicas != 3 || shares[1].replicas != 3 || shares[2].replicas != 6 {
 			t.Errorf("weights %v: %+v, want 3, 3 and 6 replicas", weights, shares)
 		}

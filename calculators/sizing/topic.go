@@ -33,7 +33,7 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 	in.Brokers = make([]Broker, len(eligible))
 	in.Spread = t.Replicas.RackSpread != config.SpreadNone
 	for i, e := range eligible {
-		in.Brokers[i] = Broker{ID: e.ID, Rack: e.Rack, Weight: e.Weight}
+		in.Brokers[i] = Broker{ID: e.ID, Rack: e.Rack, Site: e.Site, Weight: e.Weight}
 		if b := snap.Broker(e.ID); b != nil {
 			in.Brokers[i].LogDirs = b.LogDirs
 		}

@@ -103,7 +103,7 @@ func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
 // undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
 // leaves to their applications. A topic that the options name exactly is always imported.
 func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics []*topic, expected []string) {
-	declarationOf := declarer(s, cmp.Or(o.Cluster, &d.Cluster))
+	declarationOf := declarer(s, cmp.Or(o.Cluster, &d.Cluster), d.Sites)
 	others := append(mirroredTopics(s), config.DefaultJournalTopic)
 	for i := range s.Topics {
 		t := &s.Topics[i]

@@ -164,7 +164,7 @@ func checkImported(t fataler, s *state.Snapshot, files []File, more ...string) {
 		if d == nil {
 			t.Fatalf("%s is missing in\n%s", live.Name, text)
 		}
-		if wrong := difference(d, live, racksOf(s)); wrong != "" {
+		if wrong := difference(d, live, racksOf(s, nil)); wrong != "" {
 			t.Fatalf("the %s of %s changes with\n%s", wrong, live.Name, text)
 		}
 	}
@@ -252,6 +252,18 @@ topic "declared" {
 		t.Fatalf("%s", files[0].Text)
 	}
 	checkImported(t, s, files, "main.hcl", existing)
+}
+
+// Each replica has a rack of its own, but both are in one site.
+func TestATopicThatIsUnevenOverSitesKeepsItsReplicas(t *testing.T) {
+	s := cluster(liveTopic("t", nil, []state.BrokerID{1, 3}))
+	sites := fmt.Sprintf("site \"east\" { racks = [%q, %q] }\nsite \"west\" { racks = [%q] }\n", s.Broker(1).Rack, s.Broker(3).Rack, s.Broker(5).Rack)
+	for existing, keeps := range map[string]bool{sites: true, "defaults {}\n": false} {
+		text := string(Write(load(t, existing), s, Options{}).Files[0].Text)
+		if strings.Contains(text, `rack_spread = "keep"`) != keeps {
+			t.Errorf("%s\ngives\n%s", existing, text)
+		}
+	}
 }
 
 func TestImportIsSplitAndChosenByName(t *testing.T) {

@@ -35,9 +35,9 @@ func (t *topic) note(format string, args ...any) {
 }
 
 // declarer returns the function that makes the declarations of a cluster's topics.
-func declarer(s *state.Snapshot, cluster *config.Cluster) func(*state.Topic) *topic {
+func declarer(s *state.Snapshot, cluster *config.Cluster, sites config.Sites) func(*state.Topic) *topic {
 	s = cluster.View(s)
-	racks := racksOf(s)
+	racks := racksOf(s, sites)
 	return func(live *state.Topic) *topic {
 		t := &topic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
 		overrides := live.Overrides()
@@ -72,7 +72,11 @@ func (t *topic) readReplicas(live *state.Topic, racks racks) int {
 		t.spread = config.SpreadKeep
 	case len(uneven) > 0:
 		t.spread = config.SpreadKeep
-		t.note("These partitions are not even over the racks: %s. Remove rack_spread to move them.", phrase.List("%d", uneven))
+		over := "racks"
+		if len(racks.sites) > 0 {
+			over = "sites and their racks"
+		}
+		t.note("These partitions are not even over the %s: %s. Remove rack_spread to move them.", over, phrase.List("%d", uneven))
 	}
 	return fewest
 }
@@ -103,10 +107,11 @@ type racks struct {
 	of      map[state.BrokerID]string // "": none
 	live    map[string]bool           // racks with a live broker
 	missing bool                      // a live broker has no rack
+	sites   config.Sites
 }
 
-func racksOf(s *state.Snapshot) racks {
-	r := racks{of: map[state.BrokerID]string{}, live: map[string]bool{}}
+func racksOf(s *state.Snapshot, sites config.Sites) racks {
+	r := racks{of: map[state.BrokerID]string{}, live: map[string]bool{}, sites: sites}
 	for _, b := range s.Brokers {
 		r.of[b.ID] = b.Rack
 		if b.Alive {
@@ -125,7 +130,7 @@ func (r racks) uneven(t *state.Topic) []int32 {
 	}
 	var out []int32
 	for i := range t.Partitions {
-		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live) {
+		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live, r.sites.Of) {
 			out = append(out, t.Partitions[i].ID)
 		}
 	}

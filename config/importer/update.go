@@ -24,7 +24,7 @@ import (
 func Update(l *config.Loaded, s *state.Snapshot, o Options) Result {
 	var r Result
 	byBlock := map[diag.Source][]edit{}
-	declarationOf := declarer(s, &l.Desired.Cluster)
+	declarationOf := declarer(s, &l.Desired.Cluster, l.Desired.Sites)
 	for i := range l.Desired.Topics {
 		want := &l.Desired.Topics[i]
 		if live := s.Topic(want.Name); live != nil && o.selects(want.Name) {

@@ -94,7 +94,13 @@ func (m *model) afterPlan() *model {
 		t.Fixed = t.Fixed || m.topics[i].infeasible != nil
 		t.Partitions = make([]Partition, len(t.Partitions))
 		for j := range t.Partitions {
-			t.Partitions[j] = m.topics[i].partitions[j].afterPlan()
+			p := &m.topics[i].partitions[j]
+			t.Partitions[j] = p.afterPlan()
+			if len(p.Lost) > 0 && len(m.Sites) > 0 {
+				// The lost replica has left the list. Its rack must still count, or the other racks
+				// of the site could take more.
+				t.Partitions[j].Bounds = p.bounds
+			}
 		}
 	}
 	next := newModel(&in)

@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/internal/lists"
 )
 
 const measureCount = 5
@@ -237,24 +239,35 @@ func (b *balancer) pools() []loadPool {
 	return pools
 }
 
-// fillTree returns the racks and brokers that can carry one measure of a pool.
+// fillTree returns the sites, racks and brokers that can carry one measure of a pool.
 func (b *balancer) fillTree(p loadPool, m Measure, brokers []fillBroker) fillNode {
 	t := p.sample.topic
 	load := p.load[m]
-	total := load * float64(len(p.sample.brokers))
-	var racks []fillNode
-	for _, bound := range p.sample.bounds {
+	nodeFor := func(bound Bound) fillNode {
 		if m.isOfLeader() {
-			total = load
-			bound.Min = 0
+			bound.Min = 0 // A domain can have a replica of each partition, and lead none.
 		}
-		racks = append(racks, fillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load})
+		return fillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
 	}
+	nodes := lists.Map(p.sample.bounds, nodeFor)
 	for _, broker := range t.Eligible {
 		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, p.sample.leader)
 		if brokers[broker].share > 0 && !ranksWorse {
-			racks[b.rackOf[broker]].addBroker(&brokers[broker])
+			nodes[b.rackOf[broker]].addBroker(&brokers[broker])
 		}
 	}
-	return fillNode{least: total, most: total, children: slices.DeleteFunc(racks, fillNode.isEmpty)}
+	for rack := range int16(b.rackCount) {
+		if site := &nodes[b.domains.SiteOf(rack)]; !nodes[rack].isEmpty() {
+			site.children = append(site.children, nodes[rack])
+		}
+	}
+	children := slices.DeleteFunc(nodes[b.rackCount:], fillNode.isEmpty)
+	if len(b.Sites) == 0 && len(children) > 0 {
+		children = children[0].children
+	}
+	total := load
+	if !m.isOfLeader() {
+		total *= float64(len(p.sample.brokers))
+	}
+	return fillNode{least: total, most: total, children: children}
 }

@@ -42,6 +42,7 @@ type Obstacle string
 const (
 	CopyLimit      Obstacle = "max_copy"       // Balance.MaxCopy is used up
 	HeavyPartition Obstacle = "hot_partition"  // one partition exceeds a broker's share
+	UnequalSites   Obstacle = "sites"          // an even spread gives some site more or less than its share
 	UnequalRacks   Obstacle = "racks"          // rack rules give the broker's rack more or less than its share
 	ImmovableLoad  Obstacle = "immovable"      // partitions that balance cannot move exceed some broker's share
 	TopicRules     Obstacle = "rules"          // topics are restricted to some brokers, or prefer them as leaders
@@ -112,12 +113,15 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	lacksSpace := func(other int16) bool {
 		return b.lackedSpace[other] && b.constraints[other][m].load < b.constraints[other][m].share
 	}
+	isSite := func(domain int16) bool { return domain > b.domains.NoRack() }
 	switch {
 	case couldBeCloser && (overBudget || b.Balance.MaxCopy == 0):
 		return CopyLimit
 	case !math.IsInf(b.loadCap[m], 1):
 		return HeavyPartition
-	case shiftedByRules && b.racksForbidShares(m):
+	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), isSite):
+		return UnequalSites
+	case shiftedByRules && len(b.domainsWithoutShare(m)) > 0:
 		return UnequalRacks
 	case shiftedByRules && slices.ContainsFunc(b.usable, isStuck):
 		return ImmovableLoad
@@ -129,34 +133,36 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	return NoUsefulStep
 }
 
-// racksForbidShares reports whether the rack bounds keep some rack from its share of the load that
-// can move. Topics that are restricted to some brokers do not count.
-func (b *balancer) racksForbidShares(m Measure) bool {
+// domainsWithoutShare returns the racks and sites whose bounds keep them from their share of the load
+// that can move. Topics that are restricted to some brokers do not count.
+func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 	if m.isOfLeader() {
-		return false
+		return nil
 	}
-	possible := make([]band, b.rackCount)
+	possible := make([]band, b.domains.Len())
 	total := 0.0
 	for _, p := range b.pools() {
 		if len(p.sample.topic.Eligible) < len(b.usable) {
 			continue
 		}
 		total += p.load[m] * float64(len(p.sample.brokers))
-		for rack, bound := range p.sample.bounds {
-			possible[rack].low += p.load[m] * float64(bound.Min)
-			possible[rack].high += p.load[m] * float64(bound.Max)
+		for domain, bound := range p.sample.bounds {
+			possible[domain].low += p.load[m] * float64(bound.Min)
+			possible[domain].high += p.load[m] * float64(bound.Max)
 		}
 	}
-	shares := make([]float64, b.rackCount)
+	shares := make([]float64, b.domains.Len())
 	for _, broker := range b.usable {
-		shares[b.rackOf[broker]] += b.constraints[broker][m].fraction * total
+		share := b.constraints[broker][m].fraction * total
+		shares[b.rackOf[broker]] += share
+		shares[b.siteOf[broker]] += share
 	}
-	for rack, share := range shares {
-		if possible[rack].outside(share) > reachMargin*b.Balance.Tolerance*share {
-			return true
+	for domain, share := range shares {
+		if possible[domain].outside(share) > (reachMargin*b.Balance.Tolerance+roundingError)*share {
+			domains = append(domains, int16(domain))
 		}
 	}
-	return false
+	return domains
 }
 
 // heaviestPartition returns the partition with the highest load of a measure.

@@ -161,7 +161,7 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&loads{}) < f.bestDelta
 	for i := range it.topic.groups {
 		g := &it.topic.groups[i]
-		if !f.racksAllow(it.partition, from, g.rack) {
+		if !f.boundsAllow(it.partition, from, g.rack) {
 			continue
 		}
 		f.considerTargets(from, f.underloaded[g.rack], copyDelta)

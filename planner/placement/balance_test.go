@@ -14,9 +14,8 @@ func balanceAll() *Balance {
 	return &Balance{Measures: []Measure{DiskUse, NetworkIn, NetworkOut, ReplicaCount, LeaderCount}, Tolerance: 0.1, MaxCopy: math.MaxInt64}
 }
 
-// drawLoaded draws a small problem with any rules, very different loads, and a Balance.
-func drawLoaded(t *rapid.T) *Problem {
-	p := drawProblem(t)
+// drawLoads gives a problem very different loads, and a Balance.
+func drawLoads(t *rapid.T, p *Problem) *Problem {
 	p.Balance = balanceAll()
 	for i := range p.Topics {
 		for j := range p.Topics[i].Partitions {
@@ -57,27 +56,32 @@ func bytesCopied(p *Problem, s *Solution) (sum int64) {
 }
 
 func TestBalanceKeepsTheRulesAndLeavesNothingForASecondPlan(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		p := drawLoaded(t)
-		s := Solve(p)
-		for i, topic := range s.Topics {
-			for j, list := range topic.Replicas {
-				if topic.Infeasible == nil {
-					checkLegal(t, p, i, j, list)
-				}
+	rapid.Check(t, func(t *rapid.T) { checkBalanced(t, drawLoads(t, drawProblem(t))) })
+}
+
+func TestBalanceKeepsSitesEven(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) { checkBalanced(t, drawLoads(t, drawStretched(t))) })
+}
+
+func checkBalanced(t *rapid.T, p *Problem) {
+	s := Solve(p)
+	for i, topic := range s.Topics {
+		for j, list := range topic.Replicas {
+			if topic.Infeasible == nil {
+				checkLegal(t, p, i, j, list)
 			}
 		}
-		for _, next := range []*Problem{after(withoutBalance(p), s), after(p, s)} {
-			if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-				t.Fatalf("%v, then %v\n%+v\n%+v", listsOf(s), listsOf(second), next.Balance, *p)
-			}
+	}
+	for _, next := range []*Problem{after(withoutBalance(p), s), after(p, s)} {
+		if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
+			t.Fatalf("%v, then %v\n%+v\n%+v", listsOf(s), listsOf(second), next.Balance, *p)
 		}
-	})
+	}
 }
 
 func TestBalanceNeverExceedsMaxCopy(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := drawLoaded(t)
+		p := drawLoads(t, drawProblem(t))
 		p.Balance.MaxCopy = rapid.Int64Range(0, 30).Draw(t, "max GB") * 1e9
 		byRules := Solve(withoutBalance(p))
 		s := Solve(p)

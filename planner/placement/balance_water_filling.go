@@ -10,7 +10,7 @@ import "math"
 type fillBroker struct{ share, load float64 }
 
 // fillNode is a part of the cluster that carries the load of one loadPool. The root is the whole
-// cluster, and the leaves are racks.
+// cluster, and the leaves are racks. Sites are in between, if there are any.
 type fillNode struct {
 	least, most float64 // the bounds for the load that the node gets; equal in the root
 	children    []fillNode

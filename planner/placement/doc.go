@@ -7,6 +7,7 @@
 // they share these files:
 //
 //	model.go       the problem in flat arrays, with the placement so far
+//	domains.go     racks and sites, and how many replicas of a partition each can hold
 //	rules.go       where the rules allow a replica, and whether they can be met at all
 //	space.go       where the disks have space for it
 //	tie_breaks.go  repeatable choices between equally good brokers (also pairs.go)

@@ -31,13 +31,39 @@ func drawProblem(t *rapid.T) *Problem {
 		p.Brokers = append(p.Brokers, broker)
 	}
 	for range rapid.IntRange(1, 2).Draw(t, "topics") {
-		p.Topics = append(p.Topics, drawTopic(t, p, racked))
+		p.Topics = append(p.Topics, drawTopic(t, p, racked, 3))
 	}
 	return p
 }
 
+// drawStretched draws a small cluster with two or three sites, which can differ in racks and brokers.
+func drawStretched(t *rapid.T) *Problem {
+	p := &Problem{Sites: make([][]int16, rapid.IntRange(2, 3).Draw(t, "sites"))}
+	for site := range p.Sites {
+		for range rapid.IntRange(1, 3).Draw(t, "racks") {
+			p.Sites[site] = append(p.Sites[site], int16(p.Racks))
+			p.Racks++
+		}
+	}
+	for b := range rapid.IntRange(4, 8).Draw(t, "brokers") {
+		rack := rapid.SampledFrom(p.Sites[b%len(p.Sites)]).Draw(t, "rack")
+		state := rapid.IntRange(0, 11).Draw(t, "state")
+		p.Brokers = append(p.Brokers, Broker{Rack: rack, Alive: state != 10, Drains: state == 11, Weight: 1})
+	}
+	topic := drawTopic(t, p, true, 5)
+	topic.RackSpread = max(topic.RackSpread, SpreadEven)
+	if topic.EvenReplicas && topic.LeaderRequired {
+		// The flow is exact for a preference of whole sites, but not for one that cuts across them.
+		for b := range topic.LeaderRank {
+			topic.LeaderRank[b] = topic.LeaderRank[b%len(p.Sites)]
+		}
+	}
+	p.Topics = []Topic{topic}
+	return p
+}
+
 // drawTopic draws a topic of a few partitions, some of them new.
-func drawTopic(t *rapid.T, p *Problem, racked bool) Topic {
+func drawTopic(t *rapid.T, p *Problem, racked bool, maxRF int) Topic {
 	topic := Topic{
 		EvenReplicas: rapid.Bool().Draw(t, "even replicas"),
 		EvenLeaders:  rapid.Bool().Draw(t, "even leaders"),
@@ -58,7 +84,7 @@ func drawTopic(t *rapid.T, p *Problem, racked bool) Topic {
 			topic.LeaderRank = append(topic.LeaderRank, ranks[broker.Rack+1])
 		}
 	}
-	rf := rapid.IntRange(1, 3).Draw(t, "rf")
+	rf := rapid.IntRange(1, maxRF).Draw(t, "rf")
 	for range rapid.IntRange(1, 4).Draw(t, "partitions") {
 		topic.Partitions = append(topic.Partitions, drawPartition(t, p, rf))
 	}
@@ -68,7 +94,7 @@ func drawTopic(t *rapid.T, p *Problem, racked bool) Topic {
 func drawPartition(t *rapid.T, p *Problem, rf int) Partition {
 	part := Partition{RF: int16(rf), Leader: -1, Size: int64(rapid.IntRange(-1, 3).Draw(t, "size"))}
 	all := rapid.Permutation(upTo(len(p.Brokers))).Draw(t, "order")
-	if held := rapid.IntRange(0, 4).Draw(t, "held"); held > 0 {
+	if held := rapid.IntRange(0, max(4, rf)).Draw(t, "held"); held > 0 {
 		part.Replicas = slices.Clone(all[:min(held, len(all))])
 	}
 	for _, b := range part.Replicas {

@@ -12,21 +12,30 @@ import (
 // rules are written down once more here, in the plainest way.
 
 func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		p := drawProblem(t)
-		s := Solve(p)
-		least, all := 0, true
-		for i := range p.Topics {
-			if s.Topics[i].Infeasible == nil {
-				copies, tried := compare(t, p, s, i)
-				least += copies
-				all = all && tried
+	rapid.Check(t, func(t *rapid.T) { checkAgainstAllPlacements(t, drawProblem(t)) })
+}
+
+func TestSitesAreEvenAndNothingCopiesLess(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) { checkAgainstAllPlacements(t, drawStretched(t)) })
+}
+
+func checkAgainstAllPlacements(t *rapid.T, p *Problem) {
+	s := Solve(p)
+	least, all := 0, true
+	for i := range p.Topics {
+		if broken := s.Topics[i].Infeasible; broken != nil {
+			if legal := legalSets(p, i, int(broken.Partition), nil); len(legal) > 0 {
+				t.Fatalf("%+v, but %v are legal\n%+v", *broken, legal, *p)
 			}
+			continue
 		}
-		if all && s.CopiesBound > least {
-			t.Fatalf("the bound is %d, but %d copies are enough\n%+v", s.CopiesBound, least, *p)
-		}
-	})
+		copies, tried := compare(t, p, s, i)
+		least += copies
+		all = all && tried
+	}
+	if all && s.CopiesBound > least {
+		t.Fatalf("the bound is %d, but %d copies are enough\n%+v", s.CopiesBound, least, *p)
+	}
 }
 
 // value is what a placement costs: unevenness if balance is asked for, then copies.
@@ -117,23 +126,39 @@ func legalSets(p *Problem, topic, partition int, solved []int16) (out [][]int16)
 		for _, b := range solved {
 			ok = ok && (p.Brokers[b].Alive || slices.Contains(set, b))
 		}
-		for r := range int16(p.Racks) {
-			n, share, rest := held[r], 0, 0
-			if len(racks) > 0 {
-				share, rest = int(part.RF)/len(racks), int(part.RF)%len(racks)
-			}
-			switch t.RackSpread {
-			case SpreadEven:
-				ok = ok && (!racks[r] || n >= share && n <= share+min(rest, 1))
-			case SpreadDistinct:
-				ok = ok && n <= 1
-			}
-		}
-		if ok && led {
+		if ok && led && isSpread(p, t.RackSpread, racks, held) {
 			out = append(out, set)
 		}
 	}
 	return out
+}
+
+// isSpread reports whether the replicas in each rack follow a rule. Only the racks in use count.
+func isSpread(p *Problem, rule RackSpread, inUse map[int16]bool, held map[int16]int) bool {
+	isEven := func(counts []int) bool { return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) <= 1 }
+	sites := p.Sites
+	if sites == nil {
+		sites = [][]int16{upTo(p.Racks)}
+	}
+	var inSites []int
+	for _, racks := range sites {
+		var inRacks []int
+		inSite := 0
+		for _, rack := range racks {
+			if inUse[rack] {
+				inRacks = append(inRacks, held[rack])
+				inSite += held[rack]
+			}
+		}
+		if len(inRacks) == 0 {
+			continue
+		}
+		if (rule == SpreadEven && !isEven(inRacks)) || (rule == SpreadDistinct && slices.Max(inRacks) > 1) {
+			return false
+		}
+		inSites = append(inSites, inSite)
+	}
+	return rule == SpreadNone || isEven(inSites)
 }
 
 // valueOf counts what the lists of a topic cost. Other topics play no part.

@@ -59,22 +59,6 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	copy(lists, best)
 }
 
-// loadsAfterFailures returns the loads after each failure, for NetworkOut or LeaderCount.
-func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
-	brokers := make([]failoverBroker, len(m.Brokers))
-	for i, b := range m.Brokers {
-		brokers[i] = failoverBroker{weight: m.weight(int16(i)), rack: b.Rack, alive: b.Alive, usable: b.Alive && !b.Drains, leads: !b.NoLeaders}
-	}
-	all := func(yield func(failoverPartition) bool) {
-		for i := range m.partitions {
-			if !yield(m.partitions[i].forFailover(measure, lists)) {
-				return
-			}
-		}
-	}
-	return newFailoverLoads(brokers, m.Racks, all, func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) })
-}
-
 func (p *partition) forFailover(measure Measure, lists []int16) failoverPartition {
 	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline, read: 1}
 	if measure == NetworkOut {
@@ -192,7 +176,7 @@ func (p *partition) reorderingElects() bool {
 
 // lowersPeak reports whether the peak after some kind of failure has fallen by a fraction, and the
 // peaks of all kinds have fallen in total.
-func lowersPeak(measure Measure, before, after [2]failoverPeak, fraction float64) bool {
+func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fraction float64) bool {
 	negligible := 0.5 // leaders
 	if measure == NetworkOut {
 		negligible = negligibleRate

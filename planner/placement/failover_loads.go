@@ -1,23 +1,61 @@
 package placement
 
-import (
-	"iter"
-	"slices"
-)
+import "slices"
 
 // The kinds of failures.
 const (
 	brokerFails = iota
 	rackFails
+	siteFails
+	failureKinds
 )
 
 // failoverBroker is a broker as the search for an order of followers sees it.
 type failoverBroker struct {
 	weight float64 // its share of the load compared with others
-	rack   int16   // -1 if it has none
-	alive  bool
-	usable bool // it is alive, and does not drain
-	leads  bool // it should get its share of leaders
+	// failures has the failure of each kind that takes the broker down, as an index of
+	// failoverLoads.failures. It has none for a rack or a site that the broker does not have.
+	failures [failureKinds]int32
+	alive    bool
+	usable   bool // it is alive, and does not drain
+	leads    bool // it should get its share of leaders
+}
+
+// loadsAfterFailures returns the loads after each failure, for NetworkOut or LeaderCount. lists has the
+// replica lists by slot.
+func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
+	f := &failoverLoads{
+		rank:     func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) },
+		baseline: make([]float64, len(m.Brokers)),
+	}
+	var first [failureKinds]int32
+	for kind, n := range [failureKinds]int{len(m.Brokers), m.Racks, len(m.Sites)} {
+		first[kind] = int32(len(f.failures))
+		for range n {
+			f.failures = append(f.failures, failure{kind: kind, added: make([]float64, len(m.Brokers))})
+		}
+	}
+	for i, b := range m.Brokers {
+		failures := [failureKinds]int32{int32(i), none, none}
+		if b.Rack != none {
+			failures[rackFails] = first[rackFails] + int32(b.Rack)
+		}
+		if site := int(m.siteOf[i]) - m.rackCount; site < len(m.Sites) {
+			failures[siteFails] = first[siteFails] + int32(site)
+		}
+		f.brokers = append(f.brokers, failoverBroker{
+			weight: m.weight(int16(i)), failures: failures, alive: b.Alive, usable: b.Alive && !b.Drains, leads: !b.NoLeaders,
+		})
+	}
+	for i := range m.partitions {
+		p := m.partitions[i].forFailover(measure, lists)
+		f.add(&p, 1)
+	}
+	for i := range f.failures {
+		f.failures[i].even = f.evenLoadAfter(i)
+	}
+	f.meanPartition = float64(len(m.usable)) / float64(max(1, len(m.partitions)))
+	return f
 }
 
 // failoverPartition is a replica list with its traffic. To count leaders instead, set read to 1 and
@@ -32,44 +70,21 @@ type failoverPartition struct {
 // load returns what the leader sends, for a number of live replicas.
 func (p *failoverPartition) load(replicas int) float64 { return networkOut(p.read, p.write, replicas) }
 
-// failoverLoads has the load of each broker after the failure of any one broker or rack.
+// failoverLoads has the load of each broker after the failure of any one broker, rack or site.
 type failoverLoads struct {
 	brokers       []failoverBroker
-	rank          func(id int32, broker int16) int32
-	baseline      []float64 // the load of each broker without a failure
-	failures      []failure // the failure of each broker, then that of each rack
-	meanPartition float64   // the load of an average partition, as a fraction of a broker's
-	tried, best   []int16   // buffers for takeBestOrder
+	rank          func(id int32, broker int16) int32 // see successorRank; no search makes a successor's rank worse
+	baseline      []float64                          // the load of each broker without a failure
+	failures      []failure                          // the failure of each broker, then of each rack, then of each site
+	meanPartition float64                            // the load of an average partition, as a fraction of a broker's
+	tried, best   []int16                            // buffers for takeBestOrder
 }
 
-// failure is the loss of one broker or rack.
+// failure is the loss of one broker, rack or site.
 type failure struct {
+	kind  int
 	added []float64 // how the load of each broker changes
 	even  float64   // the load per unit of weight, if the other brokers shared it evenly
-}
-
-// newFailoverLoads returns the loads of a cluster with a number of racks. rank ranks a follower of a
-// partition as its next leader, and 0 is the best. No search makes a successor's rank worse.
-func newFailoverLoads(brokers []failoverBroker, racks int, partitions iter.Seq[failoverPartition], rank func(id int32, broker int16) int32) *failoverLoads {
-	f := &failoverLoads{brokers: brokers, rank: rank, baseline: make([]float64, len(brokers)), failures: make([]failure, len(brokers)+racks)}
-	for i := range f.failures {
-		f.failures[i].added = make([]float64, len(brokers))
-	}
-	count := 0
-	for p := range partitions {
-		f.add(&p, 1)
-		count++
-	}
-	for i := range f.failures {
-		f.failures[i].even = f.evenLoadAfter(i)
-	}
-	for b := range brokers {
-		if brokers[b].usable {
-			f.meanPartition++
-		}
-	}
-	f.meanPartition /= float64(max(1, count))
-	return f
 }
 
 // evenLoadAfter returns the load per unit of weight, if the brokers that survive a failure shared it evenly.
@@ -77,32 +92,25 @@ func (f *failoverLoads) evenLoadAfter(failure int) float64 {
 	var load, weight float64
 	for b, broker := range f.brokers {
 		load += f.baseline[b] + f.failures[failure].added[b]
-		if broker.usable && broker.leads && !f.takesDown(failure, int16(b)) {
+		if broker.usable && broker.leads && !slices.Contains(broker.failures[:], int32(failure)) {
 			weight += broker.weight
 		}
 	}
 	return max(1, load) / max(1, weight)
 }
 
-// failureOf returns the index in failures of a broker's own failure, or of its rack's. It returns
-// none if the broker has no rack.
-func (f *failoverLoads) failureOf(b int16, kind int) int {
-	switch {
-	case kind == brokerFails:
-		return int(b)
-	case f.brokers[b].rack == none:
-		return none
+// failureOf returns the failure of one kind that takes a broker down, or nil if there is none.
+func (f *failoverLoads) failureOf(b int16, kind int) *failure {
+	if i := f.brokers[b].failures[kind]; i != none {
+		return &f.failures[i]
 	}
-	return len(f.brokers) + int(f.brokers[b].rack)
+	return nil
 }
 
-// takesDown reports whether a failure takes a broker down.
-func (f *failoverLoads) takesDown(failure int, b int16) bool {
-	return failure == int(b) || failure == f.failureOf(b, rackFails)
-}
-
-func (f *failoverLoads) inOneRack(a, b int16) bool {
-	return f.brokers[a].rack == f.brokers[b].rack && f.brokers[a].rack != none
+// failTogether reports whether two brokers are in the same rack, or in the same site.
+func (f *failoverLoads) failTogether(a, b int16, kind int) bool {
+	failure := f.brokers[a].failures[kind]
+	return failure != none && failure == f.brokers[b].failures[kind]
 }
 
 // isOnline reports whether a replica works before any failure. Replicas that lag are expected to catch up.
@@ -126,10 +134,10 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	f.baseline[leader] += sign * load
 	successors := f.successorsOf(p, online)
 	for kind, successor := range successors.brokers {
-		if failure := f.failureOf(leader, kind); failure != none {
-			f.failures[failure].added[leader] -= sign * load
+		if failure := f.failureOf(leader, kind); failure != nil {
+			failure.added[leader] -= sign * load
 			if successor != none {
-				f.failures[failure].added[successor] += sign * successors.loads[kind]
+				failure.added[successor] += sign * successors.loads[kind]
 			}
 		}
 	}
@@ -137,9 +145,10 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 		return
 	}
 	for _, b := range online[1:] { // The leader sends less without a follower.
-		f.failures[b].added[leader] -= sign * p.write
-		if rack := f.failureOf(b, rackFails); rack != none && !f.inOneRack(leader, b) {
-			f.failures[rack].added[leader] -= sign * p.write
+		for kind := range failureKinds {
+			if failure := f.failureOf(b, kind); failure != nil && !f.failTogether(leader, b, kind) {
+				failure.added[leader] -= sign * p.write
+			}
 		}
 	}
 }
@@ -147,36 +156,38 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 // successors has the broker that takes a partition over from its preferred leader, and the load that
 // it gets, for each kind of failure.
 type successors struct {
-	brokers [2]int16 // none if no replica is left, or the leader has no rack
-	loads   [2]float64
+	brokers [failureKinds]int16 // none if no replica is left, or the leader has no rack or site
+	loads   [failureKinds]float64
 }
 
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
-	h := successors{brokers: [2]int16{none, none}}
-	rack := f.brokers[list[0]].rack
-	var left [2]int
+	next := successors{brokers: [failureKinds]int16{none, none, none}}
+	ofLeader := &f.brokers[list[0]].failures
+	var left [failureKinds]int
 	for _, b := range slices.Backward(list[1:]) {
 		if !f.isOnline(p, b) {
 			continue
 		}
-		h.brokers[brokerFails] = b
-		left[brokerFails]++
-		if rack != none && f.brokers[b].rack != rack {
-			h.brokers[rackFails] = b
-			left[rackFails]++
+		for kind, failure := range ofLeader {
+			if failure != none && failure != f.brokers[b].failures[kind] {
+				next.brokers[kind] = b
+				left[kind]++
+			}
 		}
 	}
-	h.loads = [2]float64{p.load(left[brokerFails]), p.load(left[rackFails])}
-	return h
+	for kind, replicas := range left {
+		next.loads[kind] = p.load(replicas)
+	}
+	return next
 }
 
-func (h successors) replace(from, to int16) successors {
-	for kind, b := range h.brokers {
+func (s successors) replace(from, to int16) successors {
+	for kind, b := range s.brokers {
 		if b == from {
-			h.brokers[kind] = to
+			s.brokers[kind] = to
 		}
 	}
-	return h
+	return s
 }
 
 // relativeLoadAfter returns a broker's load after a failure as a multiple of its even share. It adds
@@ -196,7 +207,7 @@ func (f *failoverLoads) penalty(failure *failure, b int16, more float64) float64
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
-			failure, load := &f.failures[f.failureOf(leader, kind)], present.loads[kind]
+			failure, load := f.failureOf(leader, kind), present.loads[kind]
 			sum += f.penalty(failure, from, -load) - f.penalty(failure, from, 0) + f.penalty(failure, to, load) - f.penalty(failure, to, 0)
 		}
 	}
@@ -207,7 +218,7 @@ func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (s
 func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
-			added := f.failures[f.failureOf(leader, kind)].added
+			added := f.failureOf(leader, kind).added
 			added[from] -= present.loads[kind]
 			added[to] += present.loads[kind]
 		}
@@ -217,7 +228,7 @@ func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors
 // overloads reports whether a successor of a partition ends above a multiple of its even share.
 func (f *failoverLoads) overloads(p *failoverPartition, level float64) bool {
 	for kind, b := range f.successorsOf(p, p.list).brokers {
-		if b != none && f.relativeLoadAfter(&f.failures[f.failureOf(p.list[0], kind)], b, 0) > level {
+		if b != none && f.relativeLoadAfter(f.failureOf(p.list[0], kind), b, 0) > level {
 			return true
 		}
 	}
@@ -230,16 +241,13 @@ type failoverPeak struct {
 	share        float64 // that share
 }
 
-// peaks returns the peak after the loss of a broker, and that after the loss of a rack.
-func (f *failoverLoads) peaks() (highest [2]failoverPeak) {
+// peaks returns the peak after each kind of failure.
+func (f *failoverLoads) peaks() (highest [failureKinds]failoverPeak) {
 	for i := range f.failures {
-		kind := brokerFails
-		if i >= len(f.brokers) {
-			kind = rackFails
-		}
+		failure := &f.failures[i]
 		for b, broker := range f.brokers {
-			if level := f.relativeLoadAfter(&f.failures[i], int16(b), 0); broker.usable && level > highest[kind].relativeLoad {
-				highest[kind] = failoverPeak{relativeLoad: level, share: f.failures[i].even * broker.weight}
+			if load := f.relativeLoadAfter(failure, int16(b), 0); broker.usable && load > highest[failure.kind].relativeLoad {
+				highest[failure.kind] = failoverPeak{relativeLoad: load, share: failure.even * broker.weight}
 			}
 		}
 	}

@@ -1,9 +1,11 @@
 package placement
 
+import "iter"
+
 // search gives each partition its best order, round after round, until few partitions gain. An order
 // other than the first one has a fixed cost, in units of the penalty of a mean partition.
 func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64, rounds int) {
-	first := make([][2]int16, len(partitions))
+	first := make([][failureKinds]int16, len(partitions))
 	for i := range partitions {
 		first[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
 	}
@@ -26,18 +28,18 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
 	for i := range partitions {
 		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
-		gained = f.takeBestOrder(&partitions[i], [2]int16{}, 0, takesTies) || gained
+		gained = f.takeBestOrder(&partitions[i], [failureKinds]int16{}, 0, takesTies) || gained
 	}
 	return gained
 }
 
 // takeBestOrder gives a partition the order with the lowest penalty and cost, and reports whether that
-// gains. Only the second replica of the list matters. If it is in the leader's rack, the third matters, too.
-func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [2]int16, fixedCost float64, takesTies bool) bool {
+// gains. first has the successors that cost nothing.
+func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool) bool {
 	list := p.list
 	present := f.successorsOf(p, list)
-	costOf := func(h successors) float64 {
-		if h.brokers == first {
+	costOf := func(s successors) float64 {
+		if s.brokers == first {
 			return 0
 		}
 		return fixedCost
@@ -47,20 +49,12 @@ func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [2]int16, fixe
 		lowest = roundingError
 	}
 	f.best = f.best[:0]
-	for second := 1; second < len(list); second++ {
-		for third := 2; third == 2 || (third < len(list) && f.inOneRack(list[0], list[second])); third++ {
-			if second == 1 && third == 2 {
-				continue
-			}
-			f.tried = append(f.tried[:0], list...)
-			moveForward(f.tried, second, 1)
-			moveForward(f.tried, third, 2)
-			tried := f.successorsOf(p, f.tried)
-			delta := f.penaltyChange(list[0], present, tried) + costOf(tried) - costOf(present)
-			if delta < lowest && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
-				lowest = delta
-				f.best = append(f.best[:0], f.tried...)
-			}
+	for order := range f.otherOrders(list) {
+		tried := f.successorsOf(p, order)
+		delta := f.penaltyChange(list[0], present, tried) + costOf(tried) - costOf(present)
+		if delta < lowest && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
+			lowest = delta
+			f.best = append(f.best[:0], order...)
 		}
 	}
 	if len(f.best) == 0 {
@@ -69,6 +63,32 @@ func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [2]int16, fixe
 	f.replaceSuccessors(list[0], present, f.successorsOf(p, f.best))
 	copy(list, f.best)
 	return lowest < -roundingError
+}
+
+// otherOrders yields the orders of a list that can have other successors, all in the same buffer. The
+// second replica always matters. The third matters if the second can fail with the leader. The fourth
+// matters if both are in the leader's site.
+func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
+	return func(yield func([]int16) bool) {
+		inLeadersSite := func(b int16) bool { return f.failTogether(list[0], b, siteFails) }
+		for second := 1; second < len(list); second++ {
+			thirdMatters := f.failTogether(list[0], list[second], rackFails) || inLeadersSite(list[second])
+			for third := 2; third == 2 || (thirdMatters && third < len(list)); third++ {
+				f.tried = append(f.tried[:0], list...)
+				moveForward(f.tried, second, 1)
+				moveForward(f.tried, third, 2)
+				if isPresentOrder := second == 1 && third == 2; !isPresentOrder && !yield(f.tried) {
+					return
+				}
+				// Each pass moves another replica to the fourth place.
+				for fourth := 4; fourth < len(list) && inLeadersSite(f.tried[1]) && inLeadersSite(f.tried[2]); fourth++ {
+					if moveForward(f.tried, fourth, 3); !yield(f.tried) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // ranksNoWorse reports whether no new successor has a worse rank than the one that it replaces.

@@ -1,18 +1,21 @@
 package placement
 
-import (
-	"slices"
-	"testing"
-)
+import "testing"
 
 // failoverLoadsOf returns the loads of three brokers without racks. Broker 0 leads all partitions.
 func failoverLoadsOf(rank func(int32, int16) int32, lists ...[]int16) (*failoverLoads, []failoverPartition) {
-	var partitions []failoverPartition
-	for i, list := range lists {
-		partitions = append(partitions, failoverPartition{id: int32(i), list: list, read: 10})
+	p := created(3, 0, 1, 0)
+	for _, list := range lists {
+		p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{Replicas: list, Frozen: true, ReadRate: 10})
 	}
-	brokers := slices.Repeat([]failoverBroker{{weight: 1, rack: none, alive: true, usable: true, leads: true}}, 3)
-	return newFailoverLoads(brokers, 0, slices.Values(partitions), rank), partitions
+	m := newModel(p)
+	f := m.loadsAfterFailures(NetworkOut, m.brokerOf)
+	f.rank = rank
+	var partitions []failoverPartition
+	for i := range m.partitions {
+		partitions = append(partitions, m.partitions[i].forFailover(NetworkOut, m.brokerOf))
+	}
+	return f, partitions
 }
 
 func equalRanks(int32, int16) int32 { return 0 }

@@ -103,9 +103,14 @@ func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
 
 // worstAfterRackLoss returns what the busiest broker sends once any one rack has failed, as a multiple
 // of an even spread.
-func worstAfterRackLoss(p *Problem, s *Solution) (worst float64) {
-	for rack := range int16(p.Racks) {
-		failed := func(b int16) bool { return p.Brokers[b].Rack == rack }
+func worstAfterRackLoss(p *Problem, s *Solution) float64 {
+	return worstAfterLoss(p, s, slices.Collect(slices.Chunk(upTo(p.Racks), 1)))
+}
+
+// worstAfterLoss is like worstAfterRackLoss for groups of racks.
+func worstAfterLoss(p *Problem, s *Solution, groups [][]int16) (worst float64) {
+	for _, racks := range groups {
+		failed := func(b int16) bool { return slices.Contains(racks, p.Brokers[b].Rack) }
 		sends := make([]float64, len(p.Brokers))
 		total := 0.0
 		for i, topic := range s.Topics {
@@ -189,6 +194,36 @@ func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
 	}
 	if worst := worstAfterRackLoss(p, Solve(p)); worst != 1 {
 		t.Errorf("a broker sends %.2f times an even share", worst)
+	}
+}
+
+// Each broker has a rack of its own, and all lists name the other site's brokers in the same order.
+func TestTheOtherSiteSharesTheLeadersOfASiteThatFails(t *testing.T) {
+	for _, perSite := range []int{2, 3} {
+		p := inCircle(2 * perSite)
+		p.Racks = len(p.Brokers)
+		p.Sites = slices.Collect(slices.Chunk(upTo(p.Racks), perSite))
+		for b := range p.Brokers {
+			p.Brokers[b].Rack = int16(b)
+		}
+		for i := range p.Topics[0].Partitions {
+			part := &p.Topics[0].Partitions[i]
+			own, other := p.Sites[int(part.Leader)/perSite], p.Sites[1-int(part.Leader)/perSite]
+			at := slices.Index(own, part.Leader)
+			part.Replicas = slices.Concat(own[at:], own[:at], other)
+		}
+		// The preference for the leader's own site keeps its brokers ahead of the others.
+		p.Topics = append(p.Topics, p.Topics[0])
+		for site := range p.Topics {
+			topic := &p.Topics[site]
+			isElsewhere := func(part Partition) bool { return !has(p.Sites[site], part.Leader) }
+			topic.Partitions = slices.DeleteFunc(slices.Clone(topic.Partitions), isElsewhere)
+			topic.LeaderRank, topic.LeaderRanks = slices.Repeat([]int16{1}, p.Racks), 1
+			clear(topic.LeaderRank[site*perSite:][:perSite])
+		}
+		if worst := worstAfterLoss(p, Solve(p), p.Sites); worst != 1 {
+			t.Errorf("%d brokers per site: one sends %.2f times an even share", perSite, worst)
+		}
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 // fill gives every missing replica a broker, topic by topic. Among the brokers with space, it
 // takes the one with the fewest replicas of the topic, then the fewest of all topics.
 func (m *model) fill() {
-	f := filler{model: m, ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
+	f := filler{model: m, ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
 	var incomplete []*partition
 	for i := range m.partitions {
 		if p := &m.partitions[i]; has(p.brokers, none) {
@@ -30,7 +30,7 @@ func (m *model) fill() {
 type filler struct {
 	*model
 	ofTopic       []int32 // the number of the topic's replicas on each broker
-	inRack        []int16 // the number of the partition's replicas in each rack
+	inDomain      []int16 // the number of the partition's replicas in each domain
 	ranOutOfSpace bool    // no broker had the space for some replica
 	byFreeSpace   bool    // it chooses brokers by free space instead of numbers of replicas
 }
@@ -79,12 +79,12 @@ const maxTies = 16
 // bestBroker returns the broker for a partition's next replica. There always is one, since
 // the partition is feasible.
 func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
-	f.countByRack(p, f.inRack)
+	f.countByDomain(p, f.inDomain)
 	best := int16(none)
 	var bestScore [3]int64
 	ties := 0
 	for _, g := range p.topic.groups {
-		if g.rank > worstRank || !p.fitsInRack(f.inRack, g.rack) {
+		if g.rank > worstRank || !f.fitsInRack(p, f.inDomain, g.rack) {
 			continue
 		}
 		for _, brokers := range rotated(g.brokers, p.firstSlot) {

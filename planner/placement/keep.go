@@ -9,7 +9,7 @@ import (
 // and keeps a replica if the rest can still be placed within the bounds. The sets that can stay form
 // a matroid, so this greedy choice keeps as many as possible. Any plan has to copy what is missing.
 func (m *model) keep() {
-	k := keeper{model: m, inRack: make([]int16, m.rackCount), replicasBefore: slices.Clone(m.replicas)}
+	k := keeper{model: m, inDomain: make([]int16, m.domains.Len()), replicasBefore: slices.Clone(m.replicas)}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
 			for _, b := range p.Replicas {
@@ -29,7 +29,7 @@ func (m *model) keep() {
 type keeper struct {
 	*model
 	replicasBefore []int32          // the number of replicas on each broker before the plan
-	inRack         []int16          // the number of the partition's replicas in each rack
+	inDomain       []int16          // the number of the partition's replicas in each domain
 	candidates     []presentReplica // a buffer for bestFirst
 	chosen         []int16          // a buffer for the selections of the partition
 }
@@ -140,17 +140,17 @@ func (k *keeper) bestFirst(p *partition) []presentReplica {
 // take keeps each of the replicas that fits the bounds, in their order. It leaves a place free in
 // reservedRack, unless that is none.
 func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int16) (out selection) {
-	clear(k.inRack)
+	clear(k.inDomain)
 	if reservedRack != none {
-		k.inRack[reservedRack]++
+		k.inDomain[reservedRack]++
 	}
 	first := len(k.chosen)
 	for _, r := range replicas {
 		rack := k.rackOf[r.broker]
-		if has(out.brokers, r.broker) || !p.fitsInRack(k.inRack, rack) {
+		if has(out.brokers, r.broker) || !k.fitsInRack(p, k.inDomain, rack) {
 			continue
 		}
-		k.inRack[rack]++
+		k.inDomain[rack]++
 		k.chosen = append(k.chosen, r.broker)
 		out.brokers = k.chosen[first:]
 		if r.health <= inSync {
@@ -164,8 +164,8 @@ func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int1
 // one, or a place on such a broker stays free. It reports whether that is possible.
 func (k *keeper) takeWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
 	rackAdmits := func(rack int16) bool {
-		clear(k.inRack)
-		return p.fitsInRack(k.inRack, rack)
+		clear(k.inDomain)
+		return k.fitsInRack(p, k.inDomain, rack)
 	}
 	consider := func(s selection) {
 		if !ok || best.worse(s) {

@@ -48,12 +48,17 @@ func (m *model) forcedCopies(p *partition) int {
 			lacksLeader = lacksLeader && t.rank(b) >= t.LeaderRanks
 		}
 	}
-	var canStay, unfilled int16
-	for r, bound := range p.bounds {
-		canStay += min(present[r], bound.Max)
-		unfilled += max(0, bound.Min-present[r])
+	var canStay, mustArrive int16
+	for _, s := range m.domains.sites {
+		var withinRacks, unfilled int16
+		for _, rack := range s.racks {
+			withinRacks += min(present[rack], p.bounds[rack].Max)
+			unfilled += max(0, p.bounds[rack].Min-present[rack])
+		}
+		canStay += min(withinRacks, p.bounds[s.domain].Max-unfilled)
+		mustArrive += max(unfilled, p.bounds[s.domain].Min-withinRacks)
 	}
-	copies := int(max(p.RF-canStay, unfilled))
+	copies := int(max(p.RF-canStay, mustArrive))
 	if lacksLeader {
 		return max(copies, 1)
 	}

@@ -10,8 +10,10 @@ const none = -1
 // A slot is one replica of one partition. The slots of a partition are next to each other.
 type model struct {
 	*Problem
+	domains    *Domains
 	rackCount  int     // Problem.Racks, plus one for the brokers without a rack
-	rackOf     []int16 // the rack of each broker
+	rackOf     []int16 // the domain of each broker's rack
+	siteOf     []int16 // the domain of each broker's site
 	usable     []int16 // the brokers that are alive and do not drain
 	topics     []topic
 	partitions []partition // the partitions of all topics, in the order of topics
@@ -44,7 +46,7 @@ type topic struct {
 // the same leader preference share one.
 type brokerSet struct {
 	eligible   []bool  // whether each broker is eligible
-	eligibleIn []int16 // the number of eligible brokers in each rack
+	eligibleIn []int16 // the number of eligible brokers in each domain
 	ranks      []int16 // the same as Topic.LeaderRank
 	groups     []brokerGroup
 }
@@ -62,7 +64,7 @@ type partition struct {
 	*Partition
 	topic      *topic
 	brokers    []int16 // its part of model.brokerOf
-	bounds     []Bound // the bound of each rack, or nil if no stage can move the partition
+	bounds     []Bound // the bound of each domain, or nil if no stage can move the partition
 	id         int32   // its index within the topic
 	firstSlot  int32
 	leader     int16 // the preferred leader, or none
@@ -77,12 +79,13 @@ type partition struct {
 
 // newBrokerModel returns a model with only the brokers of a problem.
 func newBrokerModel(in *Problem) *model {
-	m := &model{Problem: in, rackCount: in.Racks + 1}
+	m := &model{Problem: in, domains: NewDomains(in.Racks, in.Sites), rackCount: in.Racks + 1}
 	for b, broker := range in.Brokers {
 		if broker.Rack == none {
-			broker.Rack = int16(in.Racks)
+			broker.Rack = m.domains.NoRack()
 		}
 		m.rackOf = append(m.rackOf, broker.Rack)
+		m.siteOf = append(m.siteOf, m.domains.SiteOf(broker.Rack))
 		if broker.Alive && !broker.Drains {
 			m.usable = append(m.usable, int16(b))
 		}
@@ -249,11 +252,11 @@ func appendKey(key []byte, numbers ...int16) []byte {
 
 // newBrokerSet groups the eligible brokers of a topic.
 func (m *model) newBrokerSet(t *Topic) *brokerSet {
-	s := &brokerSet{eligible: make([]bool, len(m.Brokers)), eligibleIn: make([]int16, m.rackCount), ranks: t.LeaderRank}
+	s := &brokerSet{eligible: make([]bool, len(m.Brokers)), eligibleIn: make([]int16, m.domains.Len()), ranks: t.LeaderRank}
 	for _, b := range t.Eligible {
 		rack := m.rackOf[b]
 		s.eligible[b] = true
-		s.eligibleIn[rack]++
+		m.domains.Add(s.eligibleIn, rack, 1)
 		i := slices.IndexFunc(s.groups, func(g brokerGroup) bool { return g.rack == rack && g.rank == s.rank(b) })
 		if i < 0 {
 			i = len(s.groups)

@@ -8,7 +8,9 @@ import "slices"
 type Problem struct {
 	Brokers []Broker
 	Racks   int
-	Topics  []Topic
+	// Sites has the racks of each site. It is nil if the cluster has no sites.
+	Sites  [][]int16
+	Topics []Topic
 	// Headroom is the free space that a copy needs, as a multiple of its size. Below 1 counts as 1.
 	Headroom float64
 	// Balance is nil if only rules can move replicas.
@@ -50,14 +52,14 @@ type Disk struct {
 	Cordoned int64
 }
 
-// RackSpread is how the replicas of a partition are spread over racks.
+// RackSpread is how the replicas of a partition are spread over racks and sites.
 type RackSpread uint8
 
 // The rack spreads.
 const (
-	SpreadNone     RackSpread = iota // racks do not matter
-	SpreadEven                       // each rack holds RF / racks replicas, rounded up or down
-	SpreadDistinct                   // each rack holds at most one replica
+	SpreadNone     RackSpread = iota // racks and sites do not matter
+	SpreadEven                       // sites hold equal numbers of replicas, or one more; so do the racks of a site
+	SpreadDistinct                   // sites are as in SpreadEven, and each rack holds at most one replica
 	SpreadPerRack                    // each rack holds exactly the number in Topic.PerRack
 )
 
@@ -119,7 +121,7 @@ type Partition struct {
 	Stays []int16
 	// Pin is the exact list that the partition must get, or nil.
 	Pin []int16
-	// Bounds has a bound for each rack, and replaces Topic.RackSpread. It is nil for most partitions.
+	// Bounds has a bound for each of the [Domains], and replaces Topic.RackSpread. It is nil for most partitions.
 	Bounds []Bound
 	// Size is the bytes of one replica, or -1 if it is unknown.
 	Size int64
@@ -130,9 +132,6 @@ type Partition struct {
 // IsDropped reports whether a broker's replica is lost, and is not rebuilt because the replication
 // factor is lowered. The broker then does not count for the spread over racks.
 func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
-
-// Bound is the fewest and the most replicas of a partition that a rack can hold.
-type Bound struct{ Min, Max int16 }
 
 // Balance asks for an even load over the whole cluster.
 type Balance struct {
@@ -202,8 +201,8 @@ type Infeasible struct {
 	Rule      Rule
 	Partition int32
 	RF        int
-	// Rack is the rack that cannot meet the rule, or -1 if no single rack is at fault.
-	Rack int
+	// Domain is the rack or site that cannot meet the rule, or -1 if no single one is at fault.
+	Domain int16
 	// Need is how many replicas or brokers the rule needs, and Have is how many are possible.
 	Need, Have int
 }
@@ -215,6 +214,7 @@ type Rule string
 const (
 	RuleEnoughBrokers  Rule = "enough_brokers"
 	RuleEven           Rule = "rack_spread_even"
+	RuleSites          Rule = "site_spread"
 	RuleDistinct       Rule = "rack_spread_distinct"
 	RulePerRack        Rule = "per_rack"
 	RulePin            Rule = "pin"

@@ -3,8 +3,6 @@ package placement
 import (
 	"math"
 	"slices"
-
-	"ballast/state"
 )
 
 // anyRank is a leader rank that every broker meets.
@@ -19,28 +17,35 @@ func (m *model) canKeep(p *partition, b int16) bool { return p.allows(b) || m.is
 // canAdd reports whether a broker is eligible for the partition and has no replica of it yet.
 func (p *partition) canAdd(b int16) bool { return !has(p.brokers, b) && p.allows(b) }
 
-// racksAllow reports whether the rack bounds let the replica on a broker move to a rack.
-func (m *model) racksAllow(p *partition, from, toRack int16) bool {
+// boundsAllow reports whether a partition's bounds let the replica on a broker move to a rack.
+func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	fromRack := m.rackOf[from]
 	if fromRack == toRack {
 		return true
 	}
+	fromSite, toSite := m.siteOf[from], m.domains.SiteOf(toRack)
+	return p.canShift(m.rackOf, fromRack, toRack) && (fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite))
+}
+
+// canShift reports whether the bounds of two racks, or of two sites, let a replica move from one to the
+// other. domainOf has the rack or the site of each broker.
+func (p *partition) canShift(domainOf []int16, from, to int16) bool {
 	var inSource, inTarget int16
 	for _, b := range p.brokers {
-		switch m.rackOf[b] {
-		case fromRack:
+		switch domainOf[b] {
+		case from:
 			inSource++
-		case toRack:
+		case to:
 			inTarget++
 		}
 	}
-	return inSource > p.bounds[fromRack].Min && inTarget < p.bounds[toRack].Max
+	return inSource > p.bounds[from].Min && inTarget < p.bounds[to].Max
 }
 
 // rulesAllow reports whether the replica on a broker can move to a rack, and to a broker of
 // that leader rank. The target or one of the other replicas must have the partition's neededRank.
 func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
-	if !m.racksAllow(p, from, toRack) {
+	if !m.boundsAllow(p, from, toRack) {
 		return false
 	}
 	return toRank <= p.neededRank || p.bestRank(from) <= p.neededRank
@@ -65,27 +70,16 @@ func (p *partition) bestRank(except int16) int16 {
 
 // fitsInRack reports whether a partition can have one more replica in a rack, and still place the
 // rest within its bounds. inRack has the replicas that it has so far in each rack.
-func (p *partition) fitsInRack(inRack []int16, rack int16) bool {
-	needed := 0
-	for r, bound := range p.bounds {
-		n := inRack[r]
-		if int16(r) == rack {
-			n++
-		}
-		if n > bound.Max {
-			return false
-		}
-		needed += int(max(n, bound.Min))
-	}
-	return needed <= len(p.brokers)
+func (m *model) fitsInRack(p *partition, inRack []int16, rack int16) bool {
+	return m.domains.fitsOneMore(p.bounds, len(p.brokers), inRack, rack)
 }
 
-// countByRack sets inRack to the number of a partition's replicas in each rack.
-func (m *model) countByRack(p *partition, inRack []int16) {
-	clear(inRack)
+// countByDomain sets counts to the number of a partition's replicas in each domain.
+func (m *model) countByDomain(p *partition, counts []int16) {
+	clear(counts)
 	for _, b := range p.brokers {
 		if b != none {
-			inRack[m.rackOf[b]]++
+			m.domains.Add(counts, m.rackOf[b], 1)
 		}
 	}
 }
@@ -107,86 +101,70 @@ func (m *model) hasOwnBounds(p *Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(b int16) bool { return m.isExempt(p, b) })
 }
 
-// EvenBound returns how many of rf replicas each rack holds if they are spread evenly over a number of racks.
-func EvenBound(rf, racks int16) Bound {
-	least, most := state.EvenSpread(int(rf), int(racks))
-	return Bound{Min: int16(least), Max: int16(most)}
-}
-
-// Allows reports whether a rack can hold a number of replicas.
-func (b Bound) Allows(replicas int16) bool { return b.Min <= replicas && replicas <= b.Max }
-
-// Including widens a bound so that it allows a number of replicas.
-func (b Bound) Including(replicas int16) Bound {
-	return Bound{Min: min(b.Min, replicas), Max: max(b.Max, replicas)}
-}
-
-// RackBounds returns how many replicas of a partition each rack can hold. brokersIn has the number of
-// brokers that the partition can use in each rack. Both lists have one more entry at the end, for
-// brokers without a rack.
-func (t *Topic) RackBounds(rf int16, brokersIn []int16) []Bound {
-	out := slices.Repeat([]Bound{{Min: 0, Max: rf}}, len(brokersIn))
-	racks := out[:len(out)-1]
+// Bounds returns how many of a partition's rf replicas each domain can hold under the topic's
+// RackSpread. brokersIn has the number of brokers that the partition can use in each domain.
+func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 	switch t.RackSpread {
-	case SpreadNone:
 	case SpreadEven:
-		inUse := int16(0)
-		for r := range racks {
-			if brokersIn[r] > 0 {
-				inUse++
+		bounds := d.EvenBounds(rf, brokersIn)
+		for rack := range d.NoRack() {
+			if brokersIn[rack] == 0 {
+				bounds[rack] = Bound{Max: rf}
 			}
 		}
-		for r := range racks {
-			if brokersIn[r] > 0 {
-				racks[r] = EvenBound(rf, inUse)
-			}
-		}
+		return bounds
 	case SpreadDistinct:
-		for r := range racks {
-			racks[r].Max = 1
+		bounds := d.EvenBounds(rf, brokersIn)
+		for rack := range d.NoRack() {
+			bounds[rack] = Bound{Max: 1}
 		}
+		return bounds
 	case SpreadPerRack:
-		clear(out)
-		for r, n := range t.PerRack {
-			racks[r] = Bound{Min: n, Max: n}
+		bounds := d.Unbounded(rf)
+		clear(bounds[:d.NoRack()+1])
+		for rack, n := range t.PerRack {
+			bounds[rack] = Exactly(n)
 		}
+		return bounds
+	default:
+		return d.Unbounded(rf)
 	}
-	return out
 }
 
-// rackBounds returns the rack bounds of a partition, and how many brokers it can use in each rack.
-// A broker that is down counts if it has a replica, so a restart never changes the bounds.
-func (m *model) rackBounds(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
+// boundsOf returns the bounds of a partition, and how many brokers it can use in each domain.
+// A broker that is down counts if it has a replica, so that a restart never makes a placement illegal.
+func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
 	brokersIn = slices.Clone(t.eligibleIn)
 	for _, b := range p.Replicas {
 		if !t.eligible[b] && m.isExempt(p, b) {
-			brokersIn[m.rackOf[b]]++
+			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
 	leaveOutLost := func(dropped bool) {
 		for _, b := range p.Lost {
 			if t.eligible[b] && p.IsDropped(b) == dropped {
-				brokersIn[m.rackOf[b]]--
+				m.domains.Add(brokersIn, m.rackOf[b], -1)
 			}
 		}
 	}
 	leaveOutLost(true)
-	bounds = t.RackBounds(p.RF, brokersIn)
-	copy(bounds, p.Bounds)
-	leaveOutLost(false) // These replicas are rebuilt, so their racks have counted for the bounds.
+	if bounds = slices.Clone(p.Bounds); bounds == nil {
+		bounds = t.Bounds(m.domains, p.RF, brokersIn)
+	}
+	leaveOutLost(false) // These replicas are rebuilt, so their domains have counted for the bounds.
 	return bounds, brokersIn
 }
 
-// reachableBounds returns the rack bounds of a partition, in which no rack holds more replicas than
+// reachableBounds returns the bounds of a partition, in which no rack holds more replicas than
 // it has brokers. usual caches the bounds that most partitions have, by replication factor.
 func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound) []Bound {
 	isUsual := !m.hasOwnBounds(p)
 	if isUsual && usual[p.RF] != nil {
 		return usual[p.RF]
 	}
-	bounds, brokersIn := m.rackBounds(t, p)
-	for r := range bounds {
-		bounds[r].Max = min(bounds[r].Max, brokersIn[r])
+	bounds, brokersIn := m.boundsOf(t, p)
+	for rack := range m.rackCount {
+		bounds[rack].Max = min(bounds[rack].Max, brokersIn[rack])
 	}
 	bounds = m.internBounds(bounds)
 	if isUsual {
@@ -207,9 +185,9 @@ func (m *model) internBounds(bounds []Bound) []Bound {
 	return m.knownBounds[string(key)]
 }
 
-// Feasible reports whether a topic can meet its rules on the given brokers.
-func Feasible(brokers []Broker, racks int, t *Topic) bool {
-	m := newBrokerModel(&Problem{Brokers: brokers, Racks: racks})
+// Feasible reports whether a topic can meet its rules on the brokers of a problem.
+func Feasible(in *Problem, t *Topic) bool {
+	m := newBrokerModel(in)
 	return m.firstInfeasible(&topic{Topic: t, brokerSet: m.newBrokerSet(t)}) == nil
 }
 
@@ -242,44 +220,63 @@ func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 	if p.Pin != nil {
 		return m.infeasiblePin(t, p)
 	}
-	bounds, brokersIn := m.rackBounds(t, p)
+	bounds, brokersIn := m.boundsOf(t, p)
 	rf := int(p.RF)
-	var brokers, least, most int
-	for _, n := range brokersIn {
+	brokers := 0
+	for _, n := range brokersIn[:m.rackCount] {
 		brokers += int(n)
 	}
 	if rf < 1 || brokers < rf {
-		return &Infeasible{Rule: RuleEnoughBrokers, Need: rf, Have: brokers, Rack: none}
+		return &Infeasible{Rule: RuleEnoughBrokers, Need: rf, Have: brokers, Domain: none}
 	}
-	for r, bound := range bounds {
-		if brokersIn[r] < bound.Min {
-			return &Infeasible{Rule: t.spreadRule(), Need: int(bound.Min), Have: int(brokersIn[r]), Rack: r}
-		}
-		least += int(bound.Min)
-		most += int(min(bound.Max, brokersIn[r]))
+	if broken := m.infeasibleBounds(t, rf, bounds, brokersIn); broken != nil {
+		return broken
 	}
-	if least > rf {
-		return &Infeasible{Rule: t.spreadRule(), Need: least, Have: rf, Rack: none}
-	}
-	if most < rf {
-		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: most, Rack: none}
-	}
-	if t.LeaderRequired && !m.admitsRequiredLeader(t, p, bounds, least < rf) {
-		return &Infeasible{Rule: RuleLeaderRequired, Need: 1, Rack: none}
+	if t.LeaderRequired && !m.admitsRequiredLeader(t, p, bounds) {
+		return &Infeasible{Rule: RuleLeaderRequired, Need: 1, Domain: none}
 	}
 	return nil
 }
 
-// admitsRequiredLeader reports whether the rack bounds admit a replica on a broker in the
-// leader preference. spare means that the lower bounds leave one replica that can go to any rack.
-func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound, spare bool) bool {
-	for i := range m.Brokers {
-		b := int16(i)
+// infeasibleBounds returns why rf replicas do not fit into some bounds, or nil if they do. brokersIn
+// has the number of usable brokers in each domain.
+func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []int16) *Infeasible {
+	capacity := make([]int16, len(bounds)) // the most replicas that each domain's brokers and racks allow
+	var least, inRacks, inSites int
+	for rack := range int16(m.rackCount) {
+		m.domains.Add(capacity, rack, min(bounds[rack].Max, brokersIn[rack]))
+		least += int(bounds[rack].Min)
+		inRacks += int(capacity[rack])
+	}
+	for _, s := range m.domains.sites {
+		if need, have := bounds[s.domain].Min, capacity[s.domain]; have < need {
+			return &Infeasible{Rule: RuleSites, Need: int(need), Have: int(have), Domain: s.domain}
+		}
+		inSites += int(min(bounds[s.domain].Max, capacity[s.domain]))
+	}
+	for rack := range int16(m.rackCount) {
+		if need, have := bounds[rack].Min, brokersIn[rack]; have < need {
+			return &Infeasible{Rule: t.spreadRule(), Need: int(need), Have: int(have), Domain: rack}
+		}
+	}
+	switch {
+	case least > rf:
+		return &Infeasible{Rule: t.spreadRule(), Need: least, Have: rf, Domain: none}
+	case inRacks < rf:
+		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: inRacks, Domain: none}
+	case inSites < rf:
+		return &Infeasible{Rule: RuleSites, Need: rf, Have: inSites, Domain: none}
+	}
+	return nil
+}
+
+// admitsRequiredLeader reports whether the bounds admit a replica on a broker in the leader preference.
+func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) bool {
+	noReplicas := make([]int16, m.rackCount)
+	for b := range int16(len(m.Brokers)) {
 		canGet := t.eligible[b] && !has(p.Lost, b)
 		canKeep := p.wasOn(b) && m.isExempt(p, b)
-		bound := bounds[m.rackOf[b]]
-		rackAdmits := bound.Max > 0 && (bound.Min > 0 || spare)
-		if (canGet || canKeep) && rackAdmits && t.rank(b) < t.LeaderRanks {
+		if (canGet || canKeep) && t.rank(b) < t.LeaderRanks && m.domains.fitsOneMore(bounds, int(p.RF), noReplicas, m.rackOf[b]) {
 			return true
 		}
 	}
@@ -299,7 +296,7 @@ func (m *model) infeasiblePin(t *topic, p *Partition) *Infeasible {
 		}
 	}
 	if usable < len(p.Pin) || usable == 0 {
-		return &Infeasible{Rule: RulePin, Need: len(p.Pin), Have: usable, Rack: none}
+		return &Infeasible{Rule: RulePin, Need: len(p.Pin), Have: usable, Domain: none}
 	}
 	return nil
 }

@@ -17,6 +17,10 @@ func after(p *Problem, s *Solution) *Problem {
 		for i := range parts {
 			list := s.Topics[t].Replicas[i]
 			lagging := parts[i].OutOfISR
+			if len(parts[i].Lost) > 0 && p.Sites != nil {
+				// The rack of the lost replica still counts for the spread within its site.
+				parts[i].Bounds = newModel(p).topics[t].partitions[i].bounds
+			}
 			parts[i].Replicas, parts[i].OutOfISR, parts[i].Leader = list, nil, -1
 			for _, b := range list {
 				if !p.Brokers[b].Alive || slices.Contains(lagging, b) {
@@ -32,15 +36,20 @@ func after(p *Problem, s *Solution) *Problem {
 }
 
 func TestASecondSolutionChangesNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		p := drawProblem(t)
-		first := Solve(p)
-		second := Solve(after(p, first))
-		if !reflect.DeepEqual(listsOf(first), listsOf(second)) {
-			t.Fatalf("%v, then %v\n%+v", listsOf(first), listsOf(second), *p)
-		}
-		if second.Copies != 0 || second.LeaderMoves != 0 {
-			t.Fatalf("%d copies, %d leaders", second.Copies, second.LeaderMoves)
-		}
-	})
+	rapid.Check(t, func(t *rapid.T) { checkSecondSolution(t, drawProblem(t)) })
+}
+
+func TestASecondSolutionWithSitesChangesNothing(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) { checkSecondSolution(t, drawStretched(t)) })
+}
+
+func checkSecondSolution(t *rapid.T, p *Problem) {
+	first := Solve(p)
+	second := Solve(after(p, first))
+	if !reflect.DeepEqual(listsOf(first), listsOf(second)) {
+		t.Fatalf("%v, then %v\n%+v", listsOf(first), listsOf(second), *p)
+	}
+	if second.Copies != 0 || second.LeaderMoves != 0 {
+		t.Fatalf("%d copies, %d leaders", second.Copies, second.LeaderMoves)
+	}
 }

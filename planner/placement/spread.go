@@ -12,7 +12,7 @@ type spreader struct {
 	flow        *flow
 	topic       *topic
 	ofTopic     []int32 // the number of the topic's replicas on each broker
-	inRack      []int16 // the number of one partition's replicas in each rack
+	inDomain    []int16 // the number of one partition's replicas in each domain
 	queues      []queue // the replicas that each broker could give to each group
 	blockedSeen int     // how many units were blocked when the heads of the queues were found
 
@@ -22,7 +22,7 @@ type spreader struct {
 }
 
 func newSpreader(m *model) *spreader {
-	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inRack: make([]int16, m.rackCount)}
+	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
 }
 
 // maxReturnTests bounds the search for replicas that can return, per topic. It is enough for
@@ -37,7 +37,7 @@ func (s *spreader) spread(t *topic) bool {
 		return false
 	}
 	s.prepare(t)
-	isSimple := len(s.displaced) == 0 && t.hasOneReplicaPerRack()
+	isSimple := len(s.displaced) == 0 && s.hasOneReplicaPerRack(t)
 	byMoves := s.moveGreedily()
 	if isSimple && !t.lackedSpace {
 		return byMoves // Any broker of a rack can take any of its replicas, so no path gains more.
@@ -79,10 +79,11 @@ func (t *topic) hasReplicasToSpread() bool {
 }
 
 // hasOneReplicaPerRack reports whether the rules tie each replica to a different rack, and to nothing else.
-func (t *topic) hasOneReplicaPerRack() bool {
+func (m *model) hasOneReplicaPerRack(t *topic) bool {
 	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
-		if p := &t.partitions[i]; len(p.Lost) > 0 || slices.ContainsFunc(p.bounds, isLoose) {
+		p := &t.partitions[i]
+		if len(p.Lost) > 0 || (p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], isLoose)) {
 			return false
 		}
 	}
@@ -190,13 +191,8 @@ func (s *spreader) legal(slot int32) bool {
 			return false
 		}
 	}
-	s.countByRack(p, s.inRack)
-	for r, bound := range p.bounds {
-		if !bound.Allows(s.inRack[r]) {
-			return false
-		}
-	}
-	return p.bestRank(none) <= p.neededRank
+	s.countByDomain(p, s.inDomain)
+	return slices.EqualFunc(p.bounds, s.inDomain, Bound.Allows) && p.bestRank(none) <= p.neededRank
 }
 
 // prefers favours brokers that share few partitions with the partition's other brokers.

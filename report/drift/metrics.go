@@ -165,6 +165,9 @@ func (m metrics) addFailover(f *state.Failover) {
 	if f.Rack != nil {
 		peak.WithLabelValues("rack").Set(float64(f.Rack.NetworkOut))
 	}
+	if f.Site != nil {
+		peak.WithLabelValues("site").Set(float64(f.Site.NetworkOut))
+	}
 }
 
 func (m metrics) addLogDirs(brokers []state.Broker) {

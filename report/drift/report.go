@@ -120,7 +120,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Unmanaged = countUndeclared(s, d)
 		r.Brokers = loads(s, d)
-		r.Failover = s.Failover(s)
+		r.Failover = s.Failover(s, d.Sites.Of)
 		r.addLogDirs(p, s, d)
 	}
 	r.Drifted = r.hasDrift()

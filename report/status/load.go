@@ -22,14 +22,14 @@ type PartitionLoad struct {
 const topPartitions = 5
 
 // addUsage adds how full and how busy the brokers are, and the partitions that weigh most.
-func (rep *Report) addUsage(snap *state.Snapshot) {
+func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 	network := snap.NetworkUsage(snap)
 	for i := range rep.Brokers {
 		b := &rep.Brokers[i]
 		b.Usage = network[b.ID]
 		b.DiskPercent = snap.Broker(b.ID).DiskPercent(state.Load{}, 0, 0)
 	}
-	rep.Failover = snap.Failover(snap)
+	rep.Failover = snap.Failover(snap, d.Sites.Of)
 	rep.Largest = heaviest(snap, func(p *state.Partition) int64 { return p.Size.Bytes })
 	rep.Busiest = heaviest(snap, func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond })
 }

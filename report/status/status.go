@@ -206,7 +206,7 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addBrokers(snap, stored.brokers)
 	rep.HeldMinISR = heldTopics(recorded)
 	rep.addLogDirs(snap, recorded)
-	rep.addUsage(snap)
+	rep.addUsage(snap, d)
 	rep.useDeclaredDisks(d)
 }
 

@@ -30,6 +30,7 @@ type Log struct {
 	batchBytes  int           // how much of a record one request carries
 
 	avoid  []state.BrokerID // see PlaceTopic
+	siteOf func(rack string) string
 	hosted bool
 
 	topicID string // of the topic that runs is from; "" if it is unknown

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -209,6 +211,26 @@ func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 	if _, err := openLog(t, connect(t, s)).Records(t.Context()); err == nil || !strings.Contains(err.Error(), "needs Read") {
 		t.Error(err)
 	}
+}
+
+func TestAJournalInTwoSitesSurvivesTheLossOfEither(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		empty := sandbox.Empty(6, 6)
+		_, options := startInMemory(t, empty)
+		client := dial(t, options)
+		l := openLog(t, client)
+		inEast := func(rack string) bool { return rack <= empty.Broker(3).Rack }
+		l.PlaceTopic(nil, func(rack string) string { return strconv.FormatBool(inEast(rack)) }, false)
+		take(t, l)
+		s, err := client.Snapshot(t.Context())
+		must(t, err)
+		topic := s.Topic("journal")
+		replicas := topic.Partitions[0].Replicas
+		east := slices.DeleteFunc(slices.Clone(replicas), func(id state.BrokerID) bool { return !inEast(s.Broker(id).Rack) })
+		if minISR, _ := topic.MinISR(); len(replicas) != 4 || len(east) != 2 || minISR != 2 {
+			t.Errorf("it is on %v, with a min ISR of %d", replicas, minISR)
+		}
+	})
 }
 
 // Broker 1 comes first in the metadata and accepts connections.

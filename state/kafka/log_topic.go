@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,16 +10,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
 // logReplicas is the replication factor of a new log, if there are enough brokers.
 const logReplicas = 3
 
+// logMinISR is the min.insync.replicas of a new log, if it has more replicas than that.
+const logMinISR = 2
+
 // PlaceTopic says how Lock creates the topic if it is missing. The topic gets no replicas on the brokers
-// to avoid, unless no others are alive. A hosted cluster chooses the brokers itself.
-func (l *Log) PlaceTopic(avoid []state.BrokerID, hosted bool) {
+// to avoid, unless no others are alive. siteOf returns the site of a rack, or "". A hosted cluster
+// chooses the brokers itself.
+func (l *Log) PlaceTopic(avoid []state.BrokerID, siteOf func(rack string) string, hosted bool) {
 	l.avoid = avoid
+	l.siteOf = siteOf
 	l.hosted = hosted
 }
 
@@ -39,8 +46,8 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	return l.checkConfigs(ctx, t)
 }
 
-// chooseBrokers returns the replicas of a new topic: in different racks, and not on
-// brokers that are being emptied.
+// chooseBrokers returns the replicas of a new topic: in different sites and racks, and not on
+// brokers that are being emptied. Two sites get two replicas each, so that either can fail.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
 	alive := slices.DeleteFunc(brokers, func(b state.Broker) bool { return !b.Alive })
 	candidates := slices.DeleteFunc(slices.Clone(alive), func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) })
@@ -48,14 +55,26 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 		candidates = alive
 	}
 	var replicas []state.BrokerID
-	usedRacks := map[string]bool{}
-	for len(replicas) < logReplicas && len(candidates) > 0 {
-		next := max(0, slices.IndexFunc(candidates, func(b state.Broker) bool { return !usedRacks[b.Rack] }))
-		b := candidates[next]
-		candidates = slices.Delete(candidates, next, next+1)
+	inSite, inRack := map[string]int{}, map[string]int{}
+	siteOf := func(b state.Broker) string {
+		if l.siteOf == nil {
+			return ""
+		}
+		return l.siteOf(b.Rack)
+	}
+	wanted := logReplicas
+	if sites := len(lists.GroupBy(candidates, siteOf)); sites == 2 && !l.hosted {
+		wanted = sites * logMinISR
+	}
+	for len(replicas) < wanted && len(candidates) > 0 {
+		b := slices.MinFunc(candidates, func(a, b state.Broker) int {
+			return cmp.Or(cmp.Compare(inSite[siteOf(a)], inSite[siteOf(b)]), cmp.Compare(inRack[a.Rack], inRack[b.Rack]))
+		})
+		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
 		lastResort := len(replicas)+len(candidates) == 0
 		if lastResort || !l.isCordoned(ctx, b.ID) {
-			usedRacks[b.Rack] = true
+			inSite[siteOf(b)]++
+			inRack[b.Rack]++
 			replicas = append(replicas, b.ID)
 		}
 	}
@@ -72,7 +91,7 @@ func (l *Log) isCordoned(ctx context.Context, id state.BrokerID) bool {
 // refuse a choice of brokers, a min ISR or a replication factor.
 func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
-	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, len(replicas)-1))}
+	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, min(logMinISR, len(replicas)-1)))}
 	for _, config := range []map[string]string{strict, plain} {
 		if !l.hosted {
 			choices = append(choices, state.NewTopic{Name: l.opts.Topic, Assignments: [][]state.BrokerID{replicas}, Config: config})

@@ -75,6 +75,7 @@ var Language = withCommonAttributes([]BlockSchema{
 		},
 	},
 	{Name: "broker_class", Labels: []string{"name"}, Optional: []string{"brokers", "racks"}},
+	{Name: "site", Labels: []string{"name"}, Required: []string{"racks"}, Clusters: ClustersRequired},
 	{Name: "team", Labels: []string{"name"}, Optional: []string{"topics"}},
 	{Name: "defaults", Optional: append([]string{"topics", "undeclared"}, sharedAttributes...), Blocks: withOn(sharedAttributes, sharedBlocks)},
 	{Name: "topic", Labels: []string{"name"}, Optional: topicAttributes, Blocks: withOn(topicAttributes, sharedBlocks), Named: true},
@@ -123,7 +124,7 @@ var (
 	sharedAttributes = []string{"partitions", "replication_factor", "keyed", "ignore_config", "config", "min_insync_replicas"}
 	sharedBlocks     = []BlockSchema{
 		{Name: "replicas", Optional: []string{"racks", "brokers", "class", "rack_spread", "per_rack", "pin", "balance"}},
-		{Name: "leaders", Optional: []string{"racks", "brokers", "required", "balance"}},
+		{Name: "leaders", Optional: []string{"racks", "brokers", "sites", "required", "balance"}},
 	}
 )
 

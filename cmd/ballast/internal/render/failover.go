@@ -32,6 +32,9 @@ func failoverWords(t *plans.Takeover) string {
 	if before.Rack != nil && after.Rack != nil {
 		words += ", and " + change(before.Rack, after.Rack) + " if a rack fails"
 	}
+	if before.Site != nil && after.Site != nil {
+		words += ", and " + change(before.Site, after.Site) + " if a site fails"
+	}
 	if !changes {
 		return ""
 	}
@@ -47,6 +50,9 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), PerSecond(f.Broker.NetworkOut))
 	if p := f.Rack; p != nil {
 		rows.Add("rack "+QuoteIfNeeded(p.FailedRack), int32(p.Broker), PerSecond(p.NetworkOut))
+	}
+	if p := f.Site; p != nil {
+		rows.Add("site "+QuoteIfNeeded(p.FailedSite), int32(p.Broker), PerSecond(p.NetworkOut))
 	}
 	return []layout.TitledTable{{Title: "After the worst failure", Table: rows}}
 }

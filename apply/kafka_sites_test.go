@@ -1,0 +1,69 @@
+package apply_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/config"
+	"ballast/internal/wait"
+	"ballast/state"
+	"ballast/state/clustertest/realkafka"
+)
+
+// Brokers 1 to 4 are in the east, and 5 and 6 in the west. Both topics begin with partitions of
+// 2 + 2 and of 3 + 1 replicas. Only the one that ignores sites stops taking writes without the east.
+func TestKafkaASiteStopsAfterADrain(t *testing.T) {
+	r := newReal(t)
+	lists := [][]state.BrokerID{list(1, 3, 5, 6), list(5, 1, 4, 6), list(2, 4, 5, 6), list(1, 3, 4, 5), list(2, 3, 4, 6)}
+	stretched, ignoring := wanted("stretched", len(lists), 4), wanted("ignoring", len(lists), 4)
+	ignoring.Replicas.RackSpread = config.SpreadNone
+	for _, topic := range []config.Topic{stretched, ignoring} {
+		topic.Config[state.MinISRConfig] = "2"
+		r.topic(topic.Name, mb, lists...)
+	}
+	d := draining(limited(20*mb, ignoring, stretched), 1)
+	d.Sites = config.Sites{{Name: "east", Racks: []string{"r1", "r2"}}, {Name: "west", Racks: []string{"r3"}}}
+	defer r.uncordon(d)
+
+	stop := r.writeNumbers("stretched", len(lists))
+	p := r.plan(d)
+	r.done(p)
+	if loss := p.Takeover.SiteLoss; loss.Site != "east" || loss.Offline > 0 || loss.BelowMinISR == 0 {
+		t.Errorf("the plan predicts %+v", loss)
+	}
+	east := list(1, 2, 3, 4)
+	for _, id := range east {
+		defer r.kill(id)()
+	}
+	s := r.await("that no replica in the east is in sync", func(s *state.Snapshot) bool {
+		isInSyncInTheEast := func(p state.Partition) bool { return len(state.Without(p.ISR, east)) < len(p.ISR) }
+		return !slices.ContainsFunc(slices.Concat(s.Topic("stretched").Partitions, s.Topic("ignoring").Partitions), isInSyncInTheEast)
+	})
+
+	producer, err := realkafka.NewProducer([]string{r.cluster.Address(5), r.cluster.Address(6)})
+	r.must(err)
+	defer producer.Close()
+	refusing := 0
+	for _, topic := range []string{"stretched", "ignoring"} {
+		for _, partition := range s.Topic(topic).Partitions {
+			tp := state.TopicPartition{Topic: topic, Partition: partition.ID}
+			wait.UntilNil(r, "a leader answers for "+tp.String(), func() error {
+				err := producer.Write(t.Context(), tp, []byte("without the east"))
+				if !errors.Is(err, kerr.NotEnoughReplicas) {
+					return err
+				}
+				if refusing++; topic == "stretched" {
+					t.Errorf("%s on %v refuses acks=all", tp, partition.Replicas)
+				}
+				return nil
+			})
+		}
+	}
+	if refusing != p.Takeover.SiteLoss.BelowMinISR {
+		t.Errorf("%d partitions refuse acks=all, but the plan predicted %+v", refusing, p.Takeover.SiteLoss)
+	}
+	r.readsAll("stretched", stop())
+}

@@ -1,0 +1,80 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file compares the site blocks with the racks of the cluster.
+
+// BrokersWithoutSite returns a finding for each rack that is in no site, and one for the live brokers
+// without a rack. It returns nil if no sites are declared. Brokers that are down and have no replicas
+// do not count, so that a rack can leave its site once it is empty.
+func BrokersWithoutSite(d *config.Desired, s *state.Snapshot) []Finding {
+	return brokersWithoutSite(&cluster{config: d, snapshot: s})
+}
+
+func brokersWithoutSite(c *cluster) (found []Finding) {
+	sites := c.config.Sites
+	if len(sites) == 0 {
+		return nil
+	}
+	byRack := map[string][]state.BrokerID{}
+	for i := range c.snapshot.Brokers {
+		b := &c.snapshot.Brokers[i]
+		rack := c.rack(b)
+		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
+		if sites.Of(rack) == "" && (b.Alive || (rack != "" && slices.ContainsFunc(c.snapshot.Topics, hasReplicas))) {
+			byRack[rack] = append(byRack[rack], b.ID)
+		}
+	}
+	for _, rack := range slices.Sorted(maps.Keys(byRack)) {
+		f := Finding{
+			Code:    "rack_without_site",
+			Kind:    Ineffective,
+			Source:  sites[0].Source,
+			Summary: fmt.Sprintf("Rack %q is in no site", rack),
+			Detail: fmt.Sprintf("It has %s. ballast places no replicas until it knows the site of every rack. "+
+				"Add the rack to one of the site blocks: %s.", phrase.Brokers(byRack[rack]), phrase.List("%q", sites.Names())),
+			subject: rack,
+		}
+		if rack == "" {
+			f.Summary = "Brokers without a rack are in no site: " + phrase.List("%d", byRack[rack])
+			f.Detail = "ballast places no replicas until it knows the site of every broker. Set broker.rack on them, or remove the site blocks."
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// emptySites names the sites in which the cluster has no broker. If a broker is down and its rack is
+// unknown, it can be in any of them.
+func emptySites(c *cluster) (found []Finding) {
+	hasBrokers := map[string]bool{}
+	for i := range c.snapshot.Brokers {
+		b := &c.snapshot.Brokers[i]
+		if !b.Alive && c.rack(b) == "" {
+			return nil
+		}
+		hasBrokers[c.site(b)] = true
+	}
+	for _, site := range c.config.Sites {
+		if !hasBrokers[site.Name] {
+			found = append(found, Finding{
+				Code:    "site_without_brokers",
+				Kind:    Ineffective,
+				Source:  site.Source,
+				Summary: fmt.Sprintf("Site %q has no brokers", site.Name),
+				Detail: fmt.Sprintf("No broker is in %s. Once one joins, plans copy a share of the replicas there. "+
+					"To see that now, declare the brokers and run `ballast plan -what-if`.", phrase.NounAndList("rack", "%q", site.Racks)),
+				subject: site.Name,
+			})
+		}
+	}
+	return found
+}

@@ -1,0 +1,69 @@
+package findings_test
+
+import (
+	"testing"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// inSites puts racks a and b, with brokers 1, 2 and 4, in the east. Rack c, with broker 3, is in the west.
+func inSites(brokers ...config.Broker) *config.Desired {
+	d := declaring(brokers...)
+	d.Sites = config.Sites{{Name: "east", Racks: []string{"a", "b"}}, {Name: "west", Racks: []string{"c", "d"}}}
+	return d
+}
+
+func TestWhatTheLossOfASiteDoes(t *testing.T) {
+	const two = "min.insync.replicas 2"
+	s := lab(topic("a", two, ids{1, 2, 3}), topic("b", "", ids{1, 2}, ids{1, 3}))
+	equal(t, findings.SiteFailures(inSites(), s), []plans.Loss{
+		{Site: "east", Offline: 1, Partitions: []string{"b-0"}, BelowMinISR: 1},
+		{Site: "west"},
+	})
+	expect(t, diagnosed(inSites(), s, "site_failure"), "If a site fails, up to 1 partition goes offline", "refuses acks=all writes")
+	expect(t, diagnosed(declaring(), s, "site_failure"))
+
+	// The loss of a broker or a rack already does the same to these partitions.
+	expect(t, diagnosed(inSites(), lab(topic("a", "", ids{1}, ids{1, 4})), "site_failure"))
+
+	even, uneven := lab(topic("a", "", ids{1, 3})), lab(topic("a", "", ids{1, 2}))
+	expect(t, shown(inSites(), even, uneven), `(0 without this plan). The worst is site "east"`)
+	expect(t, shown(inSites(), uneven, even))
+}
+
+func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
+	for name, test := range map[string]struct {
+		fifth    state.Broker
+		declared string
+		replicas ids
+		want     []string
+	}{
+		"in a site":              {fifth: state.Broker{Rack: "d", Alive: true}},
+		"in another rack":        {fifth: state.Broker{Rack: "x", Alive: true}, want: []string{`Rack "x" is in no site`}},
+		"without a rack":         {fifth: state.Broker{Alive: true}, want: []string{"Brokers without a rack are in no site: 5"}},
+		"the cluster wins":       {fifth: state.Broker{Rack: "x", Alive: true}, declared: "d", want: []string{`Rack "x"`}},
+		"down and empty":         {fifth: state.Broker{Rack: "x"}},
+		"down with a replica":    {declared: "x", replicas: ids{5}, want: []string{`Rack "x"`}},
+		"down, in no known rack": {replicas: ids{5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := lab(topic("a", "", append(ids{1}, test.replicas...)))
+			test.fifth.ID = 5
+			s.Brokers = append(s.Brokers, test.fifth)
+			expect(t, diagnosed(inSites(config.Broker{ID: 5, Rack: test.declared}), s, "rack_without_site"), test.want...)
+			expect(t, diagnosed(declaring(), s, "rack_without_site"))
+		})
+	}
+}
+
+func TestASiteWithoutBrokers(t *testing.T) {
+	s := lab()
+	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
+	s.Brokers[2].Rack = "a"
+	expect(t, diagnosed(inSites(), s, "site_without_brokers"), `Site "west" has no brokers`)
+	s.Brokers[2] = state.Broker{ID: 3}
+	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
+}

@@ -1,0 +1,141 @@
+package placement
+
+import (
+	"slices"
+
+	"ballast/state"
+)
+
+// Domains numbers the failure domains of a cluster: its racks, and the sites that contain them. Lists
+// of bounds and of counts have an entry for each domain, in this order:
+//
+//   - each rack, under its own index,
+//   - the brokers without a rack, which count as one more rack,
+//   - each site,
+//   - the racks in no site, which count as one more site. Without sites, these are all racks.
+type Domains struct {
+	siteOf []int16 // the domain of each rack's site
+	sites  []site
+}
+
+// site is the domain of a site, and the racks in it.
+type site struct {
+	domain int16
+	racks  []int16
+}
+
+// NewDomains returns the domains of a cluster with a number of racks. sites has the racks of each site.
+func NewDomains(racks int, sites [][]int16) *Domains {
+	d := &Domains{siteOf: make([]int16, racks+1), sites: make([]site, len(sites)+1)}
+	for i := range d.sites {
+		d.sites[i].domain = int16(racks + 1 + i)
+	}
+	for rack := range int16(racks + 1) {
+		i := slices.IndexFunc(sites, func(inSite []int16) bool { return has(inSite, rack) })
+		if i < 0 {
+			i = len(sites)
+		}
+		d.siteOf[rack] = d.sites[i].domain
+		d.sites[i].racks = append(d.sites[i].racks, rack)
+	}
+	return d
+}
+
+// Len returns the number of domains.
+func (d *Domains) Len() int { return len(d.siteOf) + len(d.sites) }
+
+// NoRack returns the domain of the brokers without a rack. Lower domains are racks, and higher ones are sites.
+func (d *Domains) NoRack() int16 { return int16(len(d.siteOf) - 1) }
+
+// SiteOf returns the domain of a rack's site.
+func (d *Domains) SiteOf(rack int16) int16 { return d.siteOf[rack] }
+
+// Add adds n to the counts of a rack and of its site.
+func (d *Domains) Add(counts []int16, rack, n int16) {
+	counts[rack] += n
+	counts[d.siteOf[rack]] += n
+}
+
+// Bound is the fewest and the most replicas of a partition that a domain can hold.
+type Bound struct{ Min, Max int16 }
+
+// Exactly returns the bound that allows only one number of replicas.
+func Exactly(replicas int16) Bound { return Bound{Min: replicas, Max: replicas} }
+
+// Allows reports whether a domain can hold a number of replicas.
+func (b Bound) Allows(replicas int16) bool { return b.Min <= replicas && replicas <= b.Max }
+
+// Including widens a bound so that it allows a number of replicas.
+func (b Bound) Including(replicas int16) Bound {
+	return Bound{Min: min(b.Min, replicas), Max: max(b.Max, replicas)}
+}
+
+// Split returns the bound of each part, if the replicas of a domain are spread evenly over a number of
+// parts. If Min and Max differ by at most one, so do those of the result. So the racks of a site
+// are even for any number of replicas that the site can have.
+func (b Bound) Split(parts int) Bound {
+	least, _ := state.EvenSpread(int(b.Min), parts)
+	_, most := state.EvenSpread(int(b.Max), parts)
+	return Bound{Min: int16(least), Max: int16(most)}
+}
+
+// Unbounded returns bounds that allow any placement of rf replicas.
+func (d *Domains) Unbounded(rf int16) []Bound { return slices.Repeat([]Bound{{Max: rf}}, d.Len()) }
+
+// EvenBounds returns the bounds that spread rf replicas evenly over the sites, and evenly over the racks
+// within each. brokersIn has the number of usable brokers in each domain. Only domains with such
+// brokers count for the spread, but the other racks of their sites get the same bound.
+func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
+	racksInUse := func(s site) (n int) {
+		for _, rack := range s.racks {
+			if brokersIn[rack] > 0 && rack != d.NoRack() {
+				n++
+			}
+		}
+		return n
+	}
+	sitesInUse := 0
+	for _, s := range d.sites {
+		sitesInUse += min(1, racksInUse(s))
+	}
+	bounds := d.Unbounded(rf)
+	for _, s := range d.sites {
+		racks := racksInUse(s)
+		if racks == 0 {
+			continue
+		}
+		inSite := Exactly(rf).Split(sitesInUse)
+		if sitesInUse > 1 {
+			bounds[s.domain] = inSite
+		}
+		for _, rack := range s.racks {
+			bounds[rack] = inSite.Split(racks)
+		}
+	}
+	bounds[d.NoRack()] = Bound{Max: rf}
+	return bounds
+}
+
+// fitsOneMore reports whether a partition can have one more replica in a rack, and still place all of
+// its rf replicas within its bounds. inRack has the replicas that it has so far in each rack.
+func (d *Domains) fitsOneMore(bounds []Bound, rf int, inRack []int16, rack int16) bool {
+	needed := 0
+	for _, s := range d.sites {
+		neededInSite := 0
+		for _, r := range s.racks {
+			n := inRack[r]
+			if r == rack {
+				n++
+			}
+			if n > bounds[r].Max {
+				return false
+			}
+			neededInSite += int(max(n, bounds[r].Min))
+		}
+		if neededInSite > int(bounds[s.domain].Max) {
+			return false
+		}
+		needed += max(neededInSite, int(bounds[s.domain].Min))
+	}
+	return needed <= rf
+}
