@@ -127,9 +127,10 @@ func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed
 	return worst
 }
 
-// SiteFailures returns the damage if each site fails, sorted by name. It is nil without sites.
+// SiteFailures returns the damage if each site fails, sorted by name. It is nil without sites, and
+// if the cluster places replicas itself.
 func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.Loss {
-	if len(d.Sites) == 0 {
+	if len(d.Sites) == 0 || d.Cluster.Hosted {
 		return nil
 	}
 	_, _, sites := failureDomains(newCluster(d, s, s))

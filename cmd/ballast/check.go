@@ -26,6 +26,7 @@ func checkCommand() *cli.Command {
 				EnvVars: envVarsOf("without-broker"),
 			},
 			listFlag("without-rack", "check that all brokers in `RACK` can stop (repeatable)"),
+			listFlag("without-site", "check that all brokers in `SITE` can stop (repeatable)"),
 			listFlag("accept", "let topics that match `GLOB` pass if they can never survive the stop (repeatable)"),
 			durationFlag("wait", "check again until it passes, for up to `TIME`, such as 10m"),
 			trafficFlag(),
@@ -41,13 +42,22 @@ func runCheck(c *cli.Context) error {
 	if err := checkSource(c); err != nil {
 		return err
 	}
-	o := check.Options{Tool: toolName(), WithoutRacks: c.StringSlice("without-rack"), Accept: c.StringSlice("accept")}
+	o := check.Options{
+		Tool:         toolName(),
+		WithoutRacks: c.StringSlice("without-rack"),
+		WithoutSites: c.StringSlice("without-site"),
+		Accept:       c.StringSlice("accept"),
+	}
 	var err error
 	if o.WithoutBrokers, err = brokerIDsOf(c, "without-broker"); err != nil {
 		return err
 	}
 	ws := newWorkspace(c, pathArgument(c))
-	ws.NeedOnly("broker")
+	if len(o.WithoutSites) > 0 {
+		ws.NeedOnly("broker", "site")
+	} else {
+		ws.NeedOnly("broker")
+	}
 	r, err := checkReport(c, ws, o)
 	if err != nil {
 		return err

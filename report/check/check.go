@@ -15,11 +15,12 @@ import (
 	"ballast/state"
 )
 
-// Options say what to check. Without brokers and racks, only the present health is checked.
+// Options say what to check. Without brokers, racks and sites, only the present health is checked.
 type Options struct {
 	Tool           string           // such as "ballast 0.1.0"
 	WithoutBrokers []state.BrokerID // can also be KRaft controllers
 	WithoutRacks   []string
+	WithoutSites   []string        // the names of site blocks in Config
 	Accept         []string        // globs of topics whose partitions pass if they cannot survive the stop
 	Config         *config.Desired // says which brokers are dead, and the racks of those that are down; nil: none
 }
@@ -32,7 +33,7 @@ type Observation struct {
 	FromFile  bool          // a snapshot file has no voters
 }
 
-// Make checks an observation. It returns an error if the options name a broker or a rack
+// Make checks an observation. It returns an error if the options name a broker, a rack or a site
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
@@ -42,6 +43,11 @@ func Make(seen Observation, o Options) (*Report, error) {
 		seen.VotersErr = nil
 	}
 	all := newBrokers(seen.Snapshot, d.Brokers)
+	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)
+	if err != nil {
+		return nil, err
+	}
+	o.WithoutRacks = slices.Concat(o.WithoutRacks, ofSites)
 	stopping, err := all.nodesToStop(o, seen.Voters)
 	if err != nil {
 		return nil, err
@@ -304,7 +310,7 @@ func (c checker) notChecked(o Options) []Finding {
 	return []Finding{{
 		Code:    Unknown,
 		Summary: "Kafka does not report the racks of controllers: " + phrase.List("%d", controllers),
-		Detail:  "If one of them stops with the rack, add its id with -without-broker.",
+		Detail:  "If one of them stops with the brokers, add its id with -without-broker.",
 		Brokers: controllers,
 	}}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/findings"
 	"ballast/state"
 )
 
@@ -43,6 +44,15 @@ func (rep *Report) useDeclaredDisks(d *config.Desired) {
 			b.DiskPercent = state.PercentOf(*b.Bytes, d.DeclaredBroker(b.ID).Disk)
 		}
 	}
+}
+
+// addSites adds the site of each broker, and what the loss of each site would do.
+func (rep *Report) addSites(snap *state.Snapshot, d *config.Desired) {
+	for i := range rep.Brokers {
+		b := &rep.Brokers[i]
+		b.Site = d.Sites.Of(cmp.Or(b.Rack, d.DeclaredBroker(b.ID).Rack))
+	}
+	rep.SiteLosses = findings.SiteFailures(d, snap)
 }
 
 // heaviest returns the partitions with the highest weights above 0, the highest first.

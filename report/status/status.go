@@ -11,6 +11,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/findings"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -43,6 +44,8 @@ type Report struct {
 	Unread  []Unread `json:"unread"`
 
 	Failover *state.Failover `json:"failover,omitempty"` // nil if traffic is unknown
+	// SiteLosses has the damage if each site fails. It counts only the topics and configs that were read.
+	SiteLosses []plans.Loss `json:"site_losses,omitempty"`
 
 	Progress *Progress       `json:"progress,omitempty"` // of an unfinished apply
 	Largest  []PartitionLoad `json:"largest_partitions"`
@@ -115,6 +118,7 @@ func (t Throttle) Key() temporary.Key {
 type Broker struct {
 	ID       state.BrokerID `json:"id"`
 	Rack     string         `json:"rack,omitempty"`
+	Site     string         `json:"site,omitempty"`
 	Alive    bool           `json:"alive"`
 	Replicas int            `json:"replicas"`
 	Leaders  int            `json:"leaders"`
@@ -208,6 +212,7 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap, d)
 	rep.useDeclaredDisks(d)
+	rep.addSites(snap, d)
 }
 
 // readJournal returns what was ours while the cluster was read, which began at the given time.

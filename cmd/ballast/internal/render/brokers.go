@@ -153,6 +153,9 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
+	if anyRow(func(b row) bool { return b.Site != "" }) {
+		add(layout.Left("site").Optional(1), func(b row) any { return QuoteIfNeeded(b.Site) })
+	}
 	add(layout.Left("rack").Optional(1), func(b row) any { return QuoteIfNeeded(b.Rack) })
 	add(layout.Left("replicas"), func(b row) any { return ArrowInt(b.Before.Replicas, b.After.Replicas) })
 	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
@@ -235,6 +238,9 @@ func statusBrokerTable(list []status.Broker) (t layout.Table) {
 	add := func(c layout.Column, cell func(row) any) { layout.AddColumn(&t, list, c, cell) }
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
+	if slices.ContainsFunc(list, func(b row) bool { return b.Site != "" }) {
+		add(layout.Left("site"), func(b row) any { return QuoteIfNeeded(b.Site) })
+	}
 	add(layout.Left("rack"), func(b row) any { return QuoteIfNeeded(b.Rack) })
 	add(layout.Left("state"), func(b row) any {
 		if b.Alive {

@@ -2,14 +2,16 @@ package render
 
 import (
 	"fmt"
+	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
 )
 
-// This file has the load of the busiest broker after a failure.
+// This file shows what a failure does: to partitions, and to the load of the busiest broker.
 
 // failoverWords says how a plan changes that load, or returns "" if it does not. Without
 // traffic, it counts leaders.
@@ -55,4 +57,34 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 		rows.Add("site "+QuoteIfNeeded(p.FailedSite), int32(p.Broker), PerSecond(p.NetworkOut))
 	}
 	return []layout.TitledTable{{Title: "After the worst failure", Table: rows}}
+}
+
+// statusSiteTable returns what the loss of each site would do, or nothing without sites.
+func statusSiteTable(r *status.Report) []layout.TitledTable {
+	hidesDamage := func(u status.Unread) bool {
+		return slices.Contains([]state.Part{state.PartTopic, state.PartTopicList, state.PartReplicas, state.PartTopicConfig}, u.What)
+	}
+	if slices.ContainsFunc(r.Unread, hidesDamage) {
+		return siteTable("If a site fails, at least", r.SiteLosses...)
+	}
+	return siteTable("If a site fails", r.SiteLosses...)
+}
+
+// planSiteTable returns what the loss of the worst site would do after a plan, or nothing without sites.
+func planSiteTable(p *plans.Plan) []layout.TitledTable {
+	if p.Takeover == nil || p.Takeover.SiteLoss == nil {
+		return nil
+	}
+	return siteTable("If the worst site fails after this plan", *p.Takeover.SiteLoss)
+}
+
+func siteTable(title string, losses ...plans.Loss) []layout.TitledTable {
+	if len(losses) == 0 {
+		return nil
+	}
+	rows := layout.NewTable(layout.Left("site"), layout.Right("partitions offline"), layout.Right("refusing acks=all"))
+	for _, l := range losses {
+		rows.Add(QuoteIfNeeded(l.Site), l.Offline, l.BelowMinISR)
+	}
+	return []layout.TitledTable{{Title: title, Table: rows}}
 }

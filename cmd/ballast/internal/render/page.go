@@ -85,9 +85,11 @@ type pageData struct {
 	flows   map[flow]*flow // the keys have no amounts
 }
 
-// newPageData begins with the brokers, by rack.
+// newPageData begins with the brokers, by site and rack.
 func newPageData(before, after string, brokers []pageBroker) *pageData {
-	slices.SortFunc(brokers, func(a, b pageBroker) int { return cmp.Or(strings.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(brokers, func(a, b pageBroker) int {
+		return cmp.Or(strings.Compare(a.Site, b.Site), strings.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
+	})
 	d := &pageData{
 		Sides:   [2]string{before, after},
 		Brokers: state.NotNil(brokers),
@@ -128,6 +130,7 @@ func loadOf(l plans.Load) figures { return figures{l.Bytes, int64(l.Replicas), i
 type pageBroker struct {
 	ID      state.BrokerID `json:"id"`
 	Rack    string         `json:"rack"`
+	Site    string         `json:"site,omitempty"`
 	State   string         `json:"state,omitempty"` // if it is not simply alive
 	Before  figures        `json:"before"`
 	Peak    figures        `json:"peak"`
@@ -226,15 +229,17 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	}
 }
 
-// replacements returns the removed replica that each added one replaces. It pairs brokers of
-// the same rack first, so that the picture shows no change of racks that does not happen.
+// replacements returns the removed replica that each added one replaces. It pairs brokers of the same
+// rack first, and then of the same site. So the picture shows no change of either that does not happen.
 func (d *pageData) replacements(added, removed []state.BrokerID) map[state.BrokerID]state.BrokerID {
 	rack := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Rack }
+	site := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Site }
+	anywhere := func(state.BrokerID) string { return "" }
 	pairs := map[state.BrokerID]state.BrokerID{}
 	unpaired := slices.Clone(removed)
-	for _, anyRack := range []bool{false, true} {
+	for _, place := range []func(state.BrokerID) string{rack, site, anywhere} {
 		for _, to := range added {
-			i := slices.IndexFunc(unpaired, func(from state.BrokerID) bool { return anyRack || rack(from) == rack(to) })
+			i := slices.IndexFunc(unpaired, func(from state.BrokerID) bool { return place(from) == place(to) })
 			if _, paired := pairs[to]; !paired && i >= 0 {
 				pairs[to] = unpaired[i]
 				unpaired = slices.Delete(unpaired, i, i+1)

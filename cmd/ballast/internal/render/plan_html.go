@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"io"
+	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
@@ -28,7 +29,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	if revokesAccess(p) && !p.Errored {
 		v.Tone = "loss"
 	}
-	v.Tables = append(keyTable(p), planLogDirs(p)...)
+	v.Tables = slices.Concat(keyTable(p), planLogDirs(p), planSiteTable(p))
 	if movesSomething(p) {
 		v.Brokers = brokerTable(p.Brokers)
 	}
@@ -59,6 +60,7 @@ func planData(p *plans.Plan) *pageData {
 		list[i] = pageBroker{
 			ID:     b.ID,
 			Rack:   b.Rack,
+			Site:   b.Site,
 			Before: loadOf(b.Before),
 			Peak:   loadOf(b.Peak),
 			After:  loadOf(b.After),

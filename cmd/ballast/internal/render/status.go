@@ -30,6 +30,7 @@ func Status(w io.Writer, d *status.Report, o layout.Options) error {
 		writeThrottles(t, d.Throttles)
 		writeStatusBrokers(t, d.Brokers)
 		t.Tables(statusLogDirs(d, o))
+		t.Tables(statusSiteTable(d))
 		t.Tables(failoverTable(d.Failover))
 		t.Tables(heavyPartitions(d))
 		if words := applyWords(d); words != "" { // last, so that -watch keeps it on the screen

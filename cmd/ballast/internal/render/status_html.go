@@ -27,7 +27,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Notices:  statusNotices(d, layout.Options{}),
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
-		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), failoverTable(d.Failover), heavyPartitions(d)),
+		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), statusSiteTable(d), failoverTable(d.Failover), heavyPartitions(d)),
 		Footer:   tool + ", cluster " + QuoteIfNeeded(d.ClusterID),
 	}
 	if len(d.Moves) > 0 {
@@ -48,7 +48,7 @@ func statusData(r *status.Report) *pageData {
 	list := make([]pageBroker, len(r.Brokers))
 	for i, b := range r.Brokers {
 		load := figures{bytesAt: valueOr(b.Bytes, 0), replicasAt: int64(b.Replicas), leadersAt: int64(b.Leaders)}
-		list[i] = pageBroker{ID: b.ID, Rack: b.Rack, Before: load, After: load, Peak: load, Usage: usageOf(b.Usage)}
+		list[i] = pageBroker{ID: b.ID, Rack: b.Rack, Site: b.Site, Before: load, After: load, Peak: load, Usage: usageOf(b.Usage)}
 		if !b.Alive {
 			list[i].State = "down"
 		}

@@ -42,9 +42,9 @@
   const usages = Object.keys(brokers[0]?.usage || {}).filter((head) => brokers.some((b) => b.usage[head][0].value !== null));
   const readingWords = (readings) => [...new Set(readings.map((r) => r.text))].join(" → ");
 
-  function rackName(rack) {
+  function rackName({ rack, site }) {
     if (!rack) return "no rack";
-    return /^rack/i.test(rack) ? rack : "rack " + rack;
+    return (site ? site + ", " : "") + (/^rack/i.test(rack) ? rack : "rack " + rack);
   }
 
   function brokerWords(b) {
@@ -78,7 +78,7 @@
     const most = Math.max(full, ...brokers.flatMap(readingsOf).map((r) => r.value)) || 1;
     const racks = new Map();
     for (const b of brokers) {
-      if (!racks.has(b.rack)) racks.set(b.rack, make("div", "rack", undefined, make("p", "", rackName(b.rack))));
+      if (!racks.has(b.rack)) racks.set(b.rack, make("div", "rack", undefined, make("p", "", rackName(b))));
       const meter = make("div", "meter");
       meter.title = brokerWords(b);
       for (const r of readingsOf(b)) meter.appendChild(make("div")).style.width = (100 * r.value) / most + "%";
@@ -147,7 +147,7 @@
       const members = brokers.filter((b) => b.rack === rack);
       const height = 26 + members.length * chart.pitch;
       chart.back.append(shape("rect", { class: "band", x: 0, y, width: chart.width, height, rx: 8 }));
-      chart.text(10, y + 15, "start", "quiet", rackName(rack));
+      chart.text(10, y + 15, "start", "quiet", rackName(members[0]));
       rows.push(...members.map((b, i) => ({ b, y: y + 22 + i * chart.pitch, leaves: 0, leavesUp: 0, arrives: 0, arrivesFromAbove: 0 })));
       y += height + 6;
     }

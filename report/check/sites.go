@@ -1,0 +1,36 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+)
+
+// racksOfSites returns the racks in which the named sites have brokers. It returns an error if a site
+// is not declared or has no brokers. A live broker in no site is an error too, since it may stop with any.
+func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []string, err error) {
+	for _, name := range names {
+		if declared.Named(name) == nil {
+			return nil, fmt.Errorf("the configuration has no site %q\nIts sites: %s", name, cmp.Or(phrase.List("%q", declared.Names()), "none"))
+		}
+		before := len(racks)
+		for _, id := range slices.Sorted(maps.Keys(all)) {
+			switch b := all[id]; declared.Of(b.rack) {
+			case name:
+				racks = append(racks, b.rack)
+			case "":
+				if b.alive {
+					return nil, fmt.Errorf("broker %d is in no site, so it may stop with site %q\nGive it a rack that a site block lists", id, name)
+				}
+			}
+		}
+		if len(racks) == before {
+			return nil, fmt.Errorf("no broker is known to be in site %q\nIts racks: %s", name, phrase.List("%q", declared.Named(name).Racks))
+		}
+	}
+	return racks, nil
+}
