@@ -3,16 +3,14 @@ description: Reviews, applies and watches the Kafka configuration in a directory
 
 inputs:
   command:
-    description: review, apply or drift
+    description: review, apply, cancel or drift
     required: true
   dir:
     description: The directory with one cluster's configuration.
     default: .
-  var-file:
-    description: A file of the repository with values for the variables.
   since:
     description: >-
-      With apply, the last commit that the cluster has got. The first run needs it. Nobody has
+      With apply, the last commit that was applied. The first run needs it. Nobody has
       reviewed this input, so take it only in a job whose environment requires an approval.
   targets:
     description: >-
@@ -43,8 +41,8 @@ runs:
         REF: ${{ github.action_ref }}
       run: |
         case "$COMMAND" in
-          review | apply | drift) ;;
-          *) echo "Invalid command: use review, apply or drift." >&2; exit 1 ;;
+          review | apply | cancel | drift) ;;
+          *) echo "Invalid command: use review, apply, cancel or drift." >&2; exit 1 ;;
         esac
         work=$(mktemp -d "$RUNNER_TEMP/ballast.XXXXXX")
         name=${DIR//[^A-Za-z0-9_]/-}
@@ -63,20 +61,21 @@ runs:
       shell: bash
       env:
         GH_TOKEN: ${{ github.token }}
+        GH_ENTERPRISE_TOKEN: ${{ github.token }}
         GH_REPO: ${{ github.repository }}
         BRANCH: ${{ github.event.repository.default_branch }}
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}
         WORKFLOW: ${{ inputs.drift-workflow }}
       run: |
+        export GH_HOST=${GITHUB_SERVER_URL#*://}
         # A pull request can change that workflow and run it, also from a fork's main: that does not count.
         runs=$(gh run list --workflow "$WORKFLOW" --branch "$BRANCH" --limit 30 --json databaseId,event \
-          --jq '.[] | select(.event | startswith("pull_request") | not) | .databaseId')
+          --jq '.[] | select(.event | startswith("pull_request") | not) | .databaseId') || true
         for run in $runs; do
           if gh run download "$run" --name "ballast-snapshot-$NAME" --dir "$WORK"; then exit 0; fi
         done
-        echo "There is no snapshot yet. Run the workflow $WORKFLOW first." >&2
-        exit 1
+        echo "There is no snapshot yet. Unless this cluster is new, run the workflow $WORKFLOW first." >&2
 
     - name: Review
       id: review
@@ -84,7 +83,6 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
-        VAR_FILE: ${{ inputs.var-file }}
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         WORK: ${{ steps.setup.outputs.work }}
       run: |
@@ -92,11 +90,9 @@ runs:
           echo "The base is missing. Check out the pull request's merge commit with fetch-depth: 0." >&2
           exit 1
         fi
-        git worktree add --quiet --detach "$WORK/base" "${QUEUE_BASE:-HEAD^1}"
-        mkdir -p "$WORK/base/$DIR"
         gate=0
-        ballast plan -base "$WORK/base/$DIR" -snapshot "$WORK/snapshot.json" -max-snapshot-age 24h \
-          ${VAR_FILE:+-var-file "$VAR_FILE"} -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
+        ballast plan -base "${QUEUE_BASE:-HEAD^1}" -snapshot "$WORK/snapshot.json" -max-snapshot-age 24h \
+          -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
         if [ -f "$WORK/plan" ]; then
           ballast show -format html "$WORK/plan" > "$WORK/plan.html"
           echo "page=$WORK/plan.html" >> "$GITHUB_OUTPUT"
@@ -116,6 +112,7 @@ runs:
       shell: bash
       env:
         GH_TOKEN: ${{ github.token }}
+        GH_ENTERPRISE_TOKEN: ${{ github.token }}
         GH_REPO: ${{ github.repository }}
         NUMBER: ${{ github.event.pull_request.number }}
         PAGE: ${{ steps.page.outputs.artifact-url }}
@@ -123,6 +120,7 @@ runs:
         NAME: ${{ steps.setup.outputs.name }}
       run: |
         if [ ! -s "$WORK/summary.md" ]; then exit 0; fi
+        export GH_HOST=${GITHUB_SERVER_URL#*://}
         marker="<!-- ballast-plan $NAME -->" # also if the plan does not know its cluster
         sed "1s/.*/$marker/" "$WORK/summary.md" > "$WORK/comment.md"
         if [ -n "$PAGE" ]; then printf '\n[The whole plan as a web page](%s)\n' "$PAGE" >> "$WORK/comment.md"; fi
@@ -139,7 +137,6 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
-        VAR_FILE: ${{ inputs.var-file }}
         SINCE: ${{ inputs.since }}
         TARGETS: ${{ inputs.targets }}
         WORK: ${{ steps.setup.outputs.work }}
@@ -147,18 +144,25 @@ runs:
       run: |
         if [ -n "$TARGETS" ]; then set -- -auto-approve -target "$TARGETS"; else set -- -changed; fi
         # With exec, ballast gets the signal if the job is cancelled.
-        exec ballast apply "$@" ${SINCE:+-since "$SINCE"} ${VAR_FILE:+-var-file "$VAR_FILE"} \
-          -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+        exec ballast apply "$@" ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+
+    - name: Cancel the moves
+      if: inputs.command == 'cancel'
+      shell: bash
+      env:
+        DIR: ${{ inputs.dir }}
+        BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
+      run: exec ballast cancel -auto-approve -lock-timeout 5m "$DIR"
 
     - name: Take a snapshot
       if: inputs.command == 'drift'
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
-        VAR_FILE: ${{ inputs.var-file }}
         TRAFFIC: ${{ inputs.traffic }}
         WORK: ${{ steps.setup.outputs.work }}
-      run: ballast snapshot -traffic "$TRAFFIC" ${VAR_FILE:+-var-file "$VAR_FILE"} -out "$WORK/snapshot.json" "$DIR"
+        BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
+      run: ballast snapshot -traffic "$TRAFFIC" -out "$WORK/snapshot.json" "$DIR"
 
     - if: inputs.command == 'drift'
       uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
@@ -173,13 +177,12 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
-        VAR_FILE: ${{ inputs.var-file }}
         METRICS: ${{ inputs.metrics-dir }}
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        ballast drift ${METRICS:+-metrics "$METRICS/ballast-$NAME.prom"} ${VAR_FILE:+-var-file "$VAR_FILE"} "$DIR" |
+        ballast drift ${METRICS:+-metrics "$METRICS/ballast-$NAME.prom"} "$DIR" |
           sed 's/^/    /' | tee "$WORK/summary.md"
 
     - name: Write the summary

@@ -12,10 +12,6 @@ spec:
     dir:
       description: The directory with the cluster's configuration. It also names the jobs and the environments.
       regex: ^\w[\w./-]*$
-    var-file:
-      description: A file of the repository with values for the variables.
-      default: ""
-      regex: ^[\w./-]*$
     runner:
       description: The tag of the runners that can reach Kafka.
       default: kafka
@@ -32,13 +28,17 @@ spec:
       default: nothing
       options: [nothing, apply, balance]
     since:
-      description: For the manual job, the last commit that the cluster has got. The first run needs it.
+      description: For the manual job, the last commit that was applied. The first run needs it.
       default: ""
       regex: ^[\w~^]*$
     targets:
       description: For the manual job, the addresses to apply without a review.
       default: ""
       regex: ^[\w.*:=@/, -]*$
+    cancel:
+      description: For the manual job, whether to cancel the moves in progress. Cancel a running apply job first.
+      type: boolean
+      default: false
 ---
 workflow:
   auto_cancel:
@@ -51,13 +51,13 @@ workflow:
   before_script:
     # ballast gets neither the token, nor flags from variables.
     - token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
-    - dir='$[[ inputs.dir ]]' var_file='$[[ inputs.var-file ]]'
+    - dir='$[[ inputs.dir ]]'
     - name=${dir//[^A-Za-z0-9_]/-}
     # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
     - work=$(mktemp -d)
     - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/$name" # if it is not in the cluster
     - |
-      ballast() { command ballast "$@" ${var_file:+-var-file "$var_file"} "$dir"; }
+      ballast() { command ballast "$@" "$dir"; }
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
         git fetch --quiet origin "$CI_DEFAULT_BRANCH"
@@ -85,12 +85,12 @@ workflow:
       }
     - >-
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
-      --get --data-urlencode "job=drift $dir" --output "$work/snapshot.json"
-    - git worktree add --quiet --detach "$work/base" "${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}"
-    - mkdir -p "$work/base/$dir"
+      --get --data-urlencode "job=drift $dir" --output "$work/snapshot.json" ||
+      echo "There is no snapshot yet. Unless this cluster is new, run the job drift $dir first." >&2
+    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
     - gate=0
     - >-
-      ballast plan -base "$work/base/$dir" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
+      ballast plan -base "$base" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
       -out "$work/plan" -format markdown > "$work/plan.md" || gate=$?
     - marker="<!-- ballast-plan $name -->" # also if the plan does not know its cluster
     - sed "1s/.*/$marker/" "$work/plan.md" > "$work/comment.md"
@@ -109,7 +109,7 @@ workflow:
       fi
     - exit "$gate"
 
-# Applies what was merged, and retries the keys that are still open.
+# Applies what was merged, and retries the pending changes.
 "apply $[[ inputs.dir ]]":
   extends: ".ballast $[[ inputs.dir ]]"
   stage: deploy
@@ -140,7 +140,8 @@ workflow:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
       when: manual
   script:
-    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]'
+    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]' cancel='$[[ inputs.cancel ]]'
+    - if [ "$cancel" = true ]; then ballast cancel -auto-approve -lock-timeout 5m; fi
     - if [ -n "$targets" ]; then ballast apply -auto-approve -target "$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
     - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m -report .ballast-out/report.md
 

@@ -21,10 +21,11 @@ import (
 
 // scope says what an expression sees, and how its errors are reported.
 type scope struct {
-	ctx           *hcl.EvalContext
-	topic         string // the topic that diagnostics are about, or ""
-	reach         reach
-	allowsUnknown bool // an unknown value is expected, and not an error
+	ctx               *hcl.EvalContext
+	topic             string // the topic that diagnostics are about, or ""
+	reach             reach
+	seesOutsideValues bool // see Options.Commit
+	allowsUnknown     bool // an unknown value is expected, and not an error
 }
 
 // value evaluates an expression, and reports its errors. It returns false unless the
@@ -166,6 +167,10 @@ func (l *loader) functions(folder string) map[string]function.Function {
 // fileFunction reads a text file within a folder, such as "teams/a/", or "" for the whole
 // configuration. Paths are always relative to the configuration's directory.
 func (l *loader) fileFunction(folder string, r reach) function.Function {
+	dir := l.source
+	if r == allSecrets && !l.options.Offline {
+		dir = hclfile.Disk(l.dir) // a commit has no credentials, or only encrypted ones
+	}
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.String),
@@ -173,11 +178,10 @@ func (l *loader) fileFunction(folder string, r reach) function.Function {
 			if err := l.budget.Spend(budget.FileCost); err != nil {
 				return cty.NilVal, err
 			}
-			path, err := hclfile.ResolvePath(l.dir, folder, args[0].AsString())
-			if err != nil {
-				return cty.NilVal, err
+			src, err := hclfile.ReadWithin(dir, folder, args[0].AsString())
+			if err != nil && r == allSecrets && l.options.Offline && l.options.Commit != nil {
+				return cty.UnknownVal(cty.String), nil // the machine that connects can have it
 			}
-			src, err := hclfile.Read(path)
 			if err = cmp.Or(err, l.budget.Spend(len(src)/2)); err != nil {
 				return cty.NilVal, err
 			}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
@@ -37,10 +36,12 @@ type Options struct {
 	// has reviewed, so they evaluate no password, no sensitive variable and no env.
 	Offline bool
 
-	// InRepository is set if git must know all inputs, and reports whether it has one of the
-	// VarFiles. Each variable that is not sensitive must then get its value from such a file, or
-	// from its default.
-	InRepository func(varFile string) bool
+	// Commit is nil, or has the files of the directory as they are in a commit. Those alone say what is
+	// declared: Vars, VarFiles, Env and the files on the disk then reach only the cluster block.
+	Commit hclfile.Dir
+
+	// ReadsTeam is nil, or chooses the teams whose folders are read. The others are Broken, without an error.
+	ReadsTeam func(*Team) bool
 
 	// Submodules are the folders that git does not have, such as "teams/payments/". Their files
 	// are unknown, not absent, so their teams are Broken.
@@ -67,6 +68,9 @@ type Loaded struct {
 	loader  *loader // nil if there are no files
 }
 
+// Empty returns a configuration that declares nothing, and has the default settings.
+func Empty() *Loaded { return &Loaded{Desired: &Desired{Apply: DefaultApply()}} }
+
 // Text returns the text of one of Desired.Files. The caller must not change it.
 func (l *Loaded) Text(name string) []byte { return l.files[name].Src }
 
@@ -81,7 +85,7 @@ func (l *Loaded) With(texts map[string][]byte) *Loaded {
 // It reports all errors at once, in the Diagnostics of what it returns.
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
-	names, err := hclfile.List(dir)
+	names, err := hclfile.List(l.source)
 	if err != nil {
 		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
@@ -98,7 +102,7 @@ func Load(dir string, o Options) *Loaded {
 	if o.Blocks != nil {
 		return l.load(l.onlyNeeded(files))
 	}
-	l.subfolders = hclfile.ListSubfolders(dir)
+	l.subfolders = hclfile.ListSubfolders(l.source)
 	l.subfolders.Skipped = append(l.subfolders.Skipped, o.Submodules...)
 	return l.load(files)
 }
@@ -108,12 +112,7 @@ func (l *loader) readFile(name string) *hclfile.File {
 	if src, ok := l.options.edited[name]; ok {
 		return hclfile.Parse(name, src)
 	}
-	var src []byte
-	path := filepath.Join(l.dir, name)
-	err := hclfile.CheckFile(l.dir, path)
-	if err == nil {
-		src, err = hclfile.Read(path)
-	}
+	src, err := hclfile.ReadConfiguration(l.source, name)
 	if err != nil {
 		unreadable := diag.ErrorAt("unreadable", "Cannot read a file", phrase.Sentence(err), hclfile.Start(name))
 		return &hclfile.File{Name: name, Diags: []diag.Diagnostic{unreadable}}
@@ -124,6 +123,7 @@ func (l *loader) readFile(name string) *hclfile.File {
 // loader reads the files of the top folder, or those of one team.
 type loader struct {
 	diag.Set
+	team          *Team                   // whose folder it reads; nil for the top folder
 	address       string                  // of the principal block that is being read, or ""
 	blocks        map[string][]*hcl.Block // by type
 	clusters      []string                // the labels of all cluster blocks
@@ -132,6 +132,7 @@ type loader struct {
 	hidden        map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
 	ctx           *hcl.EvalContext // the functions, var, local and cluster
 	dir           string
+	source        hclfile.Dir // dir, or Options.Commit
 	options       Options
 	files         map[string]*hclfile.File
 	subfolders    hclfile.Subfolders
@@ -149,6 +150,7 @@ func newLoader(dir string, o Options) *loader {
 		o.Env = func(string) (string, bool) { return "", false }
 	}
 	l := &loader{dir: dir, options: o, files: map[string]*hclfile.File{}, skipped: map[string]*variable{}}
+	l.source = cmp.Or[hclfile.Dir](o.Commit, hclfile.Disk(dir))
 	l.policyBudgets = map[string]budget.Budget{}
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}

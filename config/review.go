@@ -2,7 +2,6 @@ package config
 
 import (
 	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,10 +129,8 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	path, isText := l.plainText(e)
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		if resolved, err := hclfile.ResolvePath(l.dir, "", filepath.Clean(path)); err == nil {
-			content, _ := hclfile.Read(resolved) // connecting reports a file that cannot be read
-			lines[0].hidden = string(content)
-		}
+		content, _ := hclfile.ReadWithin(l.source, "", path) // connecting reports a file that cannot be read
+		lines[0].hidden = string(content)
 		return lines
 	}
 	return []reviewLine{hide(lines)}

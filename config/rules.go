@@ -44,6 +44,17 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
+// rulesFor returns what the block of a topic is checked against. In a commit, a drain is no error of the
+// topics that it cannot move: the merge leaves them in place, and the planner checks those that change.
+func (l *loader) rulesFor(d *Desired) *Desired {
+	if l.options.Commit == nil {
+		return d
+	}
+	withoutDrains := *d
+	withoutDrains.Brokers = nil
+	return &withoutDrains
+}
+
 func (c *topicCheck) fail(code, attribute, summary, detail string, args ...any) {
 	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).Range()))
 }

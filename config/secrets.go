@@ -58,7 +58,7 @@ func (l *loader) clusterScopes() (shown, private scope) {
 			}
 		}
 	}
-	private = scope{ctx: l.ctx.NewChild(), reach: allSecrets, allowsUnknown: l.options.Offline}
+	private = scope{ctx: l.ctx.NewChild(), reach: allSecrets, seesOutsideValues: true, allowsUnknown: l.options.Offline}
 	private.ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(variables)}
 	private.ctx.Functions = map[string]function.Function{
 		"file": l.fileFunction("", allSecrets),
@@ -67,7 +67,8 @@ func (l *loader) clusterScopes() (shown, private scope) {
 			return nil
 		}),
 	}
-	shown = scope{ctx: l.ctx.NewChild(), reach: environment, allowsUnknown: l.options.Offline}
+	shown = scope{ctx: l.ctx.NewChild(), reach: environment, seesOutsideValues: true, allowsUnknown: l.options.Offline}
+	shown.ctx.Variables = l.publicVariables()
 	shown.ctx.Functions = map[string]function.Function{
 		"env": l.envFunction(func(name string) error {
 			if isCredential[name] || credentialName.MatchString(name) {
@@ -137,6 +138,8 @@ func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, 
 		case l.hidden[name]:
 			refuse("sensitive_value", "A team cannot use "+name,
 				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
+		case !in.seesOutsideValues && t.RootName() == "var" && v != nil:
+			ok = l.checkInCommit(v, t.SourceRange()) && ok
 		}
 	}
 	return ok

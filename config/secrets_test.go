@@ -111,15 +111,17 @@ func TestAMissingPasswordIsExplained(t *testing.T) {
 }
 
 func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
-	dir := write(t, "main.hcl", "variable \"path\" {}\ntopic \"a\" { partitions = file(var.path) }\n", "seven", "7", ".hidden", "7")
+	dir := write(t, "main.hcl", "variable \"path\" {}\ntopic \"a\" { partitions = strlen(file(var.path)) }\n", "seven", "7", ".hidden", "7",
+		"lfs", "version https://git-lfs.github.com/spec/v1\n")
 	outside := write(t, "seven", "7")
-	for path, target := range map[string]string{"link": "seven", "out": filepath.Join(outside, "seven"), "dir": outside, "deep": "/", "secret": ".hidden"} {
+	for path, target := range map[string]string{"link": "seven", "out": filepath.Join(outside, "seven"), "dir": outside, "deep": "/", "secret": ".hidden",
+		"absolute": filepath.Join(dir, "seven"), "loop": "loop"} {
 		if err := os.Symlink(target, filepath.Join(dir, path)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for path, ok := range map[string]bool{
-		"seven": true, "./seven": true, "link": true, filepath.Join(dir, "seven"): true,
+		"seven": true, "./seven": true, "link": true, filepath.Join(dir, "seven"): false, "absolute": false, "loop": false, "lfs": false,
 		"out": false, "dir/seven": false, "deep/etc/hostname": false, "../" + filepath.Base(outside) + "/seven": false, filepath.Join(outside, "seven"): false,
 		".hidden": false, "secret": false, "": false, ".": false, "..": false, "/": false, "none": false, "/dev/zero": false,
 	} {
@@ -188,12 +190,6 @@ team "a" { topics = ["a.*"] }
 func outputWith(t *testing.T, password string, files ...string) (output string, failed bool) {
 	t.Helper()
 	dir := write(t, append([]string{"main.hcl", withSecrets, "token", password, "client.properties", "ssl.key.password=" + password}, files...)...)
-	if err := os.MkdirAll(filepath.Join(dir, "teams/a"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink("../../token", filepath.Join(dir, "teams/a/link")); err != nil {
-		t.Fatal(err)
-	}
 	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
 	l.Desired.Cluster = Cluster{}
 	for _, p := range l.Desired.Policies {
@@ -213,7 +209,7 @@ func TestNoOutputDependsOnASecret(t *testing.T) {
 	}
 	inTeams := []string{
 		`var.plain`, `local.token`, `local.derived`, `local[lower("TOKEN")]`, `jsonencode(var)`, `jsonencode(local)`,
-		`file("token")`, `file("teams/a/../../token")`, `file("teams/a/link")`, `file("/proc/self/environ")`,
+		`file("token")`, `file("teams/a/../../token")`, `file("/proc/self/environ")`,
 	}
 	uses := []string{
 		`principal "User:x" { groups = ["a.${SECRET}"] }`,

@@ -30,6 +30,10 @@ const maxTeamErrors = 20
 // readTeamFolder returns the topics that a team's files declare, and adds their principals to d.
 // An error that is not about one topic or principal makes the team Broken: it then declares nothing.
 func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) []*declaration {
+	if reads := l.options.ReadsTeam; reads != nil && !reads(team) {
+		team.Broken = true
+		return nil
+	}
 	own := l.loaderFor(team, hidden)
 	d.Files = append(d.Files, own.addTeamFiles(team)...)
 	own.readLocals()
@@ -76,6 +80,7 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 // loaderFor returns the loader of a team's folder, which cannot use the hidden variables and locals.
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l
+	own.team = team
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
@@ -93,13 +98,7 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 
 // addTeamFiles reads the files in a team's folder, and returns their names.
 func (l *loader) addTeamFiles(team *Team) (names []string) {
-	for _, folder := range l.subfolders.Skipped {
-		if strings.HasPrefix(folder, team.Folder()) || folder == hclfile.TeamsFolder {
-			l.partial = true
-			l.add(diag.ErrorAt("unreadable", "Cannot read the folder "+phrase.Quote(folder),
-				"The folders of teams must be readable directories, not symbolic links or submodules.", hcl.Range{}))
-		}
-	}
+	l.checkTeamFolder(team.Folder())
 	const bytesPerFile = 200 // so that there cannot be any number of empty ones
 	size := 0
 	for _, name := range l.subfolders.Files {
@@ -129,6 +128,24 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 		}
 	}
 	return names
+}
+
+// checkTeamFolder reports all that lets a folder look different in a commit and on a disk. A team could
+// use that to hide a change from its reviewers.
+func (l *loader) checkTeamFolder(folder string) {
+	refuse := func(names []string, summary, detail string) {
+		i := slices.IndexFunc(names, func(name string) bool {
+			return strings.HasPrefix(name, folder) || strings.HasPrefix(folder, strings.TrimSuffix(name, "/")+"/")
+		})
+		if i >= 0 {
+			l.partial = true
+			l.add(diag.ErrorAt("unreadable", fmt.Sprintf(summary, phrase.Quote(names[i])), detail, hcl.Range{}))
+		}
+	}
+	refuse(l.subfolders.Skipped, "Cannot read the folder %s", "The folders of teams must be readable directories, not submodules.")
+	refuse(l.subfolders.Links, "%s is a symbolic link", "The folders of teams cannot have links. Replace it by a copy.")
+	refuse(l.subfolders.Attributes, "%s is not allowed in a team's folder",
+		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
 // checkOwner reports whether a team can declare a topic, and adds an error if not. The error

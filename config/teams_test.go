@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -173,6 +174,22 @@ func TestNoFileIsSkippedSilently(t *testing.T) {
 	}
 	if l := Load(dir, Options{}); !l.Desired.Teams[0].Broken || !strings.Contains(printed(t, l), "symbolic link") {
 		t.Error(printed(t, l))
+	}
+}
+
+func TestALinkOrAttributesBreakTheirTeam(t *testing.T) {
+	for name, breaks := range map[string]bool{
+		"teams/a/link": true, "teams/a/sub/link.hcl": true, "teams/a/.gitattributes": true, "teams/a/sub/.GitAttributes": true,
+		"teams/a/.#x.hcl": false, "teams/ab": false, "teams/.gitattributes": false, ".gitattributes": false,
+	} {
+		dir := write(t, "main.hcl", twoTeams, "teams/a/sub/own", "")
+		err := os.WriteFile(filepath.Join(dir, name), nil, 0o644)
+		if !strings.HasSuffix(name, "ttributes") {
+			err = errors.Join(os.Remove(filepath.Join(dir, name)), os.Symlink("sub/own", filepath.Join(dir, name)))
+		}
+		if l := Load(dir, Options{}); err != nil || l.Desired.Teams[0].Broken != breaks || l.Desired.Teams[1].Broken {
+			t.Errorf("%s: %v\n%s", name, err, printed(t, l))
+		}
 	}
 }
 

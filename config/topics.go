@@ -100,7 +100,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	topic.Source = own.Settings.Source
 	t.topic = &topic
 
-	errs := checkTopic(&topic, d)
+	errs := checkTopic(&topic, l.rulesFor(d))
 	for _, c := range matches.conflicts() {
 		if !own.hides(c.path) {
 			errs = append(errs, c.diagnostic(t.name))

@@ -60,8 +60,13 @@ func (l *loader) readVariables() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		v := l.variables[name]
 		v.input = inputs[name]
-		if !v.sensitive {
-			l.checkInRepository(v)
+		switch {
+		case v.sensitive:
+		case l.isOutsideOfCommit(v):
+			if inCommit := l.evaluateOutsideOfCommit(v); v.defaultExpr != nil {
+				values[name] = inCommit
+			}
+		default:
 			l.evaluateVariable(v)
 			values[name] = v.value
 		}
@@ -102,22 +107,70 @@ func (l *loader) evaluateVariable(v *variable) {
 	}
 }
 
-// checkInRepository refuses a value that git does not have, if Options.InRepository asks for that.
-func (l *loader) checkInRepository(v *variable) {
-	inRepository := l.options.InRepository
-	if inRepository == nil || v.input == nil || (v.input.expr != nil && inRepository(v.input.from)) {
-		return
+// isOutsideOfCommit reports whether the files are those of a commit that does not decide the value of a variable.
+func (l *loader) isOutsideOfCommit(v *variable) bool {
+	return l.options.Commit != nil && !v.sensitive && (v.input != nil || v.defaultExpr == nil)
+}
+
+// evaluateOutsideOfCommit decides the value that the cluster block sees. It returns the default, which is
+// all that other blocks could see, so that they mean the same in every job.
+func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
+	if v.defaultExpr != nil {
+		inCommit = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
 	}
-	l.add(diag.ErrorAt("variable_not_in_repository", "The value of variable "+phrase.Quote(v.name)+" is not in the repository",
-		"It comes from "+v.input.from+", so no diff shows when it changes. Set it in a -var-file of the repository. "+
-			"If only the credentials use it, declare it with sensitive = true.", v.at))
-	v.input = nil
-	v.failed = true
+	defer l.budget.SetAside()()
+	isUsed := slices.ContainsFunc(l.blocks["cluster"], func(b *hcl.Block) bool {
+		cluster := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
+		return hclfile.UsedNames([]*hclsyntax.Block{cluster}, []string{b.Type}).Has("var", v.name)
+	})
+	switch {
+	case v.input != nil && !isUsed:
+		l.add(outsideOfCommit(v, v.at))
+	case v.input != nil, isUsed && !l.options.Offline:
+		l.evaluateVariable(v)
+	}
+	return inCommit
+}
+
+// outsideOfCommit is the error for a use of a variable whose value no diff shows.
+func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
+	origin, fix := "It has no default.", "Give it a default."
+	if v.input != nil {
+		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
+	}
+	return diag.ErrorAt("variable_not_in_repository", "The value of variable "+phrase.Quote(v.name)+" is not in the commit",
+		origin+" In a review and a merge, such values reach only the cluster block, since no diff shows them. "+fix, at)
+}
+
+// checkInCommit reports whether a block other than cluster can use a variable. Whether a team can be read
+// must depend on the commit alone, so a team gets the default with a warning.
+func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
+	if !l.isOutsideOfCommit(v) {
+		return true
+	}
+	d := outsideOfCommit(v, at)
+	if l.team != nil && v.defaultExpr != nil {
+		d.Severity = diag.SeverityWarning
+	}
+	l.Set.Add(d) // without an address, so that it stops the whole folder
+	return d.Severity == diag.SeverityWarning
+}
+
+// publicVariables returns the object var as the cluster block sees it, without the sensitive variables.
+func (l *loader) publicVariables() map[string]cty.Value {
+	values := map[string]cty.Value{}
+	for name, v := range l.variables {
+		if !v.sensitive {
+			values[name] = v.value
+		}
+	}
+	return map[string]cty.Value{"var": cty.ObjectVal(values)}
 }
 
 // validateVariables evaluates the validation blocks.
 func (l *loader) validateVariables() {
-	in := scope{ctx: l.ctx}
+	in := scope{ctx: l.ctx.NewChild(), seesOutsideValues: true, allowsUnknown: l.options.Commit != nil}
+	in.ctx.Variables = l.publicVariables()
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")

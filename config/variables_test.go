@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/lists"
 )
 
 // partitions loads one topic with an expression for its partitions.
@@ -121,24 +123,39 @@ func TestAFailedFunctionShowsNoStackTrace(t *testing.T) {
 	}
 }
 
-func TestVariablesOfAMergeComeFromTheRepository(t *testing.T) {
-	dir := write(t, "main.hcl", "variable \"size\" { default = 1 }\nvariable \"key\" { sensitive = true }\n", "in", "size = 2", "out", "size = 3")
-	in, out := filepath.Join(dir, "in"), filepath.Join(dir, "out")
-	everything := func(string) (string, bool) { return "4", true }
-	const refused = "variable_not_in_repository main.hcl:1"
-	for _, c := range []struct {
-		o    Options
-		want string
+func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
+	const (
+		cluster     = "cluster \"c\" { bootstrap = [\"kafka:${var.n}\"] }\n"
+		plain       = "variable \"n\" {}\n"
+		withDefault = "variable \"n\" { default = 1 }\n"
+		validated   = "variable \"n\" {\n validation {\n condition = var.n < 2\n error_message = \"No.\"\n }\n}\n"
+		topic       = "topic \"a.x\" { partitions = var.n }\n"
+		hidden      = "topic \"a.x\" { partitions = try(var[lower(\"N\")], 7) }\n"
+		refused     = "variable_not_in_repository "
+	)
+	for name, test := range map[string]struct {
+		top, team      string
+		given, offline bool
+		want           string // the diagnostics, the addresses and the partitions
 	}{
-		{Options{Vars: []string{"key=1"}}, ""},
-		{Options{Env: everything, VarFiles: []string{out, in}}, ""},
-		{Options{Env: everything}, refused},
-		{Options{Env: everything, VarFiles: []string{in, out}}, refused},
-		{Options{Vars: []string{"key=1", "size=5"}}, refused},
+		"a default":                    {top: withDefault + topic, want: " [] [1]"},
+		"for the cluster":              {top: plain + cluster, given: true, want: " [kafka:2] []"},
+		"over its default":             {top: withDefault + cluster, given: true, want: " [kafka:2] []"},
+		"a review does without it":     {top: validated + cluster, offline: true, want: " [] []"},
+		"a merge does not":             {top: plain + cluster, want: "missing_variable main.hcl:1 [] []"},
+		"it is validated":              {top: validated + cluster, given: true, want: "invalid_variable main.hcl:3 [kafka:2] []"},
+		"only for a team":              {top: withDefault, team: topic, given: true, want: refused + "main.hcl:1, " + refused + "teams/a/x.hcl:1 [] [1]"},
+		"also for a topic":             {top: withDefault + cluster + topic, given: true, want: refused + "main.hcl:3 [kafka:2] []"},
+		"a topic needs a default":      {top: plain + topic, offline: true, want: refused + "main.hcl:2 [] []"},
+		"a team gets the default":      {top: withDefault + cluster, team: topic, given: true, want: refused + "teams/a/x.hcl:1 [kafka:2] [1]"},
+		"it cannot tell jobs apart":    {top: withDefault + cluster, team: hidden, given: true, want: " [kafka:2] [1]"},
+		"not without a default either": {top: plain + cluster, team: hidden, given: true, want: " [kafka:2] [7]"},
 	} {
-		c.o.InRepository = func(path string) bool { return path == in }
-		if got := codesAt(Load(dir, c.o)); got != c.want {
-			t.Errorf("%+v: %s", c.o, got)
+		dir := write(t, "main.hcl", test.top+`team "a" { topics = ["a.*"] }`, "teams/a/x.hcl", test.team)
+		l := Load(dir, Options{Commit: hclfile.Disk(dir), Offline: test.offline, Env: func(string) (string, bool) { return "2", test.given }})
+		got := fmt.Sprint(codesAt(l), " ", l.Desired.Cluster.Bootstrap, lists.Map(l.Desired.Topics, func(t Topic) int { return t.Partitions }))
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }

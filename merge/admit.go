@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -59,7 +58,7 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		groups[g].add(c, head, live)
 	}
 	for _, u := range units {
-		u.team = u.address.Team(head.Desired)
+		u.team = u.address.Team(&head.Desired)
 	}
 	isOld := func(u *unit) bool { return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.fresh }) }
 	return slices.Concat(slices.DeleteFunc(slices.Clone(units), isOld), slices.DeleteFunc(units, func(u *unit) bool { return !isOld(u) }))
@@ -166,7 +165,7 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 
 // admit adds as many candidates to the plan as it can.
 func (a *admission) admit(candidates []*unit) {
-	a.refuse(lists.Filter(candidates, a.isSpent), map[plans.Address]string{"": "too many other keys have errors"})
+	a.refuse(lists.Filter(candidates, a.isSpent), map[plans.Address]string{"": "too many other changes have errors"})
 	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isSpent); len(candidates) == 0 {
 		return
 	}
@@ -252,7 +251,7 @@ func (a *admission) objections(p *plans.Plan) map[plans.Address]string {
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {
 		if d.Severity == diag.SeverityError {
-			objections[plans.Address(d.Address)] = strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
+			objections[plans.Address(d.Address)] = reasonOf(d)
 		}
 	}
 	return objections

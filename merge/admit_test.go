@@ -62,7 +62,7 @@ func TestWhichConfigsGovernRetention(t *testing.T) {
 
 func TestANewTopicIsCreatedWholeOrNotAtAll(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, refusing("topic.a", "segment.ms"))
-	expectEqual(t, "the outcome", outcome(d), `Stays open: topic "a": No segment.ms.`)
+	expectEqual(t, "the outcome", outcome(d), `Pending: topic "a": No segment.ms.`)
 }
 
 func TestTheKeysOfABrokerWaitOneByOne(t *testing.T) {
@@ -102,7 +102,7 @@ func TestKeysOfThisRunGetALimitFirst(t *testing.T) {
 		return &plans.Plan{Scope: scope}
 	}
 	d := decide(t, old, old+`broker "2" { drain = true }`, cluster(""), onlyOne, journal.OpenKey{Key: plans.BrokerKey(1, plans.FieldDrain, "")})
-	expectEqual(t, "the outcome", outcome(d), "broker.2 drain\nStays open: broker 1: drain: Too much.")
+	expectEqual(t, "the outcome", outcome(d), "broker.2 drain\nPending: broker 1: drain: Too much.")
 }
 
 func TestAStoppedDrainIsPlannedAsDrainFalse(t *testing.T) {
@@ -203,7 +203,7 @@ func TestTheSearchEndsAfterSomeFailedPlans(t *testing.T) {
 	expectEqual(t, "the keys", words(p.Scope.Keys), "topic.a config x, topic.b config x")
 	expectEqual(t, "plans", made, maxPlans+3) // one without keys, and one for each good key
 	expectEqual(t, "the first reason", units[2].changes[0].Reason, "bad0")
-	expectEqual(t, "the last reason", units[len(units)-1].changes[0].Reason, "too many other keys have errors")
+	expectEqual(t, "the last reason", units[len(units)-1].changes[0].Reason, "too many other changes have errors")
 }
 
 func TestTheFirstErrorOfAnAddressIsItsObjection(t *testing.T) {

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -12,21 +11,14 @@ import (
 	"ballast/state"
 )
 
-// ErrUnusableCommit is a commit that is not an ancestor of the head, or whose configuration has errors.
-var ErrUnusableCommit = errors.New("the commit cannot be used")
-
 // Merge is the input of one run of `apply -changed`.
 type Merge struct {
-	Head   string          // the commit to apply
+	Head   *Version        // the commit to apply, without SharedErrors
+	Base   Versions        // what it is compared with; see ReadBase. There is at least one
 	Cursor journal.Cursor  // as the last run has left it
+	Read   Reader          // for the commits of its open keys
 	Live   *state.Snapshot // with the ACLs, and without a min ISR that ballast holds
 	Now    time.Time
-	// ConfigurationAt returns what a commit declares, or an error that can wrap ErrUnusableCommit.
-	ConfigurationAt func(commit string) (*config.Desired, error)
-	// AsRead is the head without anything that a Recall has added. nil means that it has no errors.
-	AsRead *config.Desired
-
-	declared map[string]*declarations // by commit
 }
 
 // Decision is what a run does with the open keys.
@@ -41,31 +33,34 @@ type Decision struct {
 	Throttle *int64
 }
 
-// Decide opens the keys that differ since the cursor, judges all open keys, and plans those
-// that can be written. Its errors are those of ConfigurationAt.
+// Decide opens the keys that differ from the base, judges all open keys, and plans those
+// that can be written. Its errors are those of Read.
 func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
-	changes, unconfirmed, err := m.open()
+	base, head := m.declarations()
+	changes, unconfirmed, err := m.open(base, head)
 	if err != nil {
 		return nil, err
 	}
-	head := m.declared[m.Head]
 	judge(changes, head, m.Live)
-	holdUnreadable(changes, head.Desired, cmp.Or(m.AsRead, head.Desired), m.Live)
+	refuseUnknown(changes, m.Live)
+	holdUnreadable(changes, head)
 	var p *plans.Plan
 	for holdACLs(changes) || p == nil {
-		a := &admission{makePlan: makePlan, desired: desiredFor(changes, head.Desired), live: m.Live}
+		a := &admission{makePlan: topicByTopic(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
 		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
 			return &Decision{Plan: p}, nil
 		}
 	}
-	d := &Decision{Plan: p, Cursor: journal.Cursor{Commit: m.Head}}
+	d := &Decision{Plan: p, Cursor: m.nextCursor(head)}
+	d.addErrors(m.Base[0], m.Head)
+	d.addUnknown(base.unknownIn(m.Head))
 	for _, key := range unconfirmed {
-		d.Unconfirmed = append(d.Unconfirmed, Note{Key: key, Reason: "the journal has it as open, but git shows no change of it"})
+		d.Unconfirmed = append(d.Unconfirmed, Note{Key: key, Reason: "the journal has it as pending, but git shows no change of it"})
 	}
 	w := workOf(p)
 	for _, c := range changes {
 		if c.verdict == writes {
-			c.start(w)
+			c.start(w, head)
 			d.Cursor.Plan = p.Digest
 		}
 		if c.verdict == writes && c.Key == plans.ThrottleKey {
@@ -76,10 +71,34 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	return d, nil
 }
 
+// declarations returns both sides of the diff. What the head cannot read is the same in both.
+func (m *Merge) declarations() (base, head *declarations) {
+	return declare(m.Base, m.Live.Topics), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)), m.Live.Topics)
+}
+
+// maxEarlier limits journal.Cursor.Earlier. A force push seldom drops more merges.
+const maxEarlier = 10
+
+// nextCursor returns the cursor at the head, without open keys.
+func (m *Merge) nextCursor(head *declarations) journal.Cursor {
+	c := withoutKeys(m.Cursor)
+	if c.Commit != m.Head.Commit && c.Commit != "" {
+		c.Earlier = slices.Concat([]string{c.Commit}, c.Earlier[:min(len(c.Earlier), maxEarlier-1)])
+	}
+	c.Commit, c.Dir, c.Cluster, c.Behind = m.Head.Commit, m.Head.Dir, head.Cluster.Name, head.behind()
+	return c
+}
+
+// withoutKeys returns a cursor without open keys, and without their plan.
+func withoutKeys(c journal.Cursor) journal.Cursor {
+	c.Open, c.Plan = nil, ""
+	return c
+}
+
 func (d *Decision) add(c *change, live *state.Snapshot) {
 	own := c.fresh || c.Started
 	if c.conflict != "" {
-		d.Conflicts = append(d.Conflicts, Note{Key: c.Key, Reason: c.conflict, Own: own || c.inDoubt})
+		d.Conflicts = append(d.Conflicts, Note{Key: c.Key, Reason: c.conflict, Own: own})
 	}
 	if c.Reason != "" {
 		note := Note{Key: shownKey(c.Key, live), Reason: c.Reason, Own: own}
@@ -104,16 +123,20 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 
 // Done returns a cursor once its plan is applied.
 func Done(c journal.Cursor) journal.Cursor {
-	after := journal.Cursor{Commit: c.Commit}
+	after := withoutKeys(c)
 	for _, key := range c.Open {
 		if !key.Started || key.Partial {
-			reason := key.Reason
-			key = carriedOver(key)
-			key.Reason = reason
-			after.Open = append(after.Open, key)
+			after.Open = append(after.Open, atRest(key, key.Reason))
 		}
 	}
 	return after
+}
+
+// atRest returns a key that stays open, once no plan has it and none of its copies runs.
+func atRest(key journal.OpenKey, reason string) journal.OpenKey {
+	key = carriedOver(key)
+	key.Reason, key.Copying = reason, false
+	return key
 }
 
 // Stopped returns a cursor whose run has ended early. -resume can still close its keys.
@@ -127,15 +150,16 @@ func Stopped(c journal.Cursor, reason string) journal.Cursor {
 	return c
 }
 
-// Cancelled returns a cursor without the keys that its last run has started, and those keys.
+// Cancelled returns a cursor without the keys whose copies `cancel` has stopped, and those keys. The
+// next run applies the others.
 func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
-	after := journal.Cursor{Commit: c.Commit}
+	after := withoutKeys(c)
 	var closed []plans.Key
 	for _, key := range c.Open {
-		if key.Started {
+		if isCopying(key) {
 			closed = append(closed, key.Key)
 		} else {
-			after.Open = append(after.Open, key)
+			after.Open = append(after.Open, atRest(key, cmp.Or(key.Reason, "its run was cancelled")))
 		}
 	}
 	return after, closed
@@ -147,13 +171,18 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 	if len(open) == 0 {
 		return nil
 	}
-	head := declare(d, live)
+	latest := NewVersion("", "", &config.Loaded{Desired: d}, nil)
+	head := declare(Versions{latest}, live.Topics)
 	acls := map[plans.Key]state.ACL{}
 	for _, acl := range live.ACLs() {
 		acls[plans.ACLKey(acl)] = acl
 	}
 	var changes []*change
 	for _, key := range open {
+		if !latest.canReadKey(key.Key) {
+			pending = append(pending, key)
+			continue
+		}
 		c := &change{OpenKey: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
 		if acl, exists := acls[key.Key]; exists {
 			c.was.acl = &acl
@@ -175,12 +204,12 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 
 // Balances reports whether a run from base to head can balance the cluster. Only then does it
 // need to measure traffic.
-func Balances(base, head *config.Desired, open []journal.OpenKey) bool {
-	balanceOf := func(d *config.Desired) *declarations {
-		only := &declarations{Desired: d, values: map[plans.Key]value{}}
+func Balances(base Versions, head *Version, open []journal.OpenKey) bool {
+	balanceOf := func(v *Version) *declarations {
+		only := &declarations{combination: &combination{Desired: *v.Desired}, values: map[plans.Key]value{}}
 		only.addBalance()
 		return only
 	}
 	isOpen := slices.ContainsFunc(open, func(k journal.OpenKey) bool { return k.Key == plans.BalanceKey })
-	return isOpen || differs(plans.BalanceKey, balanceOf(base), balanceOf(head))
+	return isOpen || len(base) == 0 || differs(plans.BalanceKey, balanceOf(base[0]), balanceOf(head))
 }

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +15,7 @@ import (
 
 func load(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
-	loaded := loadWithErrors(t, hcl)
+	loaded := versionOf(t, hcl, nil)
 	if diag.HasErrors(loaded.Diagnostics) {
 		t.Fatalf("%s: %+v", hcl, loaded.Diagnostics)
 	}
@@ -46,13 +45,34 @@ func planOf(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Pl
 // decide runs a merge from base to head, with the keys that earlier runs have left. Commits are their own text.
 func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.OpenKey) *Decision {
 	t.Helper()
-	m := &Merge{Head: head, Cursor: journal.Cursor{Commit: base, Open: open}, Live: live}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commit), nil }
+	return mustDecide(t, mergeOf(t, head, journal.Cursor{Commit: base, Open: open}, live), makePlan)
+}
+
+func mergeOf(t *testing.T, head string, cursor journal.Cursor, live *state.Snapshot) *Merge {
+	t.Helper()
+	m := &Merge{Head: versionOf(t, head, nil), Cursor: cursor, Live: live}
+	m.Read = func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
+		if commit == head {
+			return m.Head, nil
+		}
+		return versionOf(t, commit, readsTeam), nil
+	}
+	first, _ := m.Read(cursor.Commit, "", nil)
+	m.Base, _ = ReadBase(first, cursor.Applied(), m.Read)
+	return m
+}
+
+func mustDecide(t *testing.T, m *Merge, makePlan Planner) *Decision {
+	t.Helper()
 	d, err := m.Decide(makePlan)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return d
+}
+
+func declarationsOf(t *testing.T, hcl string, live *state.Snapshot) *declarations {
+	return declare(Versions{versionOf(t, hcl, nil)}, live.Topics)
 }
 
 func TestWhichKeysDiffer(t *testing.T) {
@@ -84,6 +104,9 @@ func TestWhichKeysDiffer(t *testing.T) {
 		{"", "defaults {\n leaders { balance = \"keep\" }\n}", ""},
 		{"", "defaults {\n leaders { balance = \"topic\" }\n}", "topic.b leaders, topic.c leaders"},
 		{"", `absent_topic "d" {}`, "topic.d exists"},
+		{`absent_topic "d" { max_bytes = 1 }`, `absent_topic "d" { max_bytes = 2 }`, "topic.d consent max_bytes"},
+		{`absent_topic "d" { allow_remote = true }`, `absent_topic "d" { allow_unknown_size = true }`, "topic.d consent allow_remote, topic.d consent allow_unknown_size"},
+		{`topic "d" {}`, `topic "d" { allow_data_loss = true }`, "topic.d consent allow_data_loss"},
 		{"", `topic "d" {}`, "topic.d exists, topic.d leaders, topic.d replicas"},
 		{withSegment(1), `topic "a" { ignore_config = ["segment.ms"] }`, "topic.a config segment.ms"},
 		{`broker_class "fast" { brokers = [2] }`, `broker_class "fast" { brokers = [3] }`, ""},
@@ -96,7 +119,7 @@ func TestWhichKeysDiffer(t *testing.T) {
 			"topic.a leaders, topic.a replicas, topic.a replication_factor",
 		},
 	} {
-		base, head := declare(load(t, common+test.base), cluster("")), declare(load(t, common+test.head), cluster(""))
+		base, head := declarationsOf(t, common+test.base, cluster("")), declarationsOf(t, common+test.head, cluster(""))
 		if got := words(diff(base, head)); got != test.want {
 			t.Errorf("from %q to %q: got %q, want %q", test.base, test.head, got, test.want)
 		}
@@ -137,17 +160,9 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 		"a closed key is not written": {[]string{"1", "2", "2"}, []string{"2", "1"}, "closes"},
 	} {
 		key := plans.TopicKey("a", plans.FieldConfig, "segment.ms")
-		d := &Decision{Cursor: journal.Cursor{Commit: "0"}}
+		d := &Decision{Cursor: journal.Cursor{Commit: declaration(test.commits[0])}}
 		for i, live := range test.live {
-			m := &Merge{Head: strconv.Itoa(i + 1), Cursor: d.Cursor, Live: cluster(live)}
-			m.ConfigurationAt = func(commit string) (*config.Desired, error) {
-				n, err := strconv.Atoi(commit)
-				return load(t, declaration(test.commits[n])), err
-			}
-			var err error
-			if d, err = m.Decide(planOf); err != nil {
-				t.Fatal(err)
-			}
+			d = mustDecide(t, mergeOf(t, declaration(test.commits[i+1]), d.Cursor, cluster(live)), planOf)
 		}
 		got := "closes"
 		if d.Plan.Scope.HasKey(key) {
@@ -166,8 +181,7 @@ func TestARevocationWaitsForTheGrantThatReplacesIt(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, commits["base"]).Principals[0].ACLs
 	grant := plans.ACLKey(load(t, commits["head"]).Principals[0].ACLs[0])
-	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base"}, Live: live}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+	m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["base"]}, live)
 	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if scope.HasKey(grant) {
 			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
@@ -186,8 +200,7 @@ func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
 	for i := range 200 {
 		commits["head"] += fmt.Sprintf("\ntopic \"one%d\" {}", i)
 	}
-	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base"}, Live: cluster("")}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+	m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["base"]}, cluster(""))
 	made := 0
 	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if made++; strings.Contains(fmt.Sprint(scope.Addresses), "one") {
@@ -204,13 +217,13 @@ func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 	commits := map[string]string{"base": `topic "a" {}`, "head": `topic "a" { config = { "segment.ms" = 2 } }`}
 	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	key := journal.OpenKey{
-		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: "base", Expected: []string{plans.Absent}, Sent: []journal.Sent{{At: sent}},
+		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: commits["base"], Expected: []string{plans.Absent}, Sent: []journal.Sent{{At: sent}},
 	}
 	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
-		m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "head", Open: []journal.OpenKey{key}}, Live: cluster(""), Now: sent.Add(after)}
-		m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+		m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["head"], Open: []journal.OpenKey{key}}, cluster(""))
+		m.Now = sent.Add(after)
 		d, err := m.Decide(planOf)
-		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Own().Conflicts) == 0) != repeats {
+		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Conflicts) == 0) != repeats || len(d.Addresses()) > 0 {
 			t.Errorf("after %s: got %+v, %v", after, d, err)
 		}
 	}
@@ -220,8 +233,7 @@ func TestAGrantThatFailsStopsNoOtherTeamOfItsPrincipal(t *testing.T) {
 	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
 	commits := map[string]string{"base": teams, "head": teams + `principal "User:app" { reads = ["one", "two"] }`}
 	grants := load(t, commits["head"]).Principals[0].ACLs
-	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base"}, Live: cluster("")}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commits[commit]), nil }
+	m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["base"]}, cluster(""))
 	d, err := m.Decide(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if scope.HasKey(plans.ACLKey(grants[0])) {
 			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
@@ -312,22 +324,10 @@ func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
 func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
 	for head, fails := range map[string]bool{"": true, `topic "a" {}`: true, `topic "a" { allow_data_loss = true }`: false} {
 		loss := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Loss: "old records"}
-		r := &reviewer{head: declare(load(t, head), cluster("")), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
+		r := &reviewer{head: declarationsOf(t, head, cluster("")), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
 		if r.checkConsent(); diag.HasErrors(r.plan.Diagnostics) != fails {
 			t.Errorf("with %q: %+v", head, r.plan.Diagnostics)
 		}
-	}
-}
-
-func TestABrokenPrincipalIsNotRecalledFromAnUnreadableFolder(t *testing.T) {
-	folder := func(teamIsBroken bool, principals ...config.Principal) *config.Desired {
-		return &config.Desired{Teams: []config.Team{{Name: "t", Broken: teamIsBroken}}, Principals: principals}
-	}
-	r := NewRecall(folder(false, config.Principal{Name: "User:app", Folder: "t", Broken: true}))
-	r.From(folder(true))
-	r.From(folder(false, config.Principal{Name: "User:app", Folder: "t", ACLs: []state.ACL{{Principal: "User:app"}}}))
-	if got := r.Desired.Principals; !r.Done() || len(got) != 1 || len(got[0].ACLs) != 1 {
-		t.Errorf("got %+v", got)
 	}
 }
 
@@ -348,11 +348,8 @@ func TestWhichKeysAConfigurationLeavesUndeclared(t *testing.T) {
 		{`topic "a" {}`, factorKey, false},
 		{`topic "a" {}`, plans.TopicKey("a", plans.FieldPartitions, ""), false},
 	} {
-		expectEqual(t, test.hcl+": "+test.key.Words(), declare(loadWithErrors(t, test.hcl).Desired, live).value(test.key).isDeclared(), test.declared)
+		expectEqual(t, test.hcl+": "+test.key.Words(), declarationsOf(t, test.hcl, live).value(test.key).isDeclared(), test.declared)
 	}
-	broken := load(t, allows("Read"))
-	broken.Principals[0].Broken = true
-	expectEqual(t, "an ACL of a broken principal", declare(broken, live).value(plans.ACLKey(broken.Principals[0].ACLs[0])).isDeclared(), false)
 }
 
 func TestOnlyAChangedThrottleIsSet(t *testing.T) {
@@ -385,20 +382,52 @@ func TestTheNoteOfAMissingTopicIsOwnIfAnyOfItsKeysIs(t *testing.T) {
 func TestTheCursorAfterARun(t *testing.T) {
 	waiting := journal.OpenKey{Key: existsKey, Reason: "a policy"}
 	whole := journal.OpenKey{Key: segmentKey, Started: true}
-	partial := journal.OpenKey{Key: factorKey, Reason: "no room", Started: true, Partial: true, Awaits: []journal.Request{{}}}
+	partial := journal.OpenKey{Key: factorKey, SinceDir: ".", Reason: "no room", Started: true, Partial: true, Copying: true, Awaits: []journal.Request{{}}}
 	cursor := func(plan string, open ...journal.OpenKey) journal.Cursor {
-		return journal.Cursor{Commit: "head", Plan: plan, Open: open}
+		return journal.Cursor{Cluster: "prod", Commit: "head", Behind: []state.AppliedCommit{{Commit: "old"}}, Plan: plan, Open: open}
 	}
 	before := cursor("plan", waiting, whole, partial)
 
-	expectEqual(t, "done", Done(before), cursor("", waiting, journal.OpenKey{Key: factorKey, Reason: "no room"}))
+	expectEqual(t, "done", Done(before), cursor("", waiting, journal.OpenKey{Key: factorKey, SinceDir: ".", Reason: "no room"}))
 	interrupted := whole
 	interrupted.Reason = "interrupted"
 	expectEqual(t, "stopped", Stopped(before, "interrupted"), cursor("plan", waiting, interrupted, partial))
 	after, closed := Cancelled(before)
-	expectEqual(t, "cancelled", after, cursor("", waiting))
-	expectEqual(t, "closed by cancel", closed, []plans.Key{segmentKey, factorKey})
+	expectEqual(t, "cancelled", after, cursor("", waiting, journal.OpenKey{Key: segmentKey, Reason: "its run was cancelled"}))
+	expectEqual(t, "closed by cancel", closed, []plans.Key{factorKey})
 	expectEqual(t, "the input", before, cursor("plan", waiting, whole, partial))
+	_, closed = Cancelled(cursor("plan", whole, journal.OpenKey{Key: factorKey, Started: true}))
+	expectEqual(t, "closed in the journal of an earlier version", closed, []plans.Key{factorKey})
+}
+
+func TestCancelClosesOnlyTheKeysThatCopy(t *testing.T) {
+	const drain = `broker "1" { drain = true }` + "\n"
+	block := func(lines ...string) string { return "topic \"a\" {\n" + strings.Join(lines, "\n") + "\n}\n" }
+	copyFor := func(cause plans.Address) Planner {
+		return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+			move := plans.Assignment{Before: []state.BrokerID{1, 2}, After: []state.BrokerID{3, 2}, Causes: []plans.Address{cause}}
+			return &plans.Plan{Scope: scope, Changes: []plans.Change{{Topic: "a", Assignments: []plans.Assignment{move}}}}
+		}
+	}
+	all := drain + block("partitions = 2", "replication_factor = 3", "leaders { brokers = [2] }")
+	for _, test := range []struct {
+		head  string
+		cause plans.Address
+		want  string
+	}{
+		{all, "broker.1", "broker.1 drain"},
+		{all, "topic.a", "topic.a replication_factor"},
+		{block("leaders {\n brokers = [3]\n required = true\n}"), "topic.a", "topic.a leaders"},
+	} {
+		d := decide(t, block(), test.head, cluster(""), copyFor(test.cause))
+		_, closed := Cancelled(d.Cursor)
+		expectEqual(t, "after one run", words(closed), test.want)
+		_, closed = Cancelled(mustDecide(t, mergeOf(t, test.head+`unmanaged { replicas = "drain" }`, d.Cursor, cluster("")), planOf).Cursor)
+		expectEqual(t, "after a run that only waits for the copy", words(closed), test.want)
+	}
+	started := decide(t, block(), drain+block(), cluster(""), copyFor("broker.1"))
+	_, closed := Cancelled(mustDecide(t, mergeOf(t, block(), started.Cursor, cluster("")), planOf).Cursor)
+	expectEqual(t, "the revert of a drain", closed, nil)
 }
 
 func TestWhichOpenKeysArePending(t *testing.T) {
@@ -423,10 +452,12 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 		"one that is applied, too":     {"", cluster(""), []journal.OpenKey{revocation}, ""},
 		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.OpenKey{revocation}, "acl"},
 		"one beside unreadable ACLs":   {"", &state.Snapshot{Access: &state.Access{Unreadable: "denied"}}, []journal.OpenKey{revocation}, "acl"},
+		"a config of a broken topic":   {brokenTopic, cluster("1"), []journal.OpenKey{segment}, "config"},
+		"a grant of a broken team":     {"team \"u\" { topics = [\"a*\"] }\n--- u\n{", cluster(""), []journal.OpenKey{{Key: revocation.Key}}, "acl"},
 		"the stop of a drain":          {"", cluster(""), []journal.OpenKey{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
 		got := ""
-		for _, key := range Pending(test.open, load(t, test.head), test.live, time.Time{}.Add(time.Hour)) {
+		for _, key := range Pending(test.open, versionOf(t, test.head, nil).Desired, test.live, time.Time{}.Add(time.Hour)) {
 			got += string(key.Field)
 		}
 		expectEqual(t, name, got, test.want)
@@ -434,8 +465,8 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 }
 
 func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
-	balance := load(t, "balance {}")
-	expectEqual(t, "new", Balances(load(t, ""), balance, nil), true)
-	expectEqual(t, "still open", Balances(balance, balance, []journal.OpenKey{{Key: plans.BalanceKey}}), true)
-	expectEqual(t, "unchanged", Balances(balance, balance, []journal.OpenKey{{Key: segmentKey}}), false)
+	balance := versionOf(t, "balance {}", nil)
+	expectEqual(t, "new", Balances(Versions{versionOf(t, "", nil)}, balance, nil), true)
+	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: plans.BalanceKey}}), true)
+	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: segmentKey}}), false)
 }

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -25,46 +26,79 @@ func (v value) isDeclared() bool { return v.text != "" }
 
 // declarations are the keys of one configuration.
 type declarations struct {
-	*config.Desired
+	*combination
 	values map[plans.Key]value
 }
 
-// declare returns the keys of a configuration. The cluster has the undeclared topics that
-// rules apply to.
-func declare(d *config.Desired, live *state.Snapshot) *declarations {
-	all := &declarations{Desired: d, values: map[plans.Key]value{}}
+// declare returns the keys of a configuration. undeclared has the live topics that rules for undeclared
+// ones can apply to.
+func declare(versions Versions, undeclared []state.Topic) *declarations {
+	d := &declarations{combination: versions.combine(), values: map[plans.Key]value{}}
 	for i := range d.Topics {
-		all.set(plans.TopicKey(d.Topics[i].Name, plans.FieldExists, ""), plans.Present)
-		all.addTopic(&d.Topics[i])
+		t := &d.Topics[i]
+		d.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Present)
+		d.addTopic(t, versions.ofTopic(t.Name).Desired.Classes)
+		d.addConsent(t.Name, allowDataLoss, t.AllowDataLoss, on)
 	}
 	for _, t := range d.Absent {
-		all.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Absent)
+		d.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Absent)
+		d.addConsent(t.Name, maxBytes, t.MaxBytes > 0, strconv.FormatInt(t.MaxBytes, 10))
+		d.addConsent(t.Name, "allow_remote", t.AllowRemote, on)
+		d.addConsent(t.Name, "allow_unknown_size", t.AllowUnknownSize, on)
 	}
-	for i := range live.Topics {
-		if name := live.Topics[i].Name; !d.Mentions(name) && !d.IsOfBrokenTeam(name) {
-			if rules, _ := d.UndeclaredRules(name); rules != nil { // the plan reports their errors
-				all.addTopic(rules)
+	for i := range undeclared {
+		name := undeclared[i].Name
+		if v := versions.ofTopic(name); v != nil && !v.Desired.Declares(name) {
+			if rules, _ := v.Desired.UndeclaredRules(name); rules != nil { // the plan reports their errors
+				d.addTopic(rules, v.Desired.Classes)
 			}
 		}
 	}
 	for _, b := range d.Brokers {
-		all.addBroker(b)
+		d.addBroker(b)
 	}
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
-			if !p.Broken {
-				all.values[plans.ACLKey(acl)] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
+			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // the latest version comes first
+				d.values[key] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
 	}
-	all.addBalance()
-	all.set(plans.ThrottleKey, asJSON(d.Apply.Throttle))
-	return all
+	d.addBalance()
+	d.set(plans.ThrottleKey, asJSON(d.Apply.Throttle))
+	return d
+}
+
+// source returns the version that says how a key is declared, or nil if that is unknown. other is the
+// key's value in the configuration that d is compared with.
+func (d *declarations) source(key plans.Key, other value) *Version {
+	v := cmp.Or(d.values[key], other)
+	switch {
+	case topicOf(key) != "":
+		return d.versions.ofTopic(topicOf(key))
+	case v.acl != nil:
+		return d.versions.ofGrant(*v.acl, v.block)
+	}
+	return d.versions.latest()
+}
+
+// The items of some keys of plans.FieldConsent. They are the names of the attributes.
+const (
+	allowDataLoss = "allow_data_loss"
+	maxBytes      = "max_bytes"
+)
+
+// addConsent adds an attribute that lets a merge delete records. It has no live value, but a pending
+// change can wait for it, so a review must show it.
+func (d *declarations) addConsent(topic, attribute string, isGiven bool, text string) {
+	if isGiven {
+		d.set(plans.TopicKey(topic, plans.FieldConsent, attribute), text)
+	}
 }
 
 func (d *declarations) set(key plans.Key, text string) { d.values[key] = value{text: text} }
 
-func (d *declarations) addTopic(t *config.Topic) {
+func (d *declarations) addTopic(t *config.Topic, classes []config.BrokerClass) {
 	key := func(field plans.Field) plans.Key { return plans.TopicKey(t.Name, field, "") }
 	if t.Partitions > 0 {
 		d.set(key(plans.FieldPartitions), strconv.Itoa(t.Partitions))
@@ -82,7 +116,7 @@ func (d *declarations) addTopic(t *config.Topic) {
 		}
 	}
 	rules := asJSON(replicas)
-	for _, class := range d.Classes {
+	for _, class := range classes {
 		if class.Name == replicas.Class {
 			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
 		}
@@ -91,7 +125,7 @@ func (d *declarations) addTopic(t *config.Topic) {
 	d.set(key(plans.FieldLeaders), asJSON(leaders))
 }
 
-// The values of a broker's keys.
+// The values of keys that are switches.
 const (
 	on  = "true"
 	off = "false"
@@ -193,4 +227,27 @@ func topicOf(key plans.Key) string {
 		return name
 	}
 	return ""
+}
+
+// nameOf returns the name that decides which team owns a key: that of its topic, or of its ACL's resource.
+// Other keys have "".
+func nameOf(key plans.Key) string {
+	if key.Field == plans.FieldACL {
+		return state.ResourceNameIn(key.Item)
+	}
+	return topicOf(key)
+}
+
+// canConflict reports whether a key has a live value. Rules, drains, consent and the balance have none.
+func canConflict(key plans.Key) bool {
+	return slices.Contains([]plans.Field{
+		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL,
+	}, key.Field)
+}
+
+// canMove reports whether a key can change the replicas of existing partitions.
+func canMove(key plans.Key) bool {
+	return slices.Contains([]plans.Field{
+		plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead, plans.FieldBalance,
+	}, key.Field)
 }

@@ -1,7 +1,9 @@
 package merge
 
 import (
+	"bytes"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/internal/lists"
@@ -11,35 +13,61 @@ import (
 
 // This file lets keys wait that could be written, because something else must come first.
 
-// holdUnreadable lets the keys wait that depend on a declaration with errors. What was recalled for
-// it can be out of date, so that never deletes records or revokes access. asRead is the head before
-// anything was recalled.
-func holdUnreadable(changes []*change, head, asRead *config.Desired, live *state.Snapshot) {
+// holdUnreadable lets the keys wait that depend on a declaration with errors. So no value is ever
+// written from a commit other than the head.
+func holdUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
-		if c.verdict == writes && restsOnUnreadable(c, head, asRead, live) {
-			c.wait("its declaration, or the folder of its team, has errors")
+		source := head.source(c.Key, c.was)
+		if source == nil || (c.verdict == writes && (source != head.versions[0] || c.awaitsRepair(head))) {
+			c.conflict = ""
+			c.wait(hasErrors)
 		}
 	}
 }
 
-// restsOnUnreadable reports whether a change could do harm that cannot be undone, and its declaration has errors.
-func restsOnUnreadable(c *change, head, asRead *config.Desired, live *state.Snapshot) bool {
-	topic := topicOf(c.Key)
-	canDelete := false
-	switch c.Field {
-	case plans.FieldACL:
-		if c.revokes() {
-			return cannotReadAccess(asRead, asRead.GranteeOf(c.acl())) || cannotReadAccess(asRead, c.was.block)
-		}
-		return cannotReadAccess(head, head.GranteeOf(c.acl()))
-	case plans.FieldExists:
-		canDelete = true
-	case plans.FieldConfig:
-		canDelete = state.IsRetentionKey(c.Item) || plans.CanDeleteRecords(c.Item)
-	case plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldCordon,
-		plans.FieldLogDir, plans.FieldDrain, plans.FieldDead, plans.FieldBalance, plans.FieldThrottle:
+const hasErrors = "its declaration, or the folder of its team, has errors"
+
+// awaitsRepair reports whether an ACL must not change, although its own block can be read. Other blocks
+// can also declare it. They count as they were, so that a broken folder does not keep a leaked principal in.
+// But that is no reason to revoke an ACL whose block may just have moved there.
+func (c *change) awaitsRepair(head *declarations) bool {
+	if c.Field != plans.FieldACL {
+		return false
 	}
-	return canDelete && live.Topic(topic) != nil && cannotRead(asRead, topic)
+	owner, latest := head.GranteeOf(c.acl()), head.versions[0]
+	top := config.Grantee{Principal: owner.Principal}
+	switch {
+	case head.versions.ofBlock(owner) == nil, head.versions.ofBlock(top) == nil:
+		return true
+	case !c.revokes():
+		return false
+	case !latest.canReadBlock(top):
+		return true
+	}
+	hasChanged := c.since == nil || c.since.folders[owner.Team] != latest.folders[owner.Team]
+	return !latest.canReadBlock(owner) && hasChanged && latest.mentions(owner)
+}
+
+// mentions reports whether the name of a principal is anywhere in the files of a team.
+func (v *Version) mentions(g config.Grantee) bool {
+	folder := (&config.Team{Name: g.Team}).Folder()
+	return slices.ContainsFunc(v.Desired.Files, func(name string) bool {
+		return strings.HasPrefix(name, folder) && bytes.Contains(v.Text(name), []byte(g.Principal))
+	})
+}
+
+// refuseUnknown keeps the keys from being written whose old declaration is unknown: their live values can
+// be fixes by hand. A topic that does not exist has none.
+func refuseUnknown(changes []*change, live *state.Snapshot) {
+	for _, c := range changes {
+		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.since != nil || c.verdict != writes || isNewTopic {
+			continue
+		}
+		c.verdict = closes
+		if canConflict(c.Key) {
+			c.conflict = "it is not as declared, and no applied commit shows whether a merge or a person has caused that"
+		}
+	}
 }
 
 // holdACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits

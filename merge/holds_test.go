@@ -11,42 +11,33 @@ import (
 	"ballast/state"
 )
 
-// decideOver runs one merge over some commits, the oldest first. The cluster has the topic t1 and the
-// ACLs of the first one. It returns the keys that are written, and those that wait.
+// decideOver has a run for each commit but the first, and none of them writes anything. The cluster has the topic
+// t1 and the ACLs of the first commit. It returns the keys that the last run plans, and those that wait.
 func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, waiting string) {
 	t.Helper()
-	head, base := commits[len(commits)-1], commits[0]
 	live := cluster("")
 	live.Topics[0].Name = "t1"
-	for _, p := range loadWithErrors(t, base).Desired.Principals {
+	for _, p := range versionOf(t, commits[0], nil).Desired.Principals {
 		live.Access.ACLs = state.SortedACLs(live.Access.ACLs, p.ACLs)
 	}
-	m := &Merge{Head: head, Cursor: journal.Cursor{Commit: base}, Live: live, AsRead: loadWithErrors(t, head).Desired}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) {
-		r := NewRecall(loadWithErrors(t, commit).Desired)
-		if commit == head {
-			r.From(loadWithErrors(t, commits[len(commits)-2]).Desired)
-		}
-		return r.Desired, nil
-	}
-	d, err := m.Decide(makePlan)
-	if err != nil {
-		t.Fatal(err)
+	d := &Decision{Cursor: journal.Cursor{Commit: commits[0]}}
+	for _, commit := range commits[1:] {
+		d = mustDecide(t, mergeOf(t, commit, d.Cursor, live), makePlan)
 	}
 	var keys []plans.Key
 	for _, note := range d.Waiting {
 		keys = append(keys, note.Key)
 	}
-	short := strings.NewReplacer("principal.User:", "", "acl ", "", " on topic", "", `"`, "")
-	return short.Replace(words(d.Plan.Scope.Keys)), short.Replace(words(keys))
+	return shortWords(d.Plan.Scope.Keys), shortWords(keys)
 }
 
-func TestWhatWasRecalledDestroysNothing(t *testing.T) {
+func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
 	const (
 		folder     = "---\n" // begins the folder of team t
 		unreadable = folder + `topic "t1" {`
 		t1         = `topic "t1" {}` + "\n"
 		reads      = `principal "User:app" { reads = ["t1"] }` + "\n"
+		wrong      = `principal "User:app" { reads = 1 }` + "\n"
 		readsAll   = `principal "User:app" { reads = ["*"] }` + "\n"
 	)
 	with := func(config string) string { return folder + `topic "t1" { config = { ` + config + ` } }` }
@@ -54,18 +45,21 @@ func TestWhatWasRecalledDestroysNothing(t *testing.T) {
 		commits          []string
 		written, waiting string
 	}{
-		"a deletion":              {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "topic.t1 exists"},
-		"one that can be read":    {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "topic.t1 exists", ""},
-		"a retention":             {[]string{folder + t1, with(`"retention.ms" = 1`), unreadable}, "", "topic.t1 config retention.ms"},
-		"only its topic is wrong": {[]string{folder + t1, with(`"retention.ms" = 1`), with(`"retention.ms" = "x"`)}, "", "topic.t1 config retention.ms"},
-		"another config":          {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "topic.t1 config segment.ms", ""},
-		"a grant":                 {[]string{folder + t1, folder + t1 + reads, unreadable}, "app Read t1", ""},
+		"a deletion":              {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists"},
+		"one that can be read":    {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
+		"a config":                {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "", "t1 config segment.ms"},
+		"only its topic is wrong": {[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)}, "", "t1 config segment.ms"},
+		"after the fix":           {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)}, "t1 config segment.ms", ""},
+		"a grant":                 {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
 		"a revocation":            {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
-		"only its block is wrong": {[]string{folder + reads, folder, folder + `principal "User:app" { reads = 1 }`}, "", "app Read t1"},
-		"a block that moves":      {[]string{reads + folder + t1, unreadable}, "", "app Read t1"},
-		"a topic that is new":     {[]string{folder, folder + `topic "t2" { config = { "retention.ms" = 1 } }`, unreadable}, "topic.t2 config retention.ms, topic.t2 exists, topic.t2 leaders, topic.t2 replicas", ""},
-		"an unclean election":     {[]string{folder + t1, with(`"unclean.leader.election.enable" = true`), unreadable}, "", "topic.t1 config unclean.leader.election.enable"},
+		"only its block is wrong": {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
+		"a topic that is new":     {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
 		"a team has no veto":      {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
+		"not on its own topics":   {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
+		"nor by naming it before": {[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"}, "app Read t1", ""},
+		"a grant of the top":      {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
+		"a block that moves":      {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
+		"one that moves up":       {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
 		"it was never readable":   {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
 		"what that grant narrows": {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
 	} {
@@ -159,5 +153,5 @@ func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 	live := cluster("")
 	live.NotOffered.Replicas = true
 	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, planOf)
-	expectEqual(t, "notes", d.Lines(), []string{`Stays open: topic "a": replication_factor: the cluster does not show the replication factor.`})
+	expectEqual(t, "notes", d.Lines(), []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`})
 }

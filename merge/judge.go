@@ -34,7 +34,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	for _, c := range changes {
 		switch {
 		case c.Field == plans.FieldExists:
-		case created[c.Address] && c.target.isDeclared():
+		case created[c.Address] && c.target.isDeclared() && c.Field != plans.FieldConsent:
 			c.verdict = writes // a new topic gets its whole declaration
 			c.expectIfNew(plans.Absent)
 		default:
@@ -49,7 +49,7 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 		c.judgeACL(head, live.Access)
 	case c.stopsDrain():
 		c.verdict = writes
-	case !c.target.isDeclared(): // the cluster keeps what it has
+	case !c.target.isDeclared(), c.Field == plans.FieldConsent: // the cluster keeps what it has
 	case topicOf(c.Key) == "":
 		c.verdict = writes
 	default:
@@ -71,7 +71,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 		c.wait("ballast has no permission to describe the topic")
 	case c.Field == plans.FieldExists:
 		c.judgeExistence(t)
-	case t == nil && c.canConflict() && c.target.text != plans.Absent:
+	case t == nil && canConflict(c.Key) && c.target.text != plans.Absent:
 		c.conflict = "the topic does not exist"
 	case t == nil:
 	case c.Field == plans.FieldPartitions:
@@ -123,13 +123,12 @@ func (c *change) compare(live, target string) {
 
 // doubt makes a key conflict that has its old value, although a run has sent the new one.
 func (c *change) doubt(live string) {
-	c.inDoubt = true
 	c.conflict = live + ", although a run that ended early has sent the new value. Somebody may have taken that back"
 }
 
 // expectIfNew makes a key that was undeclared expect its live values.
 func (c *change) expectIfNew(live ...string) {
-	if len(c.Expected) == 0 && c.canConflict() {
+	if len(c.Expected) == 0 && canConflict(c.Key) {
 		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
 	}
 }
@@ -233,6 +232,9 @@ func (c *change) wait(reason string) {
 
 // show returns a value for people.
 func show(key plans.Key, value string) string {
+	if bytes, err := strconv.ParseInt(value, 10, 64); err == nil && key.Field == plans.FieldConsent {
+		return phrase.Bytes(bytes)
+	}
 	if key.Field != plans.FieldConfig {
 		return value
 	}

@@ -74,10 +74,10 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 		"an undeclared topic is deleted":         {"", deleted, cluster(""), "topic.a exists"},
 		"a topic is deleted already":             {plain, deleted, without(), ""},
 		"a hidden topic waits": {
-			plain, deleted, without(state.Unread{What: "topic", Name: "a"}), `Stays open: topic "a": ballast has no permission to describe the topic.`,
+			plain, deleted, without(state.Unread{What: "topic", Name: "a"}), `Pending: topic "a": ballast has no permission to describe the topic.`,
 		},
 		"the values of a hidden topic share a note": {
-			"", partitions(2), without(state.Unread{What: "topic", Name: "a"}), `Stays open: topic "a": ballast has no permission to describe the topic.`,
+			"", partitions(2), without(state.Unread{What: "topic", Name: "a"}), `Pending: topic "a": ballast has no permission to describe the topic.`,
 		},
 		"other gaps hide no topic": {plain, deleted, without(state.Unread{What: "topic", Name: "b"}, state.Unread{What: "groups", Name: "a"}), ""},
 
@@ -94,7 +94,7 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 		},
 		"a config is spelled differently": {withSegment(1), withSegment(2), cluster("01"), "topic.a config segment.ms"},
 		"an inherited value is not set":   {plain, withSegment(2), inherited, "topic.a config segment.ms"},
-		"unreadable configs wait":         {plain, withSegment(2), noConfigs, `Stays open: topic "a": segment.ms: the configs of the topic cannot be read.`},
+		"unreadable configs wait":         {plain, withSegment(2), noConfigs, `Pending: topic "a": segment.ms: the configs of the topic cannot be read.`},
 		"unreadable configs stop no rule": {plain, placed, noConfigs, "topic.a replicas"},
 		"an undeclared topic gets a factor": {
 			"", "defaults \"all\" {\n topics = [\"*\"]\n undeclared = true\n replication_factor = 3\n}", cluster(""), "topic.a leaders, topic.a replicas, topic.a replication_factor",
@@ -238,7 +238,7 @@ func TestTheRevertOfAGrantThatWasNeverSentRevokesNothing(t *testing.T) {
 func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 	for _, access := range []*state.Access{nil, {Unreadable: "no permission"}} {
 		d := decide(t, "", allows("Read"), &state.Snapshot{Access: access}, planOf)
-		if got := outcome(d); got != `Stays open: principal "User:app": Read on topic "a": the ACLs cannot be read.` {
+		if got := outcome(d); got != `Pending: principal "User:app": Read on topic "a": the ACLs cannot be read.` {
 			t.Errorf("with %+v: %s", access, got)
 		} else if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []string{plans.Absent}) {
 			t.Errorf("with %+v, it expects %q", access, got)

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/plans"
 )
 
@@ -24,13 +25,9 @@ type Note struct {
 	Own    bool   // this run has opened the key, or works on it
 }
 
-// AddErrors adds the errors of single teams, topics and principals. Those that the base did not
-// have belong to this run.
-func (n *Notes) AddErrors(base, head *config.Loaded) {
-	added := map[string]bool{}
-	for _, d := range NewErrors(base.Diagnostics, head.Diagnostics) {
-		added[d.Address] = true
-	}
+// addErrors adds the errors of single teams, topics and principals.
+func (n *Notes) addErrors(base, head *Version) {
+	added := lists.Set(lists.Map(ownErrors(base, head), func(d diag.Diagnostic) string { return d.Address }))
 	noted := map[string]bool{}
 	for _, d := range head.Diagnostics {
 		if IsIsolated(d) && !noted[d.Address] {
@@ -39,9 +36,17 @@ func (n *Notes) AddErrors(base, head *config.Loaded) {
 			if d.File != "" {
 				reason += fmt.Sprintf(" (%s:%d)", d.File, d.Line)
 			}
-			reason += ". It counts as it was before that error"
+			reason += ". Its changes wait until a merge fixes that"
 			n.Unreadable = append(n.Unreadable, Note{Key: plans.Key{Address: plans.Address(d.Address)}, Reason: reason, Own: added[d.Address]})
 		}
+	}
+}
+
+// addUnknown adds the teams, topics and principals whose errors are fixed, but that no applied commit can read.
+func (n *Notes) addUnknown(addresses []plans.Address) {
+	for _, address := range addresses {
+		n.Conflicts = append(n.Conflicts, Note{Key: plans.Key{Address: address}, Own: true,
+			Reason: "no applied commit can read it, so this run only creates its missing topics"})
 	}
 }
 
@@ -103,7 +108,7 @@ func (n *Notes) Lines() (lines []string) {
 		label string
 		notes []Note
 	}{
-		{"Conflict", n.Conflicts}, {"Stays open", n.Waiting}, {"Cannot be read", n.Unreadable}, {"Dropped", n.Unconfirmed}, {"Drift", n.Drift},
+		{"Conflict", n.Conflicts}, {"Pending", n.Waiting}, {"Cannot be read", n.Unreadable}, {"Dropped", n.Unconfirmed}, {"Drift", n.Drift},
 	} {
 		for _, note := range kind.notes {
 			lines = append(lines, fmt.Sprintf("%s: %s: %s.", kind.label, note.Words(), note.Reason))

@@ -22,20 +22,17 @@ func TestOnlyARunsOwnNotesFailIt(t *testing.T) {
 		Drift:       []Note{noteAt("e", true)},
 	}
 	expectEqual(t, "addresses", n.Addresses(), []plans.Address{"a", "b", "c"})
-	expectEqual(t, "own lines", n.Own().Lines(), []string{"Conflict: c: why.", "Stays open: b: why.", "Cannot be read: a: why."})
+	expectEqual(t, "own lines", n.Own().Lines(), []string{"Conflict: c: why.", "Pending: b: why.", "Cannot be read: a: why."})
 	expectEqual(t, "the last lines", n.Lines()[5:], []string{"Cannot be read: old: why.", "Dropped: d: why.", "Drift: e: why."})
 }
 
-func TestAnErrorBelongsToTheRunThatAddsIt(t *testing.T) {
-	const counts = ". It counts as it was before that error"
-	old, inFile := errorAt("topic.a", "Old"), errorAt("team.t", "New")
-	inFile.File, inFile.Line = "main.hcl", 3
+func TestEachAddressWithErrorsHasOneNote(t *testing.T) {
 	var n Notes
-	n.AddErrors(&config.Loaded{Diagnostics: []diag.Diagnostic{old}},
-		&config.Loaded{Diagnostics: []diag.Diagnostic{old, inFile, errorAt("team.t", "Another"), errorAt("", "Shared")}})
+	n.addErrors(versionOf(t, commitOf("a=!"), nil), versionOf(t, commitOf("a=! t: +! +!"), nil))
+	const waits = ". Its changes wait until a merge fixes that"
 	expectEqual(t, "notes", n.Unreadable, []Note{
-		{Key: plans.Key{Address: "topic.a"}, Reason: "Old" + counts},
-		{Key: plans.Key{Address: "team.t"}, Reason: "New (main.hcl:3)" + counts, Own: true},
+		{Key: plans.Key{Address: "topic.a"}, Reason: "Invalid value for brokers (main.hcl:3)" + waits},
+		{Key: plans.Key{Address: "team.t.principal.User:app"}, Reason: `Invalid name "!" in reads (teams/t/main.hcl:1)` + waits, Own: true},
 	})
 }
 

@@ -1,13 +1,16 @@
 package merge
 
 import (
-	"errors"
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/wildcard"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -17,89 +20,101 @@ type change struct {
 	journal.OpenKey
 	was, target value
 	fresh       bool           // this run has opened it
+	since       *Version       // that declares the old value; nil if that is unknown
 	doubtful    []journal.Sent // see doubtfulOf
 
 	verdict    verdict
 	conflict   string  // how the cluster differs from what is expected; "" if it does not
-	inDoubt    bool    // the conflict is about a doubtful request
 	isImplied  bool    // the ACL is live, and stays only because the head implies it
 	partitions []int32 // of a replication factor: those to change
 }
 
-// open returns the open keys, sorted: those that differ since the cursor, and those that earlier
+// open returns the open keys, sorted: those that differ from the base, and those that earlier
 // runs have left. It also returns the keys of the journal that git does not confirm.
-func (m *Merge) open() (changes []*change, unconfirmed []plans.Key, err error) {
-	head, err := m.declarationsAt(m.Head)
-	if err != nil {
-		return nil, nil, err
-	}
-	base, err := m.declarationsAt(m.Cursor.Commit)
-	if err != nil {
-		return nil, nil, err
-	}
+func (m *Merge) open(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	all := map[plans.Key]*change{}
-	for _, key := range diff(base, head) {
-		all[key] = m.opened(key, base.value(key), head.value(key))
+	for _, c := range m.opened(base, head) {
+		all[c.Key] = c
 	}
-	for _, earlier := range m.Cursor.Open {
-		if c := all[earlier.Key]; c != nil {
-			c.keepExpectation(earlier)
-			continue
+	var earlier []journal.OpenKey
+	for _, key := range m.Cursor.Open {
+		if c := all[key.Key]; c != nil {
+			c.keepExpectation(key)
+		} else {
+			earlier = append(earlier, key)
 		}
-		old, err := m.declarationsAt(earlier.Since)
-		switch {
-		case err != nil && !errors.Is(err, ErrUnusableCommit):
+	}
+	for _, keys := range lists.GroupBy(earlier, func(k journal.OpenKey) [2]string { return [2]string{k.Since, k.SinceDir} }) {
+		old, err := m.declarationsBefore(keys)
+		if err != nil {
 			return nil, nil, err
-		case err != nil || !differs(earlier.Key, old, head):
-			unconfirmed = append(unconfirmed, earlier.Key)
-		default:
-			all[earlier.Key] = &change{
-				OpenKey:  carriedOver(earlier),
-				was:      old.value(earlier.Key),
-				target:   head.value(earlier.Key),
-				doubtful: doubtfulOf(earlier, m.Now),
+		}
+		for _, key := range keys {
+			if old == nil || !differs(key.Key, old, head) {
+				unconfirmed = append(unconfirmed, key.Key)
+				continue
 			}
+			c := newChange(carriedOver(key), old, head)
+			c.doubtful = doubtfulOf(key, m.Now)
+			all[key.Key] = c
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *change) int { return a.Compare(b.Key) }), unconfirmed, nil
 }
 
-// declarationsAt returns the keys of a commit.
-func (m *Merge) declarationsAt(commit string) (*declarations, error) {
-	if m.declared[commit] != nil {
-		return m.declared[commit], nil
-	}
-	d, err := m.ConfigurationAt(commit)
-	if err != nil {
+// declarationsBefore returns what the commit of some open keys declares for them, or nil if it cannot be
+// used. It reads only the top folder, and those of their teams.
+func (m *Merge) declarationsBefore(keys []journal.OpenKey) (*declarations, error) {
+	names := lists.SortedUnique(lists.Map(keys, func(k journal.OpenKey) string { return nameOf(k.Key) }))
+	v, err := m.Read.usable(keys[0].Since, cmp.Or(keys[0].SinceDir, m.Cursor.Dir), func(t *config.Team) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return wildcard.MatchAny(t.Topics, name) })
+	})
+	if v == nil {
 		return nil, err
 	}
-	if m.declared == nil {
-		m.declared = map[string]*declarations{}
+	var live []state.Topic
+	for _, name := range names {
+		if t := m.Live.Topic(name); t != nil {
+			live = append(live, *t)
+		}
 	}
-	m.declared[commit] = declare(d, m.Live)
-	return m.declared[commit], nil
+	return declare(Versions{v}, live), nil
 }
 
-// opened returns a key that differs since the cursor. It expects the old value. Without one,
-// the judge takes the live value.
-func (m *Merge) opened(key plans.Key, was, target value) *change {
-	c := &change{OpenKey: journal.OpenKey{Key: key, Since: m.Cursor.Commit, Opened: m.Now.UTC()}, was: was, target: target, fresh: true}
-	switch {
-	case !c.canConflict():
-	case was.isDeclared():
-		c.Expected = []string{was.text}
-	case key.Field == plans.FieldACL:
-		c.Expected = []string{plans.Absent}
-	}
-	if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && target.text == plans.Absent {
-		c.TopicID = t.ID
+// newChange returns a key with its old value and its target.
+func newChange(key journal.OpenKey, old, head *declarations) *change {
+	c := &change{OpenKey: key, was: old.value(key.Key), target: head.value(key.Key)}
+	c.since = old.source(key.Key, c.target)
+	if v := cmp.Or(c.since, old.versions.latest()); v != nil {
+		c.Since, c.SinceDir = v.Commit, v.Dir
 	}
 	return c
+}
+
+// opened returns the keys that differ from the base, sorted. Each expects its old value. Without one,
+// the judge takes the live value.
+func (m *Merge) opened(base, head *declarations) []*change {
+	return lists.Map(diff(base, head), func(key plans.Key) *change {
+		c := newChange(journal.OpenKey{Key: key, Opened: m.Now.UTC()}, base, head)
+		c.fresh = true
+		switch {
+		case !canConflict(key):
+		case c.was.isDeclared():
+			c.Expected = []string{c.was.text}
+		case key.Field == plans.FieldACL:
+			c.Expected = []string{plans.Absent}
+		}
+		if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && c.target.text == plans.Absent {
+			c.TopicID = t.ID
+		}
+		return c
+	})
 }
 
 // keepExpectation continues a key that was still open when another merge changed it.
 func (c *change) keepExpectation(earlier journal.OpenKey) {
 	c.Opened = earlier.Opened
+	c.Copying = isCopying(earlier) && c.was.text == c.target.text
 	if len(earlier.Closed) > 0 { // these partitions are open again, and expect the cursor's value
 		c.Expected = slices.Concat(earlier.Expected, c.Expected)
 	} else {
@@ -109,9 +124,15 @@ func (c *change) keepExpectation(earlier journal.OpenKey) {
 
 // carriedOver returns a key without what was about the last run's plan.
 func carriedOver(k journal.OpenKey) journal.OpenKey {
+	k.Copying = isCopying(k)
 	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
 	k.Copied = max(0, k.Copied) // a journal cannot raise a limit
 	return k
+}
+
+// isCopying returns Copying. Versions that recorded no SinceDir did not record that either.
+func isCopying(k journal.OpenKey) bool {
+	return k.Copying || (k.SinceDir == "" && k.Started && canMove(k.Key))
 }
 
 // repeatWithin is how long a run repeats a request whose outcome is unknown, and whose effect is not
@@ -121,13 +142,6 @@ const repeatWithin = 2 * time.Minute
 // doubtfulOf returns the requests for a key that are too old to be repeated.
 func doubtfulOf(k journal.OpenKey, now time.Time) []journal.Sent {
 	return slices.DeleteFunc(slices.Clone(k.Sent), func(s journal.Sent) bool { return now.Sub(s.At) <= repeatWithin })
-}
-
-// canConflict reports whether the key has a live value. Rules, drains and the balance have none.
-func (c *change) canConflict() bool {
-	return slices.Contains([]plans.Field{
-		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL,
-	}, c.Field)
 }
 
 // expects reports whether the key can overwrite a live value.

@@ -3,13 +3,13 @@ package merge
 import (
 	"errors"
 	"reflect"
-	"slices"
 	"testing"
 	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/plans"
+	"ballast/state"
 )
 
 func expectEqual[T any](t *testing.T, name string, got, want T) {
@@ -20,48 +20,38 @@ func expectEqual[T any](t *testing.T, name string, got, want T) {
 }
 
 func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
-	const dropped = `Dropped: topic "a": segment.ms: the journal has it as open, but git shows no change of it.`
-	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "unusable": dropped} {
+	const dropped = `Dropped: topic "a": segment.ms: the journal has it as pending, but git shows no change of it.`
+	const unknown = `Conflict: topic "a": segment.ms: it is not as declared, and no applied commit shows whether a merge or a person has caused that.`
+	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "{": dropped, brokenTopic: unknown} {
 		key := journal.OpenKey{Key: segmentKey, Since: since, Expected: []string{`"1"`}}
-		m := &Merge{Head: withSegment(2), Cursor: journal.Cursor{Commit: withSegment(2), Open: []journal.OpenKey{key}}, Live: cluster("1")}
-		m.ConfigurationAt = func(commit string) (*config.Desired, error) {
-			if commit == "unusable" {
-				return nil, ErrUnusableCommit
-			}
-			return load(t, commit), nil
-		}
-		if d, err := m.Decide(planOf); err != nil || outcome(d) != want {
-			t.Errorf("since %s: got %+v, %v", since, d, err)
-		}
+		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), planOf, key)), want)
 	}
 }
 
-func TestACommitThatCannotBeReadFailsTheRun(t *testing.T) {
-	failure := errors.New("git has failed")
-	for _, failing := range []string{"head", "cursor", "since"} {
-		m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "cursor", Open: []journal.OpenKey{{Key: segmentKey, Since: "since"}}}, Live: cluster("")}
-		m.ConfigurationAt = func(commit string) (*config.Desired, error) {
-			if commit == failing {
-				return nil, failure
-			}
-			return &config.Desired{}, nil
-		}
-		if _, err := m.Decide(planOf); !errors.Is(err, failure) {
-			t.Errorf("without the %s: got %v", failing, err)
-		}
+func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
+	for failure, fails := range map[error]bool{errors.New("git has failed"): true, Unusable("not an ancestor"): false} {
+		m := mergeOf(t, "", journal.Cursor{Open: []journal.OpenKey{{Key: segmentKey, Since: "since"}}}, cluster(""))
+		m.Read = func(string, string, func(*config.Team) bool) (*Version, error) { return nil, failure }
+		_, err := m.Decide(planOf)
+		expectEqual(t, "for a key", err != nil, fails)
+		_, err = ReadBase(nil, []state.AppliedCommit{{}}, m.Read)
+		expectEqual(t, "for the base", err != nil, fails)
 	}
 }
 
-func TestEachCommitIsReadOnce(t *testing.T) {
+func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
+	since, head := commitOf("s: t: u: +u1"), commitOf("s: t: t1=1 u:")
+	revocation := plans.ACLKey(load(t, since).Principals[0].ACLs[0])
+	open := []journal.OpenKey{{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since}, {Key: revocation, Since: since}}
+	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster(""))
 	var read []string
-	m := &Merge{Head: "head", Cursor: journal.Cursor{Commit: "base", Open: []journal.OpenKey{{Key: segmentKey, Since: "head"}}}, Live: cluster("")}
-	m.ConfigurationAt = func(commit string) (*config.Desired, error) {
-		read = append(read, commit)
-		return &config.Desired{}, nil
+	m.Read = func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
+		v := versionOf(t, commit, readsTeam)
+		read = append(read, v.Desired.Files...)
+		return v, nil
 	}
-	if _, err := m.Decide(planOf); err != nil || !slices.Equal(read, []string{"head", "base"}) {
-		t.Errorf("read %q: %v", read, err)
-	}
+	expectEqual(t, "unconfirmed", mustDecide(t, m, planOf).Unconfirmed, nil)
+	expectEqual(t, "read", read, []string{"main.hcl", "teams/t/main.hcl", "teams/u/main.hcl"})
 }
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
@@ -75,14 +65,12 @@ func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 		{"1", nil, journal.OpenKey{Opened: now, Expected: []string{`"1"`, `"2"`}}},
 		{"0", []journal.OpenKey{earlier}, journal.OpenKey{Opened: earlier.Opened, Expected: []string{`"0"`, `"2"`}}},
 	} {
-		m := &Merge{Head: withSegment(2), Cursor: journal.Cursor{Commit: withSegment(1), Open: test.open}, Live: cluster(test.live), Now: now}
-		m.ConfigurationAt = func(commit string) (*config.Desired, error) { return load(t, commit), nil }
-		d, err := m.Decide(func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
-		if err != nil {
-			t.Fatal(err)
-		}
-		test.want.Key, test.want.Since, test.want.Started = segmentKey, withSegment(1), true
-		expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Commit: withSegment(2), Open: []journal.OpenKey{test.want}, Plan: "plan"})
+		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Open: test.open}, cluster(test.live))
+		m.Now = now
+		d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
+		test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
+		expectEqual(t, "the cursor", d.Cursor,
+			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)}, Open: []journal.OpenKey{test.want}, Plan: "plan"})
 	}
 }
 
@@ -97,13 +85,13 @@ func TestTheLastMomentToRepeatARequest(t *testing.T) {
 
 func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	const drain = `broker "1" { drain = true }`
-	key := journal.OpenKey{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain}
+	key := journal.OpenKey{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
 	earlier := key
 	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.Copies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
 	expectEqual(t, "carried over", carriedOver(earlier), key)
 
 	d := decide(t, "", "", cluster(""), refusing("", "drain"), earlier)
 	key.Reason = "No drain"
-	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Open: []journal.OpenKey{key}})
+	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Open: []journal.OpenKey{key}})
 	expectEqual(t, "the notes", d.Notes, Notes{Waiting: []Note{{Key: key.Key, Reason: "No drain"}}})
 }

@@ -11,63 +11,48 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
 
+// PullRequest is the input of a review.
+type PullRequest struct {
+	Head *Version // without SharedErrors
+	// Target is the commit that it is merged into, with any errors that it has. If its configuration
+	// cannot be found, it is empty.
+	Target *Version
+	Base   Versions        // see ReadBase; they begin with Target, unless that cannot be used
+	Live   *state.Snapshot // nil if there is no snapshot of the cluster yet
+}
+
 // Review returns the plan of a pull request: what its merge will do if the cluster is still as in
 // the snapshot. The snapshot can be older than the base, so the plan's Review lists every key that
-// differs, and conflicts are only likely. Neither configuration can have SharedErrors.
-func Review(base, head *config.Loaded, live *state.Snapshot, makePlan Planner) *plans.Plan {
-	readable := NewRecall(head.Desired)
-	readable.From(base.Desired)
-	before, after := declare(base.Desired, live), declare(readable.Desired, live)
-	m := &Merge{Live: live}
-	var changes []*change
-	for _, key := range diff(before, after) {
-		changes = append(changes, m.opened(key, before.value(key), after.value(key)))
-	}
-	judge(changes, after, live)
-	r := &reviewer{base: before, head: after, live: live, inheritance: state.NewInheritance(live)}
+// differs, and conflicts are only likely.
+func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
+	live := cmp.Or(pr.Live, &state.Snapshot{})
+	m := &Merge{Head: pr.Head, Base: pr.Base, Live: live}
+	r := &reviewer{live: live, inheritance: state.NewInheritance(live)}
+	r.base, r.head = m.declarations()
+	changes := m.opened(r.base, r.head)
+	judge(changes, r.head, live)
 	for _, c := range changes {
 		r.planAnyway(c)
+		if pr.Live == nil {
+			c.conflict = ""
+		}
 	}
-	r.plan = makePlan(desiredFor(changes, after.Desired), scopeOf(unitsOf(changes, after, live)))
-	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(base, head)}
-	r.plan.Diagnostics = append(errorsToReview(base, head), r.plan.Diagnostics...)
+	holdUnreadable(changes, r.head)
+	r.plan = topicByTopic(makePlan, live)(desiredFor(changes, &r.head.Desired), scopeOf(unitsOf(changes, r.head, live)))
+	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
+	r.plan.Diagnostics = append(ownErrors(pr.Target, pr.Head), r.plan.Diagnostics...)
 	r.listKeys(changes)
-	r.warnOfRemovedBlocks(changes)
-	r.warnOfNewConsent()
-	r.warnOfUnreadableTeams()
+	r.warnOfChanges(changes)
+	r.warnOfBase(pr, changes)
 	r.checkConsent()
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
-}
-
-// errorsToReview returns the errors that a pull request adds, and all those of the teams whose files
-// it changes. An old error could otherwise hide any change of such a team from its reviewers.
-func errorsToReview(base, head *config.Loaded) []diag.Diagnostic {
-	texts := func(l *config.Loaded, team string) map[string]string {
-		all := map[string]string{}
-		for _, name := range l.Desired.Files {
-			if strings.HasPrefix(name, (&config.Team{Name: team}).Folder()) {
-				all[name] = string(l.Text(name))
-			}
-		}
-		return all
-	}
-	byTeam := map[string][]diag.Diagnostic{}
-	for _, d := range base.Diagnostics {
-		team := plans.Address(d.Address).Team(head.Desired)
-		byTeam[team] = append(byTeam[team], d)
-	}
-	var excused []diag.Diagnostic
-	for team, diags := range byTeam {
-		if maps.Equal(texts(base, team), texts(head, team)) {
-			excused = append(excused, diags...)
-		}
-	}
-	return NewErrors(excused, head.Diagnostics)
 }
 
 // reviewer adds to the plan of a pull request what only the base shows.
@@ -76,11 +61,16 @@ type reviewer struct {
 	live        *state.Snapshot
 	inheritance *state.Inheritance
 	plan        *plans.Plan
+	losses      map[plans.Address][]string // the items of the keys that listKeys has found a loss for
 }
 
-// planAnyway puts a key into the plan even if the snapshot shows a conflict. The merge
-// can find another value, so the reviewer must see the cost, the errors and the loss.
+// planAnyway puts a key into the plan even if the snapshot shows a conflict. The merge can find the
+// expected value, so the reviewer must see the cost and the errors. But no merge deletes the records that
+// only an unexpected value keeps: lossOf then asks the base.
 func (r *reviewer) planAnyway(c *change) {
+	if c.conflict != "" && c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item) {
+		return
+	}
 	exists := r.live.Topic(topicOf(c.Key)) != nil
 	if (c.verdict == waits && (c.target.isDeclared() || exists)) || (c.conflict != "" && exists && c.Field != plans.FieldExists) {
 		c.verdict = writes
@@ -94,21 +84,32 @@ func (r *reviewer) listKeys(changes []*change) {
 		whole[c.Address] = whole[c.Address] || c.Field == plans.FieldExists
 	}
 	var keys []plans.KeyChange
+	r.losses = map[plans.Address][]string{}
 	for _, c := range changes {
-		isImplicit := whole[c.Address] && c.Field != plans.FieldExists && (c.verdict != writes || r.isNew(c) || c.target.text == "{}")
-		isUnknown := cannotRead(r.base.Desired, topicOf(c.Key)) && c.verdict == closes
-		if !isImplicit && !isUnknown {
-			keys = append(keys, plans.KeyChange{
-				Key:      c.Key,
-				Before:   r.words(c.Key, c.was),
-				After:    r.words(c.Key, c.target),
-				Loss:     r.lossOf(c),
-				Conflict: c.conflict,
-			})
+		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.was), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
+		if r.isListed(c, whole[c.Address], k.Loss != "") {
+			keys = append(keys, k)
+		}
+		if k.Loss != "" {
+			r.losses[c.Address] = append(r.losses[c.Address], c.Item) // configs are sorted before consent
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b plans.KeyChange) int { return cmp.Compare(rank(&a), rank(&b)) })
 	r.plan.Review.Keys = keys
+}
+
+// isListed reports whether a change needs a line of its own. isWhole says that the block of its topic is new or removed.
+func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
+	switch {
+	case c.Field == plans.FieldConsent:
+		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
+		return !isImplicit || (loses && (c.since == nil || c.Item == allowDataLoss))
+	case c.since == nil && c.verdict == closes:
+		return false // it is compared with the snapshot, which has the same
+	case isWhole && c.Field != plans.FieldExists:
+		return c.verdict == writes && !r.isNew(c) && c.target.text != "{}"
+	}
+	return true
 }
 
 // isNew reports whether the snapshot lacks the topic of a key.
@@ -132,6 +133,9 @@ func (r *reviewer) lossOf(c *change) string {
 	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.was.isDeclared() || !r.isNew(c)) {
 		return "all of its records"
 	}
+	if c.Field == plans.FieldConsent {
+		return r.allowedLoss(c)
+	}
 	if c.Field != plans.FieldConfig || !plans.CanDeleteRecords(c.Item) {
 		return ""
 	}
@@ -146,6 +150,33 @@ func (r *reviewer) lossOf(c *change) string {
 		return ""
 	}
 	return r.transition(before, after).Loss(c.Item).String()
+}
+
+// allowedLoss returns the records that a wider consent allows to delete, or "". An earlier merge can be
+// waiting for just that.
+func (r *reviewer) allowedLoss(c *change) string {
+	name := topicOf(c.Key)
+	live, want := r.live.Topic(name), r.head.Topic(name)
+	before, _ := strconv.ParseInt(c.was.text, 10, 64) // it is 0 unless it is a max_bytes
+	after, _ := strconv.ParseInt(c.target.text, 10, 64)
+	switch {
+	case !c.target.isDeclared(), after < before:
+		return ""
+	case want == nil && live != nil && live.Size().Known:
+		return "all of its records (" + phrase.Bytes(live.Size().Bytes) + ")"
+	case want == nil:
+		return "all of its records"
+	case live == nil:
+		return ""
+	}
+	transition := r.transition(&config.Topic{Name: name, Config: live.Overrides()}, want)
+	var losses []string
+	for _, key := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(want.Config)), maps.Keys(live.Overrides()))) {
+		if loss := transition.Loss(key); len(loss) > 0 && !slices.Contains(r.losses[c.Address], key) {
+			losses = append(losses, loss.String())
+		}
+	}
+	return strings.Join(losses, ", and ")
 }
 
 // transition returns what the merge does to the configs of a topic that is as the base declares.
@@ -204,38 +235,42 @@ func (r *reviewer) warn(topic, code, summary, detail string) {
 	r.plan.Diagnostics = append(r.plan.Diagnostics, about(topic, code, summary, detail))
 }
 
-func (r *reviewer) warnOfRemovedBlocks(changes []*change) {
+// warnOfChanges names the changes that do less than a reviewer could expect.
+func (r *reviewer) warnOfChanges(changes []*change) {
 	for _, c := range changes {
-		if name := topicOf(c.Key); c.Field == plans.FieldExists && !c.target.isDeclared() && !r.isNew(c) {
+		switch name := topicOf(c.Key); {
+		case c.Reason == hasErrors:
+			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
+				"A block or a folder that can also declare it has errors. The change is pending until a merge fixes them.")
+		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.isNew(c):
 			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, stays in the cluster", name),
 				"To delete it, declare it with an absent_topic block.")
 		}
 	}
 }
 
-// warnOfNewConsent names topics that get allow_data_loss for no loss of this pull request. An
-// earlier merge can wait for just that.
-func (r *reviewer) warnOfNewConsent() {
-	loses := map[string]bool{}
-	for _, k := range r.plan.Review.Keys {
-		loses[topicOf(k.Key)] = loses[topicOf(k.Key)] || k.Loss != ""
-	}
-	for i := range r.head.Topics {
-		t := &r.head.Topics[i]
-		if before := r.base.Topic(t.Name); t.AllowDataLoss && before != nil && !before.AllowDataLoss && !loses[t.Name] {
-			r.warn(t.Name, "consent_added", fmt.Sprintf("Topic %q now allows data loss", t.Name),
-				"If an earlier merge waits for that consent, this one deletes records. To see what is pending: ballast drift")
+// warnOfBase says what the review has compared with, if that is not the target.
+func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
+	const withSnapshot = "The snapshot names no applied commit that can, so this review compares with the snapshot. " +
+		"Removals are not shown: the merge can also revoke ACLs and reset configs."
+	var commits []string
+	for _, c := range changes {
+		if c.since != nil && c.since != pr.Target {
+			commits = append(commits, c.since.Commit)
 		}
 	}
-}
-
-func (r *reviewer) warnOfUnreadableTeams() {
-	for _, team := range r.base.Teams {
-		if team.Broken && !r.head.Desired.IsBrokenTeam(team.Name) {
-			r.warn("", "base_unreadable", "The base cannot read the folder of team "+strconv.Quote(team.Name),
-				"So this plan compares all of that team with the snapshot. The merge applies only what has changed since the folder "+
-					"could last be read, and that includes revocations which are not shown here.")
-		}
+	switch unknown := r.base.unknownIn(pr.Head); {
+	case len(pr.Base) == 0:
+		r.warn("", "base_unreadable", "The base cannot read this configuration", withSnapshot)
+	case len(unknown) > 0:
+		r.warn("", "base_unreadable", "The base cannot read "+phrase.List("%s", unknown), withSnapshot)
+	case pr.Base[0] != pr.Target:
+		commits = append(commits, pr.Base[0].Commit)
+	}
+	if len(commits) > 0 {
+		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",
+			"The base cannot read all of the configuration. For those parts, it compares with the last applied commit: "+
+				phrase.List("%.12s", lists.SortedUnique(commits))+".")
 	}
 }
 
@@ -247,5 +282,9 @@ func Outside(p, drift *plans.Plan) plans.Outside {
 			drifted[e.Causes[0]] = true
 		}
 	}
-	return plans.Outside{Drifted: len(drifted), Errors: len(NewErrors(p.Diagnostics, drift.Diagnostics))}
+	type message struct{ address, summary, detail string }
+	messageOf := func(d diag.Diagnostic) message { return message{d.Address, d.Summary, d.Detail} }
+	shown := lists.Set(lists.Map(p.Diagnostics, messageOf))
+	others := lists.Filter(drift.Diagnostics, func(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError && !shown[messageOf(d)] })
+	return plans.Outside{Drifted: len(drifted), Errors: len(others)}
 }

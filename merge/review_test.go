@@ -9,31 +9,48 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// loadWithErrors loads a main.hcl. What follows a line "---" is the file of the team t, which owns t*.
-func loadWithErrors(t *testing.T, hcl string) *config.Loaded {
+// versionOf returns a commit whose id is its own text, which is that of main.hcl. What follows a line
+// "--- NAME" is the file of a team. A line "---" also declares the team t, which owns t*.
+func versionOf(t *testing.T, text string, readsTeam func(*config.Team) bool) *Version {
 	t.Helper()
-	dir := t.TempDir()
-	top, team, hasTeam := strings.Cut(hcl, "---\n")
-	files := map[string]string{"main.hcl": top}
-	if hasTeam {
-		files = map[string]string{"main.hcl": top + "\nteam \"t\" { topics = [\"t*\"] }", "teams/t/main.hcl": team}
+	parts := strings.Split(strings.Replace(text, "---\n", "\nteam \"t\" { topics = [\"t*\"] }\n--- t\n", 1), "--- ")
+	files, folders := map[string]string{"main.hcl": parts[0]}, map[string]string{}
+	for _, part := range parts[1:] {
+		team, content, _ := strings.Cut(part, "\n")
+		files["teams/"+team+"/main.hcl"], folders[team] = content, content
 	}
+	dir := t.TempDir()
 	for name, text := range files {
 		os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755)
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return config.Load(dir, config.Options{})
+	return NewVersion(text, ".", config.Load(dir, config.Options{ReadsTeam: readsTeam}), folders)
+}
+
+// pullRequest returns one whose snapshot has some last applied commits.
+func pullRequest(t *testing.T, base, head string, live *state.Snapshot, lastApplied ...state.AppliedCommit) *PullRequest {
+	t.Helper()
+	pr := &PullRequest{Head: versionOf(t, head, nil), Target: versionOf(t, base, nil), Live: live}
+	first := pr.Target
+	if len(SharedErrors(first.Loaded)) > 0 {
+		first = nil
+	}
+	pr.Base, _ = ReadBase(first, lastApplied, func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
+		return versionOf(t, commit, readsTeam), nil
+	})
+	return pr
 }
 
 func review(t *testing.T, base, head string, live *state.Snapshot) *plans.Plan {
 	t.Helper()
-	return Review(loadWithErrors(t, base), loadWithErrors(t, head), live, planOf)
+	return pullRequest(t, base, head, live).Review(planOf)
 }
 
 func withRetention(days int) string {
@@ -171,7 +188,7 @@ func TestAReviewPlansGrantsButNoRevocationsWithoutTheACLs(t *testing.T) {
 
 func TestAReviewPrefersTheLossThatTheSnapshotShows(t *testing.T) {
 	for want, loss := range map[string]plans.RecordLoss{"what is there": {{}}, "records older than 1 day": nil} {
-		p := Review(loadWithErrors(t, withRetention(7)), loadWithErrors(t, withRetention(1)), cluster(""), func(*config.Desired, plans.Scope) *plans.Plan {
+		p := pullRequest(t, withRetention(7), withRetention(1), cluster("")).Review(func(*config.Desired, plans.Scope) *plans.Plan {
 			return &plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: state.RetentionMs, Loss: loss, DataLoss: "what is there"}}}}}
 		})
 		if d := p.Diagnostics[0]; d.Summary != `Topic "a" would lose `+want || d.Address != "topic.a" || d.File != "main.hcl" || d.Line != 2 {
@@ -181,23 +198,19 @@ func TestAReviewPrefersTheLossThatTheSnapshotShows(t *testing.T) {
 }
 
 func TestTheWarningsAndErrorsOfAReview(t *testing.T) {
-	const plain, consent = `topic "a" {}`, `topic "a" { allow_data_loss = true }`
+	const plain, reads = `topic "a" {}`, `principal "User:app" { reads = ["t1"] }` + "\n"
 	const brokenFolder, brokenInTeam = "---\n{", "---\ntopic \"t1\" { partitions = -1 }\n"
-	const lossWithConsent = "topic \"a\" {\n allow_data_loss = true\n config = { \"retention.ms\" = \"1d\", \"segment.ms\" = 2 }\n}"
 	for name, test := range map[string]struct{ base, head, want string }{
 		"a removed block":                  {withSegment(1), "", "no_longer_declared at topic.a"},
 		"that of a missing topic":          {`topic "b" {}`, "", ""},
 		"a deletion":                       {plain, `absent_topic "a" {}`, ""},
-		"consent without a loss":           {plain, consent, "consent_added at topic.a"},
-		"consent for a loss":               {withRetention(7), lossWithConsent, ""},
-		"consent for another change":       {withSegment(1), consent, "consent_added at topic.a"},
-		"consent that was there":           {consent, consent, ""},
-		"consent in a new block":           {"", consent, ""},
 		"a new error":                      {plain, brokenTopic, "error at topic.a"},
 		"an old error":                     {brokenTopic, brokenTopic + "\n# a comment", ""},
 		"an old error of another team":     {brokenInTeam, "# a comment\n" + brokenInTeam, ""},
 		"an old error of the changed team": {brokenInTeam, brokenInTeam + "# a comment", "error at topic.t1"},
 		"a folder that stays unreadable":   {brokenFolder, brokenFolder, ""},
+		"a top folder that is fixed":       {"{", plain, "base_unreadable at "},
+		"a grant that must wait":           {brokenFolder, reads + brokenFolder, "awaits_repair at "},
 		"a folder that is readable again":  {brokenFolder, "---\n", "base_unreadable at "},
 	} {
 		p := review(t, test.base, test.head, cluster(""))
@@ -210,6 +223,60 @@ func TestTheWarningsAndErrorsOfAReview(t *testing.T) {
 		}
 		expectEqual(t, name, strings.Join(got, ", "), test.want)
 		expectEqual(t, name+": errored", p.Errored, strings.HasPrefix(test.want, "error"))
+	}
+}
+
+func TestAReviewReadsTheLastAppliedCommitsForWhatTheBaseCannot(t *testing.T) {
+	applied := func(short string, teams ...string) state.AppliedCommit {
+		return state.AppliedCommit{Commit: commitOf(short), Teams: teams}
+	}
+	for name, test := range map[string]struct {
+		base        string
+		lastApplied []state.AppliedCommit
+		want        string
+	}{
+		"the top folder":               {"! t: u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1, app Read u1"},
+		"a team":                       {"t: ! u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1"},
+		"a principal":                  {"t: +! u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1"},
+		"a team that was broken there": {"t: ! u:", []state.AppliedCommit{applied("t: ! u: +u1"), applied("t: +t1 u:", "t")}, "app Read t1"},
+	} {
+		p := pullRequest(t, commitOf(test.base), commitOf("t: u:"), cluster(""), test.lastApplied...).Review(planOf)
+		expectEqual(t, name, shortWords(lists.Map(p.Review.Keys, func(k plans.KeyChange) plans.Key { return k.Key })), test.want)
+		expectEqual(t, name, lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), []string{"base_replaced"})
+	}
+}
+
+func TestAReviewShowsWhatConsentAllows(t *testing.T) {
+	absent := func(attribute string) string { return `absent_topic "a" { ` + attribute + ` }` }
+	allowing := func(days int) string {
+		return strings.Replace(withRetention(days), "{\n", "{\n allow_data_loss = true\n", 1)
+	}
+	const all = "all of its records (1.0 kB)"
+	for name, test := range map[string]struct{ base, head, want string }{
+		"a higher max_bytes":         {absent("max_bytes = 1000"), absent(`max_bytes = "1TB"`), "max_bytes: 1.0 kB -> 1.0 TB; " + all},
+		"a first one":                {absent(""), absent("max_bytes = 5000"), "max_bytes:  -> 5.0 kB; " + all},
+		"a lower one":                {absent("max_bytes = 5000"), absent("max_bytes = 1000"), "max_bytes: 5.0 kB -> 1.0 kB; "},
+		"tiered storage":             {absent(""), absent("allow_remote = true"), "allow_remote:  -> true; " + all},
+		"a retention that waits":     {withRetention(1), allowing(1), "allow_data_loss:  -> true; records older than 1 day"},
+		"one that gets a bit longer": {withRetention(1), allowing(2), "allow_data_loss:  -> true; records older than 2 days"},
+		"one that is applied":        {withRetention(7), allowing(7), "allow_data_loss:  -> true; "},
+		"consent that is withdrawn":  {allowing(1), withRetention(1), "allow_data_loss: true -> ; "},
+	} {
+		live := cluster("")
+		live.Topics[0].Partitions[0].Size = state.KnownSize(1000)
+		live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+		p := review(t, test.base, test.head, live)
+		k := p.Review.Keys[0]
+		expectEqual(t, name, fmt.Sprintf("%s: %s -> %s; %s", k.Item, k.Before, k.After, k.Loss), test.want)
+		expectEqual(t, name+": planned", len(p.Scope.Keys), 0)
+	}
+}
+
+func TestALongerRetentionLosesNothingOfATopicThatWasRaisedByHand(t *testing.T) {
+	live := cluster("")
+	live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "-1", Source: state.SourceTopic}
+	if p := review(t, withRetention(7), withRetention(14), live); p.Errored || len(p.Scope.Keys) > 0 || p.Review.Keys[0].Conflict == "" {
+		t.Errorf("got %+v", p)
 	}
 }
 

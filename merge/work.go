@@ -11,12 +11,14 @@ import (
 type work struct {
 	requests   map[plans.Key][]journal.Request // that close a key. Keys of brokers close with the plan
 	balance    []journal.Copy
-	byAddress  map[plans.Address]bool
+	byAddress  map[plans.Address]bool // the causes of all edits
+	copying    map[plans.Address]bool // those that are charged with a copy
 	unfinished map[plans.Key]string
 }
 
 func workOf(p *plans.Plan) *work {
 	w := &work{requests: map[plans.Key][]journal.Request{}, byAddress: map[plans.Address]bool{}, unfinished: map[plans.Key]string{}}
+	w.copying = map[plans.Address]bool{}
 	for _, u := range p.Scope.Unfinished {
 		w.unfinished[u.Key] = u.Reason
 	}
@@ -24,8 +26,9 @@ func workOf(p *plans.Plan) *work {
 		w.addStep(&p.Steps[i])
 	}
 	for e := range p.Edits() {
-		for _, cause := range e.Causes {
+		for i, cause := range e.Causes {
 			w.byAddress[cause] = true
+			w.copying[cause] = w.copying[cause] || i < e.Copies
 		}
 		w.addBalance(&e)
 	}
@@ -83,7 +86,7 @@ func (w *work) addBalance(e *plans.Edit) {
 
 // start notes that a plan writes the key. From now on it also expects its target, since a run
 // can be killed between the write and its record.
-func (c *change) start(w *work) {
+func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
 	c.Partial = c.Reason != ""
 	c.Awaits = w.requests[c.Key]
@@ -91,6 +94,7 @@ func (c *change) start(w *work) {
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
 	c.Started = !c.Partial || len(c.Awaits) > 0 || (topicOf(c.Key) == "" && w.byAddress[c.Address])
+	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance
 	}
@@ -98,7 +102,16 @@ func (c *change) start(w *work) {
 	if !c.target.isDeclared() {
 		target = plans.Absent
 	}
-	if c.canConflict() && !c.expects(target) {
+	if canConflict(c.Key) && !c.expects(target) {
 		c.Expected = append(slices.Clip(c.Expected), target)
 	}
+}
+
+// canCopy reports whether the key can be the one for which a plan copies replicas at its address.
+func (c *change) canCopy(head *declarations) bool {
+	if c.Field == plans.FieldLeaders {
+		t := head.Topic(topicOf(c.Key))
+		return t != nil && t.Leaders.Required
+	}
+	return canMove(c.Key)
 }

@@ -123,6 +123,11 @@ func Errored(o Options, diags []diag.Diagnostic) *plans.Plan {
 	return finish(newPlan(nil, nil, o), nil, o, &diagnostics{list: diags})
 }
 
+// WithoutCluster returns a plan without changes, for a configuration whose cluster is not known yet.
+func WithoutCluster(d *config.Desired, o Options) *plans.Plan {
+	return finish(newPlan(d, nil, o), d, o, &diagnostics{})
+}
+
 // newPlan returns a plan without changes. Its lists are empty, not null.
 func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := &plans.Plan{

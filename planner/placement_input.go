@@ -135,7 +135,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	if live := in.topic.livePartitions(); id < len(live) {
 		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
 		awaitsScope := pinned && !in.topic.choosesBrokers(int32(id)) && !in.onlyEvacuates(&live[id], pin)
-		if awaitsBroker || awaitsScope || in.topic.awaitsRack || in.topic.awaitsSync[int32(id)] != nil {
+		if awaitsBroker || awaitsScope || in.topic.unmoved || in.topic.awaitsRack || in.topic.awaitsSync[int32(id)] != nil {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
 			return p
@@ -169,6 +169,9 @@ func (in *topicInput) partition(id int) placement.Partition {
 func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID) bool {
 	before := live.Target()
 	canStay := func(id state.BrokerID) bool { return !in.mustLeave(live, id) }
+	if in.cluster.scope.ByKeys && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return in.mustLeave(live, id) }) {
+		return false // a merge then moves the other partitions of the topic
+	}
 	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
 	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
 	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)

@@ -26,6 +26,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 			leaveOut(c, t)
 		}
 		limitToKeys(scope, t)
+		_, t.unmoved = slices.BinarySearch(scope.Unmoved, t.name)
 	}
 	return c, topics
 }

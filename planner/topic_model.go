@@ -23,6 +23,7 @@ type topicModel struct {
 	want       *config.Topic       // its block, or the rules for undeclared topics; nil without either
 	absent     *config.AbsentTopic // nil without an absent_topic block
 	outOfScope bool                // its declaration is outside of the scope
+	unmoved    bool                // see plans.Scope.Unmoved
 	keys       *topicKeys          // nil if the scope has its whole declaration
 
 	// Set by validate. Later stages can add errors.

@@ -65,6 +65,7 @@ func whyTopicWaits(c *clusterModel, t *topicModel, field plans.Field) string {
 // whyBrokerWaits says why a key of a broker is not met after the plan, or returns "". Undeclared
 // topics that the configuration does not let move do not count.
 func whyBrokerWaits(topics []*topicModel, b *brokerModel, key plans.Key) string {
+	var staying []string
 	for _, t := range topics {
 		for i, replicas := range t.after {
 			if t.isDeleted() || !slices.Contains(replicas, b.ID) {
@@ -81,9 +82,12 @@ func whyBrokerWaits(topics []*topicModel, b *brokerModel, key plans.Key) string 
 					return "the broker is down"
 				}
 			case b.dead || (t.role != roleUnmanaged && t.role != roleLeavesDead):
-				return "it still has a replica of " + name
+				staying = append(staying, t.name)
 			}
 		}
+	}
+	if len(staying) > 0 {
+		return "it still has replicas of " + phrase.List("%q", slices.Compact(staying))
 	}
 	return ""
 }

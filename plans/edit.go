@@ -37,6 +37,7 @@ const (
 	FieldDead     Field = "dead"     // of a broker; the item is a log dir, or ""
 	FieldBalance  Field = "balance"  // see BalanceKey
 	FieldThrottle Field = "throttle" // see ThrottleKey
+	FieldConsent  Field = "consent"  // of a topic; the item is an attribute such as "max_bytes"
 )
 
 // The keys of the balance block, and of the throttle in the apply block.
@@ -69,7 +70,7 @@ func (k Key) Words() string {
 		return string(k.Field)
 	case k.Field == FieldExists, k.Field == "":
 		return k.Address.Words()
-	case k.Field == FieldConfig, k.Field == FieldACL:
+	case k.Field == FieldConfig, k.Field == FieldACL, k.Field == FieldConsent:
 		return k.Address.Words() + ": " + k.Item
 	case k.Item != "":
 		return k.Address.Words() + ": " + string(k.Field) + " of " + strconv.Quote(k.Item)
@@ -89,7 +90,7 @@ func (k Key) IsKnown() bool {
 	_, isTopic := k.Address.Topic()
 	_, isPrincipal := k.Address.Grantee()
 	switch k.Field {
-	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders:
+	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders, FieldConsent:
 		return isTopic
 	case FieldCordon, FieldLogDir, FieldDrain, FieldDead:
 		return k.Address.IsBroker()

@@ -17,6 +17,7 @@ type Scope struct {
 	ByKeys     bool         `json:"by_keys,omitempty"`
 	Keys       []Key        `json:"keys,omitempty"`       // sorted
 	Unfinished []Unfinished `json:"unfinished,omitempty"` // those that the plan cannot complete
+	Unmoved    []string     `json:"unmoved,omitempty"`    // topics whose partitions stay on their brokers, sorted
 }
 
 // Unfinished is a key that a later plan can take further, for instance once a broker is back.
@@ -99,7 +100,7 @@ type KeyChange struct {
 	Key
 	Before   string `json:"before,omitempty"`
 	After    string `json:"after,omitempty"`
-	Loss     string `json:"loss,omitempty"`     // the records that it deletes, such as "records older than 7 days"
+	Loss     string `json:"loss,omitempty"`     // the records that it deletes or allows to delete, such as "records older than 7 days"
 	Conflict string `json:"conflict,omitempty"` // how the snapshot differs from the base
 }
 

@@ -69,7 +69,7 @@ func (s *Summary) count(e *Edit) {
 	case FieldACL:
 		s.ACLsGranted += oneIf(e.After == Present)
 		s.ACLsRevoked += oneIf(e.After == Absent)
-	case FieldDrain, FieldDead, FieldBalance, FieldThrottle: // only declarations have these
+	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent: // only declarations have these
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -122,6 +123,13 @@ func (a ACL) String() string {
 		text += " from host " + a.Host
 	}
 	return text
+}
+
+// ResourceNameIn returns the Glob of the resource in the String of an ACL, or "" for the cluster.
+func ResourceNameIn(rule string) string {
+	quoted, _ := strconv.QuotedPrefix(rule[max(0, strings.IndexByte(rule, '"')):])
+	name, _ := strconv.Unquote(quoted) // it is "" after an error
+	return name
 }
 
 // Compare orders ACLs by principal and resource.

@@ -21,6 +21,7 @@ type snapshotDocument[T topicDocument | span] struct {
 	FixedLogDirs    bool             `json:"fixed_log_dirs,omitempty"`
 	NotOffered      NotOffered       `json:"not_offered,omitzero"`
 	Access          *Access          `json:"access,omitempty"`
+	LastApplied     []AppliedCommit  `json:"last_applied,omitempty"`
 	Brokers         []brokerDocument `json:"brokers"`
 	Topics          []T              `json:"topics"`
 	Unread          []Unread         `json:"unread,omitempty"`
@@ -90,6 +91,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		FixedLogDirs:    s.FixedLogDirs,
 		NotOffered:      s.NotOffered,
 		Access:          s.Access,
+		LastApplied:     s.LastApplied,
 		Brokers:         convertAll(s.Brokers, (*Broker).document),
 		Topics:          convertAll(s.Topics, (*Topic).document),
 		Unread:          s.Unread,
@@ -173,6 +175,7 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 		Unread:          doc.Unread,
 		NotOffered:      doc.NotOffered,
 		Access:          doc.Access,
+		LastApplied:     doc.LastApplied,
 		TopicConfigKeys: doc.TopicConfigKeys,
 		FixedLogDirs:    doc.FixedLogDirs,
 		MinISRCapped:    doc.MinISRCapped,

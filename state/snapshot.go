@@ -68,6 +68,10 @@ type Snapshot struct {
 	Unread      []Unread // what is missing, and why
 	Access      *Access  // nil if nobody asked for the ACLs
 
+	// LastApplied is how far merges have come, or nil if that is unknown. The first commit is the last one
+	// that a merge has applied. The others stand in for the parts that it cannot read, the latest first.
+	LastApplied []AppliedCommit
+
 	NotOffered NotOffered
 
 	// TopicConfigKeys is the complete list of the topic configs that the brokers have,
@@ -79,6 +83,13 @@ type Snapshot struct {
 	// sync as the partition has, including those that a move is adding. This is so since
 	// Kafka 3.7 (Partition.effectiveMinIsr). Nil if unknown.
 	MinISRCapped *bool
+}
+
+// AppliedCommit is a version of the configuration that a merge has applied.
+type AppliedCommit struct {
+	Commit string   `json:"commit"`
+	Dir    string   `json:"directory"`       // the path of the configuration in its repository
+	Teams  []string `json:"teams,omitempty"` // whose folders are needed besides the top folder; see Snapshot.LastApplied
 }
 
 // Broker is a broker, alive or dead.

@@ -134,7 +134,7 @@ func describeJournal(j config.Journal) string {
 func (r *Apply) PlanAgain(file string) string {
 	var flags []string
 	if r.Plan.Review != nil {
-		flags = append(flags, "-base", "BASE_DIR")
+		flags = append(flags, "-base", "COMMIT")
 	}
 	flags = append(flags, targetFlags(r.Plan.Targets)...)
 	return r.ws.Suggest("plan", append(flags, "-out", file)...)

@@ -7,6 +7,7 @@
 //	load.go     reads the configuration
 //	observe.go  reads the cluster, or a snapshot file
 //	plan.go     makes a plan; review.go and merge.go do that for a pull request and its merge
+//	commits.go  chooses the commits that those two compare
 //	apply.go    checks a plan and carries it out
 //
 // check.go and drift.go read what the reports in package report need.

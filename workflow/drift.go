@@ -2,14 +2,12 @@ package workflow
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"ballast/apply/journal"
 	"ballast/merge"
-	"ballast/merge/git"
 	"ballast/plans"
 	"ballast/report/drift"
 	"ballast/state"
@@ -41,25 +39,13 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 	return r, true
 }
 
-// pendingKeys returns the open keys of the observed cluster. If the directory is not in a
-// repository, those of all directories count. Without a journal it returns none.
+// pendingKeys returns the open keys of the observed cluster. Without a journal it returns none.
 func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.OpenKey {
 	if ws.Journal == nil || snap == nil {
 		return nil
 	}
-	memory, _ := ws.Journal.Read(ctx) // the plan warns if this fails
-	cursors := memory.Cursors()
-	if len(cursors) == 0 {
-		return nil
-	}
-	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
-	var open []journal.OpenKey
-	for _, dir := range slices.Sorted(maps.Keys(cursors)) {
-		if notInGit != nil || dir == checkout.Dir {
-			open = append(open, cursors[dir].Open...)
-		}
-	}
-	return slices.DeleteFunc(merge.Pending(open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
+	cursor, _ := ws.readCursor(ctx) // the plan warns if this fails
+	return slices.DeleteFunc(merge.Pending(cursor.Open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
 	})

@@ -39,7 +39,7 @@ func gitCommit(ctx context.Context, dir string) string {
 	if err != nil {
 		return ""
 	}
-	if changed, _, err := checkout.Uncommitted(ctx); err != nil || len(changed) > 0 {
+	if changed, err := checkout.Uncommitted(ctx); err != nil || len(changed) > 0 {
 		return checkout.Head + "-dirty"
 	}
 	return checkout.Head

@@ -125,7 +125,7 @@ func (ws *Workspace) LoadOptional() error {
 	if _, err := os.ReadDir(dir); err != nil && !ws.Options.CreatesDir {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
 	}
-	ws.Loaded = NoConfiguration()
+	ws.Loaded = config.Empty()
 	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster
 	return nil
 }
@@ -137,9 +137,4 @@ func (ws *Workspace) LoadForCluster() error {
 		return ws.LoadOptional()
 	}
 	return ws.LoadValid()
-}
-
-// NoConfiguration returns a configuration with defaults only.
-func NoConfiguration() *config.Loaded {
-	return &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}
 }

@@ -40,6 +40,7 @@ type Merge struct {
 	ws       *Workspace
 	options  MergeOptions
 	history  *git.History
+	name     string // of the cursor in the journal
 	cursor   journal.Cursor
 	decision *merge.Decision
 }
@@ -47,106 +48,73 @@ type Merge struct {
 // PlanMerge plans the open keys under the lock, because the previous run can still change the
 // cluster and the journal. The Merge is usable only if the plan has no errors.
 func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Merge) {
-	collectLessOften()
-	checkout, err := git.Open(ctx, ws.Options.Dir)
+	h, options, err := loadHead(ctx, ws)
 	if err != nil {
-		ws.Loaded = NoConfiguration()
-		return refusedMerge(ctx, ws.Options.Tool, err), nil
+		return refusedPlan(ctx, ws, err), nil
 	}
-	ws.Options.Config.InRepository = func(file string) bool { return checkout.Tracked(ctx, file) != "" }
-	options := ws.loadForPlan()
+	defer h.Close()
 	if len(merge.SharedErrors(ws.Loaded)) > 0 {
-		return Planned{Plan: planner.Errored(options, nil)}, nil
+		advice := diag.Fail("No merge is applied while the top folder has errors",
+			"Nothing was written. Merge a fix: its run also applies all that was merged meanwhile.")
+		return Planned{Plan: planner.Errored(options, []diag.Diagnostic{diag.FromError(advice, "head_unreadable")})}, nil
 	}
-	options.ConfigDiagnostics = slices.DeleteFunc(options.ConfigDiagnostics, merge.IsIsolated)
-	m := &Merge{ws: ws, options: o}
-	seen, err := m.observe(ctx, checkout, options)
+	m := &Merge{ws: ws, options: o, history: h}
+	base, seen, err := m.observe(ctx, options)
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, nil
 	}
-	p, err := m.decide(ctx, seen)
-	if err != nil {
-		return refusedMerge(ctx, ws.Options.Tool, err), nil
+	p, err := m.decide(ctx, base, seen)
+	if err = errors.Join(err, h.Err()); err != nil {
+		return refusedPlan(ctx, ws, err), nil
 	}
 	return seen.result(p), m
 }
 
-// refusedMerge returns a plan that has only an error.
-func refusedMerge(ctx context.Context, tool string, err error) Planned {
-	if ctx.Err() != nil {
-		err = diag.Interrupted()
-	}
-	return Planned{Plan: planner.Errored(planner.Options{Tool: tool}, []diag.Diagnostic{diag.FromError(err, "git")})}
-}
-
-// observe takes the lock, and reads as much of the cluster as the merge needs.
-func (m *Merge) observe(ctx context.Context, checkout *git.Checkout, options planner.Options) (observation, error) {
+// observe takes the lock, and reads the base and as much of the cluster as the merge needs.
+func (m *Merge) observe(ctx context.Context, options planner.Options) (base merge.Versions, seen observation, err error) {
 	if err := m.ws.openForPlan(ctx); err != nil {
-		return observation{}, err
+		return nil, seen, err
 	}
-	base, err := m.readCursor(ctx, checkout)
-	if err != nil {
-		return observation{}, err
+	if err := m.lockCursor(ctx); err != nil {
+		return nil, seen, err
 	}
-	head := m.ws.Loaded
-	options.Scope = balanceScope(base, head.Desired, m.cursor.Open)
-	return observe(ctx, m.ws, options, extraReads{
-		acls:          len(base.Principals) > 0 || len(m.cursor.Open) > 0 || diag.HasErrors(head.Diagnostics),
-		trafficWindow: mergeTrafficWindow,
-	})
+	if base, err = m.readBase(ctx); err != nil {
+		return nil, seen, err
+	}
+	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Open)
+	seen, err = observe(ctx, m.ws, options, extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0, trafficWindow: mergeTrafficWindow})
+	return base, seen, err
 }
 
-// readCursor takes the lock, and returns the configuration at the commit to compare with.
-func (m *Merge) readCursor(ctx context.Context, checkout *git.Checkout) (base *config.Desired, err error) {
-	recorded, err := m.options.Lock(ctx, checkout.Head)
+// lockCursor takes the lock, and reads the cursor.
+func (m *Merge) lockCursor(ctx context.Context) error {
+	recorded, err := m.options.Lock(ctx, m.history.Head)
 	if errors.As(err, new(*journal.DamagedError)) {
-		return nil, diag.Fail("Cannot read the journal", "%v\nAfter that, -changed needs -since.", err)
+		return diag.Fail("Cannot read the journal", "%v\nAfter that, -changed needs -since.", err)
 	} else if err != nil {
-		return nil, err
+		return err
 	}
-	if m.history, err = git.NewHistory(ctx, checkout, m.ws.Loaded, m.ws.Options.Config.VarFiles); err != nil {
-		return nil, err
+	if m.name, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil || m.cursor.FirstCommit != "" {
+		return err
 	}
-	m.cursor = recorded.Cursors()[checkout.Dir]
-	if m.options.Since != "" {
-		if m.cursor.Commit, err = checkout.Resolve(ctx, m.options.Since); err != nil {
-			return nil, err
-		}
-	}
-	setCursor := "Name the last commit that the cluster has got. With HEAD, nothing is applied:\n  " +
-		m.ws.Suggest("apply", "-changed", "-since", "COMMIT")
-	if m.cursor.Commit == "" {
-		return nil, diag.Fail("The journal does not say which commit was applied last",
-			"This is the first run for this directory, or the journal was lost. Nothing was written.\n%s", setCursor)
-	}
-	base, err = m.history.ConfigurationAt(ctx, m.cursor.Commit)
-	if errors.Is(err, merge.ErrUnusableCommit) {
-		return nil, diag.Fail("Cannot compare with the commit that was applied last",
-			"Nothing was written, because %v. An old job that runs again needs no action.\nAfter a force push, start again. %s", err, setCursor)
-	} else if err != nil {
-		return nil, err
-	}
-	return base, nil
+	m.cursor.FirstCommit, err = m.history.FirstCommit(ctx)
+	return err
 }
 
 // balanceScope returns a scope for observe, which measures traffic only for the balance.
-func balanceScope(base, head *config.Desired, open []journal.OpenKey) plans.Scope {
+func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenKey) plans.Scope {
 	if merge.Balances(base, head, open) {
 		return plans.Only(plans.BalanceAddress)
 	}
 	return plans.Only()
 }
 
-func (m *Merge) decide(ctx context.Context, seen observation) (*plans.Plan, error) {
-	head, err := m.history.Load(ctx, m.history.Head)
-	if err != nil {
-		return nil, err
+func (m *Merge) decide(ctx context.Context, base merge.Versions, seen observation) (p *plans.Plan, err error) {
+	run := &merge.Merge{
+		Head: m.history.Latest, Base: base, Cursor: m.cursor, Read: readerOf(ctx, m.history), Live: seen.snapshot, Now: time.Now(),
 	}
-	at := func(commit string) (*config.Desired, error) { return m.history.ConfigurationAt(ctx, commit) }
-	run := &merge.Merge{Head: m.history.Head, Cursor: m.cursor, Live: seen.snapshot, Now: time.Now(), ConfigurationAt: at, AsRead: head.Desired}
 	m.decision, err = run.Decide(func(declared *config.Desired, scope plans.Scope) *plans.Plan {
 		d := *declared
-		d.Cluster = m.ws.Loaded.Desired.Cluster // git's is evaluated without secrets
 		if m.ws.Options.Throttle != nil {
 			d.Apply.Throttle = *m.ws.Options.Throttle
 		}
@@ -155,16 +123,10 @@ func (m *Merge) decide(ctx context.Context, seen observation) (*plans.Plan, erro
 	if err != nil {
 		return nil, err
 	}
-	p := m.decision.Plan
-	if p.Errored {
+	if p = m.decision.Plan; p.Errored {
 		return p, nil
 	}
-	base, err := m.history.Load(ctx, m.cursor.Commit)
-	if err != nil {
-		return nil, err
-	}
 	m.Notes = m.decision.Notes
-	m.Notes.AddErrors(base, head)
 	drift := driftPlan(m.ws.Loaded, seen.snapshot)
 	p.Outside = merge.Outside(p, drift)
 	m.Notes.AddDrift(p, drift, m.options.Since != "")
@@ -193,12 +155,12 @@ func (m *Merge) SaveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
-	return m.ws.saveCursor(context.WithoutCancel(ctx), m.history.Dir, m.decision.Cursor)
+	return m.ws.saveCursor(context.WithoutCancel(ctx), m.name, m.decision.Cursor)
 }
 
-func (ws *Workspace) saveCursor(ctx context.Context, dir string, c journal.Cursor) error {
-	if err := ws.Journal.SaveCursor(ctx, dir, c, time.Now()); err != nil {
-		return diag.Fail("Cannot record the open keys", "%v\nRun the command again.", err)
+func (ws *Workspace) saveCursor(ctx context.Context, name string, c journal.Cursor) error {
+	if err := ws.Journal.SaveCursor(ctx, name, c, time.Now()); err != nil {
+		return diag.Fail("Cannot record the pending changes", "%v\nRun the command again.", err)
 	}
 	return nil
 }
@@ -221,7 +183,7 @@ func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) 
 	if err != nil {
 		return diag.Fail("Cannot read the journal", "%v", err)
 	}
-	cursor := memory.Cursors()[m.history.Dir]
+	cursor := memory.Cursors()[m.name]
 	switch {
 	case refused != nil:
 		cursor = merge.Stopped(cursor, diag.FromError(refused, "").Summary)
@@ -230,7 +192,7 @@ func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) 
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason)
 	}
-	return m.ws.saveCursor(ctx, m.history.Dir, cursor)
+	return m.ws.saveCursor(ctx, m.name, cursor)
 }
 
 // LeftOpen returns an error if this run leaves some of its own changes unapplied.
@@ -250,22 +212,22 @@ func (m *Merge) LeftOpen(result apply.Result) error {
 			m.ws.Suggest("apply", "-target", string(own.Conflicts[0].Address)))
 	}
 	if len(own.Waiting) > 0 || result.Exit != apply.ExitDone {
-		lines = append(lines, "The next run continues with the keys that stay open: "+again)
+		lines = append(lines, "The next run continues with the pending changes: "+again)
 	}
 	return diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
 }
 
-// CloseStartedKeys closes the keys of the runs that `cancel` has stopped, and returns them. The
-// caller holds the lock.
-func (ws *Workspace) CloseStartedKeys(ctx context.Context) (closed []plans.Key, err error) {
+// CloseCopyingKeys closes the keys whose copies `cancel` has stopped, and returns them. The caller
+// holds the lock.
+func (ws *Workspace) CloseCopyingKeys(ctx context.Context) (closed []plans.Key, err error) {
 	memory, err := ws.Journal.Read(ctx)
 	cursors := memory.Cursors()
-	for _, dir := range slices.Sorted(maps.Keys(cursors)) {
-		cursor, keys := merge.Cancelled(cursors[dir])
+	for _, name := range slices.Sorted(maps.Keys(cursors)) {
+		cursor, keys := merge.Cancelled(cursors[name])
 		if len(keys) == 0 {
 			continue
 		}
-		if err := ws.saveCursor(ctx, dir, cursor); err != nil {
+		if err := ws.saveCursor(ctx, name, cursor); err != nil {
 			return closed, err
 		}
 		closed = append(closed, keys...)

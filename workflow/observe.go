@@ -40,12 +40,15 @@ type savedSnapshot struct {
 
 // loadForPlan loads the configuration and the snapshot file at the same time: for thousands of
 // topics, both take about as long. It returns the planner's options.
-func (ws *Workspace) loadForPlan() planner.Options {
+func (ws *Workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
+
+// loadWithSnapshot is loadForPlan with another function that sets Loaded.
+func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 	var reading sync.WaitGroup
 	if file := ws.Options.Snapshot; file != "" {
 		reading.Go(func() { ws.saved.snapshot, ws.saved.warnings, ws.saved.err = files.ReadSnapshot(file) })
 	}
-	ws.Load()
+	load()
 	reading.Wait()
 	return planner.Options{
 		Tool:              ws.Options.Tool,

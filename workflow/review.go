@@ -2,97 +2,182 @@ package workflow
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"io/fs"
 	"os"
-	"path/filepath"
-	"runtime/debug"
 	"slices"
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/files"
 	"ballast/merge"
+	"ballast/merge/git"
 	"ballast/planner"
 	"ballast/plans"
+	"ballast/state"
 )
 
-// Review is Plan for a pull request: it plans the keys that differ from the configuration in
-// baseDir. The plan is errored if the merge must not happen.
-func Review(ctx context.Context, ws *Workspace, baseDir string) Planned {
-	collectLessOften()
-	dir := ws.Options.Dir
-	ws.Options.Config.InRepository = func(file string) bool { return !isSameFile(file, inBase(file, dir, baseDir)) || dir == baseDir }
-	options := ws.loadForPlan()
-	if len(merge.SharedErrors(ws.Loaded)) > 0 {
-		return Planned{Plan: planner.Errored(options, nil)}
-	}
-	base := loadBase(ws.Options, ws.Loaded.Desired, baseDir)
-	if errs := merge.SharedErrors(base); len(errs) > 0 {
-		return Planned{Plan: planner.Errored(planner.Options{Tool: ws.Options.Tool}, []diag.Diagnostic{unreadableBase(errs[0])})}
-	}
-	options.ConfigDiagnostics = slices.DeleteFunc(options.ConfigDiagnostics, merge.IsIsolated)
-	options.Scope = balanceScope(base.Desired, ws.Loaded.Desired, nil)
-	seen, err := observe(ctx, ws, options, extraReads{acls: len(base.Desired.Principals) > 0})
+// Review is Plan for a pull request: it plans the keys that differ between a commit and the one that is
+// checked out. The plan is errored if the merge must not happen.
+func Review(ctx context.Context, ws *Workspace, base string) Planned {
+	ws.Options.Config.Offline = true // see connectForReview
+	h, options, err := loadHead(ctx, ws)
 	if err != nil {
-		return Planned{Plan: unreadablePlan(options, err)}
+		return refusedPlan(ctx, ws, err)
 	}
-	p := merge.Review(base, ws.Loaded, seen.snapshot, func(d *config.Desired, scope plans.Scope) *plans.Plan {
-		return seen.plan(ctx, d, scope)
-	})
-	p.Outside = merge.Outside(p, driftPlan(ws.Loaded, seen.snapshot))
-	return seen.result(p)
+	defer h.Close()
+	r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
+	planned, err := r.plan(ctx, base)
+	if err = errors.Join(err, h.Err()); err != nil {
+		return refusedPlan(ctx, ws, err)
+	}
+	return planned
 }
 
-// collectLessOften trades memory for time. A review and a merge evaluate two configurations, whose
-// syntax trees the program's usual setting would scan again and again.
-func collectLessOften() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(200)
-	}
+// review is one run of `plan -base`.
+type review struct {
+	ws      *Workspace
+	history *git.History
+	options planner.Options
+	request merge.PullRequest
 }
 
-func unreadableBase(first diag.Diagnostic) diag.Diagnostic {
-	return diag.Diagnostic{
-		Severity: diag.SeverityError,
-		Code:     "base_unreadable",
-		Summary:  "Cannot read the base, so it is unknown what the merge would change",
-		Detail: fmt.Sprintf("Its first error is: %s (%s:%d).\nUse -base with the last commit that has no such error.",
-			first.Summary, first.File, first.Line),
-	}
+func (r *review) warn(code, summary, detail string, args ...any) {
+	r.options.ConfigDiagnostics = append(r.options.ConfigDiagnostics, warning(code, summary, detail, args...))
 }
 
-// loadBase reads the configuration before a pull request, with its own variable files and without
-// secrets. An empty directory declares nothing.
-func loadBase(head Options, later *config.Desired, baseDir string) *config.Loaded {
-	if !files.HasConfiguration(baseDir) {
-		return NoConfiguration()
+func (r *review) plan(ctx context.Context, base string) (Planned, error) {
+	commit, err := r.resolve(ctx, base)
+	if err != nil {
+		return Planned{}, err
 	}
-	options := config.Options{Offline: true, EarlierThan: later}
-	for _, file := range head.Config.VarFiles {
-		if earlier := inBase(file, head.Dir, baseDir); earlier != "" {
-			options.VarFiles = append(options.VarFiles, earlier)
+	if r.request.Target, err = r.history.Read(ctx, commit, r.history.Dir, nil); err != nil {
+		return Planned{}, err
+	}
+	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), func(d diag.Diagnostic) bool { return d.File != "" })
+	if len(merge.SharedErrors(r.ws.Loaded)) > 0 {
+		if isBaseBroken {
+			r.warn("base_unreadable", "The base has errors, too", "No merge is applied until they are fixed. Merge their fix first.")
+		}
+		return Planned{Plan: planner.Errored(r.options, nil)}, nil
+	}
+	if isBaseBroken {
+		r.ws.Options.MaxSnapshotAge = 0 // the errors can have stopped the job that takes snapshots
+	}
+	if r.lacksCluster(ctx) {
+		return r.planWithoutCluster(ctx)
+	}
+	lastApplied, err := r.lastApplied(ctx)
+	if err != nil {
+		return Planned{Plan: unreadablePlan(r.options, err)}, nil
+	}
+	if err := r.readBase(ctx, lastApplied); err != nil {
+		return Planned{}, err
+	}
+	r.options.Scope = balanceScope(r.request.Base, r.request.Head, nil)
+	seen, err := observe(ctx, r.ws, r.options, extraReads{acls: r.request.Base.HasPrincipals()})
+	if err != nil {
+		return Planned{Plan: unreadablePlan(r.options, err)}, nil
+	}
+	r.request.Live = seen.snapshot
+	p := r.request.Review(func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) })
+	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
+	return seen.result(p), nil
+}
+
+// resolve returns the commit to compare with. If the base has gone on since the head has left it, that
+// is their common ancestor: the pull request does not undo the later commits.
+func (r *review) resolve(ctx context.Context, base string) (string, error) {
+	commit, err := r.history.Resolve(ctx, base)
+	if err != nil {
+		return "", err
+	}
+	common, err := r.history.CommonAncestor(ctx, commit)
+	if err == nil && common != commit {
+		r.warn("branch_behind", "The branch is behind its base",
+			"This review compares with commit %.12s, which both have. The merge can differ from it. Update the branch.", common)
+	}
+	return common, err
+}
+
+// lacksCluster reports whether the review must do without the state of the cluster. Jobs on the main branch
+// take the snapshots, so there is none before they can read the configuration, in its directory and by its label.
+func (r *review) lacksCluster(ctx context.Context) bool {
+	base := r.request.Target
+	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
+	if file := r.ws.Options.Snapshot; file != "" {
+		_, err := os.Stat(file)
+		return errors.Is(err, fs.ErrNotExist) && (isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name)
+	}
+	if isBroken || !base.IsEmpty() || r.ws.Options.Connect.NameCluster() {
+		return false
+	}
+	dir, err := r.history.Find(ctx, base.Commit, "")
+	return err == nil && dir == base.Dir
+}
+
+// planWithoutCluster returns a plan that only lists the keys.
+func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
+	r.warn("no_snapshot", "There is no snapshot of this cluster yet",
+		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: ballast plan")
+	if err := r.readBase(ctx, nil); err != nil {
+		return Planned{}, err
+	}
+	return Planned{Plan: r.request.Review(func(d *config.Desired, _ plans.Scope) *plans.Plan { return planner.WithoutCluster(d, r.options) })}, nil
+}
+
+// lastApplied returns how far merges have come, as the snapshot file or the journal says.
+func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error) {
+	if r.ws.Options.Snapshot != "" {
+		if r.ws.saved.err != nil {
+			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
+		}
+		return r.ws.saved.snapshot.LastApplied, nil
+	}
+	if err := r.connectForReview(ctx); err != nil {
+		return nil, err
+	}
+	c, _ := r.ws.readCursor(ctx) // the plan warns if this fails
+	return c.Applied(), nil
+}
+
+// connectForReview evaluates the cluster block again, now with its secrets, and connects.
+func (r *review) connectForReview(ctx context.Context) error {
+	o := r.ws.Options.Config
+	o.Offline, o.Blocks = false, []string{"cluster"}
+	h, err := r.history.ReadHead(ctx, r.ws.Options.Dir, o)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(h.Latest.Diagnostics, isError); i >= 0 {
+		return &diag.Failure{Diagnostic: h.Latest.Diagnostics[i]}
+	}
+	r.ws.Loaded.Desired.Cluster = h.Latest.Desired.Cluster
+	return r.ws.openForPlan(ctx)
+}
+
+// readBase reads the configuration before the pull request. For what it cannot find or read there, it
+// reads the last applied commits.
+func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit) error {
+	var lastDir string
+	if len(lastApplied) > 0 {
+		lastDir = lastApplied[0].Dir
+	}
+	first := r.request.Target
+	dir, err := r.history.Find(ctx, first.Commit, lastDir)
+	if err == nil && dir != first.Dir {
+		first, err = r.history.Read(ctx, first.Commit, dir, nil)
+	}
+	switch {
+	case errors.Is(err, merge.ErrUnusableCommit):
+		first = nil
+	case err != nil:
+		return err
+	default:
+		r.request.Target = first
+		if len(merge.SharedErrors(first.Loaded)) > 0 || (first.IsEmpty() && len(lastApplied) > 0) {
+			first = nil
 		}
 	}
-	return load(baseDir, options)
-}
-
-// inBase returns the base's version of a variable file, or "" if it has none.
-func inBase(file, dir, baseDir string) string {
-	absoluteDir, _ := filepath.Abs(dir) // if this fails, so does Rel
-	absoluteFile, _ := filepath.Abs(file)
-	relative, err := filepath.Rel(absoluteDir, absoluteFile)
-	if err != nil {
-		return ""
-	}
-	earlier := filepath.Join(baseDir, relative)
-	if _, err := os.Stat(earlier); err != nil {
-		return ""
-	}
-	return earlier
-}
-
-func isSameFile(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
+	r.request.Base, err = merge.ReadBase(first, lastApplied, readerOf(ctx, r.history))
+	return err
 }

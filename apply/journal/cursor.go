@@ -10,22 +10,39 @@ import (
 
 	"ballast/internal/lists"
 	"ballast/plans"
+	"ballast/state"
 )
 
-// Cursor is how far `apply -changed` has come in one directory of a repository. Package merge
-// has the rules. It trusts a key only as far as git confirms it.
+// Cursor is how far `apply -changed` has come for one label of a cluster block. Package merge
+// has the rules. It trusts a cursor only as far as git confirms it.
 type Cursor struct {
-	Commit string    `json:"commit"`         // the last one that was read
-	Open   []OpenKey `json:"open,omitempty"` // sorted by key
-	Plan   string    `json:"plan,omitempty"` // the digest of the plan whose requests the keys await
+	Cluster     string `json:"cluster,omitempty"`      // the label
+	Dir         string `json:"directory,omitempty"`    // of the configuration in its repository; "" from earlier versions
+	FirstCommit string `json:"first_commit,omitempty"` // of the repository; "" if it is unknown
+
+	Commit  string                `json:"commit"`            // the last one that was read
+	Behind  []state.AppliedCommit `json:"behind,omitempty"`  // stand in for the parts of Commit with errors, the latest first
+	Earlier []string              `json:"earlier,omitempty"` // the last few values of Commit, the latest first, for advice after a force push
+
+	Open []OpenKey `json:"open,omitempty"` // sorted by key
+	Plan string    `json:"plan,omitempty"` // the digest of the plan whose requests the keys await
 
 	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
+}
+
+// Applied returns the commits of a cursor for state.Snapshot.LastApplied.
+func (c Cursor) Applied() []state.AppliedCommit {
+	if c.Commit == "" {
+		return nil
+	}
+	return slices.Concat([]state.AppliedCommit{{Commit: c.Commit, Dir: c.Dir}}, c.Behind)
 }
 
 // OpenKey is a merged change that is not applied yet. It has no target: that comes from git.
 type OpenKey struct {
 	plans.Key
-	Since    string    `json:"since"` // the commit that declared the old value
+	Since    string    `json:"since"`                     // the commit that declared the old value
+	SinceDir string    `json:"since_directory,omitempty"` // of the configuration in that commit; "" from earlier versions
 	Opened   time.Time `json:"opened_at"`
 	Expected []string  `json:"expected,omitempty"` // the live values that can be overwritten; none until one is known
 	Reason   string    `json:"reason,omitempty"`   // why the last run left it open
@@ -33,6 +50,7 @@ type OpenKey struct {
 	TopicID string  `json:"topic_id,omitempty"` // of a deletion: the only topic that it can delete
 	Closed  []int32 `json:"closed,omitempty"`   // of a replication factor: the partitions that are done
 	Copied  int64   `json:"copied,omitempty"`   // of the balance: the bytes of the copies that were started
+	Copying bool    `json:"copying,omitempty"`  // a plan that has not ended copies replicas for the key
 	Sent    []Sent  `json:"sent,omitempty"`     // the requests for the key whose outcome no run has seen
 
 	// The other fields are about the cursor's plan.
@@ -76,7 +94,7 @@ func (c *cursorChange) applyTo(before Cursor) Cursor {
 	return after
 }
 
-// Cursors returns the cursors by the path of their directory in its repository. They are copies, which
+// Cursors returns the cursors by their names, which mean nothing else. They are copies, which
 // the caller can change. Open keys of kinds that only a newer version knows are left out. They stay in the
 // journal until that version closes them.
 func (s *State) Cursors() map[string]Cursor {

@@ -27,6 +27,8 @@ type branch struct {
 	box  *sandbox.Sandbox
 	root string
 	dir  string
+
+	journal string // the directory of the local journal, unless it is dir
 }
 
 const (
@@ -119,6 +121,9 @@ func (b *branch) commit(hcl string) string {
 // ballast runs a command on the directory. It must end with an exit code and print a text.
 func (b *branch) ballast(code int, says string, args ...string) string {
 	b.Helper()
+	if b.journal != "" {
+		args = append(args, "-local-journal", b.journal)
+	}
 	got, out, errOut := ballast(append(args, b.dir)...)
 	if got != code || !strings.Contains(out+errOut, says) {
 		b.Fatalf("%v ends with %d, want %d and %q:\n%s%s", args, got, code, says, out, errOut)
@@ -204,24 +209,34 @@ func (b *branch) editJournal(edit func(*journal.Journal, *journal.State) error) 
 	b.ok(edit(j, recorded))
 }
 
-func (b *branch) forgeKey(key plans.Key, since string) {
+func onlyCursor(s *journal.State) (name string, c journal.Cursor) {
+	for name, c = range s.Cursors() {
+	}
+	return name, c
+}
+
+func (b *branch) editCursor(edit func(*journal.Cursor)) {
 	b.editJournal(func(j *journal.Journal, s *journal.State) error {
-		cursor := s.Cursors()["prod"]
-		cursor.Open = append(cursor.Open, journal.OpenKey{Key: key, Since: since})
-		return j.SaveCursor(b.Context(), "prod", cursor, time.Now())
+		name, cursor := onlyCursor(s)
+		edit(&cursor)
+		return j.SaveCursor(b.Context(), name, cursor, time.Now())
+	})
+}
+
+func (b *branch) forgeKey(key plans.Key, since, dir string) {
+	b.editCursor(func(c *journal.Cursor) {
+		c.Open = append(c.Open, journal.OpenKey{Key: key, Since: since, SinceDir: dir})
 	})
 }
 
 // letAnHourPass dates the requests in the journal back, since a change by hand takes its time.
 func (b *branch) letAnHourPass() {
-	b.editJournal(func(j *journal.Journal, s *journal.State) error {
-		cursor := s.Cursors()["prod"]
-		for _, key := range cursor.Open {
+	b.editCursor(func(c *journal.Cursor) {
+		for _, key := range c.Open {
 			for i := range key.Sent {
 				key.Sent[i].At = key.Sent[i].At.Add(-time.Hour)
 			}
 		}
-		return j.SaveCursor(b.Context(), "prod", cursor, time.Now())
 	})
 }
 
@@ -270,7 +285,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeatedOverARollback(t *testing.T) {
 	b.letAnHourPass()
 	b.setByHand("a", segment, "")
 	b.ballast(exitChanges, "segment.ms", "drift")
-	b.job(exitPartWay, `Conflict: topic "a": segment.ms: it is unset, although a run`)
+	b.job(exitDone, `Conflict: topic "a": segment.ms: it is unset, although a run`)
 	b.job(exitDone, "Nothing to do")
 	b.checkConfig("a", segment, "")
 }
@@ -284,7 +299,7 @@ func TestAMoveThatOutlastsItsRunIsNotRepeatedOverARollback(t *testing.T) {
 	b.box.ResumeMove("a", 0)
 	wait.Until(b, "the move has ended", func() bool { return !aMoves(b.box.Snapshot()) })
 	b.moveByHand("a", 0, 1, 2)
-	b.job(exitPartWay, "partition 0 has 2 replicas, although a run")
+	b.job(exitDone, "partition 0 has 2 replicas, although a run")
 	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[1 2]")
 }
 
@@ -337,10 +352,10 @@ func TestAKeyStaysOpenWhileABrokerIsDown(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.ok(b.box.StopBroker(5))
 	wide := topicWith("c", "partitions = 1", "replication_factor = 5")
-	b.merge(exitPartWay, `Stays open: topic "c"`, topicA+wide)
-	b.merge(exitDone, `Stays open: topic "c"`, topicWith("a", segmentOf("1h"))+wide)
+	b.merge(exitPartWay, `Pending: topic "c"`, topicA+wide)
+	b.merge(exitDone, `Pending: topic "c"`, topicWith("a", segmentOf("1h"))+wide)
 	b.checkConfig("a", segment, anHour)
-	b.ballast(exitDone, `topic "c", open for`, "drift")
+	b.ballast(exitDone, `topic "c", pending for`, "drift")
 	b.ok(b.box.RestartBroker(5))
 	wait.Until(b, "the broker is back", func() bool { return b.box.Snapshot().Broker(5).Alive })
 	b.ballast(exitDone, "No drift, 1 pending change", "drift")
@@ -373,7 +388,7 @@ func TestADeletionIsBoundToTheTopicsID(t *testing.T) {
 func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicWith("a", "partitions = 3")+topicB)
 	b.ok(b.box.ForeignPartitions("a", 3))
-	b.merge(exitPartWay, `Stays open: topic "a": partitions`,
+	b.merge(exitPartWay, `Pending: topic "a": partitions`,
 		topicWith("a", "partitions = 2", "replication_factor = 3", "min_insync_replicas = 3")+topicB+topicC+drain1)
 	if s := b.box.Snapshot(); s.Topic("c") == nil || s.Topic("a").HasReplicasOn(1) || s.Topic("a").ReplicationFactor() != 3 {
 		t.Errorf("the topics are %v", s.Topics)
@@ -384,21 +399,21 @@ func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 func TestWhatApplyWouldRefuseStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.box.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: This plan moves replicas`, topicWith("a", "replication_factor = 3")+topicC)
+	b.merge(exitPartWay, `Pending: topic "a": replication_factor: This plan moves replicas`, topicWith("a", "replication_factor = 3")+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }
 
 func TestWhatIsNotOfferedStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
-	b.merge(exitPartWay, `Stays open: topic "a": replication_factor: The cluster does not offer`, topicWith("a", "replication_factor = 3")+topicC)
+	b.merge(exitPartWay, `Pending: topic "a": replication_factor: The cluster does not offer`, topicWith("a", "replication_factor = 3")+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }
 
 func TestKeysThatFailAPolicyTogetherTakeTwoRuns(t *testing.T) {
 	policy := "policy \"one\" {\n condition = plan.topics_create < 2\n error_message = \"One at a time.\"\n}\n"
 	b := newBranch(t, policy)
-	b.merge(exitPartWay, `Stays open: topic "d"`, policy+topicC+strings.Replace(topicC, `"c"`, `"d"`, 1))
+	b.merge(exitPartWay, `Pending: topic "d"`, policy+topicC+strings.Replace(topicC, `"c"`, `"d"`, 1))
 	b.job(exitDone, "1 topic created")
 }
 
@@ -407,13 +422,13 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 	b.box.StallMove("a", 0)
 	b.commit(topicA + topicB + drain1)
 	b.applyUntil(aMoves, "-changed")(os.Interrupt)
-	b.ballast(exitDone, "broker 1: drain, open for", "drift")
+	b.ballast(exitDone, "broker 1: drain, pending for", "drift")
 
 	b.commit(topicA + topicWith("b", segmentOf("1h")) + topicC + drain1)
 	b.applyUntil(func(*state.Snapshot) bool {
 		log, _ := journal.OpenFile(b.dir, b.box.Snapshot().ClusterID)
 		recorded, _ := journal.Open(log, b.box.Snapshot().ClusterID).Read(t.Context())
-		cursor := recorded.Cursors()["prod"]
+		_, cursor := onlyCursor(recorded)
 		return b.box.Snapshot().Topic("c") != nil && len(cursor.Open) == 1
 	}, "-changed")(os.Kill)
 	b.checkConfig("b", segment, anHour)
@@ -467,13 +482,13 @@ func TestATopicOrAPrincipalWithErrorsCountsAsItWas(t *testing.T) {
 	b.checkConfig("a", segment, "")
 }
 
-func TestCancelClosesTheKeysThatItStops(t *testing.T) {
+func TestCancelClosesOnlyTheChangesThatCopy(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.box.StallMove("a", 0)
-	b.commit(topicWith("a", "replication_factor = 3"))
+	b.commit(topicWith("a", "replication_factor = 3", "partitions = 2"))
 	b.applyUntil(aMoves, "-changed")(os.Interrupt)
 	b.ballast(exitDone, `topic "a": replication_factor`, "cancel", "-auto-approve")
-	b.job(exitDone, "Nothing to do")
+	b.job(exitDone, "1 partition added")
 	b.ballast(exitChanges, "replication factor 2, declared 3", "drift")
 }
 
@@ -495,7 +510,9 @@ func TestAnUnreadableTeamCountsAsItWas(t *testing.T) {
 	const grant = "principal \"User:app\" { reads = [\"a\"] }\n"
 	b := newBranch(t, teams)
 	b.write("teams/one/main.hcl", topicWith("a", segmentOf("1h"))+grant)
-	b.commit(teams) // no job runs for this commit
+	b.merge(exitDone, "Granted", teams)
+	b.write("teams/one/main.hcl", topicWith("a", segmentOf("2h"))+grant)
+	b.commit(teams) // a draft, for which no job runs
 	b.write("teams/one/main.hcl", `topic "a" {`)
 	b.merge(exitPartWay, "Cannot be read: team.one", teams)
 	b.checkConfig("a", segment, anHour)
@@ -517,7 +534,7 @@ func TestARevertBesideAnErrorStillStopsADeletion(t *testing.T) {
 	b.write(folder, `absent_topic "a" { max_bytes = "1TB" }`)
 	b.commit(team) // no job runs for this commit
 	b.write(folder, topicA+"{")
-	b.merge(exitPartWay, `Stays open: topic "a"`, team)
+	b.merge(exitPartWay, "Cannot be read: team.one", team)
 	b.write(folder, topicA)
 	b.merge(exitDone, "Nothing to do", team)
 	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")
@@ -532,17 +549,6 @@ func TestNarrowerGlobsRevokeNothingThatAFolderStillDeclares(t *testing.T) {
 	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "b"]`)
 }
 
-func TestAnOldCommitThatCannotBeCheckedOutStopsNobody(t *testing.T) {
-	const team = `team "one" { topics = ["a*"] }` + "\n"
-	b := newBranch(t, team+topicB)
-	long := "prod/teams/one/" + strings.Repeat("x", 300) + ".hcl"
-	b.git("update-index", "--add", "--cacheinfo", "100644,"+b.git("rev-parse", "HEAD:prod/main.hcl")+","+long)
-	b.git("commit", "--quiet", "--message=long")
-	b.git("update-index", "--force-remove", long)
-	b.write("teams/one/main.hcl", "{")
-	b.merge(exitPartWay, "1 config changed", team+topicWith("b", segmentOf("1h")))
-}
-
 func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	const team = `team "one" { topics = ["a*"] }` + "\n"
 	b := newBranch(t, team+topicB)
@@ -552,28 +558,12 @@ func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	b.git("rm", "--quiet", "-r", "prod/teams/one")
 	b.ok(os.MkdirAll(filepath.Join(b.dir, "teams/one"), 0o755))
 	b.git("update-index", "--add", "--cacheinfo", "160000,"+b.git("rev-parse", "HEAD")+",prod/teams/one")
-	b.merge(exitPartWay, `team.one: Cannot read the folder "teams/one/". It counts`, team+topicB)
+	b.merge(exitPartWay, `team.one: Cannot read the folder "teams/one/". Its changes wait`, team+topicB)
 	b.merge(exitDone, "1 config changed", team+topicWith("b", segmentOf("1h")))
-	b.ballast(exitError, "submodules", "plan", "-base", t.TempDir())
+	b.ballast(exitError, "submodules", "plan", "-base", "HEAD~2")
 	b.write("main.hcl", team+`principal "User:app" {}`)
 	b.ballast(exitError, "submodules", "apply", "-auto-approve")
 	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
-}
-
-func TestAFileThatGitAlwaysCallsModifiedStopsNobody(t *testing.T) {
-	const team = `team "one" { topics = ["a*"] }` + "\n"
-	const notes = "teams/one/notes.txt"
-	b := newBranch(t, team+topicB)
-	b.write(notes, "one\r\ntwo\n")
-	b.commit(team + topicWith("b", segmentOf("1h")))
-	b.write("teams/one/.gitattributes", "*.txt text eol=crlf\n")
-	b.git("add", "prod/teams/one/.gitattributes")
-	b.git("commit", "--quiet", "--message=attributes")
-
-	b.write(notes, "by hand\n")
-	b.job(exitError, "uncommitted changes")
-	b.write(notes, "one\r\ntwo\r\n") // as in a new clone
-	b.job(exitDone, "1 config changed")
 }
 
 func TestWithoutAUsableCursorNothingIsApplied(t *testing.T) {
@@ -585,10 +575,6 @@ func TestWithoutAUsableCursorNothingIsApplied(t *testing.T) {
 	b.job(exitError, "is newer than the checkout")
 	b.merge(exitError, "is not an ancestor", topicWith("a", segmentOf("2h")))
 	b.git("checkout", "--quiet", "main")
-
-	b.write("new.hcl", topicC)
-	b.job(exitError, `uncommitted changes: "prod/new.hcl"`)
-	b.ok(os.Remove(filepath.Join(b.dir, "new.hcl")))
 
 	b.ok(os.RemoveAll(filepath.Join(b.dir, journal.LocalDir)))
 	b.job(exitError, "-since COMMIT")
@@ -607,17 +593,6 @@ func TestAShallowCheckoutSaysHowToDeepenIt(t *testing.T) {
 	b.job(exitError, "git fetch --unshallow", "-local-journal", journalDir)
 }
 
-func TestEachCommitReadsItsOwnVariables(t *testing.T) {
-	const hcl = "variable \"n\" { default = 1 }\ntopic \"a\" { partitions = var.n }\n"
-	b := newBranch(t, hcl)
-	b.job(exitError, "is not in the repository", "-var", "n=2")
-	for n := 2; n <= 3; n++ {
-		b.write("../vars/prod.hclvars", fmt.Sprint("n = ", n))
-		b.commit(hcl)
-		b.job(exitDone, "1 partition added", "-var-file", filepath.Join(b.root, "vars/prod.hclvars"))
-	}
-}
-
 func TestAForgedKeyChangesNothingThatNoCommitHasChanged(t *testing.T) {
 	b := newBranch(t, topicA+`principal "User:app" {}`, readACL("User:app", "a"))
 	first := b.git("rev-parse", "HEAD")
@@ -626,8 +601,8 @@ func TestAForgedKeyChangesNothingThatNoCommitHasChanged(t *testing.T) {
 	b.git("checkout", "--quiet", "main")
 	b.setByHand("a", segment, "60000")
 	for _, since := range []string{first, unmerged, "--output=x"} {
-		b.forgeKey(plans.TopicKey("a", plans.FieldConfig, segment), since)
-		b.forgeKey(plans.ACLKey(readACL("User:app", "a")), since)
+		b.forgeKey(plans.TopicKey("a", plans.FieldConfig, segment), since, "prod")
+		b.forgeKey(plans.ACLKey(readACL("User:app", "a")), since, "prod")
 		b.job(exitDone, `Dropped: topic "a": segment.ms`)
 	}
 	b.checkConfig("a", segment, "60000")

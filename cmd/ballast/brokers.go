@@ -8,7 +8,6 @@ import (
 	"ballast/config"
 	"ballast/internal/files"
 	"ballast/state"
-	"ballast/workflow"
 )
 
 // This file has the brokers that size and allocate use: those of a live cluster, of a
@@ -58,7 +57,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	switch source {
 	case "brokers":
 		snap, err := assumedBrokers(c)
-		return workflow.NoConfiguration(), snap, err
+		return config.Empty(), snap, err
 	case "snapshot":
 		if _, err := files.Configuration(pathArgument(c)); err != nil && c.NArg() > 0 {
 			return nil, nil, err

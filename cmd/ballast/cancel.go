@@ -18,8 +18,8 @@ func cancelCommand() *cli.Command {
 		Name:  "cancel",
 		Usage: "cancel moves in progress",
 		Description: "Cancels the moves that ballast started and restores the throttles. The journal in DIR lists\n" +
-			"them. Incomplete copies are deleted. Finished moves are not undone. A merged change that it\n" +
-			"stops counts as drift: the next `apply -changed` does not start it again.\n\n" +
+			"them. Incomplete copies are deleted. Finished moves are not undone. A merged change whose\n" +
+			"copies it stops counts as drift. The next `apply -changed` applies only the other ones.\n\n" +
 			"Examples:\n" +
 			"  ballast cancel prod\tcancel the moves of ballast\n" +
 			"  ballast cancel -all prod\tcancel moves of other tools, too",
@@ -48,7 +48,7 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
-	closed, err := ws.CloseStartedKeys(context.WithoutCancel(c.Context))
+	closed, err := ws.CloseCopyingKeys(context.WithoutCancel(c.Context))
 	return afterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
 }
 

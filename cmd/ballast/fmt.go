@@ -43,7 +43,8 @@ func runFmt(c *cli.Context) error {
 		dir = filepath.Dir(dir)
 	}
 	for _, file := range names {
-		if err := hclfile.CheckFile(dir, file); err != nil {
+		name, _ := filepath.Rel(dir, file) // the file is within the directory
+		if err := hclfile.CheckFile(hclfile.Disk(dir), filepath.ToSlash(name)); err != nil {
 			return fail("Cannot read "+strconv.Quote(file), "%v.", err)
 		}
 	}

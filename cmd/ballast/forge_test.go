@@ -28,7 +28,6 @@ type forge struct {
 	home     string // what a runner keeps between jobs
 	release  string // the files of ballast's release
 	kafka    string // addresses, which the configuration reads as a secret
-	varFile  string // the input var-file of all jobs
 	server   *httptest.Server
 	mu       sync.Mutex
 	runs     []*pipelineRun
@@ -166,7 +165,6 @@ func (f *forge) command(ctx context.Context, dir, script string, env map[string]
 	cmd.Env = []string{
 		"HOME=" + f.home,
 		"BALLAST_PROGRAM=" + os.Args[0],
-		"FORGE=" + f.server.URL,
 		"NO_COLOR=1",
 		"BALLAST_TRAFFIC=none",
 	}

@@ -437,7 +437,7 @@ func (h *history) forge() {
 		return // it would hide that change
 	}
 	h.Logf("forged: %s since commit %d", k.Words(), since)
-	h.forgeKey(k, h.commitID(since))
+	h.forgeKey(k, h.commitID(since), "prod")
 	for _, later := range h.declared[since:] {
 		exists := topicKey(topic, plans.FieldExists)
 		h.allowed[k] = h.allowed[k] || later[k] != h.declared[since][k] || (k.Field == plans.FieldConfig && later[exists] != h.declared[since][exists])
@@ -562,8 +562,8 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 		isApplied = h.declared[h.cursor][k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
 	}
 	// A topic that does not exist yet is named once, with a sentence instead of a field.
-	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Stays open: "+k.Address.Words()+": ") + "[A-Z]")
-	staysOpen := strings.Contains(out, "Stays open: "+k.Words()+":") || wholeTopic.MatchString(out)
+	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Pending: "+k.Address.Words()+": ") + "[A-Z]")
+	staysOpen := strings.Contains(out, "Pending: "+k.Words()+":") || wholeTopic.MatchString(out)
 	switch {
 	case staysOpen, strings.Contains(out, "Stopped"), stopped:
 		if isApplied && !staysOpen {

@@ -270,8 +270,9 @@ func (k *kindTest) checkScope() {
 	k.expect(k.hasStep(k.plan("-target", string(k.key.Address))), "-target does not select it")
 	base := &kindTest{T: k.T, dir: k.TempDir()}
 	base.put("main.hcl", k.base)
-	k.expect(k.hasStep(k.plan("-base", base.dir)), "a review does not have it")
-	k.expect(k.plan("-base", k.dir).Empty(), "a review of no change has it")
+	commitOver(k.T, base.dir, k.dir)
+	k.expect(k.hasStep(k.plan("-base", "HEAD~1")), "a review does not have it")
+	k.expect(k.plan("-base", "HEAD").Empty(), "a review of no change has it")
 
 	otherKey := plans.OnlyKeys([]plans.Key{{Address: k.key.Address, Field: "other"}})
 	p := planner.Make(config.Load(k.dir, config.Options{}).Desired, k.snapshot("cluster.json"), planner.Options{Scope: otherKey})

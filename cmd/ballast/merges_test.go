@@ -313,7 +313,7 @@ func (d *day) mergeDuringARestart(cluster controls) {
 	}
 	turn(cluster.stop, false)
 	d.merge(audit)
-	d.checkContains(d.must(exitPartWay, job{name: "apply"}), `Stays open: topic "orders.audit"`)
+	d.checkContains(d.must(exitPartWay, job{name: "apply"}), `Pending: topic "orders.audit"`)
 	turn(cluster.restart, true)
 	d.checkContains(d.must(exitDone, job{name: "apply", schedule: "apply"}), "1 topic created")
 }
@@ -433,24 +433,34 @@ func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
 }
 
-func TestEveryJobReadsTheVariableFile(t *testing.T) {
+func TestTheManualJobCancelsADrain(t *testing.T) {
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {
 			d, box := startDay(t, r)
-			d.varFile = "vars/prod.hclvars"
-			d.merge(d.propose("Add a variable", map[string]string{
-				d.varFile:          "partitions = 2\n",
-				"prod/counted.hcl": "variable \"partitions\" {}\ntopic \"counted\" { partitions = var.partitions }\n",
-			}))
-			d.must(exitDone, job{name: "apply"})
-			d.must(exitDone, job{name: "drift"})
-			more := d.reviewRequest(exitDone, d.propose("Change it", map[string]string{d.varFile: "partitions = 3\n"}))
-			d.checkContains(d.comment(more), "2 -> 3")
-			d.merge(more)
-			d.must(exitDone, job{name: "apply"})
-			if n := len(box.Snapshot().Topic("counted").Partitions); n != 3 {
-				t.Errorf("the topic has %d partitions", n)
+			partitions := box.Snapshot().Topic("orders.events").Partitions
+			slow := partitions[slices.IndexFunc(partitions, func(p state.Partition) bool { return slices.Contains(p.Replicas, 6) })].ID
+			box.StallMove("orders.events", slow)
+			d.mergeAndApply(d.propose("Drain", map[string]string{"prod/brokers.hcl": d.edited("brokers.hcl", `"6" {}`, `"6" { drain = true }`)}))
+			d.await("the drain copies", func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() })
+			d.interrupt()
+			d.checkContains(d.must(exitDone, job{name: "manual", cancel: true}), "broker 6: drain", "Nothing to do")
+			if p := box.Snapshot().Topic("orders.events").Partitions[slow]; p.InFlight() || !slices.Contains(p.Replicas, 6) {
+				t.Errorf("the partition is %+v", p)
 			}
+		})
+	}
+}
+
+func TestOnlyANewClusterIsReviewedWithoutASnapshot(t *testing.T) {
+	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := &day{forge: newForge(t, nil, map[string]string{"README.md": ""}), runner: r}
+			first := d.review(exitDone, "main.hcl", "cluster \"prod\" {}\n"+topicA)
+			d.checkContains(d.comment(first), `+ topic "a" is declared`, "no snapshot")
+			d.merge(first)
+			d.review(exitError, "more.hcl", topicB)
+			d.checkContains(d.printed, "There is no snapshot yet")
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -32,7 +31,7 @@ func planCommand() *cli.Command {
 			"  ballast plan\tcompare this directory with its cluster\n" +
 			"  ballast plan -out prod.plan\tsave the plan for `ballast apply prod.plan`\n" +
 			"  ballast plan -snapshot prod.json\tplan without access to the cluster\n" +
-			"  ballast plan -base ../main\tplan only what a pull request changes\n" +
+			"  ballast plan -base origin/main\tplan only what a pull request changes\n" +
 			"  ballast plan -target 'topic.orders*'\tplan only some topics",
 		Flags: clusterFlags(
 			stringFlag("out", "save the plan to `FILE`"),
@@ -41,7 +40,7 @@ func planCommand() *cli.Command {
 			fullFlag(),
 			quietFlag(),
 			boolFlag("detailed-exitcode", "exit with 2 if there are changes"),
-			stringFlag("base", "review a pull request: plan only what differs from the configuration in `DIR`"),
+			stringFlag("base", "review a pull request: plan only what differs between `COMMIT` and HEAD"),
 			targetFlag(),
 			stringFlag("explain", "explain the placement of `topic.NAME[PARTITION]`"),
 			boolFlag("what-if", "take declared brokers that do not exist as new and empty"),
@@ -196,18 +195,10 @@ func printPlan(c *cli.Context, p *plans.Plan, o layout.Options) error {
 	return render.Text(c.App.Writer, p, o)
 }
 
-// checkBase refuses a -base that is not a directory: a typo must not widen the scope.
+// checkBase refuses a review of only a part of a pull request.
 func checkBase(c *cli.Context) error {
-	dir := c.String("base")
-	if dir == "" {
-		return nil
-	}
-	if len(targets(c)) > 0 {
+	if c.String("base") != "" && len(targets(c)) > 0 {
 		return fail("-base and -target cannot be used together", "A review shows what the merge applies: all that differs, and no more.")
-	}
-	if _, err := os.ReadDir(dir); err != nil {
-		return fail("Cannot read -base "+strconv.Quote(dir),
-			"Use the directory with the configuration before the change. For a new cluster, use an empty directory.")
 	}
 	return nil
 }

@@ -34,7 +34,8 @@ func TestMain(m *testing.M) {
 // manual. The command `cluster FILE` starts an embedded cluster that begins as
 // the snapshot in FILE, and sets BALLAST_BOOTSTRAP to its addresses; `join GROUP
 // ASSIGNOR TOPICS N` lets N static members of a real client join a group of it.
-// `shop` writes a large cluster and its configuration, see writeShop.
+// `shop` writes a large cluster and its configuration, see writeShop. `commit BASE DIR` makes DIR a
+// repository whose HEAD~1 has the files of BASE, and whose HEAD has its own.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -53,8 +54,21 @@ func TestStories(t *testing.T) {
 			"cluster": startCluster,
 			"shop":    writeShop,
 			"join":    joinGroup,
+			"commit": func(ts *testscript.TestScript, _ bool, dirs []string) {
+				commitOver(t, ts.MkAbs(dirs[0]), ts.MkAbs(dirs[1]))
+			},
 		},
 	})
+}
+
+// commitOver makes dir a repository with two commits: the files of base, and then its own.
+func commitOver(t *testing.T, base, dir string) {
+	b := &branch{T: t, root: dir}
+	b.git("init", "--quiet", "--template=")
+	for _, files := range []string{base, dir} {
+		b.git("--work-tree="+files, "add", "--all", ":/", ":(top,exclude).ballast")
+		b.git("commit", "--quiet", "--allow-empty", "--message=change")
+	}
 }
 
 func absolute(t *testing.T, path string) string {

@@ -46,6 +46,9 @@ func runSnapshot(c *cli.Context) error {
 	for _, u := range snap.Unread {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read %s: %s\n", render.Unread(u), phrase.Safe(u.Reason))
 	}
+	if err := ws.AddLastApplied(c.Context, snap); err != nil {
+		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the last applied commit: %s\n", layout.OneLine(err.Error()))
+	}
 	if why := snap.Access.Unreadable; why != "" {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", phrase.Safe(why))
 	}

@@ -39,6 +39,7 @@ type job struct {
 	schedule string // of an apply: "" after a merge, "apply" every hour, or "balance" at night
 
 	targets, since string // of a manual job
+	cancel         bool   // the same
 }
 
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
@@ -92,6 +93,12 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 	}
 	pinned := regexp.MustCompile(`^[\w./-]+@[0-9a-f]{40}$`)
 	runsBallast := regexp.MustCompile(`(?m)^\s*(exec )?ballast `)
+	own, _ := filepath.Glob("../../.github/workflows/*.yml")
+	for _, name := range own {
+		for _, use := range regexp.MustCompile(`uses: (\S+)`).FindAllStringSubmatch(read(name), -1) {
+			steps = append(steps, step{Uses: use[1]})
+		}
+	}
 	for _, s := range steps {
 		if s.Uses != "" && s.Uses != ballastAction && !pinned.MatchString(s.Uses) {
 			t.Errorf("%s is not pinned to a commit", s.Uses)
@@ -99,7 +106,7 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 		if strings.Contains(s.Run, "${{") {
 			t.Errorf("an expression in the script of %q can run anything", s.Name)
 		}
-		if runsBallast.MatchString(s.Run) && s.Env["GH_TOKEN"] != "" {
+		if runsBallast.MatchString(s.Run) && s.Env["GH_TOKEN"]+s.Env["GH_ENTERPRISE_TOKEN"] != "" {
 			t.Errorf("ballast gets the token in %q", s.Name)
 		}
 	}
@@ -139,7 +146,7 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 	parseYAML(f.T, exampleWorkflows+j.name+".yml", &w)
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
-		"matrix.dir": j.dir, "inputs.dir": j.dir, "inputs.targets": j.targets, "inputs.since": j.since,
+		"matrix.dir": j.dir, "inputs.dir": j.dir, "inputs.targets": j.targets, "inputs.since": j.since, "inputs.cancel": fmt.Sprint(j.cancel),
 		"github.token": "token", "github.repository": "team/kafka", "github.event.repository.default_branch": "main",
 		"github.event.pull_request.number": fmt.Sprint(j.request), "github.event.pull_request.head.repo.full_name": "team/kafka",
 		"github.event.merge_group.base_sha": "", "vars.METRICS_DIR": f.home,
@@ -180,7 +187,7 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			for name, input := range a.Inputs {
 				inner["inputs."+name] = cmp.Or(with[name], input.Default)
 			}
-			inner["inputs.traffic"], inner["inputs.var-file"] = workflow.NoTraffic, g.varFile
+			inner["inputs.traffic"] = workflow.NoTraffic
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
@@ -214,7 +221,7 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 	return code
 }
 
-// holds evaluates the condition of a step: comparisons and status functions, joined by &&.
+// holds evaluates the condition of a step: booleans, comparisons and status functions, joined by &&.
 func (g *githubJob) holds(condition string, values map[string]string, code int) bool {
 	status := code == 0 && g.ctx.Err() == nil
 	for term := range strings.SplitSeq(strings.Trim(condition, "${} "), " && ") {
@@ -224,6 +231,10 @@ func (g *githubJob) holds(condition string, values map[string]string, code int) 
 			status = true
 		case term == "!cancelled()":
 			status = g.ctx.Err() == nil
+		case len(words) == 1:
+			if g.value(term, values) != "true" {
+				return false
+			}
 		case (g.value(words[0], values) == g.value(words[2], values)) != (words[1] == "=="):
 			return false
 		}
@@ -294,7 +305,7 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
 	for _, include := range pipeline.Include {
 		if include.Inputs["dir"] == dir {
-			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"], "var-file": inputs["var-file"]})
+			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
 			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
 		}
 	}
@@ -303,7 +314,7 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "var-file": f.varFile})
+	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "cancel": fmt.Sprint(j.cancel)})
 	name := cmp.Or(j.schedule, j.name) + " " + j.dir
 	common, definition := jobs[".ballast "+j.dir], jobs[name]
 	temp := f.TempDir()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,48 +13,79 @@ import (
 	"ballast/internal/phrase"
 )
 
-// ResolvePath returns the path of a file within a folder of the configuration in dir, or within
-// all of it for "". Any other file is an error, because a configuration can come from a stranger.
-func ResolvePath(dir, folder, name string) (string, error) {
-	path := name
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(dir, path)
-	}
-	root := filepath.Join(dir, folder)
-	switch {
-	case isVisibleWithin(root, path):
-		return path, checkWithin(root, path)
-	case folder != "":
-		return "", fmt.Errorf("%s is hidden or outside of the team's folder. Use a path that begins with %s",
-			phrase.Quote(name), phrase.Quote(folder))
-	}
-	return "", fmt.Errorf("%s is hidden or outside of the configuration's directory. Pass its content in a variable", phrase.Quote(name))
+// Dir is the directory of a configuration, on a disk or in a commit. Names are relative to it and
+// have slashes, and "." is the directory itself. No method follows a link at the end of a name.
+// fs.FS would refuse names that are not UTF-8, which git and most disks allow.
+type Dir interface {
+	// List returns the entries of a folder, sorted by name. They need no Size.
+	List(folder string) ([]Entry, error)
+	// Stat describes a file, a link or a folder.
+	Stat(name string) (Entry, error)
+	// ReadFile returns the content of a regular file.
+	ReadFile(name string) ([]byte, error)
+	// ReadLink returns the target of a symbolic link.
+	ReadLink(name string) (string, error)
 }
 
-// isVisibleWithin reports whether a path is below a directory and not hidden: .git/config can
-// hold credentials. Names that begin with two dots are allowed, because Kubernetes mounts
-// files through them.
-func isVisibleWithin(dir, path string) bool {
-	relative, err := filepath.Rel(dir, path)
-	if err != nil || !filepath.IsLocal(relative) {
-		return false
-	}
-	for _, name := range strings.Split(filepath.ToSlash(relative), "/") {
-		if strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "..") {
-			return false
-		}
-	}
-	return true
+// Entry is a file, a link or a folder in a Dir.
+type Entry struct {
+	Name string      // without its folder
+	Type fs.FileMode // as fs.FileMode.Type returns it, or Submodule
+	Size int64       // in bytes
 }
 
-// CheckFile returns an error unless a path leads to a regular file within the directory of a
-// configuration. A file of a team must stay within the team's folder. A link from a pull request
-// could lead to any file of the machine, which messages would quote.
-func CheckFile(dir, path string) error {
-	if name, err := filepath.Rel(dir, path); err == nil {
-		dir = filepath.Join(dir, teamFolderOf(filepath.ToSlash(name)))
+// Submodule is the type of a folder whose files are in another repository.
+const Submodule = fs.ModeDir | fs.ModeIrregular
+
+// Disk is a Dir in the file system, given by its path.
+type Disk string
+
+func (d Disk) path(name string) string { return filepath.Join(string(d), name) }
+
+// List implements Dir.
+func (d Disk) List(folder string) (entries []Entry, err error) {
+	found, err := os.ReadDir(d.path(folder))
+	for _, e := range found {
+		entries = append(entries, Entry{Name: e.Name(), Type: e.Type()})
 	}
-	return checkWithin(dir, path)
+	return entries, err
+}
+
+// Stat implements Dir.
+func (d Disk) Stat(name string) (Entry, error) {
+	info, err := os.Lstat(d.path(name))
+	if err != nil {
+		return Entry{}, err
+	}
+	return Entry{Name: info.Name(), Type: info.Mode().Type(), Size: info.Size()}, nil
+}
+
+// ReadFile implements Dir.
+func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(name)) }
+
+// ReadLink implements Dir.
+func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
+
+// ReadWithin reads a file within a folder of a configuration, such as "teams/a/", or within all of it
+// for "". Any other file is an error, because a configuration can come from a stranger. So is an absolute
+// path, with which a configuration could declare something else on each machine.
+func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
+	file, size, err := resolve(dir, folder, name)
+	if err != nil {
+		return nil, err
+	}
+	return readText(name, size, func() ([]byte, error) { return dir.ReadFile(file) })
+}
+
+// ReadConfiguration is ReadWithin for an *.hcl file. That of a team must stay within the team's folder.
+func ReadConfiguration(dir Dir, name string) ([]byte, error) {
+	return ReadWithin(dir, teamFolderOf(name), name)
+}
+
+// CheckFile returns an error if ReadConfiguration would refuse a name because of where it leads.
+func CheckFile(dir Dir, name string) error {
+	_, _, err := resolve(dir, teamFolderOf(name), name)
+	return err
 }
 
 // teamFolderOf returns "teams/NAME/" for a file in such a folder, and "" for others.
@@ -65,80 +97,124 @@ func teamFolderOf(file string) string {
 	return ""
 }
 
-func checkWithin(dir, path string) error {
-	realDir, err := realPath(dir)
-	if err != nil {
-		return pathError(dir, err)
+// maxLinks is how many links one name can lead through. It is the limit of Linux.
+const maxLinks = 40
+
+// resolve follows the links in a name, and returns the regular file that it leads to with its size.
+// A link from a pull request could lead to any file of the machine, which messages would quote.
+func resolve(dir Dir, folder, name string) (file string, size int64, err error) {
+	file = path.Clean(filepath.ToSlash(name))
+	if !isVisibleWithin(folder, file) {
+		return "", 0, outsideError(folder, name)
 	}
-	target, err := realPath(path)
-	if err != nil {
-		return pathError(path, err)
+	for range maxLinks {
+		head, entry, err := firstLink(dir, file)
+		switch {
+		case err != nil:
+			return "", 0, pathError(name, err)
+		case entry.Type.IsRegular():
+			return file, entry.Size, nil
+		case entry.Type != fs.ModeSymlink:
+			return "", 0, fmt.Errorf("%s is not a regular file", phrase.Quote(name))
+		}
+		target, err := dir.ReadLink(head)
+		if err != nil {
+			return "", 0, pathError(name, err)
+		}
+		file = path.Join(path.Dir(head), filepath.ToSlash(target), strings.TrimPrefix(file, head))
+		if filepath.IsAbs(target) || !isVisibleWithin(folder, file) {
+			return "", 0, fmt.Errorf("%s is a link that is absolute, or leads to a file that is hidden or outside of its folder. "+
+				"Replace it by a copy", phrase.Quote(name))
+		}
 	}
-	isItself := target == filepath.Join(realDir, filepath.Base(path))
-	if !isItself && !isVisibleWithin(realDir, target) {
-		return fmt.Errorf("%s is a link to a file that is hidden or outside of %s. Replace it by a copy", phrase.Quote(path), phrase.Quote(dir))
-	}
-	if info, err := os.Stat(target); err != nil || !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file", phrase.Quote(path))
-	}
-	return nil
+	return "", 0, fmt.Errorf("%s leads through too many links. Replace it by a copy", phrase.Quote(name))
 }
 
-// realPath returns an absolute path without symbolic links.
-func realPath(path string) (string, error) {
-	absolute, err := filepath.Abs(path)
-	if err != nil {
-		return "", err
+// firstLink returns the shortest part of a name that is a link. Without one, it returns the whole name.
+func firstLink(dir Dir, name string) (head string, entry Entry, err error) {
+	for part := range strings.SplitSeq(name, "/") {
+		head = path.Join(head, part)
+		if entry, err = dir.Stat(head); err != nil || entry.Type == fs.ModeSymlink {
+			break
+		}
 	}
-	return filepath.EvalSymlinks(absolute)
+	return head, entry, err
 }
 
-// Read reads a file unless it is a pipe, a device or very large. It
-// removes the byte order mark that some editors write.
-func Read(path string) ([]byte, error) {
-	info, err := os.Stat(path)
+func outsideError(folder, name string) error {
+	if folder != "" {
+		return fmt.Errorf("%s is hidden or outside of the team's folder. Use a path that begins with %s",
+			phrase.Quote(name), phrase.Quote(folder))
+	}
+	return fmt.Errorf("%s is hidden or outside of the configuration's directory. Use a relative path within it, "+
+		"or pass the content in a variable", phrase.Quote(name))
+}
+
+// isVisibleWithin reports whether a clean name is below a folder and not hidden: .git/config can
+// hold credentials. Names that begin with two dots are allowed, because Kubernetes mounts
+// files through them.
+func isVisibleWithin(folder, name string) bool {
+	isHidden := func(part string) bool { return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..") }
+	return filepath.IsLocal(name) && strings.HasPrefix(name, folder) && !slices.ContainsFunc(strings.Split(name, "/"), isHidden)
+}
+
+// Read reads any file of the machine, unless it is a pipe, a device or very large.
+func Read(file string) ([]byte, error) {
+	info, err := os.Stat(file)
 	if err != nil {
-		return nil, pathError(path, err)
+		return nil, pathError(file, err)
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a regular file", phrase.Quote(path))
+		return nil, fmt.Errorf("%s is not a regular file", phrase.Quote(file))
 	}
-	if info.Size() > MaxFileBytes+16 { // with room for a byte order mark; CheckLimits is exact
-		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", phrase.Quote(path), info.Size(), MaxFileBytes)
+	return readText(file, info.Size(), func() ([]byte, error) { return os.ReadFile(file) })
+}
+
+// lfsPointer begins the text that a commit has in place of a file in Git LFS.
+const lfsPointer = "version https://git-lfs.github.com/spec/"
+
+// readText reads a file unless it is very large. It removes the byte order mark that some editors write.
+func readText(name string, size int64, read func() ([]byte, error)) ([]byte, error) {
+	if size > MaxFileBytes+16 { // with room for a byte order mark; CheckLimits is exact
+		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", phrase.Quote(name), size, MaxFileBytes)
 	}
-	src, err := os.ReadFile(path)
+	src, err := read()
 	if err != nil {
-		return nil, pathError(path, err)
+		return nil, pathError(name, err)
 	}
-	return []byte(strings.TrimPrefix(string(src), "\ufeff")), nil
+	text := strings.TrimPrefix(string(src), "\ufeff")
+	if strings.HasPrefix(text, lfsPointer) {
+		return nil, fmt.Errorf("%s is in Git LFS, so no commit has its content. Commit it as a plain file", phrase.Quote(name))
+	}
+	return []byte(text), nil
 }
 
 // List returns the names of a configuration's files, sorted. Hidden files
 // are left out: editors make them.
-func List(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, pathError(dir, err)
+func List(dir Dir) ([]string, error) {
+	entries, err := dir.List(".")
+	if cause, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathError(cause.Path, err)
 	}
 	var names []string
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".hcl") && !strings.HasPrefix(e.Name(), ".") && !e.IsDir() {
-			names = append(names, e.Name())
+		if strings.HasSuffix(e.Name, ".hcl") && !strings.HasPrefix(e.Name, ".") && !e.Type.IsDir() {
+			names = append(names, e.Name)
 		}
 	}
-	return names, nil
+	return names, err
 }
 
-// pathError says in plain words why a path cannot be read.
-func pathError(path string, err error) error {
+// pathError says in plain words why a file cannot be read.
+func pathError(name string, err error) error {
 	var p *fs.PathError
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s does not exist", phrase.Quote(path))
+		return fmt.Errorf("%s does not exist", phrase.Quote(name))
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("no permission to read %s", phrase.Quote(path))
+		return fmt.Errorf("no permission to read %s", phrase.Quote(name))
 	case errors.As(err, &p):
-		return fmt.Errorf("cannot read %s: %w", phrase.Quote(path), p.Err)
+		return fmt.Errorf("cannot read %s: %w", phrase.Quote(name), p.Err)
 	}
 	return err
 }
@@ -149,36 +225,42 @@ const TeamsFolder = "teams/"
 // Subfolders lists the content of a configuration's subfolders. Paths are relative to its
 // directory, with slashes.
 type Subfolders struct {
-	Files   []string // *.hcl
-	Skipped []string // links to folders, and folders that cannot be read; each ends in a slash
+	Files      []string // *.hcl
+	Links      []string // symbolic links, also those at the top
+	Attributes []string // .gitattributes
+	Skipped    []string // submodules, and folders that cannot be read; each ends in a slash
 }
 
-// ListSubfolders walks the subfolders of a directory, except hidden ones.
-func ListSubfolders(dir string) Subfolders {
-	var found Subfolders
-	root := os.DirFS(dir)
-	_ = fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			found.Skipped = append(found.Skipped, name+"/")
-		case name != "." && strings.HasPrefix(entry.Name(), "."):
-			if entry.IsDir() {
-				return fs.SkipDir
-			}
-		case !entry.IsDir() && strings.HasSuffix(name, ".hcl") && strings.Contains(name, "/"):
-			found.Files = append(found.Files, name)
-		case entry.Type() == fs.ModeSymlink:
-			if target, err := fs.Stat(root, name); err == nil && target.IsDir() {
-				found.Skipped = append(found.Skipped, name+"/")
-			}
-		}
-		return nil
-	})
+// ListSubfolders walks the subfolders of a directory, except hidden ones. It follows no link.
+func ListSubfolders(dir Dir) (found Subfolders) {
+	found.add(dir, ".")
 	return found
+}
+
+func (s *Subfolders) add(dir Dir, folder string) {
+	entries, err := dir.List(folder)
+	if err != nil {
+		s.Skipped = append(s.Skipped, folder+"/")
+	}
+	for _, e := range entries {
+		switch name := path.Join(folder, e.Name); {
+		case strings.EqualFold(e.Name, ".gitattributes"): // some disks ignore the case
+			s.Attributes = append(s.Attributes, name)
+		case strings.HasPrefix(e.Name, "."):
+		case e.Type == fs.ModeSymlink:
+			s.Links = append(s.Links, name)
+		case e.Type == Submodule:
+			s.Skipped = append(s.Skipped, name+"/")
+		case e.Type.IsDir():
+			s.add(dir, name)
+		case strings.HasSuffix(name, ".hcl") && folder != ".":
+			s.Files = append(s.Files, name)
+		}
+	}
 }
 
 // TeamFiles returns the *.hcl files below the TeamsFolder of a directory, relative to the
 // directory and with slashes.
-func TeamFiles(dir string) []string {
+func TeamFiles(dir Dir) []string {
 	return slices.DeleteFunc(ListSubfolders(dir).Files, func(name string) bool { return !strings.HasPrefix(name, TeamsFolder) })
 }

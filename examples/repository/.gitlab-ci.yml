@@ -8,8 +8,12 @@ spec:
       description: For the manual jobs, revert the drift of these addresses, such as topic.orders.events or team.search
       default: ""
     since:
-      description: For the manual jobs, the last commit that the cluster has got. Only for a first run, or after a force push
+      description: For the manual jobs, the last commit that was applied. Only for a first run, or if a job asks for it
       default: ""
+    cancel:
+      description: For the manual jobs, cancel the moves in progress, such as those of a drain
+      type: boolean
+      default: false
 ---
 include:
   - project: OWNER/ballast
@@ -21,6 +25,7 @@ include:
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
+      cancel: $[[ inputs.cancel ]]
 
   - project: OWNER/ballast
     ref: v0.1.0
@@ -31,3 +36,4 @@ include:
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
+      cancel: $[[ inputs.cancel ]]

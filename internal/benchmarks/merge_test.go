@@ -5,49 +5,130 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"ballast/state"
 	"ballast/state/sandbox"
 )
 
-// BenchmarkMerge measures `apply -changed` for a merge that adds one topic to 5,000. It fails if
-// that takes more than 4 CPU seconds, with those of git and without those of the cluster.
-func BenchmarkMerge(b *testing.B) {
-	must := func(err error) {
-		if err != nil {
-			b.Fatal(err)
-		}
+// BenchmarkReviewAndMerge measures the review and the merge of a pull request that adds one topic, with
+// the commands of the action. The times include those of git, but not those of the cluster. It fails
+// if they need more than docs/performance.md promises.
+func BenchmarkReviewAndMerge(b *testing.B) {
+	binary := build(b)
+	for _, size := range []struct {
+		topics, teams int
+		review, merge time.Duration // of CPU time; 0 for no limit
+	}{
+		{topics: 5000, review: 2 * time.Second, merge: 4 * time.Second},
+		{topics: 20_000, teams: 200},
+	} {
+		b.Run(fmt.Sprintf("%d topics, %d teams", size.topics, size.teams), func(b *testing.B) {
+			r := newTeamRepository(b, size.topics, size.teams)
+			r.ballast(binary, "apply", "-changed", "-since", "HEAD")
+			r.ballast(binary, "snapshot", "-out", SnapshotFile)
+			var review, merge Used
+			for b.Loop() {
+				r.addTopic()
+				review = r.ballast(binary, "plan", "-base", "HEAD~1", "-snapshot", SnapshotFile, "-out", "reviewed.plan", "-format", "markdown")
+				merge = r.ballast(binary, "apply", "-changed")
+			}
+			b.ReportMetric(0, "ns/op")
+			check := func(name string, used Used, limit time.Duration) {
+				b.ReportMetric(used.CPU.Seconds(), "CPU-s/"+name)
+				b.ReportMetric(float64(used.MiB), "MiB/"+name)
+				if used.MiB<<20 >= 1e9 || (limit > 0 && min(used.CPU, used.Wall) > limit) {
+					b.Errorf("the %s took %+v, promised are 1 GB and %s", name, used, limit)
+				}
+			}
+			check("review", review, size.review)
+			check("merge", merge, size.merge)
+			if n := len(r.box.Snapshot().Topics); n != r.topics {
+				b.Errorf("the cluster has %d of %d topics", n, r.topics)
+			}
+		})
 	}
-	binary, dir := build(b), b.TempDir()
-	s := Scenario{Cluster: Cluster{Racks: []int{10, 10, 10}, Topics: 5000, Partitions: 10, RF: 3, Striped: true}}
-	snapshot, err := s.Cluster.Snapshot()
-	must(err)
-	box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot})
-	must(err)
-	defer box.Close()
-	git := func(args ...string) {
-		must(exec.Command("git", append([]string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...).Run())
+}
+
+// teamRepository has the configuration of an embedded cluster. Its teams share the topics evenly.
+type teamRepository struct {
+	*testing.B
+	box           *sandbox.Sandbox
+	dir           string
+	topics, teams int
+	files         map[string]*strings.Builder
+}
+
+func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
+	r := &teamRepository{B: b, dir: b.TempDir(), teams: teams, files: map[string]*strings.Builder{}}
+	snapshot, err := Cluster{Racks: []int{10, 10, 10}, Topics: topics, Partitions: 10, RF: 3, Striped: true}.Snapshot()
+	r.must(err)
+	for i := range snapshot.Topics {
+		snapshot.Topics[i].Name = r.declareTopic()
+		snapshot.Topics[i].Config[state.RetentionMs] = state.ConfigValue{Value: "86400000", Source: state.SourceTopic}
 	}
-	commit := func() {
-		text := s.HCL() + fmt.Sprintf("cluster \"large\" { bootstrap = [%q] }\n", box.Bootstrap()[0])
-		must(os.WriteFile(filepath.Join(dir, ConfigFile), []byte(text), 0o644))
-		git("add", ConfigFile)
-		git("commit", "--message=change")
+	r.must(snapshot.Normalize())
+	r.box, err = sandbox.Start(sandbox.Options{Snapshot: snapshot})
+	r.must(err)
+	b.Cleanup(func() { r.box.Close() })
+	r.declare(ConfigFile, "cluster \"large\" { bootstrap = [%q] }\n%s", r.box.Bootstrap()[0], Scenario{Cluster: Cluster{RF: 3}}.HCL())
+	for team := range teams {
+		r.declare(ConfigFile, "team \"t%d\" { topics = [\"t%[1]d.*\"] }\n", team)
 	}
-	git("init")
-	commit()
-	var used Used
-	for b.Loop() {
-		s.Cluster.Topics++
-		commit()
-		used, err = run(5*time.Minute, dir, binary, "apply", "-changed", "-since", "HEAD~1")
-		must(err)
+	r.git("init")
+	r.commit()
+	return r
+}
+
+func (r *teamRepository) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
 	}
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(used.CPU.Seconds(), "CPU-s/merge")
-	b.ReportMetric(float64(used.MiB), "MiB")
-	if created := len(box.Snapshot().Topics); created != s.Cluster.Topics || used.CPU > 4*time.Second {
-		b.Errorf("the merge took %+v and left %d topics, promised are 4 CPU seconds", used, created)
+}
+
+func (r *teamRepository) declare(file, format string, args ...any) {
+	if r.files[file] == nil {
+		r.files[file] = &strings.Builder{}
 	}
+	fmt.Fprintf(r.files[file], format, args...)
+}
+
+// declareTopic declares the next topic, and returns its name.
+func (r *teamRepository) declareTopic() string {
+	name, file := TopicName(r.topics), ConfigFile
+	if r.teams > 0 {
+		team := fmt.Sprint("t", r.topics%r.teams)
+		name, file = team+"."+name, "teams/"+team+"/topics.hcl"
+	}
+	r.topics++
+	r.declare(file, "topic %q {\n  partitions = 10\n  config     = { \"retention.ms\" = \"1d\" }\n}\n", name)
+	return name
+}
+
+func (r *teamRepository) addTopic() {
+	r.declareTopic()
+	r.commit()
+}
+
+func (r *teamRepository) commit() {
+	for name, text := range r.files {
+		file := filepath.Join(r.dir, name)
+		r.must(os.MkdirAll(filepath.Dir(file), 0o755))
+		r.must(os.WriteFile(file, []byte(text.String()), 0o644))
+	}
+	r.git("add", "*.hcl")
+	r.git("commit", "--message=change")
+}
+
+func (r *teamRepository) git(args ...string) {
+	r.must(exec.Command("git", append([]string{"-C", r.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...).Run())
+}
+
+func (r *teamRepository) ballast(command ...string) Used {
+	used, err := run(15*time.Minute, r.dir, command...)
+	r.must(err)
+	return used
 }

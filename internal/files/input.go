@@ -80,7 +80,7 @@ func Configuration(target string) ([]string, error) {
 	if err != nil || len(names) == 0 {
 		return nil, diag.Fail("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")
 	}
-	names = append(names, hclfile.TeamFiles(target)...)
+	names = append(names, hclfile.TeamFiles(hclfile.Disk(target))...)
 	for i, name := range names {
 		names[i] = filepath.Join(target, name)
 	}

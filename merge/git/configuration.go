@@ -4,152 +4,180 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"ballast/config"
-	"ballast/internal/phrase"
+	"ballast/config/hclfile"
+	"ballast/internal/lists"
 	"ballast/merge"
 )
 
-// History evaluates the configuration of a checkout at its commits.
+// History evaluates the configuration of one cluster at the commits of a checkout.
 type History struct {
 	*Checkout
-	head     *config.Desired
-	varFiles []string                   // by their paths in the repository
-	loaded   map[string]*config.Loaded  // by commit
-	declared map[string]*config.Desired // the same, with what ConfigurationAt has recalled
+	Latest *merge.Version // that of the head
+
+	cluster string // as in config.Options
 }
 
-// NewHistory returns the history of a configuration that was loaded from the checkout, with some
-// variable files. It refuses a directory with uncommitted changes.
-func NewHistory(ctx context.Context, c *Checkout, head *config.Loaded, varFiles []string) (*History, error) {
-	h := &History{Checkout: c, loaded: map[string]*config.Loaded{}, declared: map[string]*config.Desired{}}
-	for _, file := range varFiles {
-		if name := c.Tracked(ctx, file); name != "" { // others have only secrets
-			h.varFiles = append(h.varFiles, name)
-		}
-	}
-	changed, untracked, err := c.Uncommitted(ctx, h.varFiles...)
+// ReadHead evaluates the configuration at the head. onDisk is the directory as it was given to Open: the
+// cluster block can read files from there. The errors of the configuration are in Latest.
+func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options) (*History, error) {
+	files, err := c.tree(ctx, c.Head, c.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if len(changed) > 0 {
-		return nil, fmt.Errorf("the directory has uncommitted changes: %s\nCommit or remove them. A merge applies only what git has",
-			phrase.List("%q", changed))
+	if files.isEmpty() {
+		return nil, fmt.Errorf("commit %.12s has no configuration in %q\nCommit its *.hcl files, or give the command another DIR", c.Head, c.Dir)
 	}
-	if now, err := c.text(ctx, "rev-parse", "--verify", "HEAD"); err != nil || now != c.Head {
-		return nil, fmt.Errorf("the checkout has left commit %.12s during this run\nRun the command again", c.Head)
-	}
-	h.head = head.Desired
-	if len(untracked) == 0 { // otherwise the head can have read what git does not have
-		h.loaded[c.Head] = head
-	}
-	return h, nil
+	o.Commit = files
+	latest := merge.NewVersion(c.Head, c.Dir, config.Load(onDisk, o), files.teamFolders())
+	return &History{Checkout: c, Latest: latest, cluster: o.Cluster}, c.Err()
 }
 
-// ConfigurationAt returns what the head or one of its ancestors declares. A team's folder, a topic
-// or a principal with errors counts as it was at the last commit without them. A commit
-// without the directory declares nothing.
-func (h *History) ConfigurationAt(ctx context.Context, commit string) (*config.Desired, error) {
-	if d := h.declared[commit]; d != nil {
-		return d, nil
+// label returns that of the head's cluster block, or "" if it has none.
+func (h *History) label() string { return h.Latest.Desired.Cluster.Name }
+
+// Read is a merge.Reader. It reads neither secrets nor the environment. The commit and the directory
+// can come from anybody, so the commit must be an ancestor of the head, and the directory must be the
+// head's or one that the configuration has moved from.
+func (h *History) Read(ctx context.Context, commit, dir string, readsTeam func(*config.Team) bool) (*merge.Version, error) {
+	if commit == h.Head && dir == h.Dir {
+		return h.Latest, nil
 	}
 	if err := h.CheckAncestor(ctx, commit); err != nil {
 		return nil, err
 	}
-	loaded, err := h.Load(ctx, commit)
-	if err != nil {
-		return nil, err
-	}
-	errs := merge.SharedErrors(loaded)
-	if len(errs) > 0 && commit != h.Head {
-		return nil, unusable("the configuration of commit %.12s has errors: %s (%s:%d)", commit, errs[0].Summary, errs[0].File, errs[0].Line)
-	}
-	if len(errs) > 0 || loaded.Desired == nil { // the checkout has none, or the run would not have come so far
-		return nil, unusable("the configuration of commit %.12s cannot be read without the files that git does not track", commit)
-	}
-	h.declared[commit], err = h.recall(ctx, commit, merge.NewRecall(loaded.Desired))
-	return h.declared[commit], err
-}
-
-// recall goes back along the branch until it has found all that a commit cannot read.
-func (h *History) recall(ctx context.Context, commit string, r *merge.Recall) (*config.Desired, error) {
-	if r.Done() {
-		return r.Desired, nil
-	}
-	args := append([]string{"rev-list", "--first-parent", commit, "--", h.Dir}, h.varFiles...)
-	var others []string
-	for _, team := range r.OtherTeams() {
-		others = append(others, path.Join(h.Dir, team.Folder())+"/")
-		args = append(args, ":(exclude,literal)"+path.Join(h.Dir, team.Folder()))
-	}
-	out, err := h.text(ctx, args...)
-	if err != nil {
-		return nil, err
-	}
-	for earlier := range strings.FieldsSeq(out) {
-		loaded, err := h.loadWithout(ctx, earlier, others)
-		if errors.Is(err, syscall.ENAMETOOLONG) {
-			continue // no job can have checked it out
-		} else if err != nil {
+	if dir != h.Dir {
+		if moved, err := h.HasMoved(ctx, commit, dir); err != nil {
 			return nil, err
-		}
-		if len(merge.SharedErrors(loaded)) == 0 {
-			r.From(loaded.Desired)
-		}
-		if r.Done() {
-			return r.Desired, nil
+		} else if !moved {
+			return nil, merge.Unusable("%q is not an earlier directory of this configuration", dir)
 		}
 	}
-	if h.isShallow(ctx) {
-		return nil, tooShallow(commit)
-	}
-	return r.Desired, nil
-}
-
-// Load evaluates the files of a commit, as they are. It reads neither secrets nor the environment.
-func (h *History) Load(ctx context.Context, commit string) (_ *config.Loaded, err error) {
-	h.loaded[commit], err = h.loadWithout(ctx, commit, nil)
-	return h.loaded[commit], err
-}
-
-// loadWithout is Load for a caller that does not need some folders, which end in a slash. It keeps nothing.
-func (h *History) loadWithout(ctx context.Context, commit string, folders []string) (*config.Loaded, error) {
-	if h.loaded[commit] != nil {
-		return h.loaded[commit], nil
-	}
-	tree, err := h.entries(ctx, append([]string{"ls-tree", "-r", "-z", commit, "--", h.Dir}, h.varFiles...)...)
+	files, err := h.tree(ctx, commit, dir)
 	if err != nil {
 		return nil, err
 	}
-	tree = slices.DeleteFunc(tree, func(entry string) bool {
-		_, name, _ := strings.Cut(entry, "\t")
-		isInside := func(folder string) bool { return strings.HasPrefix(name, folder) }
-		return slices.ContainsFunc(folders, isInside) && !slices.Contains(h.varFiles, name)
-	})
-	root, err := os.MkdirTemp("", "ballast-commit")
-	if err != nil {
-		return nil, err
+	if files.isEmpty() {
+		return merge.NewVersion(commit, dir, config.Empty(), nil), nil
 	}
-	defer os.RemoveAll(root)
-	if err := h.extract(ctx, tree, root); err != nil {
-		return nil, err
-	}
-	options := config.Options{Offline: true, EarlierThan: h.head, Submodules: h.submodulesIn(tree)}
-	for _, name := range h.varFiles {
-		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() {
-			options.VarFiles = append(options.VarFiles, filepath.Join(root, name))
+	o := config.Options{Cluster: h.cluster, EarlierThan: h.Latest.Desired, Commit: files, Offline: true, ReadsTeam: readsTeam}
+	v := merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
+	if v.Desired != nil && v.IsEmpty() { // it has other labels
+		if o.Cluster, err = h.EarlierLabel(ctx, commit); err == nil && o.Cluster != h.label() {
+			o.EarlierThan = nil
+			v = merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
 		}
 	}
-	dir := filepath.Join(root, h.Dir)
-	entries, _ := os.ReadDir(dir) // it need not exist
-	if !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return path.Ext(e.Name()) == ".hcl" }) {
-		return &config.Loaded{Desired: &config.Desired{Apply: config.DefaultApply()}}, nil
+	return v, errors.Join(err, h.Err())
+}
+
+// HasMoved reports whether a directory had the head's cluster in a commit, and no longer has it in the head.
+func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error) {
+	removed, err := h.removedClusters(ctx, commit, dir)
+	return slices.Contains(removed, h.label()), err
+}
+
+// removedClusters returns the labels that a directory has in a commit, but not in the head.
+func (h *History) removedClusters(ctx context.Context, commit, dir string) ([]string, error) {
+	before, err := h.clusters(ctx, commit, dir)
+	if err != nil || len(before) == 0 {
+		return nil, err
 	}
-	return config.Load(dir, options), nil
+	after, err := h.clusters(ctx, h.Head, dir)
+	return lists.Filter(before, func(label string) bool { return !slices.Contains(after, label) }), err
+}
+
+// EarlierLabel returns the label that the head's cluster has in the same directory of a commit. That is another
+// one if it has replaced exactly one label since.
+func (h *History) EarlierLabel(ctx context.Context, commit string) (string, error) {
+	before, err := h.clusters(ctx, commit, h.Dir)
+	if err != nil || slices.Contains(before, h.label()) {
+		return h.label(), err
+	}
+	removed, err := h.removedClusters(ctx, commit, h.Dir)
+	if len(removed) != 1 {
+		return h.label(), err
+	}
+	return removed[0], err
+}
+
+// clusters returns the labels of the cluster blocks in a directory of a commit. A configuration without such a
+// block has the label "", and a directory without a configuration has none.
+func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, error) {
+	if !filepath.IsLocal(dir) || dir != path.Clean(dir) {
+		return nil, nil
+	}
+	files, err := h.tree(ctx, commit, dir)
+	if err != nil || files.isEmpty() {
+		return nil, err
+	}
+	labels := config.Load(dir, config.Options{Commit: files, Offline: true, Blocks: []string{"cluster"}}).Clusters
+	if len(labels) == 0 {
+		labels = []string{""}
+	}
+	return labels, h.Err()
+}
+
+// Find returns the directory of the configuration in an ancestor of the head. lastApplied is the
+// directory of the last merge, or "". If the configuration is new, it returns the head's directory. If
+// it may have been anywhere else, the error wraps merge.ErrUnusableCommit.
+func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir string, err error) {
+	if err := h.CheckAncestor(ctx, commit); err != nil {
+		return "", err
+	}
+	if lastApplied != "" && lastApplied != h.Dir {
+		if moved, err := h.HasMoved(ctx, commit, lastApplied); moved || err != nil {
+			return lastApplied, err
+		}
+	}
+	files, err := h.tree(ctx, commit, h.Dir)
+	if err != nil || (!files.isEmpty() && len(h.Latest.Clusters) <= 1) {
+		return h.Dir, err
+	}
+	if labels, err := h.clusters(ctx, commit, h.Dir); err != nil || slices.Contains(labels, h.label()) {
+		return h.Dir, err
+	}
+	candidates, err := h.otherChangedDirs(ctx, commit)
+	if err != nil {
+		return "", err
+	}
+	var same, others []string
+	for _, dir := range candidates {
+		removed, err := h.removedClusters(ctx, commit, dir)
+		switch {
+		case err != nil:
+			return "", err
+		case slices.Contains(removed, h.label()):
+			same = append(same, dir)
+		case slices.ContainsFunc(removed, func(label string) bool { return label != "" }):
+			others = append(others, dir) // its label may have changed on the way
+		}
+	}
+	switch {
+	case len(same) == 1 && h.label() != "":
+		return same[0], nil
+	case len(same)+len(others) > 0:
+		return "", merge.Unusable("commit %.12s has no configuration in %q, and it is unknown whether %q has become that",
+			commit, h.Dir, slices.Concat(same, others)[0])
+	case lastApplied != "" && files.isEmpty():
+		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
+	}
+	return h.Dir, nil
+}
+
+// otherChangedDirs returns the other directories whose *.hcl files have changed or gone since a commit,
+// without the folders of teams.
+func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string, error) {
+	changed, err := h.entries(ctx, "diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
+	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
+	dirs := lists.SortedUnique(append(lists.Map(changed, path.Dir), h.Dir))
+	return lists.Filter(dirs, func(dir string) bool {
+		isAbove := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
+		return dir != h.Dir && !slices.ContainsFunc(dirs, isAbove)
+	}), err
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"ballast/config"
 	"ballast/merge"
@@ -19,7 +18,8 @@ import (
 // repository has its configuration in the directory kafka.
 type repository struct {
 	*testing.T
-	root string
+	root    string
+	cluster string // the label to read
 }
 
 type files map[string]string
@@ -78,9 +78,11 @@ func (r *repository) open() *Checkout {
 	return c
 }
 
-func (r *repository) history(varFiles ...string) *History {
+func (r *repository) history() *History {
 	r.Helper()
-	h, err := NewHistory(r.Context(), r.open(), config.Load(r.path("kafka"), config.Options{VarFiles: varFiles}), varFiles)
+	c := r.open()
+	r.Cleanup(c.Close)
+	h, err := c.ReadHead(r.Context(), r.path("kafka"), config.Options{Cluster: r.cluster})
 	r.must(err)
 	return h
 }
@@ -88,8 +90,9 @@ func (r *repository) history(varFiles ...string) *History {
 // expectTopics compares the topics of a commit, as name=partitions.
 func (r *repository) expectTopics(h *History, commit, want string) {
 	r.Helper()
-	d, err := h.ConfigurationAt(r.Context(), commit)
+	v, err := h.Read(r.Context(), commit, h.Dir, nil)
 	r.must(err)
+	d := v.Desired
 	var got []string
 	for _, t := range d.Topics {
 		got = append(got, fmt.Sprint(t.Name, "=", t.Partitions))
@@ -140,7 +143,7 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	}
 	unknown := strings.Repeat("1", 40)
 	r.expectError(resolve("HEAD~2"), "has no commit", false)
-	r.expectError(resolve(r.commit(nil)), "is newer than the checkout", true)
+	r.expectError(c.CheckAncestor(t.Context(), r.commit(nil)), "is newer than the checkout", true)
 	r.expectError(c.CheckAncestor(t.Context(), "HEAD~2"), "is not a commit", true)
 	r.expectError(c.CheckAncestor(t.Context(), unknown), "is not an ancestor", true)
 
@@ -148,107 +151,120 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	cancel()
 	r.expectError(c.CheckAncestor(interrupted, first), context.Canceled.Error(), false)
 
+	commonWith := func(commit string) error {
+		_, err := c.CommonAncestor(t.Context(), commit)
+		return err
+	}
+	r.expectError(commonWith(unknown), "no history in common", true)
+	r.expectError(commonWith("--all"), "is not a commit", true)
+	if got, err := c.FirstCommit(t.Context()); got != first {
+		t.Errorf("the first commit is %s, %v", got, err)
+	}
+
 	r.cutHistory(head)
+	if got, err := c.FirstCommit(t.Context()); got != "" {
+		t.Errorf("the first commit of a shallow checkout is %s, %v", got, err)
+	}
+	r.expectError(commonWith(unknown), "too shallow", false)
 	r.expectError(c.CheckAncestor(t.Context(), first), "too shallow", false)
 	r.expectError(resolve(head+"~1"), "too shallow", false)
 }
 
 func TestWhichFilesAreUncommitted(t *testing.T) {
 	r := newRepository(t)
-	r.commit(files{
-		".gitignore": "ignored*", "vars": "", "other.hcl": "",
-		"kafka/edited.txt": "", "kafka/.hidden.txt": "", "kafka/removed.txt": "", "kafka/staged.txt": "", "kafka/crlf.txt": "a\r\n",
-	})
-	r.write(files{"kafka/staged.txt": "x"})
-	r.git("add", "kafka/staged.txt")
+	r.commit(files{".gitignore": "ignored*", "other.hcl": "", "kafka/edited.txt": "", "kafka/removed.txt": ""})
 	r.must(os.Remove(r.path("kafka/removed.txt")))
 	r.write(files{
-		".gitattributes": "crlf.txt text eol=lf", "kafka/crlf.txt": "a\r\n",
-		"vars": "x", "other.hcl": "x", "kafka/edited.txt": "x", "kafka/.hidden.txt": "x", "kafka/staged.txt": "",
-		"kafka/new/a.hcl": "", "kafka/new.hclvars": "", "kafka/new.txt": "", "kafka/ignored.hcl": "", "kafka/ignored.hclvars": "",
-		"kafka/.cache/a.hcl": "", "kafka/..data/a.hcl": "",
+		"other.hcl": "x", "kafka/edited.txt": "x", "kafka/new/a.hcl": "", "kafka/new.txt": "", "kafka/ignored.hcl": "", "kafka/.cache/a.hcl": "",
 	})
-	r.must(os.Chtimes(r.path("kafka/crlf.txt"), time.Unix(1, 0), time.Unix(1, 0))) // so that git reads it again
-	changed, untracked, err := r.open().Uncommitted(t.Context(), "vars")
+	changed, err := r.open().Uncommitted(t.Context())
 	r.must(err)
-	for want, got := range map[string][]string{
-		"..data/a.hcl .hidden.txt edited.txt ignored.hcl new.hclvars new/a.hcl removed.txt staged.txt vars": changed,
-		"crlf.txt ignored.hclvars new.txt": untracked,
-	} {
-		if slices.Sort(got); strings.ReplaceAll(strings.Join(got, " "), "kafka/", "") != want {
-			t.Errorf("got %q, want %s", got, want)
-		}
+	if slices.Sort(changed); strings.ReplaceAll(strings.Join(changed, " "), "kafka/", "") != "edited.txt ignored.hcl new/a.hcl removed.txt" {
+		t.Errorf("got %q", changed)
 	}
-}
-
-func TestAHistoryNeedsTheCheckoutAsItWasOpened(t *testing.T) {
-	r := newRepository(t)
-	r.commit(files{"kafka/main.hcl": "", "prod.hclvars": ""})
-	c := r.open()
-	r.write(files{"prod.hclvars": "# edited"})
-	_, err := NewHistory(t.Context(), c, nil, []string{r.path("prod.hclvars")})
-	r.expectError(err, `uncommitted changes: "prod.hclvars"`, false)
-	r.commit(nil)
-	_, err = NewHistory(t.Context(), c, nil, nil)
-	r.expectError(err, "the checkout has left commit", false)
 }
 
 func TestEachCommitIsReadWithItsOwnFiles(t *testing.T) {
 	r := newRepository(t)
-	empty := r.commit(files{"kafka/README": ""})
-	byDefault := r.commit(files{"kafka/main.hcl": "variable \"n\" { default = 1 }\n" + topic("a", "var.n"), "kafka/b.txt": topic("b", 1)})
-	r.must(os.Symlink("b.txt", r.path("kafka/b.hcl")))
-	linked := r.commit(files{"prod.hclvars": "n = 2"})
-	head := r.commit(files{"prod.hclvars": "n = 3"})
-	r.write(files{"secret.hclvars": ""})
-	h := r.history(r.path("prod.hclvars"), r.path("secret.hclvars"))
-	for commit, want := range map[string]string{empty: "", byDefault: "a=1", linked: "a=2 b=1", head: "a=3 b=1"} {
+	empty := r.commit(files{"kafka/README": "", "kafka-2/main.hcl": topic("c", 1)})
+	plain := r.commit(files{"kafka/main.hcl": topic("a", `file("data/n.txt")`), "kafka/data/n.txt": "1", "kafka/data/b.txt": topic("b", 1)})
+	r.must(os.Symlink("data", r.path("kafka/folder")))
+	r.must(os.Symlink("folder/b.txt", r.path("kafka/b.hcl")))
+	head := r.commit(files{"kafka/data/n.txt": "2"})
+	r.write(files{"kafka/data/n.txt": "3", "kafka/new.hcl": topic("c", 1)})
+	h := r.history()
+	for commit, want := range map[string]string{empty: "", plain: "a=1", head: "a=2 b=1"} {
 		r.expectTopics(h, commit, want)
 	}
-	_, err := h.ConfigurationAt(t.Context(), r.commit(nil))
+	_, err := h.Read(t.Context(), r.commit(nil), h.Dir, nil)
 	r.expectError(err, "is newer than the checkout", true)
 }
 
-func TestTheHeadCannotReadWhatGitDoesNotHave(t *testing.T) {
+func TestOnlyTheClusterBlockReadsTheDisk(t *testing.T) {
 	r := newRepository(t)
-	head := r.commit(files{"kafka/main.hcl": topic("a", `file("n.txt")`) + topic("b", 1)})
+	const cluster = "cluster \"c\" {\n sasl {\n mechanism = \"PLAIN\"\n username = file(\"n.txt\")\n password = \"x\"\n }\n}\n"
+	first := r.commit(files{"kafka/main.hcl": cluster + topic("a", `file("n.txt")`) + topic("b", 1)})
+	head := r.commit(nil)
 	r.write(files{"kafka/n.txt": "2"})
-	r.expectTopics(r.history(), head, "b=1")
-
-	r.must(os.Symlink("n.hcl.txt", r.path("kafka/linked.hcl")))
-	r.must(os.Remove(r.path("kafka/n.txt")))
-	head = r.commit(nil)
-	r.write(files{"kafka/n.hcl.txt": ""})
-	_, err := r.history().ConfigurationAt(t.Context(), head)
-	r.expectError(err, "without the files that git does not track", true)
-}
-
-func TestAHeadThatNeedsAnUntrackedFileForABrokerIsUnusable(t *testing.T) {
-	r := newRepository(t)
-	head := r.commit(files{"kafka/main.hcl": `broker "1" { drain = file("n.txt") == "5" }`})
-	r.write(files{"kafka/n.txt": "5"})
-	_, err := r.history().ConfigurationAt(t.Context(), head)
-	r.expectError(err, "without the files that git does not track", true)
-}
-
-func TestErrorsAreLookedUpInEarlierCommits(t *testing.T) {
-	const teams = "team \"t\" { topics = [\"t*\"] }\nteam \"u\" { topics = [\"u*\"] }\n"
-	r := newRepository(t)
-	r.commit(files{"kafka/main.hcl": teams, "kafka/teams/t/main.hcl": topic("t1", 1), "kafka/teams/u/main.hcl": topic("u1", 1)})
-	readable := r.commit(files{"kafka/teams/t/main.hcl": topic("t1", 2)})
-	unusable := r.commit(files{"kafka/main.hcl": "{", "kafka/teams/t/main.hcl": topic("t1", 3)})
-	head := r.commit(files{"kafka/main.hcl": teams, "kafka/teams/t/main.hcl": "{", "kafka/teams/u/main.hcl": topic("u1", 4)})
 	h := r.history()
-	r.expectTopics(h, head, "t1=2 u1=4")
-	r.expectTopics(h, readable, "t1=2 u1=1")
-	_, err := h.ConfigurationAt(t.Context(), unusable)
-	r.expectError(err, "has errors", true)
+	r.expectTopics(h, head, "b=1")
+	if got := h.Latest.Desired.Cluster.SASL.Username; got != "2" {
+		t.Errorf("the user is %q", got)
+	}
+	if v, err := h.Read(t.Context(), first, h.Dir, nil); err != nil || len(merge.SharedErrors(v.Loaded)) > 0 {
+		t.Errorf("got %+v, %v", v, err)
+	}
+}
 
-	r.cutHistory(readable)
-	r.expectTopics(r.history(), head, "t1=2 u1=4")
-	r.cutHistory(unusable)
-	_, err = r.history().ConfigurationAt(t.Context(), head)
-	r.expectError(err, "too shallow", false)
+func TestWhereAConfigurationWas(t *testing.T) {
+	const prod, other = `cluster "prod" {}`, `cluster "other" {}`
+	for name, test := range map[string]struct {
+		before, stays files // besides kafka/main.hcl, which the head has
+		lastApplied   string
+		want          string // "" if that is unknown
+	}{
+		"it has not moved":             {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
+		"it has moved":                 {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},
+		"from the top":                 {before: files{"main.hcl": prod, "teams/t/main.hcl": ""}, want: "."},
+		"it was copied first":          {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, lastApplied: "old", want: "old"},
+		"another has taken its place":  {before: files{"old/main.hcl": prod}, stays: files{"old/main.hcl": other}, lastApplied: "old", want: "old"},
+		"it has joined another one":    {before: files{"kafka/main.hcl": other, "old/main.hcl": prod}, stays: files{"kafka/other.hcl": other}, want: "old"},
+		"it is new":                    {before: files{"terraform/main.hcl": ""}, want: "kafka"},
+		"it is a copy":                 {before: files{"old/main.hcl": prod, "old/x.hcl": ""}, stays: files{"old/main.hcl": prod}, want: "kafka"},
+		"it was applied, but is gone":  {lastApplied: "kafka"},
+		"its label can have changed":   {before: files{"old/main.hcl": other}},
+		"two directories are possible": {before: files{"a/main.hcl": prod, "b/main.hcl": prod}},
+		"a journal names another one":  {before: files{"kafka/main.hcl": prod, "old/main.hcl": other}, lastApplied: "old", want: "kafka"},
+		"or no directory at all":       {before: files{"kafka/main.hcl": prod}, lastApplied: "../x", want: "kafka"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRepository(t)
+			r.cluster = "prod"
+			base := r.commit(test.before)
+			r.git("rm", "-r", "--ignore-unmatch", ".")
+			r.write(test.stays)
+			r.commit(files{"kafka/main.hcl": prod})
+			h := r.history()
+			if got, err := h.Find(t.Context(), base, test.lastApplied); got != test.want || errors.Is(err, merge.ErrUnusableCommit) != (got == "") {
+				t.Errorf("got %q, %v", got, err)
+			}
+			if test.lastApplied != test.want && test.lastApplied != "" && test.lastApplied != h.Dir {
+				_, err := h.Read(t.Context(), base, test.lastApplied, nil)
+				r.expectError(err, "is not an earlier directory", true)
+			}
+		})
+	}
+}
+
+func TestADirectoryThatWasALinkWasNotEmpty(t *testing.T) {
+	r := newRepository(t)
+	r.must(os.Symlink("real", r.path("kafka")))
+	base := r.commit(files{"real/main.hcl": topic("a", 1)})
+	r.must(os.Remove(r.path("kafka")))
+	r.commit(files{"kafka/main.hcl": topic("a", 1)})
+	if v, err := r.history().Read(t.Context(), base, "kafka", nil); err != nil || len(merge.SharedErrors(v.Loaded)) == 0 {
+		t.Errorf("got %+v, %v", v, err)
+	}
 }
 
 func TestTheFolderOfASubmoduleIsUnknown(t *testing.T) {
@@ -259,7 +275,7 @@ func TestTheFolderOfASubmoduleIsUnknown(t *testing.T) {
 	r.git("update-index", "--add", "--cacheinfo", modeSubmodule+","+first+",kafka/teams/t")
 	withSubmodule := r.commit(nil)
 	r.commit(nil)
-	if loaded, err := r.history().Load(t.Context(), withSubmodule); err != nil || !loaded.Desired.IsBrokenTeam("t") {
+	if loaded, err := r.history().Read(t.Context(), withSubmodule, "kafka", nil); err != nil || !loaded.Desired.IsBrokenTeam("t") {
 		t.Errorf("got %+v, %v", loaded, err)
 	}
 	if got := Submodules(t.Context(), r.path("kafka")); !slices.Equal(got, []string{"teams/t/"}) {
@@ -273,8 +289,12 @@ func TestTheFolderOfASubmoduleIsUnknown(t *testing.T) {
 
 func TestAMissingObjectIsNoEmptyFile(t *testing.T) {
 	r := newRepository(t)
-	r.commit(files{"kafka/main.hcl": ""})
-	err := r.open().extract(t.Context(), []string{"100644 blob " + strings.Repeat("1", 40) + "\tmain.hcl"}, t.TempDir())
+	r.commit(files{"kafka/main.hcl": topic("a", `try(file("n.txt"), 1)`), "kafka/n.txt": "2"})
+	id := r.git("rev-parse", "HEAD:kafka/n.txt")
+	r.must(os.Remove(r.path(".git/objects/" + id[:2] + "/" + id[2:])))
+	c := r.open()
+	defer c.Close()
+	_, err := c.ReadHead(t.Context(), r.path("kafka"), config.Options{})
 	r.expectError(err, "Fetch the whole repository", false)
 }
 

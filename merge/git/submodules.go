@@ -24,13 +24,8 @@ func Submodules(ctx context.Context, dir string) []string {
 	if err != nil {
 		return emptyFolders(os.DirFS(dir), path.Clean(hclfile.TeamsFolder))
 	}
-	return c.submodulesIn(entries)
-}
-
-// submodulesIn returns the submodules in the entries of a tree or the index, relative to Dir.
-// Each entry is "MODE …\tPATH".
-func (c *Checkout) submodulesIn(entries []string) (folders []string) {
-	for _, entry := range entries {
+	var folders []string
+	for _, entry := range entries { // each is "MODE …\tPATH"
 		if _, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(entry, modeSubmodule) {
 			folders = append(folders, strings.TrimPrefix(name, c.Dir+"/")+"/")
 		}

@@ -18,6 +18,14 @@ groups:
         annotations:
           summary: "The configuration of {{ $labels.cluster }} has errors. See the drift job."
 
+      - alert: KafkaChangeIsPending # no job fails for it, and it is not drift
+        expr: ballast_pending_oldest_seconds > 24 * 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A merged change of {{ $labels.cluster }} has been pending for over a day. The drift job says why."
+
       - alert: KafkaDriftCheckIsLate
         expr: time() - ballast_last_success_timestamp_seconds > 3 * 3600 or absent(ballast_last_success_timestamp_seconds)
         for: 15m

@@ -120,9 +120,9 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	t.Line("%s:", t.CompleteAdvice("Merged, but pending (`ballast apply -changed` continues)"))
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
-		t.Line("  %s, open for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
+		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
 	}
-	t.Folded("  ", len(keys)-n, "key")
+	t.Folded("  ", len(keys)-n, "change")
 	t.Blank()
 }
 

@@ -36,7 +36,7 @@ func ClosedKeys(w io.Writer, keys []plans.Key, o layout.Options) error {
 		for _, key := range keys[:n] {
 			t.Line("  %s", key.Words())
 		}
-		t.Folded("  ", len(keys)-n, "key")
+		t.Folded("  ", len(keys)-n, "change")
 	})
 }
 
@@ -46,10 +46,12 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {
 		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= layout.FoldTopics && !o.Full {
-			return append(lines, "  … and "+More(len(keys)-i, "key"))
+			return append(lines, "  … and "+More(len(keys)-i, "change"))
 		}
 		line := keyLine(&k)
-		if k.Loss != "" {
+		if k.Loss != "" && k.Field == plans.FieldConsent {
+			line = "-" + line[1:] + "; lets a pending change delete " + k.Loss
+		} else if k.Loss != "" {
 			line = "-" + line[1:] + "; deletes " + k.Loss
 		}
 		lines = append(lines, shorten(layout.OneLine(line), maxDiffLine))
@@ -110,7 +112,7 @@ func (b *markdown) reviewedKeys(p *plans.Plan) {
 
 // keyTable returns the keys of a pull request for a page, if there are any.
 func keyTable(p *plans.Plan) []layout.TitledTable {
-	rows := layout.NewTable(layout.Left("key"))
+	rows := layout.NewTable(layout.Left("change"))
 	for _, line := range keyLines(layout.Options{Full: true}, shownKeys(p)) {
 		rows.Add(line)
 	}

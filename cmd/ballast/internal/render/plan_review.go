@@ -115,7 +115,7 @@ func title(p *plans.Plan) string {
 		return strings.Join(parts, ", ")
 	}
 	if len(keys) > 0 {
-		return "change " + phrase.Count(len(keys), "key")
+		return "change " + phrase.Count(len(keys), "setting")
 	}
 	return "no changes"
 }

@@ -42,7 +42,7 @@ func Summary(p *plans.Plan) string {
 	case p.Errored:
 		line = "Plan: nothing could be planned."
 	case len(shownKeys(p)) > 0:
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "key") + ". The cluster needs no write, unless it has changed since it was read."
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The cluster needs no write, unless it has changed since it was read."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:

@@ -1,4 +1,4 @@
-# Applies merged changes. Every hour it retries those that are still open, and at night it balances.
+# Applies merged changes. Every hour it retries those that are pending, and at night it balances.
 name: apply
 
 on:

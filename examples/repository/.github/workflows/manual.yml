@@ -1,6 +1,6 @@
 # Applies what nobody has reviewed. So its environments, such as prod-manual, must require an approval.
 name: manual
-run-name: ${{ inputs.dir }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}"
+run-name: ${{ inputs.dir }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}", cancel ${{ inputs.cancel }}
 
 on:
   workflow_dispatch:
@@ -12,7 +12,10 @@ on:
       targets:
         description: Revert the drift of these addresses, such as topic.orders.events or team.search
       since:
-        description: The last commit that the cluster has got. Only for a first run, or after a force push
+        description: The last commit that was applied. Only for a first run, or if a job asks for it
+      cancel:
+        description: Cancel the moves in progress, such as those of a drain
+        type: boolean
 
 permissions: {}
 
@@ -35,6 +38,13 @@ jobs:
           ref: main
           fetch-depth: 0
           persist-credentials: false
+
+      - name: Cancel the moves
+        if: inputs.cancel
+        uses: OWNER/ballast@v0.1.0
+        with:
+          command: cancel
+          dir: ${{ inputs.dir }}
 
       - name: Revert drift
         if: inputs.targets != ''

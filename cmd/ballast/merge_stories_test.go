@@ -1,0 +1,290 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ballast/apply/journal"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// These tests follow a repository with teams through its reviews and merges, up to the states
+// in which it seems stuck.
+
+const (
+	twoTeams  = "team \"one\" { topics = [\"a*\"] }\nteam \"two\" { topics = [\"b*\"] }\n"
+	folderOne = "teams/one/main.hcl"
+	folderTwo = "teams/two/main.hcl"
+	appReadsA = "principal \"User:app\" { reads = [\"a\"] }\n"
+)
+
+// newTeams returns a branch whose team one has the topic a and its reader, and whose team two has the topic b.
+func newTeams(t *testing.T) *branch {
+	b := newBranch(t, "")
+	b.write(folderOne, topicWith("a", segmentOf("1h"))+appReadsA)
+	b.write(folderTwo, topicB)
+	b.merge(exitDone, "Granted", twoTeams)
+	return b
+}
+
+// takeSnapshot takes the snapshot for later reviews.
+func (b *branch) takeSnapshot() {
+	b.Helper()
+	b.ballast(exitDone, "Saved", "snapshot", "-out", filepath.Join(b.root, ".git", "snapshot.json"))
+}
+
+// review reviews the last commit.
+func (b *branch) review(code int, says string, flags ...string) string {
+	b.Helper()
+	return b.ballast(code, says, append([]string{"plan", "-base", "HEAD~1", "-snapshot", filepath.Join(b.root, ".git", "snapshot.json")}, flags...)...)
+}
+
+// moveTo moves the configuration to another directory of the repository, with its local journal.
+func (b *branch) moveTo(dir string) {
+	old := b.dir
+	b.dir = filepath.Join(b.root, dir)
+	b.ok(os.MkdirAll(filepath.Dir(b.dir), 0o755))
+	b.ok(os.Rename(old, b.dir))
+}
+
+func (b *branch) relabel(old, new string) {
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), fmt.Sprintf("%q", old), fmt.Sprintf("%q", new), 1))
+}
+
+// follow runs a job that must refuse, and then the one with the -since that it suggests.
+func (b *branch) follow(refusal string, code int, says string) {
+	b.Helper()
+	named := regexp.MustCompile(`-since\s+([0-9a-f]{12})\s`).FindStringSubmatch(b.job(exitError, refusal))
+	if named == nil {
+		b.Fatal("the job names no commit")
+	}
+	b.job(code, says, "-since", named[1])
+}
+
+func TestTheFixOfABrokenFolderIsComparedWithItsLastAppliedCommit(t *testing.T) {
+	b := newTeams(t)
+	b.write(folderOne, "topic {")
+	b.merge(exitPartWay, "Cannot be read: team.one", twoTeams)
+	b.write(folderTwo, topicWith("b", segmentOf("1h")))
+	b.commit("# The lines of all errors move.\n" + twoTeams)
+	b.takeSnapshot()
+	b.review(exitDone, `topic "b": segment.ms`)
+	b.job(exitDone, "1 config changed")
+
+	b.setByHand("a", segment, "60000")
+	b.takeSnapshot()
+	b.git("mv", "prod/teams/one", "prod/teams/first")
+	b.write("teams/first/main.hcl", topicWith("a", segmentOf("1h")))
+	b.commit(strings.Replace(twoTeams, "one", "first", 1))
+	if out := b.review(exitDone, `Read on topic "a" is revoked`); strings.Contains(out, segment) {
+		t.Errorf("the review shows a change by hand:\n%s", out)
+	}
+	b.job(exitDone, "Revoked")
+	b.checkConfig("a", segment, "60000")
+}
+
+func TestTheFixOfABrokenMainBranchPassesItsReview(t *testing.T) {
+	b := newTeams(t)
+	b.write(folderOne, topicWith("a", segmentOf("1h")))
+	b.merge(exitError, "Merge a fix", twoTeams+drain1+drain1)
+	b.takeSnapshot()
+	b.commit(twoTeams + drain1 + drain1 + topicC)
+	b.review(exitError, "Merge their fix first")
+	b.commit(twoTeams)
+	b.review(exitDone, `Read on topic "a" is revoked`, "-max-snapshot-age", "1ns")
+	b.ballast(exitDone, `Read on topic "a" is revoked`, "plan", "-base", "HEAD~1")
+	b.job(exitDone, "Revoked")
+}
+
+func TestABrokenFolderKeepsNoGrantOfTheTopFolder(t *testing.T) {
+	b := newTeams(t)
+	b.merge(exitDone, "Granted", twoTeams+`principal "User:leaked" { reads = ["a"] }`)
+	b.write(folderOne, "topic {")
+	b.merge(exitPartWay, "Revoked", twoTeams)
+	b.checkText(b.box.Snapshot().ACLs(), `[Read on topic "a"]`)
+	b.checkText(b.box.Snapshot().ACLs()[0].Principal, "User:app")
+}
+
+func TestAMovedDirectoryKeepsItsLastAppliedCommitAndPendingChanges(t *testing.T) {
+	b := newTeams(t)
+	b.write(folderTwo, `absent_topic "b" {}`)
+	b.merge(exitPartWay, "is not empty", twoTeams)
+	b.setByHand("a", segment, "60000")
+	b.moveTo("clusters/prod")
+	b.write(folderOne, topicWith("a", segmentOf("1h")))
+	b.commit(twoTeams)
+	b.review(exitDone, `Read on topic "a" is revoked`) // the new directory has no snapshot yet
+	b.job(exitDone, "Revoked")
+	b.checkConfig("a", segment, "60000")
+
+	b.takeSnapshot()
+	b.write(folderTwo, `absent_topic "b" { max_bytes = "1TB" }`)
+	b.commit(twoTeams)
+	b.review(exitDone, "max_bytes = 1.0 TB; lets a pending change delete all of its records (1.0 MB)")
+	b.job(exitDone, "1 topic deleted")
+}
+
+func TestANewLabelKeepsTheLastAppliedCommit(t *testing.T) {
+	b := newTeams(t)
+	b.relabel("lab", "production")
+	b.write(folderOne, topicWith("a", segmentOf("1h")))
+	b.merge(exitDone, "Revoked", twoTeams)
+
+	b.relabel("production", "main")
+	b.moveTo("main")
+	b.setByHand("a", segment, "60000")
+	b.merge(exitError, "-since COMMIT", twoTeams)
+	b.job(exitError, `has no configuration in "main"`, "-since", "HEAD~1")
+	b.checkConfig("a", segment, "60000")
+}
+
+func TestEachLabelBelongsToOneConfiguration(t *testing.T) {
+	b := newTeams(t)
+	another := &branch{T: t, root: b.root, dir: filepath.Join(b.root, "billing"), box: b.box, journal: b.dir}
+	foreign := newRepository(t)
+	foreign.box, foreign.journal = b.box, b.dir
+	for label, other := range map[string]*branch{"directory": another, "repository": foreign} {
+		other.write("cluster.hcl", b.read("cluster.hcl"))
+		other.merge(exitError, "belongs to "+map[string]string{"directory": `the directory "prod"`, "repository": "another repository"}[label], "")
+		other.job(exitError, "a label of its own", "-since", "HEAD")
+		other.relabel("lab", label)
+		other.merge(exitError, "-since COMMIT", strings.Replace(topicC, `"c"`, `"`+label+`"`, 1))
+		other.job(exitDone, "1 topic created", "-since", "HEAD~1")
+	}
+	b.merge(exitDone, "1 topic created", twoTeams+topicC)
+}
+
+func TestEachLabelOfADirectoryGetsEveryMerge(t *testing.T) {
+	b := newBranch(t, "")
+	declare := func(labels ...string) {
+		text := `journal { backend = "local" }` + "\n"
+		for _, label := range labels {
+			text += fmt.Sprintf("cluster %q {\n bootstrap = [%q]\n cluster_id = %q\n}\n", label, b.box.Bootstrap()[0], b.box.Snapshot().ClusterID)
+		}
+		b.write("cluster.hcl", text)
+	}
+	topicOfEach := func(segment string) string {
+		return topicWith("t", `name = "t.${cluster.name}"`, "partitions = 1", "replication_factor = 2", segmentOf(segment))
+	}
+	declare("lab", "test")
+	b.commit(topicOfEach("1h"))
+	b.review(exitDone, "no snapshot", "-cluster", "test")
+	b.job(exitDone, "1 topic created", "-cluster", "lab")
+	b.job(exitError, "-since COMMIT", "-cluster", "test")
+	b.job(exitDone, "1 topic created", "-cluster", "test", "-since", "HEAD~1")
+
+	b.commit(topicOfEach("2h"))
+	for _, label := range []string{"lab", "test"} {
+		b.job(exitDone, "1 config changed", "-cluster", label)
+	}
+	declare("lab", "trial")
+	b.commit(topicOfEach("2h"))
+	b.review(exitDone, `topic "t.test" is no longer declared`, "-cluster", "trial")
+	b.job(exitDone, "1 topic created", "-cluster", "trial")
+}
+
+func TestTheAdviceAfterAForcePushCanBeFollowed(t *testing.T) {
+	b := newTeams(t)
+	for i, forgets := range []bool{false, true} {
+		b.merge(exitDone, "Granted", twoTeams+fmt.Sprintf(`principal "User:dropped%d" { reads = ["a"] }`, i))
+		b.git("reset", "--quiet", "--hard", "HEAD~1")
+		if forgets { // as a new clone does
+			b.git("reflog", "expire", "--expire=now", "--all")
+			b.git("prune")
+		}
+		b.write(folderTwo, topicWith("b", segmentOf(fmt.Sprint(i+1, "h"))))
+		b.commit(twoTeams)
+		b.follow("After a force push", exitDone, "1 config changed")
+	}
+}
+
+func TestALastAppliedCommitThatThisVersionCannotReadHasAWayOut(t *testing.T) {
+	b := newTeams(t)
+	b.commit("{")
+	b.commit(twoTeams + topicC)
+	b.editCursor(func(c *journal.Cursor) { c.Commit = b.git("rev-parse", "HEAD~1") })
+	b.follow("has errors", exitDone, `Drift: topic "c"`)
+}
+
+func TestADrainGoesTopicByTopic(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(5, 1)
+	for _, name := range []string{"a", "a.pinned", "b"} {
+		topic := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
+		for id := range int32(2) {
+			list := []state.BrokerID{1, 2}
+			topic.Partitions = append(topic.Partitions, state.Partition{ID: id, Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1000)})
+		}
+		snap.Topics = append(snap.Topics, topic)
+	}
+	b := startBranch(t, snap)
+	const narrow = "replicas { brokers = [1, 2] }"
+	pinned := topicWith("a.pinned", `replicas { pin = { "0" = [1, 2] } }`)
+	b.commit(topicWith("a", narrow) + pinned + topicB)
+	b.job(exitDone, "", "-since", "HEAD")
+	b.takeSnapshot()
+
+	b.commit(topicWith("a", narrow, segmentOf("1h")) + pinned + topicB + drain1)
+	b.review(exitDone, `Topic "a" cannot move`)
+	b.job(exitPartWay, `Pending: broker 1: drain: it still has replicas of "a"`)
+	b.checkConfig("a", segment, anHour)
+	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "3")
+
+	b.merge(exitDone, "Pending: broker 1", topicWith("a", narrow, segmentOf("1h"))+pinned+topicB+topicC+drain1)
+	b.ballast(exitDone, "", "cancel", "-auto-approve") // nothing copies, so the drain stays pending
+	b.merge(exitDone, "Done", topicWith("a", segmentOf("1h"))+topicWith("a.pinned")+topicB+topicC+drain1)
+	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "0")
+}
+
+func TestOnlyTheCommitCounts(t *testing.T) {
+	b := newTeams(t)
+	b.takeSnapshot()
+	b.ok(os.WriteFile(filepath.Join(b.root, ".git", "attributes"), []byte("*.json filter=store\n"), 0o644))
+	b.git("config", "core.attributesFile", filepath.Join(b.root, ".git", "attributes"))
+	b.git("config", "filter.store.clean", "tr b x")
+	b.write("teams/two/topics.json", `["b"]`)
+	b.write(folderTwo, topicB+`principal "User:app" { reads = jsondecode(file("teams/two/topics.json")) }`)
+	b.commit(twoTeams)
+	b.review(exitError, `does not own topic "x"`)
+
+	b.write(folderTwo, topicWith("b", segmentOf("1h")))
+	b.commit(twoTeams)
+	b.write("main.hcl", twoTeams+topicC)
+	b.write("cluster.hcl", "{")
+	b.job(exitDone, "Uncommitted changes are ignored")
+	b.checkConfig("b", segment, anHour)
+	b.checkText(b.box.Snapshot().Topic("c") == nil, "true")
+}
+
+// Such attributes make `git status` fail, and no disk takes such a name.
+func TestNothingThatATeamCommitsStopsTheOthers(t *testing.T) {
+	b := newTeams(t)
+	b.write(folderTwo, topicWith("b", segmentOf("1h")))
+	b.commit(twoTeams)
+	const attributes = ".gitattributes working-tree-encoding=UTF-16\n"
+	blob := b.gitWith(attributes, "hash-object", "-w", "--stdin")
+	for _, name := range []string{".gitattributes", strings.Repeat("x", 300) + ".hcl"} {
+		b.git("update-index", "--add", "--cacheinfo", "100644,"+blob+",prod/teams/one/"+name)
+	}
+	b.git("commit", "--quiet", "--message=attributes")
+	b.write("teams/one/.gitattributes", attributes)
+	b.job(exitPartWay, "Cannot be read: team.one")
+	b.checkConfig("b", segment, anHour)
+}
+
+func TestABranchThatIsBehindUndoesNothing(t *testing.T) {
+	b := newTeams(t)
+	b.takeSnapshot()
+	b.commit(twoTeams + topicC)
+	b.git("checkout", "--quiet", "-b", "behind", "HEAD~1")
+	b.write(folderTwo, topicWith("b", segmentOf("1h")))
+	b.commit(twoTeams)
+	if out := b.ballast(exitDone, "The branch is behind", "plan", "-base", "main"); strings.Contains(out, `"c"`) {
+		t.Errorf("the review shows a later commit:\n%s", out)
+	}
+}

@@ -1,0 +1,190 @@
+package git
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"ballast/config/hclfile"
+)
+
+// modeSubmodule is the mode of a submodule in a tree.
+const modeSubmodule = "160000"
+
+// entryTypes has the types of the modes in a tree. All others are those of regular files.
+var entryTypes = map[string]fs.FileMode{"040000": fs.ModeDir, "120000": fs.ModeSymlink, modeSubmodule: hclfile.Submodule}
+
+// tree is a directory in a commit, as an hclfile.Dir. Unlike `git archive` and `git checkout`, it
+// follows no attribute that a pull request could set, and runs no filter. It reads a file only
+// when it is asked to, since a team can commit any number of large ones.
+type tree struct {
+	objects map[string]object          // by name; "." is missing if the commit lacks the directory
+	folders map[string][]hclfile.Entry // by name
+	read    func(id string) ([]byte, error)
+}
+
+type object struct {
+	hclfile.Entry
+	id string
+}
+
+// tree lists a directory of a commit, given by its path in the repository.
+func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) {
+	lines, err := c.entries(ctx, "ls-tree", "-r", "-t", "-l", "-z", commit, "--", dir)
+	if err != nil {
+		return nil, err
+	}
+	t := &tree{objects: map[string]object{}, folders: map[string][]hclfile.Entry{}}
+	t.read = func(id string) ([]byte, error) { return c.blobs.read(ctx, c, id) }
+	if dir == "." {
+		t.objects["."] = object{Entry: hclfile.Entry{Type: fs.ModeDir}}
+	}
+	for _, line := range lines {
+		about, name, _ := strings.Cut(line, "\t")
+		fields := strings.Fields(about) // mode, type, id and size
+		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[fields[0]]}, id: fields[2]}
+		o.Size, _ = strconv.ParseInt(fields[3], 10, 64) // folders have none, and reading reports a missing object
+		if name == dir {
+			t.objects["."] = o
+		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || dir == "." {
+			t.objects[within] = o
+			t.folders[path.Dir(within)] = append(t.folders[path.Dir(within)], o.Entry)
+		}
+	}
+	for _, entries := range t.folders { // git sorts folders as if their names ended in a slash
+		slices.SortFunc(entries, func(a, b hclfile.Entry) int { return strings.Compare(a.Name, b.Name) })
+	}
+	return t, nil
+}
+
+// List implements hclfile.Dir.
+func (t *tree) List(folder string) ([]hclfile.Entry, error) {
+	if o, exists := t.objects[folder]; exists && o.Type != fs.ModeDir {
+		return nil, errors.New("the directory is a file, a link or a submodule in that commit")
+	}
+	return t.folders[folder], nil
+}
+
+// Stat implements hclfile.Dir.
+func (t *tree) Stat(name string) (hclfile.Entry, error) {
+	o, exists := t.objects[name]
+	if !exists {
+		return hclfile.Entry{}, fmt.Errorf("%q is not in the commit", name)
+	}
+	return o.Entry, nil
+}
+
+// ReadFile implements hclfile.Dir.
+func (t *tree) ReadFile(name string) ([]byte, error) { return t.read(t.objects[name].id) }
+
+// ReadLink implements hclfile.Dir.
+func (t *tree) ReadLink(name string) (string, error) {
+	const longestPath = 4096
+	if t.objects[name].Size > longestPath {
+		return "", fmt.Errorf("the link %q is too long", name)
+	}
+	target, err := t.ReadFile(name)
+	return string(target), err
+}
+
+// isEmpty reports whether the commit has no configuration in the directory.
+func (t *tree) isEmpty() bool {
+	names, err := hclfile.List(t)
+	return err == nil && len(names) == 0
+}
+
+// teamFolders returns the id of each folder in hclfile.TeamsFolder, by its name.
+func (t *tree) teamFolders() map[string]string {
+	ids := map[string]string{}
+	for _, e := range t.folders[path.Clean(hclfile.TeamsFolder)] {
+		ids[e.Name] = t.objects[hclfile.TeamsFolder+e.Name].id
+	}
+	return ids
+}
+
+// blobReader reads files through one `git cat-file --batch`, which it starts for the first one.
+type blobReader struct {
+	mutex  sync.Mutex
+	input  io.Writer
+	output *bufio.Reader
+	stop   func() // nil while git does not run
+	err    error  // the first one
+}
+
+func (b *blobReader) read(ctx context.Context, c *Checkout, id string) (content []byte, err error) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if b.err == nil && b.stop == nil {
+		b.err = b.start(ctx, c)
+	}
+	if b.err == nil {
+		content, b.err = b.request(id)
+	}
+	return content, b.err
+}
+
+func (b *blobReader) start(ctx context.Context, c *Checkout) error {
+	cmd := c.command(ctx, "cat-file", "--batch")
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	if err := errors.Join(inputErr, outputErr); err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	b.input, b.output = input, bufio.NewReader(output)
+	b.stop = func() {
+		input.Close()
+		output.Close()
+		_ = cmd.Wait() // each answer has been checked
+	}
+	return nil
+}
+
+// request asks for an object. The answer is "ID TYPE SIZE\nCONTENT\n".
+func (b *blobReader) request(id string) ([]byte, error) {
+	if _, err := fmt.Fprintln(b.input, id); err != nil {
+		return nil, err
+	}
+	header, err := b.output.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	size, err := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(header, id+" blob ")))
+	if err != nil {
+		return nil, fmt.Errorf("git answered %q", strings.TrimSpace(header))
+	}
+	content := make([]byte, size+len("\n"))
+	_, err = io.ReadFull(b.output, content)
+	return content[:size], err
+}
+
+// Err returns an error if git has failed to deliver a file. Nothing that was evaluated can be used
+// then: a configuration can catch the error with try, and so declare something else.
+func (c *Checkout) Err() error {
+	c.blobs.mutex.Lock()
+	defer c.blobs.mutex.Unlock()
+	if c.blobs.err == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot read a file from git\n%w. Fetch the whole repository, and run the command again", c.blobs.err)
+}
+
+// Close ends the process that reads files, if there is one.
+func (c *Checkout) Close() {
+	c.blobs.mutex.Lock()
+	defer c.blobs.mutex.Unlock()
+	if c.blobs.stop != nil {
+		c.blobs.stop()
+		c.blobs.stop = nil
+	}
+}

@@ -1,0 +1,159 @@
+package merge
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+func TestWhichErrorsStopEverybody(t *testing.T) {
+	isolated := []diag.Diagnostic{errorAt("topic.a.b", ""), errorAt("principal.User:app", ""), errorAt("team.t", "")}
+	shared := []diag.Diagnostic{errorAt("", ""), errorAt("broker.1", "")}
+	warnings := []diag.Diagnostic{{Severity: diag.SeverityWarning}, {Severity: diag.SeverityWarning, Address: "topic.a"}}
+	expectEqual(t, "isolated", len(SharedErrors(&config.Loaded{Desired: &config.Desired{}, Diagnostics: isolated})), 0)
+	expectEqual(t, "shared", SharedErrors(&config.Loaded{Desired: &config.Desired{}, Diagnostics: shared}), shared)
+	expectEqual(t, "without a configuration", SharedErrors(&config.Loaded{Diagnostics: isolated}), isolated)
+	expectEqual(t, "warnings", len(SharedErrors(&config.Loaded{Diagnostics: warnings})), 0)
+	expectEqual(t, "a warning is isolated", IsIsolated(warnings[1]), false)
+}
+
+// commitOf returns the text of a commit from a short form. "t:" begins the folder of a team that owns t*, and
+// "u/t:" that of a team u that owns t*. t1=2 is a topic whose replicas belong on broker 2, and +t1 a grant
+// for that topic. t1=! and +! have errors, and "!" breaks the folder.
+func commitOf(short string) string {
+	var teams, text string
+	for word := range strings.FieldsSeq(short) {
+		name, broker, _ := strings.Cut(word, "=")
+		switch {
+		case strings.HasSuffix(word, ":"):
+			team, _, _ := strings.Cut(word, "/")
+			team = strings.TrimSuffix(team, ":")
+			teams += fmt.Sprintf("team %q { topics = [\"%c*\"] }\n", team, word[len(word)-2])
+			text += "--- " + team + "\n"
+		case word == "!":
+			text += "{\n"
+		case word[0] == '+':
+			text += fmt.Sprintf("principal \"User:app\" { reads = [%q] }\n", word[1:])
+		default:
+			text += fmt.Sprintf("topic %q {\n replicas { brokers = [%q] }\n}\n", name, broker)
+		}
+	}
+	return teams + text
+}
+
+// playRuns has a successful run for each commit but the first, and returns the decision of the last. The
+// topics a, t1, t2 and u1 exist, and so do the grants on a, t1 and u1.
+func playRuns(t *testing.T, commits []string) *Decision {
+	live := &state.Snapshot{Access: &state.Access{Authorizer: true, ACLs: load(t, commitOf("+a")+commitOf("+t1")+commitOf("+u1")).Access(nil)[0].Declared}}
+	for _, name := range []string{"a", "t1", "t2", "u1"} {
+		live.Topics = append(live.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{}})
+	}
+	d := &Decision{Cursor: journal.Cursor{Commit: commitOf(commits[0])}}
+	for _, commit := range commits[1:] {
+		d = mustDecide(t, mergeOf(t, commitOf(commit), Done(d.Cursor), live), planOf)
+	}
+	return d
+}
+
+func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
+	for name, test := range map[string]struct {
+		commits []string
+		written string // by the last run
+		behind  string // the numbers of the commits that its cursor keeps, with their teams
+	}{
+		"a folder breaks":                {[]string{"t: t1=1 +t1 u: u1=1", "t: t1=2 ! u: u1=2"}, "u1 replicas", "0[t]"},
+		"it stays broken":                {[]string{"t: t1=1 u:", "t: ! u:", "t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", "0[t]"},
+		"a run without a new commit":     {[]string{"t: t1=1", "t: !", "t: !"}, "", "0[t]"},
+		"its fix opens only its diff":    {[]string{"t: t1=1 t2=1 +t1", "t: !", "a=1 t: !", "a=1 t: t1=1 t2=2"}, "app Read t1, t2 replicas", ""},
+		"two folders break one by one":   {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !"}, "", "1[u] 0[t]"},
+		"one of them is fixed":           {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !", "t: ! u: u1=2"}, "", "0[t]"},
+		"a topic breaks":                 {[]string{"t: t1=1 t2=1", "t: t1=! t2=2"}, "t2 replicas", "0[t]"},
+		"each topic has its own commit":  {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: t1=! t2=!", "t: t1=2 t2=2"}, "t1 replicas", ""},
+		"a topic, and then its folder":   {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: !", "t: t1=1 t2=2"}, "", ""},
+		"a topic of the top folder":      {[]string{"a=1 t: t1=1", "a=! t: t1=2"}, "t1 replicas", "0[]"},
+		"a topic that had been removed":  {[]string{"t: t1=1 t2=1", "t: t1=!", "t: t1=! t2=!", "t: t1=1 t2=1"}, "t2 leaders, t2 replicas", ""},
+		"a principal breaks":             {[]string{"t: +t1", "t: +! +t2"}, "", "0[t]"},
+		"it is fixed":                    {[]string{"t: +t1", "t: +!", "t: +t2"}, "app Read t1, app Read t2", ""},
+		"a new principal is fixed":       {[]string{"t:", "t: +!", "a=1 t: +!", "a=1 t: +t2"}, "app Read t2", ""},
+		"a team is broken when it's new": {[]string{"", "t: !", "a=1 t: !"}, "a leaders, a replicas", "0[]"},
+		"then it is fixed":               {[]string{"", "t: !", "t: +t2"}, "app Read t2", ""},
+		"a broken team is renamed":       {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "a=1 v/t: !"}, "a leaders, a replicas", "0[t]"},
+		"then that is fixed":             {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "v/t: t1=1"}, "app Read t1", ""},
+		"it is renamed by its fix":       {[]string{"t: t1=1 +t1", "t: !", "v/t: t1=2 +t1"}, "t1 replicas", ""},
+		"it is renamed as it breaks":     {[]string{"t: +t1", "v/t: +!"}, "", "0[t v]"},
+		"a broken team is removed":       {[]string{"t: +t1", "t: !", ""}, "app Read t1", ""},
+		"it loses its topics":            {[]string{"t: +t1", "t/x: !"}, "", "0[t]"},
+		"a topic moves into the folder":  {[]string{"t1=1 t:", "t1=2 t: !", "t: !", "t: t1=2"}, "", ""},
+	} {
+		d := playRuns(t, test.commits)
+		expectEqual(t, name+": written", shortWords(d.Plan.Scope.Keys), test.written)
+		expectEqual(t, name+": conflicts", d.Conflicts, nil)
+		behind := lists.Map(d.Cursor.Behind, func(c state.AppliedCommit) string {
+			return fmt.Sprint(slices.Index(lists.Map(test.commits, commitOf), c.Commit), c.Teams)
+		})
+		expectEqual(t, name+": behind", strings.ReplaceAll(strings.Join(behind, " "), " [", "["), test.behind)
+	}
+}
+
+func shortWords(keys []plans.Key) string {
+	return strings.NewReplacer("principal.User:", "", "acl ", "", " on topic", "", `"`, "", "topic.", "").Replace(words(keys))
+}
+
+func TestWhatNoAppliedCommitCanReadIsNotEmpty(t *testing.T) {
+	for _, broken := range []string{"t: !", "t: t1=! +!"} {
+		d := playRuns(t, []string{broken, "t: t1=2 t3=1 +t2"})
+		expectEqual(t, broken+": written", shortWords(d.Plan.Scope.Keys), "t3 exists, t3 leaders, t3 replicas")
+		want := map[string][]plans.Address{"t: !": {"principal.User:app", "team.t"}}[broken]
+		if want == nil {
+			want = []plans.Address{"principal.User:app", "team.t.principal.User:app", "topic.t1"}
+		}
+		expectEqual(t, broken+": reported", d.Addresses(), want)
+	}
+}
+
+func TestAChangedClassReachesABrokenTeamWithItsFix(t *testing.T) {
+	commit := func(broker int, more string) string {
+		return fmt.Sprintf("broker_class \"fast\" { brokers = [%d] }\n---\ntopic \"t1\" {\n replicas { class = \"fast\" }\n}\n%s", broker, more)
+	}
+	live := &state.Snapshot{Topics: []state.Topic{{Name: "t1"}}}
+	d := decide(t, commit(1, ""), commit(2, "{"), live, planOf)
+	expectEqual(t, "while it is broken", len(d.Cursor.Open), 0)
+	d = mustDecide(t, mergeOf(t, commit(2, ""), d.Cursor, live), planOf)
+	expectEqual(t, "afterwards", shortWords(d.Plan.Scope.Keys), "t1 replicas")
+}
+
+func TestADrainFollowsTheAppliedRulesOfABrokenTeam(t *testing.T) {
+	const drain = `broker "1" { drain = true }` + "\n"
+	decide(t, commitOf("t: t1=2"), drain+commitOf("t: t1=3 !"), cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		expectEqual(t, "the rules", d.Topic("t1").Replicas.Brokers, []state.BrokerID{2})
+		expectEqual(t, "the scope", words(scope.Keys), "broker.1 drain")
+		expectEqual(t, "broken", d.IsBrokenTeam("t"), false)
+		return planOf(d, scope)
+	})
+}
+
+func TestAnErrorBelongsToTheCommitThatAddsItOrChangesItsFolder(t *testing.T) {
+	for _, test := range []struct{ base, head, want string }{
+		{"a=1", "a=!", "[topic.a]"},
+		{"a=!", "b=1 a=!", "[]"},
+		{"t: t1=1", "t: !", "[team.t]"},
+		{"t: ! u:", "a=1 t: ! u: u1=1", "[]"},
+		{"t: !", "t: t1=1 !", "[team.t]"},
+		{"t: t1=!", "t: t2=1 t1=!", "[topic.t1]"},
+		{"t: t1=1", "t/x: t1=1", "[team.t]"},
+		{"! t: !", "t: !", "[]"},
+		{"! t: !", "t: t1=1 !", "[team.t]"},
+	} {
+		own := ownErrors(versionOf(t, commitOf(test.base), nil), versionOf(t, commitOf(test.head), nil))
+		got := lists.SortedUnique(lists.Map(own, func(d diag.Diagnostic) string { return d.Address }))
+		expectEqual(t, test.base+" to "+test.head, fmt.Sprint(got), test.want)
+	}
+}
