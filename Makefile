@@ -30,7 +30,7 @@ RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
 
 # Slow tests that make check leaves out: sweeps try a fault at every point or draw random runs, and
 # the others exhaust the limits of one goroutine. make test runs them all.
-SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever)
+SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|NoVerdictWithout)
 EXHAUSTING  := ^Test(ShortFilesCannot|FilesThatCouldExhaust)
 
 PREFIX      ?= /usr/local

@@ -192,8 +192,7 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	l.must(err)
 	if len(l.behaviors) > 0 { // as the commands do
 		l.client.AddFixedOverrides(l.Context(), snap)
-		_, err = l.client.AddOffsets(l.Context(), snap)
-		l.must(err)
+		l.must(l.client.AddOffsets(l.Context(), snap))
 	}
 	for tp, p := range snap.Partitions { // as -traffic would measure them
 		if initial := l.initial.Partition(tp); initial != nil {

@@ -29,7 +29,9 @@ func (l *loader) readCluster() Cluster {
 	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
 	read(b, "place_replicas", &placeReplicas, asBool) // without env(), since reviews need it, too
-	c.Hosted = !placeReplicas
+	if c.Hosted = !placeReplicas; c.Hosted {
+		c.HostedSource = b.lines["place_replicas"]
+	}
 
 	b.scope = private // first, so that the other attributes refuse its credentials
 	sasl := b.inner("sasl")

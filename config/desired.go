@@ -75,6 +75,7 @@ type Cluster struct {
 	Hosted         bool        `json:",omitempty"` // place_replicas = false: the cluster chooses brokers and leaders
 	Broken         bool        // the block has errors, so it must not be used to connect
 	Source         diag.Source `json:"-"`
+	HostedSource   diag.Source `json:"-"` // the line of place_replicas, if Hosted
 }
 
 // TLS says how connections are encrypted. Relative paths are joined to the

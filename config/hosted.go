@@ -17,10 +17,21 @@ func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
+// HostedLine names the setting and its line, for the errors that follow from it.
+func (c *Cluster) HostedLine() string {
+	if c.HostedSource.File == "" {
+		return "place_replicas = false"
+	}
+	return "place_replicas = false (" + c.HostedSource.Place() + ")"
+}
+
+// NotHostedAdvice follows HostedLine: import writes that line also if only a right was missing.
+const NotHostedAdvice = "If the cluster lets ballast place replicas, remove that line instead."
+
 // needsPlacement returns the error for a declaration that needs a move, an election or a cordon.
-func needsPlacement(what string, at diag.Source) diag.Diagnostic {
+func (c *Cluster) needsPlacement(what string, at diag.Source) diag.Diagnostic {
 	return diag.ErrorAt("needs_placement", what+" needs ballast to place replicas",
-		"The cluster block has place_replicas = false, so the cluster chooses brokers and leaders. Remove this declaration.", at.Range())
+		"With "+c.HostedLine()+", the cluster chooses brokers and leaders. Remove this declaration. "+NotHostedAdvice, at.Range())
 }
 
 // checkHosted reports the top-level blocks that ask for placement.
@@ -30,11 +41,11 @@ func (l *loader) checkHosted(d *Desired) {
 	}
 	for _, b := range d.Brokers {
 		if b.Drain || b.Dead || b.NoLeaders || slices.ContainsFunc(b.LogDirs, LogDir.Empties) {
-			l.add(needsPlacement("This broker block", b.Source))
+			l.add(d.Cluster.needsPlacement("This broker block", b.Source))
 		}
 	}
 	if d.Balance != nil {
-		l.add(needsPlacement("The balance block", d.Balance.Source))
+		l.add(d.Cluster.needsPlacement("The balance block", d.Balance.Source))
 	}
 }
 
@@ -58,7 +69,7 @@ func (c *topicCheck) hosted() {
 		{"leaders.balance", l.Balance == BalanceTopic},
 	} {
 		if rule.isSet && c.desired.Cluster.Hosted {
-			c.found = append(c.found, needsPlacement(rule.attribute, c.At(rule.attribute)))
+			c.found = append(c.found, c.desired.Cluster.needsPlacement(rule.attribute, c.At(rule.attribute)))
 			return
 		}
 	}

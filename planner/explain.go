@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -63,7 +62,7 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 // and what every other broker would have cost. It returns an error if the plan does not place it.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	if d.Cluster.Hosted {
-		return nil, errors.New("with place_replicas = false, the cluster chooses the brokers, so there is nothing to explain")
+		return nil, fmt.Errorf("with %s, the cluster chooses the brokers, so there is nothing to explain", d.Cluster.HostedLine())
 	}
 	r := &diagnostics{}
 	if o.WhatIf {

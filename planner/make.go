@@ -97,6 +97,8 @@ func judge(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Sn
 // Options has the other input of Make.
 type Options struct {
 	Tool string // such as "ballast 0.1.0"
+	// Journal is the declared one. Only Errored uses it, since it has no configuration.
+	Journal config.Journal
 	// Scope is what the plan can change.
 	Scope plans.Scope
 	// Targets are globs of addresses. They add to a limited Scope, and replace an unlimited one.
@@ -138,6 +140,7 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		Errored:     d == nil,
 		Config:      plans.ConfigRef{Files: []string{}},
 		Apply:       config.DefaultApply(),
+		Journal:     cmp.Or(o.Journal, config.Journal{Backend: config.LocalJournal}),
 		Changes:     []plans.Change{},
 		InFlight:    []plans.InFlight{},
 		Brokers:     []plans.Broker{},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
@@ -134,6 +135,7 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 	if live := c.snapshot.HostedFactor(t.live); live > 0 && live != t.want.ReplicationFactor {
 		t.reject("needs_placement", t.source("replication_factor"),
 			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
-			fmt.Sprintf("With place_replicas = false, ballast moves no replicas. Declare replication_factor = %d.", live))
+			fmt.Sprintf("With %s, ballast moves no replicas. Declare replication_factor = %d. %s",
+				c.config.Cluster.HostedLine(), live, config.NotHostedAdvice))
 	}
 }

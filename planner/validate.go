@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
+	"ballast/config"
+	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -27,11 +30,8 @@ func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]st
 		checkKafkasOwn(t)
 		switch {
 		case len(t.errors) > 0:
-		case t.live == nil && whyUnread(c.snapshot, "topic", t.name) != "":
-			t.reject("topic_hidden", t.source(""),
-				fmt.Sprintf("No permission to describe topic %q", t.name),
-				"ballast cannot see whether the topic exists, so the plan does not change it. Grant ballast's principal the right:\n"+
-					"  kafka-acls --add --allow-principal User:NAME --operation Describe --topic "+t.name)
+		case t.live == nil && isUnread(c.snapshot, state.PartTopic, t.name):
+			rejectHidden(c, t)
 		case t.role == roleAbsent:
 			checkDeletion(c, t)
 		default:
@@ -53,14 +53,48 @@ func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]st
 	}
 }
 
-// whyUnread returns why a part of the snapshot is missing, or "" if it is not listed as missing.
-func whyUnread(s *state.Snapshot, what state.Part, name string) string {
-	for _, u := range s.Unread {
-		if u.What == what && u.Name == name {
-			return cmp.Or(u.Reason, "unknown reason")
-		}
+func isUnread(s *state.Snapshot, what state.Part, name string) bool {
+	_, found := s.FindUnread(what, name)
+	return found
+}
+
+// rejectHidden reports a topic of which it is unknown whether it exists.
+func rejectHidden(c *clusterModel, t *topicModel) {
+	u, _ := c.snapshot.FindUnread(state.PartTopic, t.name)
+	u.Cause = cmp.Or(u.Cause, state.CauseUnauthorized) // a snapshot that was written by hand can lack it
+	summary := fmt.Sprintf("Cannot read topic %q", t.name)
+	if u.Cause == state.CauseUnauthorized {
+		summary = fmt.Sprintf("No permission to describe topic %q", t.name)
 	}
-	return ""
+	t.reject("topic_hidden", t.source(""), summary,
+		"ballast cannot see whether the topic exists, so the plan does not change it.\n"+findings.WhyUnread(u))
+}
+
+// checkCordon reports a drain setting that cannot be compared with the broker's cordon. Its log dirs
+// show the cordon, and its configs show whether it can have one. A drain that still has replicas to
+// move only gets a warning: the broker can be failing, and the plan is not empty either way.
+func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
+	live := c.snapshot.Broker(b.ID)
+	if live == nil || !live.Alive || (!b.Drain && !b.Undrain) {
+		return
+	}
+	_, canCordon := live.Config[state.CordonConfig]
+	dirs, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
+	configs, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
+	why := dirs
+	switch {
+	case dirsUnread && (configsUnread || canCordon):
+	case configsUnread && live.Cordoned != b.Drain:
+		why = configs
+	default:
+		return
+	}
+	report := r.failAbout
+	if b.Drain && c.snapshot.Loads()[b.ID].Replicas > 0 {
+		report = r.warnAbout
+	}
+	report(plans.BrokerAddress(b.ID), plans.CordonUnknown, b.Source,
+		fmt.Sprintf("Cannot compare the cordon of broker %d with drain = %t", b.ID, b.Drain), findings.WhyUnread(why))
 }
 
 // checkBrokers checks the broker blocks. A broker with replicas that ballast cannot see
@@ -68,12 +102,13 @@ func whyUnread(s *state.Snapshot, what state.Part, name string) string {
 func checkBrokers(c *clusterModel, r *diagnostics) {
 	for _, b := range c.config.Brokers {
 		live := c.broker(b.ID)
-		if why := whyUnread(c.snapshot, "replicas", strconv.Itoa(int(b.ID))); b.Drain && why != "" {
+		checkCordon(c, &b, r)
+		if hidden, found := c.snapshot.FindUnread(state.PartReplicas, strconv.Itoa(int(b.ID))); b.Drain && found {
 			r.failAbout(plans.BrokerAddress(b.ID), "drain_hidden", b.Source,
 				fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
 				fmt.Sprintf("On broker %d, %s. "+
 					"Grant ballast's principal Describe on these topics, or move them with kafka-reassign-partitions.",
-					b.ID, why))
+					b.ID, hidden.Reason))
 		}
 		if !c.has(b.ID) && (b.Drain || b.Dead) {
 			r.warnAbout(plans.BrokerAddress(b.ID), "broker_not_registered", b.Source,
@@ -198,16 +233,19 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	keys := slices.Sorted(maps.Keys(t.want.Config))
 	if t.live != nil && t.live.Config == nil {
 		summary := fmt.Sprintf("The configs of topic %q could not be read", t.name)
-		if why := whyUnread(c.snapshot, "topic_config", t.name); why != "" {
-			summary += ": " + why
+		advice := "Grant ballast's principal DescribeConfigs on the topic."
+		if u, found := c.snapshot.FindUnread(state.PartTopicConfig, t.name); found {
+			summary += ": " + u.Reason
+			if u.Cause != state.CauseUnauthorized && u.Cause != "" {
+				advice = u.Cause.Advice()
+			}
 		}
 		if len(keys) == 0 {
-			r.warn("config_unreadable", t.name, t.want.Source, summary, "It can have undeclared configs, which the plan does not change.")
+			r.warn(plans.ConfigUnreadable, t.name, t.want.Source, summary, "It can have undeclared configs, which the plan does not change.")
 		} else {
-			t.reject("config_unreadable", t.source("config."+keys[0]),
+			t.reject(plans.ConfigUnreadable, t.source("config."+keys[0]),
 				summary,
-				"ballast cannot compare them with the declared configs, so the plan does not change this topic. "+
-					"Grant ballast's principal DescribeConfigs on the topic.")
+				strings.TrimSpace("ballast cannot compare them with the declared configs, so the plan does not change this topic. "+advice))
 		}
 	}
 }

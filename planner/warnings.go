@@ -2,14 +2,14 @@ package planner
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
+	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -27,6 +27,7 @@ var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 	warnAwaitedSync,
 	warnRequiredLeadersLost,
 	warnUnread,
+	warnUnknownMoves,
 	warnUnknownSizes,
 	warnUnevenBytes,
 	warnNoSpace,
@@ -63,43 +64,47 @@ func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan
 	}
 }
 
-// isOfDownBroker reports whether something could not be read because its broker is down.
-func isOfDownBroker(s *state.Snapshot, u state.Unread) bool {
-	id, err := strconv.Atoi(u.Name)
-	isOfBroker := u.What == "broker_config" || u.What == "log_dirs"
-	if err != nil || !isOfBroker {
-		return false
+// warnUnread warns of the parts of the snapshot that could not be read and can matter to the plan.
+func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics) {
+	affectsClients := slices.ContainsFunc(p.Changes, func(change plans.Change) bool {
+		return change.Action == plans.Delete || (change.Action == plans.Update && change.Partitions != nil)
+	})
+	unread := lists.Filter(c.snapshot.UnexpectedUnread(), func(u state.Unread) bool {
+		switch u.What {
+		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas, state.PartACLs:
+			return false // the declarations that need them have their own errors
+		case state.PartJournal:
+			return false // the caller warns of what follows from that
+		case state.PartGroups, state.PartGroupOffsets, state.PartOffsets:
+			return affectsClients || c.config.Balance.Uses(config.ByNetwork)
+		default:
+			return true
+		}
+	})
+	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }
+	for _, d := range findings.Unread(lists.Filter(unread, isDeniedMoves)) {
+		d.Detail += "\n" + plans.HostedAdvice + "."
+		r.list = append(r.list, d)
 	}
-	b := s.Broker(state.BrokerID(id))
-	return b != nil && !b.Alive
+	r.list = append(r.list, findings.Unread(slices.DeleteFunc(unread, isDeniedMoves))...)
 }
 
-// warnUnread warns of missing parts of the snapshot. Errors of the topics cover
-// missing topic configs.
-func warnUnread(c *clusterModel, _ []*topicModel, _ *plans.Plan, r *diagnostics) {
-	names := map[state.Part][]string{}
-	why := map[state.Part]string{}
-	for _, u := range c.snapshot.Unread {
-		if u.What != "topic_config" && u.What != "replicas" && !isOfDownBroker(c.snapshot, u) {
-			names[u.What] = append(names[u.What], u.Name)
-			why[u.What] = max(why[u.What], u.Reason)
+// warnUnknownMoves warns if moves can be in flight that the plan does not know. A move always has a
+// replica that is out of sync.
+func warnUnknownMoves(c *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
+	if !c.snapshot.IsUnread(state.PartReassignments) {
+		return
+	}
+	var names []string
+	for _, t := range topics {
+		mayMove := func(p state.Partition) bool { return len(p.OutOfSync()) > 0 }
+		if t.planned() && t.live != nil && slices.ContainsFunc(t.live.Partitions, mayMove) {
+			names = append(names, t.name)
 		}
 	}
-	for _, what := range slices.Sorted(maps.Keys(names)) {
-		slices.Sort(names[what])
-		title := fmt.Sprintf("Could not read the %s of %s", strings.ReplaceAll(string(what), "_", " "), phrase.List("%q", names[what]))
-		switch what {
-		case "topic":
-			title = "No permission to describe some topics: " + phrase.List("%q", names[what])
-		case "reassignments":
-			if c.snapshot.DeniesMoves() {
-				why[what] += ". " + plans.HostedAdvice
-			}
-		case "metadata":
-			title = "Broker " + phrase.List("%s", names[what]) + " shows a different state of the cluster than another broker"
-		default:
-		}
-		r.warn("unread", "", diag.Source{}, strings.TrimSuffix(title, ` of ""`), why[what]+".")
+	if len(names) > 0 {
+		r.warn(plans.MovesUnknown, "", diag.Source{}, "Moves can be in progress for "+phrase.NounAndList("topic", "%q", names),
+			"Some replicas are out of sync, and the list of moves could not be read. The plan takes the present replicas as final.")
 	}
 }
 

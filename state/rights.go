@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -37,26 +38,62 @@ func OperationOf(name string) Operation {
 	return Operation(op)
 }
 
-// Right is an operation on a topic or on the cluster.
+// Right is an operation on a topic, on a group, or else on the cluster.
 type Right struct {
 	Operation Operation
-	Topic     string // "" for the cluster
+	Topic     string // a name, Wildcard or ""
+	Group     string // a name, Wildcard or ""
+}
+
+func (r Right) kind() string {
+	switch {
+	case r.Topic != "":
+		return "topic"
+	case r.Group != "":
+		return "group"
+	}
+	return "cluster"
 }
 
 func (r Right) String() string {
-	if r.Topic == "" {
-		return fmt.Sprintf("%s on the cluster", r.Operation)
+	if name := r.Topic + r.Group; name != "" {
+		return fmt.Sprintf("%s on %s %q", r.Operation, r.kind(), name)
 	}
-	return fmt.Sprintf("%s on topic %q", r.Operation, r.Topic)
+	return fmt.Sprintf("%s on the cluster", r.Operation)
 }
+
+// OnAll returns the same right on all topics, or on all groups.
+func (r Right) OnAll() Right {
+	if r.Topic != "" {
+		r.Topic = Wildcard
+	}
+	if r.Group != "" {
+		r.Group = Wildcard
+	}
+	return r
+}
+
+// plainName matches the names that a shell takes as they are.
+var plainName = regexp.MustCompile(`^[\w.-]*$`)
 
 // GrantCommand returns the kafka-acls command that grants the right. The principal must be
 // quoted for a shell; "" gives a placeholder.
 func (r Right) GrantCommand(principal string) string {
-	resource := "--cluster"
-	if r.Topic != "" {
-		resource = "--topic " + r.Topic
+	name := r.Topic + r.Group
+	if !plainName.MatchString(name) {
+		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 	}
-	return fmt.Sprintf("kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s %s",
-		cmp.Or(principal, "User:NAME"), r.Operation, resource)
+	return strings.TrimSpace(fmt.Sprintf("kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s --%s %s",
+		cmp.Or(principal, "User:NAME"), r.Operation, r.kind(), name))
+}
+
+// MissingRightError says which right a request has lacked, and how to grant it.
+type MissingRightError struct {
+	Subject   string // such as "the journal"
+	Right     Right
+	Principal string // as for GrantCommand
+}
+
+func (e *MissingRightError) Error() string {
+	return fmt.Sprintf("%s needs %s\nGrant it with `%s`", e.Subject, e.Right, e.Right.GrantCommand(e.Principal))
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -70,7 +71,8 @@ func CauseOf(err error) Cause {
 		return ""
 	case ok:
 		return noAnswer.Cause
-	case isAny(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed):
+	case isAny(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed),
+		errors.As(err, new(*MissingRightError)):
 		return CauseUnauthorized
 	case isAny(ErrClosedOnRequest, kerr.UnsupportedVersion, kerr.PolicyViolation, kerr.InvalidRequest):
 		return CauseRejected
@@ -127,69 +129,111 @@ const (
 	PartFencedBrokers Part = "fenced_brokers"
 	PartELR           Part = "elr"
 	PartGroups        Part = "groups"
+	PartGroupOffsets  Part = "group_offsets"
 	PartOffsets       Part = "offsets"
 	PartACLs          Part = "acls"
 	PartQuorum        Part = "quorum"
+	PartValidation    Part = "validation" // whether the brokers would accept some changes
+	PartJournal       Part = "journal"
+	PartLock          Part = "lock"
+	PartPlan          Part = "plan"
 )
 
 // parts describes each Part.
 var parts = map[Part]struct {
-	noun    string // completes "cannot read …"
-	of      string // what Unread.Name names: "topic", "broker" or ""
-	needs   Operation
-	onTopic bool // the operation is needed on the topics, and not on the cluster
+	noun  string
+	of    string // see Part.Of
+	needs Right  // Wildcard stands for the topic or group of Unread.Name, if it has one
 }{
-	PartTopic:         {noun: "the partitions", of: "topic", needs: OpDescribe, onTopic: true},
-	PartTopicList:     {noun: "the list of all topics", needs: OpDescribe, onTopic: true},
-	PartTopicConfig:   {noun: "the configs", of: "topic", needs: OpDescribeConfigs, onTopic: true},
-	PartBrokerConfig:  {noun: "the configs", of: "broker", needs: OpDescribeConfigs},
-	PartLogDirs:       {noun: "the log dirs", of: "broker", needs: OpDescribe},
-	PartReplicas:      {noun: "some replicas", of: "broker", needs: OpDescribe, onTopic: true},
-	PartReassignments: {noun: "the moves in progress", needs: OpDescribe},
-	PartMetadata:      {noun: "the current metadata", of: "broker"},
-	PartFencedBrokers: {noun: "the brokers that are down", needs: OpDescribe},
-	PartELR:           {noun: "the eligible leaders", of: "topic", needs: OpDescribe, onTopic: true},
-	PartGroups:        {noun: "the consumer groups", of: "broker", needs: OpDescribe},
-	PartOffsets:       {noun: "the offsets", of: "broker", needs: OpDescribe, onTopic: true},
-	PartACLs:          {noun: "the ACLs", needs: OpDescribe},
-	PartQuorum:        {noun: "the KRaft quorum", needs: OpDescribe},
+	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
+	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},
+	PartTopicConfig:   {"the configs", "topic", Right{Operation: OpDescribeConfigs, Topic: Wildcard}},
+	PartBrokerConfig:  {"the configs", "broker", Right{Operation: OpDescribeConfigs}},
+	PartLogDirs:       {"the log dirs", "broker", Right{Operation: OpDescribe}},
+	PartReplicas:      {"all replicas", "broker", Right{Operation: OpDescribe, Topic: Wildcard}},
+	PartReassignments: {"the moves in progress", "", Right{Operation: OpDescribe}},
+	PartMetadata:      {"the current metadata", "broker", Right{}},
+	PartFencedBrokers: {"which brokers are down", "", Right{Operation: OpDescribe}},
+	PartELR:           {"the eligible leader replicas", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
+	PartGroups:        {"the consumer groups", "broker", Right{Operation: OpDescribe}},
+	PartGroupOffsets:  {"the offsets", "group", Right{Operation: OpDescribe, Group: Wildcard}},
+	PartOffsets:       {"the offsets", "broker", Right{Operation: OpDescribe, Topic: Wildcard}},
+	PartACLs:          {"the ACLs", "", Right{Operation: OpDescribe}},
+	PartQuorum:        {"the KRaft quorum", "", Right{Operation: OpDescribe}},
+	PartValidation:    {"which changes the brokers accept", "", Right{}},
+	PartJournal:       {"the journal", "", Right{}},
+	PartLock:          {"the journal's lock", "", Right{}},
+	PartPlan:          {"the plan of the unfinished apply", "", Right{}},
 }
+
+// Noun completes "cannot read …". A part from a newer version has its own name.
+func (p Part) Noun() string { return cmp.Or(parts[p].noun, strconv.Quote(string(p))) }
+
+// Of returns what has the part: "topic", "broker", "group", or "" for the cluster.
+func (p Part) Of() string { return parts[p].of }
 
 // Unread is a part of a cluster that could not be read.
 type Unread struct {
 	What    Part   `json:"what"`
-	Name    string `json:"name"`              // the topic, the broker's id, or "" for the whole cluster
+	Name    string `json:"name"`              // the topic, the group, the broker's id, or "" for the whole cluster
 	Reason  string `json:"reason"`            // for people, such as "TOPIC_AUTHORIZATION_FAILED: needs Describe on the topic"
 	Cause   Cause  `json:"cause,omitempty"`   // for decisions
 	Address string `json:"address,omitempty"` // of the broker that did not answer
 }
 
-// NewUnread records the error of a read. name is the topic, the broker's id, or "".
+// NewUnread records the error of a read.
 func NewUnread(what Part, name string, err error) Unread {
 	u := Unread{What: what, Name: name, Reason: err.Error(), Cause: CauseOf(err)}
 	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
 		u.Reason, u.Address = noAnswer.Error(), noAnswer.Address
 	}
-	switch refusal, ok := errors.AsType[*Error](err); {
-	case ok && u.Cause == CauseUnauthorized: // the broker's message can be a dump of the request
-		resource := "the cluster"
-		if parts[what].onTopic {
-			resource = "the topic"
-		}
-		u.Reason = fmt.Sprintf("%s: needs %s on %s", refusal.Name, parts[what].needs, resource)
-	case ok && u.Cause == CauseDown && refusal.Message != "":
+	refusal, isRefusal := errors.AsType[*Error](err)
+	switch right, isMissing := u.MissingRight(); {
+	case isRefusal && isMissing: // the broker's message can be a dump of the request
+		u.Reason = fmt.Sprintf("%s: needs %s on the %s", refusal.Name, right.Operation, right.kind())
+	case isRefusal && u.Cause == CauseDown && refusal.Message != "":
 		u.Reason = refusal.Message
 	}
 	return u
 }
 
+// MissingRight returns the right for lack of which the part is unread, or false.
+func (u Unread) MissingRight() (Right, bool) {
+	right := parts[u.What].needs
+	switch u.What.Of() {
+	case "topic":
+		right.Topic = u.Name
+	case "group":
+		right.Group = u.Name
+	}
+	return right, u.Cause == CauseUnauthorized && right.Operation != ""
+}
+
 // Broker returns the broker whose part is unread, or false if it is not that of a broker.
 func (u Unread) Broker() (BrokerID, bool) {
 	id, err := strconv.ParseInt(u.Name, 10, 32)
-	return BrokerID(id), err == nil && parts[u.What].of == "broker"
+	return BrokerID(id), err == nil && u.What.Of() == "broker"
 }
 
-// FindUnread returns the entry for a part of a topic, of a broker, or for "" of the cluster.
+// UnexpectedUnread returns Unread without the parts of brokers that are down. It is never nil.
+func (s *Snapshot) UnexpectedUnread() []Unread {
+	return slices.DeleteFunc(append([]Unread{}, s.Unread...), func(u Unread) bool {
+		id, ofBroker := u.Broker()
+		return ofBroker && s.Broker(id) != nil && !s.Broker(id).Alive
+	})
+}
+
+// NoBrokerAnswers reports whether all live brokers have failed to answer at their advertised
+// addresses. The snapshot then has only what a bootstrap address has returned.
+func (s *Snapshot) NoBrokerAnswers() bool {
+	answers := func(id BrokerID) bool {
+		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id))
+		return !u.Cause.IsConnectionFailure()
+	}
+	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)
+}
+
+// FindUnread returns the entry with a part and a name, or false.
 func (s *Snapshot) FindUnread(what Part, name string) (Unread, bool) {
 	for _, u := range s.Unread {
 		if u.What == what && u.Name == name {

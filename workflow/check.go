@@ -68,13 +68,15 @@ func (ws *Workspace) checkOnce(ctx context.Context, traffic *TrafficMeter, o che
 	}
 	defer client.Close()
 	var seen check.Observation
-	seen.Snapshot, err = MeasuredCluster{Client: client, Traffic: traffic}.Snapshot(ctx)
+	seen.Snapshot, err = traffic.read(ctx, client)
 	if err == nil {
 		seen.Voters, seen.VotersErr = client.Voters(ctx)
 	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, diag.Interrupted()
+	case isConnectionFailure(err):
+		return nil, ReadError(ctx, err)
 	case err != nil:
 		return check.Unreadable(client.ClusterID(), time.Now().UTC(), o, err), nil
 	}

@@ -23,6 +23,8 @@ type ConnectFlags struct {
 	Bootstrap     []string // HOST:PORT
 	CommandConfig string   // a file with Kafka's client properties
 	Embedded      bool     // the cluster is a sandbox of this process
+
+	Dial connection.DialFunc // replaces the machine's network and its proxy; nil except in tests
 }
 
 // NameCluster reports whether a command can connect without a configuration.
@@ -65,6 +67,9 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 		if o.Proxy, err = connection.ProxyFromEnvironment(); err != nil {
 			return o, diag.Fail("Cannot use the proxy", "%v.", err)
 		}
+	}
+	if f.Dial != nil {
+		o.Proxy = f.Dial
 	}
 	o.ClusterID = block.ClusterID
 	if len(f.Bootstrap) > 0 {

@@ -31,6 +31,9 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 		return r, false
 	}
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
+	if r.IsUnread(state.PartJournal) {
+		return r, true
+	}
 	if unfinished, runs := ws.unfinishedPlan(ctx); runs {
 		r.ExcuseWorkOf(unfinished)
 	} else if unfinished != nil {
@@ -41,10 +44,10 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 
 // pendingKeys returns the open keys of the observed cluster. Without a journal it returns none.
 func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.OpenKey {
-	if ws.Journal == nil || snap == nil {
+	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil
 	}
-	cursor, _ := ws.readCursor(ctx) // the plan warns if this fails
+	cursor, _ := ws.readCursor(ctx) // the journal was just read
 	return slices.DeleteFunc(merge.Pending(cursor.Open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)

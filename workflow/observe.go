@@ -50,11 +50,11 @@ func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 	}
 	load()
 	reading.Wait()
-	return planner.Options{
-		Tool:              ws.Options.Tool,
-		WhatIf:            ws.Options.WhatIf,
-		ConfigDiagnostics: slices.Clone(ws.Loaded.Diagnostics),
+	options := planner.Options{Tool: ws.Options.Tool, WhatIf: ws.Options.WhatIf, ConfigDiagnostics: slices.Clone(ws.Loaded.Diagnostics)}
+	if d := ws.Loaded.Desired; d != nil {
+		options.Journal = d.Journal
 	}
+	return options
 }
 
 // openForPlan connects to the cluster and opens its journal, unless that is done.
@@ -117,17 +117,23 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
 	}
 	if err == nil && (extra.acls || len(d.Principals) > 0) {
-		snap.Access, err = ws.Client.Access(ctx)
+		err = ws.Client.AddAccess(ctx, snap)
+	}
+	if err == nil {
+		err = addGroups(ctx, ws.Client, d, snap)
 	}
 	if err != nil {
 		return ReadError(ctx, err)
 	}
-	addGroups(ctx, ws.Client, d, snap)
 	memory, err := ws.Journal.Read(ctx)
+	if ctx.Err() != nil {
+		return diag.Interrupted()
+	}
 	if err != nil {
+		snap.Unread = append(snap.Unread, state.NewUnread(state.PartJournal, "", err))
 		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
 			Severity: diag.SeverityWarning,
-			Code:     "journal_unreadable",
+			Code:     plans.JournalUnreadable,
 			Summary:  "Cannot read the journal",
 			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),
 		})
@@ -140,8 +146,8 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 }
 
 // addGroups reads the consumer groups of the topics that are declared absent or with more partitions,
-// so that the plan can name them. If that fails, they stay unknown.
-func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) {
+// so that the plan can name them. If that fails, they are unread. The error is that of ctx.
+func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) error {
 	affected := &state.Snapshot{} // shares its partitions with snap
 	for _, t := range snap.Topics {
 		want := d.Topic(t.Name)
@@ -151,9 +157,16 @@ func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, sna
 			affected.Topics = append(affected.Topics, t)
 		}
 	}
-	if len(affected.Topics) > 0 {
-		_, _ = client.AddOffsets(ctx, affected)
+	if len(affected.Topics) == 0 {
+		return nil
 	}
+	err := client.AddOffsets(ctx, affected)
+	for _, u := range affected.Unread {
+		if !slices.Contains(snap.Unread, u) { // a measurement of traffic has failed in the same way
+			snap.Unread = append(snap.Unread, u)
+		}
+	}
+	return err
 }
 
 // declaredNames returns the names of all topics that must exist, or must be absent.

@@ -6,6 +6,7 @@ import (
 	"ballast/apply"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -77,13 +78,16 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	options := seen.options
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
-	refused := seen.refusalsOf(ctx, p)
+	refused, noAnswer := seen.refusalsOf(ctx, p)
 	if len(refused) > 0 && seen.client.AddFixedOverrides(ctx, seen.snapshot) {
 		p = planner.Make(d, seen.snapshot, options)
-		refused = seen.refusalsOf(ctx, p)
+		refused, noAnswer = seen.refusalsOf(ctx, p)
 	}
 	if options.Refused = refused; len(refused) > 0 {
-		return planner.Make(d, seen.snapshot, options)
+		p = planner.Make(d, seen.snapshot, options)
+	}
+	if noAnswer != nil {
+		p.Diagnostics = append(p.Diagnostics, findings.Unread([]state.Unread{state.NewUnread(state.PartValidation, "", noAnswer)})...)
 	}
 	return p
 }

@@ -20,12 +20,12 @@ import (
 
 // refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics, partitions and
 // configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
-func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) map[string]string {
+func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]string, noAnswer error) {
 	if seen.client == nil || seen.options.WhatIf { // the cluster would refuse the brokers that it lacks
-		return nil
+		return nil, nil
 	}
 	trial := trialOf(p)
-	refusals := seen.client.Refusals(ctx, trial)
+	refusals, noAnswer := seen.client.Refusals(ctx, trial)
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, changeOf(p, topic))
 	})
@@ -37,13 +37,13 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) map[strin
 		for i := range trial.Partitions {
 			trial.Partitions[i].Assignments = nil
 		}
-		withoutBrokers = seen.client.Refusals(ctx, trial)
+		withoutBrokers, _ = seen.client.Refusals(ctx, trial) // only for the advice
 	}
 	reasons := map[string]string{}
 	for topic, err := range refusals {
 		reasons[topic] = phrase.Safe(err.Error()) + "\n" + adviceFor(changeOf(p, topic), withoutBrokers[topic] == nil)
 	}
-	return reasons
+	return reasons, noAnswer
 }
 
 // changeOf returns the change of a topic that a plan changes.

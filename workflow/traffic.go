@@ -11,7 +11,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/units"
 	"ballast/internal/files"
-	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/kafka"
 )
@@ -69,7 +68,7 @@ func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 		return client.Snapshot(ctx)
 	}
 	if t.earlier == nil {
-		first, _, err := ReadWithOffsets(ctx, client)
+		first, err := ReadWithOffsets(ctx, client)
 		if err != nil {
 			return nil, err
 		}
@@ -81,13 +80,12 @@ func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 			return nil, err
 		}
 	}
-	snap, unknown, err := ReadWithOffsets(ctx, client)
+	snap, err := ReadWithOffsets(ctx, client)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case t.next == nil:
-		t.warnOfUnknownOffsets(unknown)
 		t.next = snap
 	case t.window > 0 && snap.TakenAt.Sub(t.next.TakenAt) >= t.window:
 		t.earlier = t.next
@@ -131,19 +129,13 @@ func lacksOffsets(snap *state.Snapshot) bool {
 	return len(snap.Topics) > 0
 }
 
-// ReadWithOffsets reads a cluster with its offsets, and says which of them are unknown.
-func ReadWithOffsets(ctx context.Context, client *kafka.Client) (snap *state.Snapshot, unknown []string, err error) {
-	snap, err = client.Snapshot(ctx)
-	if err == nil {
-		unknown, err = client.AddOffsets(ctx, snap)
+// ReadWithOffsets reads a cluster with its offsets.
+func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+	snap, err := client.Snapshot(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return snap, unknown, err
-}
-
-func (t *TrafficMeter) warnOfUnknownOffsets(unknown []string) {
-	for _, reason := range unknown {
-		t.view.Notice("Warning: some traffic cannot be measured. " + phrase.Safe(reason))
-	}
+	return snap, client.AddOffsets(ctx, snap)
 }
 
 // isIdle reports whether nothing is written in the second after a snapshot. That is too short
@@ -165,7 +157,12 @@ type MeasuredCluster struct {
 	Traffic *TrafficMeter
 }
 
-// Snapshot reads the cluster, with its rates.
+// Snapshot reads the cluster, with its rates. If no broker answers at its advertised address, it
+// returns what the bootstrap address shows: see state.Snapshot.NoBrokerAnswers.
 func (m MeasuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
-	return m.Traffic.read(ctx, m.Client)
+	snap, err := m.Traffic.read(ctx, m.Client)
+	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {
+		return failure.Snapshot, nil
+	}
+	return snap, err
 }

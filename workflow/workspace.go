@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"ballast/apply/journal"
-	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/internal/files"
-	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -147,31 +147,6 @@ func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error)
 	return snap, traffic.measureSaved(snap)
 }
 
-// ReadForImport is ReadState with the ACLs. It leaves out a min ISR that an apply has lowered
-// during a copy: once it was declared, it would stay.
-func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error) {
-	snap, err := ws.ReadState(ctx)
-	if err != nil || ws.Client == nil {
-		return snap, err
-	}
-	if snap.Access, err = ws.Client.Access(ctx); err != nil {
-		return nil, ReadError(ctx, err)
-	}
-	ws.Client.AddFixedOverrides(ctx, snap)
-	if !files.HasConfiguration(ws.Options.Dir) {
-		return snap, nil // a new configuration has no journal
-	}
-	if err := ws.OpenJournal(ctx, nil); err != nil {
-		return nil, err
-	}
-	memory, err := ws.Journal.Read(ctx)
-	if err != nil {
-		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
-			"\nIf an apply is running, check min_insync_replicas in the result.")
-	}
-	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
-}
-
 // TakeSnapshot connects, and reads the cluster with its ACLs and its offsets. A later measurement of
 // traffic can compare with them.
 func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
@@ -184,12 +159,10 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	}
 	snap, err := traffic.read(ctx, ws.Client)
 	if err == nil && !traffic.wanted() {
-		var unknown []string
-		unknown, err = ws.Client.AddOffsets(ctx, snap)
-		traffic.warnOfUnknownOffsets(unknown)
+		err = ws.Client.AddOffsets(ctx, snap)
 	}
 	if err == nil {
-		snap.Access, err = ws.Client.Access(ctx)
+		err = ws.Client.AddAccess(ctx, snap)
 	}
 	if err != nil {
 		return nil, ReadError(ctx, err)
@@ -208,23 +181,31 @@ func (ws *Workspace) ClusterWords() string {
 	return fmt.Sprintf("cluster %q (id %q)", name, id)
 }
 
-// SeemsHosted reports whether the cluster that a snapshot was just read from lacks or denies
-// reassignments, or does not list its replicas.
-func (ws *Workspace) SeemsHosted(ctx context.Context, snap *state.Snapshot) (bool, error) {
-	if snap.NotOffered.Replicas || snap.DeniesMoves() {
-		return true, nil
-	}
-	return ws.Client.DeniesReassignments(ctx)
+// WarnOfUnread names all that a snapshot lacks, for commands whose result does not.
+func (ws *Workspace) WarnOfUnread(snap *state.Snapshot) {
+	ws.View.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
 }
 
 // ReadError is the error for a cluster that could not be read, unless the user
 // interrupted that.
 func ReadError(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		return diag.Interrupted()
-	}
-	if errors.As(err, new(*diag.Failure)) {
+	case errors.As(err, new(*diag.Failure)):
 		return err
+	case isConnectionFailure(err):
+		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the brokers", "%s", withAdvice(err))
 	}
-	return diag.Fail("Cannot read the cluster", "%v", err)
+	return diag.Fail("Cannot read the cluster", "%s", withAdvice(err))
+}
+
+// isConnectionFailure reports whether a read failed because no broker can be reached.
+func isConnectionFailure(err error) bool {
+	return errors.As(err, new(*kafka.AddressError)) || state.CauseOf(err).IsConnectionFailure()
+}
+
+// withAdvice returns an error's text, and what to try if a broker did not answer.
+func withAdvice(err error) string {
+	return strings.TrimSpace(err.Error() + "\n" + state.CauseOf(err).Advice())
 }

@@ -65,6 +65,8 @@ func runDrift(c *cli.Context) error {
 		return exit(exitError)
 	case r.Errored || r.Drifted || othersCount:
 		return exit(exitChanges)
+	case c.String("include") != "" && r.MayHideTransient():
+		return fail("It is unknown whether there are temporary differences", "Parts of the cluster could not be read. See the warnings.")
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/workflow"
@@ -37,7 +38,8 @@ func runElect(c *cli.Context) error {
 	}
 	defer ws.Close()
 	if ws.Loaded.Desired.Cluster.Hosted {
-		return fail("This cluster chooses its leaders itself", "Nothing was written. The cluster block has place_replicas = false.")
+		return fail("This cluster chooses its leaders itself", "Nothing was written. The cluster block has %s. %s",
+			ws.Loaded.Desired.Cluster.HostedLine(), config.NotHostedAdvice)
 	}
 	snap, err := ws.Client.Metadata(c.Context, nil)
 	if err != nil {

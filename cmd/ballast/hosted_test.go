@@ -164,7 +164,7 @@ func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 		"no sizes":               {sandbox.DenyLogDirs, true, `absent_topic "orders" { max_bytes = "1TB" }`, plan, exitError, "allow_unknown_size = true"},
 		"no sizes, with consent": {sandbox.DenyLogDirs, true, `absent_topic "orders" { allow_unknown_size = true }`, apply, exitDone, "amount is unknown"},
 		"unknown sizes":          {sandbox.DenyLogDirs, false, `absent_topic "orders" { allow_unknown_size = true }`, plan, exitError, "needs Describe"},
-		"unknown disks":          {sandbox.DenyLogDirs, false, "", []string{"check"}, exitChanges, "does not answer"},
+		"unknown disks":          {sandbox.DenyLogDirs, false, "", []string{"check"}, exitChanges, "needs Describe on the cluster"},
 		"no disks to check":      {sandbox.DenyLogDirs, true, "", []string{"check"}, exitDone, "does not offer it: disks, the KRaft quorum"},
 		"no min ISR":             {sandbox.LackConfigs, true, topicWith("orders", "min_insync_replicas = 2"), plan, exitError, "does not offer min.insync"},
 		"no throttles":           {sandbox.LackConfigs, false, topicWith("orders", moves), plan, exitError, "does not offer replication throttles"},

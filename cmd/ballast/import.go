@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -66,20 +67,25 @@ func runImport(c *cli.Context) error {
 			return fail("Invalid -team", "Cannot use it, because %v", err)
 		}
 	}
+	whyHosted := ""
+	if needsClusterBlock && !c.Bool("update") {
+		o.Cluster = new(ws.Options.Connect.Block(dir, snap.ClusterID))
+		if whyHosted, err = ws.WhyHosted(c.Context, snap); err != nil {
+			return err
+		}
+		o.Cluster.Hosted = whyHosted != ""
+	}
+	if err := ws.CheckImport(c.Context, cmp.Or(o.Cluster, &ws.Loaded.Desired.Cluster).View(snap)); err != nil {
+		return err
+	}
 	if c.Bool("update") {
 		return updateBlocks(c, ws, snap, o)
 	}
-	if needsClusterBlock {
-		o.Cluster = new(ws.Options.Connect.Block(dir, snap.ClusterID))
-		if o.Cluster.Hosted, err = ws.SeemsHosted(c.Context, snap); err != nil {
-			return workflow.ReadError(c.Context, err)
-		}
-	}
-	return addBlocks(c, ws, snap, o)
+	return addBlocks(c, ws, snap, o, whyHosted)
 }
 
-// addBlocks writes new files for what is not declared yet.
-func addBlocks(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, o importer.Options) error {
+// addBlocks writes new files for what is not declared yet. whyHosted explains a new place_replicas = false.
+func addBlocks(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, o importer.Options, whyHosted string) error {
 	dir, loaded := ws.Options.Dir, ws.Loaded
 	skipInvalidNames(c, snap)
 	result := importer.Write(loaded.Desired, snap, o)
@@ -100,6 +106,14 @@ func addBlocks(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, o i
 		if _, err := fmt.Fprintln(c.App.Writer, phrase.Safe(path)); err != nil {
 			return err
 		}
+	}
+	if whyHosted != "" {
+		ws.View.Diagnostics(loaded, []diag.Diagnostic{{
+			Severity: diag.SeverityWarning,
+			Summary:  "The new cluster block has place_replicas = false",
+			Detail: whyHosted + "\nWith that line, ballast plans no moves, drains or elections. " +
+				"If you run the brokers yourself and only a right is missing, remove it.",
+		}})
 	}
 	fmt.Fprintf(c.App.ErrWriter, "Imported %s into %s. Next: `%s`, which has no changes.\n",
 		countBlocks(result), phrase.Count(len(result.Files), "file"), ws.Suggest("plan"))

@@ -15,7 +15,7 @@ import (
 var layers = map[string]string{
 	"cmd/ballast":                 "cmd/ballast/internal workflow internal/files report calculators config config/importer config/hclfile config/habits plans planner apply apply/event apply/journal apply/temporary state state/sandbox",
 	"cmd/ballast/internal":        "cmd/ballast/internal report calculators config findings plans planner planner/schedule apply apply/event apply/journal apply/temporary state merge",
-	"workflow":                    "report internal/files apply apply/event apply/journal apply/temporary config planner plans state state/kafka state/kafka/connection state/kafka/credentials state/sandbox merge merge/git",
+	"workflow":                    "report internal/files apply apply/event apply/journal apply/temporary config findings planner plans state state/kafka state/kafka/connection state/kafka/credentials state/sandbox merge merge/git",
 	"report":                      "apply/journal apply/temporary apply/throttle config findings plans state",
 	"calculators":                 "calculators config config/hclfile plans planner planner/placement state",
 	"internal/files":              "config/hclfile plans state",

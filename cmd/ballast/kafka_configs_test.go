@@ -78,7 +78,7 @@ func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 				Changes:  changes,
 			})
 		}
-		theirs := client.Refusals(t.Context(), kafka.Trial{Topics: creations, Configs: alters})
+		theirs, _ := client.Refusals(t.Context(), kafka.Trial{Topics: creations, Configs: alters})
 		refused += len(theirs)
 		for _, topic := range wanted {
 			if ours := refusalOffline(snap, topic); (ours == "") != (theirs[topic.Name] == nil) {

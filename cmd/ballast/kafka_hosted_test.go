@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -34,11 +33,8 @@ func TestEverydayTasksNeedNoRightOnTheClusterOnRealKafka(t *testing.T) {
 		})
 	}
 
-	s.put("client.properties", fmt.Sprintf("security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"+
-		"ssl.truststore.type=PEM\nssl.truststore.location=%s/ca.pem\n"+
-		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"me\" password=%q;\n", s.dir, realPassword))
 	b := newRepository(t)
-	b.ballast(exitDone, "Imported 1 topic", "import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config", s.dir+"/client.properties")
+	b.ballast(exitDone, "Imported 1 topic", "import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config", s.clientProperties())
 	if block := b.read("cluster.hcl"); !strings.Contains(block, "place_replicas = false") {
 		t.Fatalf("import wrote:\n%s", block)
 	}

@@ -122,6 +122,7 @@ absent_topic "retired" {}
 		}
 		return list
 	}
+	s.importsNothingWithoutRights()
 	for _, r := range of("plan") {
 		grant(r)
 	}
@@ -130,6 +131,9 @@ absent_topic "retired" {}
 		cmd.Run()
 		return cmd.ProcessState.ExitCode() == exitDone && !strings.Contains(out.String(), "needs ")
 	})
+	if dir, out := s.importAsUser(exitDone); strings.Contains(out+read(dir+"/cluster.hcl"), "place_replicas") {
+		t.Errorf("with the rights of plan, import takes the cluster for a hosted one:\n%s", out)
+	}
 	for _, r := range of("plan") {
 		revoke(r)
 		exit := exitError
@@ -154,7 +158,7 @@ absent_topic "retired" {}
 	}
 	for _, r := range of("journal") {
 		revoke(r)
-		says(r, exitError, []string{"apply", "-auto-approve"}, "ballast-journal")
+		says(r, exitError, []string{"apply", "-auto-approve"}, "User:me --operation "+r.operation+" --"+r.kind+" ballast-journal")
 		grant(r)
 	}
 	wait.Until(s, "apply has all its rights", func() bool {
@@ -165,4 +169,53 @@ absent_topic "retired" {}
 	})
 	s.ballast(exitDone, "drift")
 	s.checkNothingLeft()
+	s.waitsForTheQuota(admin)
+}
+
+// importAsUser imports the cluster into a new directory, over TLS and SCRAM.
+func (s *story) importAsUser(wantExit int) (dir, out string) {
+	s.Helper()
+	dir = s.T.TempDir()
+	code, _, out := ballast("import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config", s.clientProperties(), dir)
+	if code != wantExit {
+		s.Fatalf("import exits with %d:\n%s", code, out)
+	}
+	return dir, out
+}
+
+// clientProperties writes the file with which Kafka's tools would connect, and returns its path.
+func (s *story) clientProperties() string {
+	s.put("client.properties", fmt.Sprintf("security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"+
+		"ssl.truststore.type=PEM\nssl.truststore.location=%s/ca.pem\n"+
+		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"me\" password=%q;\n", s.dir, realPassword))
+	return s.dir + "/client.properties"
+}
+
+func (s *story) importsNothingWithoutRights() {
+	if _, out := s.importAsUser(exitError); !strings.Contains(out, "User:me --operation Describe --topic '*'") {
+		s.Errorf("without rights, import says:\n%s", out)
+	}
+}
+
+// waitsForTheQuota creates more partitions than controller_mutation_rate allows at once. The user
+// can create topics only through their own ACLs, so apply checks that right by a trial.
+func (s *story) waitsForTheQuota(admin *kadm.Client) {
+	const topics = 6
+	quota := kadm.AlterClientQuotaEntry{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("me")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "controller_mutation_rate", Value: 2}},
+	}
+	if done, err := admin.AlterClientQuotas(s.Context(), []kadm.AlterClientQuotaEntry{quota}); err != nil || done[0].Err != nil {
+		s.Fatal(done, err)
+	}
+	var blocks strings.Builder
+	for i := range topics {
+		blocks.WriteString(topicWith(fmt.Sprint("new-", i), "partitions = 6", "replication_factor = 1"))
+	}
+	s.put("new.hcl", blocks.String())
+	out := s.ballast(exitDone, "apply", "-auto-approve")
+	s.Log(out)
+	if !strings.Contains(out, "Waiting for the quota controller_mutation_rate") || strings.Contains(out, "may hang") {
+		s.Error("apply does not say that it waits for the quota")
+	}
 }

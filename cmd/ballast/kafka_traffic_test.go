@@ -140,8 +140,8 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 
 func (s *story) isSteady(workloads []*workload) bool {
 	const mostLag = 30 // records
-	snap, unknown, err := workflow.ReadWithOffsets(s.Context(), s.client)
-	if err != nil || len(unknown) > 0 {
+	snap, err := workflow.ReadWithOffsets(s.Context(), s.client)
+	if err != nil || len(snap.Unread) > 0 {
 		return false
 	}
 	for _, w := range workloads {

@@ -17,6 +17,10 @@ import (
 	"ballast/workflow"
 )
 
+// brokenPipes takes SIGPIPE, which would end the process. Ctrl-C also ends the tee in
+// `ballast apply 2>&1 | tee log`, and the run must still clean up.
+var brokenPipes = make(chan os.Signal, 1)
+
 // runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
 // nothing new is started. The second one ends ctx.
 func runInterruptibly[T any](
@@ -36,8 +40,7 @@ func runInterruptibly[T any](
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	// Ctrl-C also ends the tee in `ballast apply 2>&1 | tee log`. The run must still clean up.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
 	if c.Err() != nil {
 		return result, diag.Interrupted()
 	}

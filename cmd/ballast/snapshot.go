@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/files"
 	"ballast/internal/phrase"
@@ -43,14 +42,9 @@ func runSnapshot(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, u := range snap.Unread {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read %s: %s\n", render.Unread(u), phrase.Safe(u.Reason))
-	}
+	ws.WarnOfUnread(snap)
 	if err := ws.AddLastApplied(c.Context, snap); err != nil {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the last applied commit: %s\n", layout.OneLine(err.Error()))
-	}
-	if why := snap.Access.Unreadable; why != "" {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the ACLs: %s\n", phrase.Safe(why))
 	}
 	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
 		return state.Encode(layout.Visible(w), snap)

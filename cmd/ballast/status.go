@@ -81,7 +81,11 @@ func runStatus(c *cli.Context) error {
 	if err != nil {
 		return workflow.ReadError(c.Context, err)
 	}
-	return printStatus(c, r)
+	if err := printStatus(c, r); err != nil || !r.NoBrokerAnswers {
+		return err
+	}
+	return fail("No broker answers at its advertised address",
+		"The report has only what the bootstrap address returns. Its warnings name each address, the cause and what to try.")
 }
 
 func savedStatus(c *cli.Context, ws *workflow.Workspace) error {

@@ -54,6 +54,7 @@ func runTopics(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	ws.WarnOfUnread(snap)
 	r, err := topics.Make(ws.Loaded.Desired, snap, topics.Options{
 		Tool:    toolName(),
 		Globs:   c.StringSlice("topic"),

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"time"
 
@@ -20,6 +21,9 @@ import (
 
 // workspaceKey is the key in the app's metadata of the workspace that suggested commands repeat.
 const workspaceKey = "workspace"
+
+// dialKey is the key in the app's metadata of a network in memory, in which tests drive the clock.
+const dialKey = "dial"
 
 // newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
 func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
@@ -43,6 +47,7 @@ func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}}
+	ws.Options.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
 	c.App.Metadata[workspaceKey] = ws
 	return ws
 }

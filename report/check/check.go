@@ -11,6 +11,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -42,26 +43,33 @@ func Make(seen Observation, o Options) (*Report, error) {
 		seen.Snapshot.Withhold(state.DescribeQuorumAPI) // in the view, which is a copy
 		seen.VotersErr = nil
 	}
+	unread := seen.Snapshot.UnexpectedUnread()
+	if seen.VotersErr != nil {
+		unread = append(unread, state.NewUnread(state.PartQuorum, "", seen.VotersErr))
+	}
 	all := newBrokers(seen.Snapshot, d.Brokers)
 	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)
 	if err != nil {
 		return nil, err
 	}
 	o.WithoutRacks = slices.Concat(o.WithoutRacks, ofSites)
-	stopping, err := all.nodesToStop(o, seen.Voters)
+	knowsAllNodes := seen.VotersErr == nil && !seen.Snapshot.IsUnread(state.PartFencedBrokers)
+	stopping, err := all.nodesToStop(o, seen.Voters, knowsAllNodes)
 	if err != nil {
 		return nil, err
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
 	absent, empty := c.brokerFindings()
-	reasons := slices.Concat(absent, c.quorumFindings(), c.unreadFindings(), partitions)
+	needed, notNeeded := c.unreadFindings(unread)
+	reasons := slices.Concat(absent, c.quorumFindings(), needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		reasons = []Finding{{Code: NotOffered, Summary: "The cluster does not list its replicas, so the effect of a stop is unknown"}}
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(empty, accepted, c.notOffered(), c.notChecked(o)))
+	r.Warnings = state.NotNil(slices.Concat(empty, accepted, notNeeded, c.notOffered(), c.notChecked(o)))
+	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
 	r.Findings = otherFindings(d, seen.Snapshot)
@@ -81,7 +89,7 @@ func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagno
 
 // Unreadable returns the failed check of a cluster that could not be read.
 func Unreadable(clusterID string, at time.Time, o Options, why error) *Report {
-	return newReport(clusterID, at, o, []Finding{{Code: Unknown, Summary: "Cannot read the cluster", Detail: why.Error()}})
+	return newReport(clusterID, at, o, []Finding{{Code: Unknown, Summary: "Cannot read the cluster", Detail: findings.WhyUnread(state.NewUnread(state.PartMetadata, "", why))}})
 }
 
 func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Report {
@@ -114,26 +122,25 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 type brokers map[state.BrokerID]broker
 
 type broker struct {
-	rack      string
-	alive     bool
-	dead      bool   // declared so, and it does not answer
-	whySilent string // why a broker that is listed as alive gave no answer, or ""
+	rack    string
+	alive   bool
+	dead    bool          // declared so, and it does not answer
+	silence *state.Unread // why a broker that is listed as alive gave no answer, or nil
 }
 
 // newBrokers combines what a snapshot and a configuration say of the brokers.
 //
 // Kafka lists a broker that was killed as alive and in sync until its session expires. Only
-// a broker itself reports its log dirs, so that answer proves that it runs.
+// a broker itself reports its log dirs, so an answer or a refusal proves that it runs.
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
-	whySilent := map[string]string{}
-	for _, u := range s.Unread {
-		if u.What == "log_dirs" {
-			whySilent[u.Name] = cmp.Or(u.Reason, "no answer")
-		}
-	}
 	all := brokers{}
 	for _, b := range s.Brokers {
-		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, whySilent: whySilent[strconv.Itoa(int(b.ID))]}
+		known := broker{rack: b.Rack, alive: b.Alive}
+		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
+		if isUnread && (u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == "") {
+			known.silence = &u
+		}
+		all[b.ID] = known
 	}
 	for _, d := range declared {
 		b, known := all[d.ID]
@@ -141,7 +148,7 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 			continue
 		}
 		b.rack = cmp.Or(b.rack, d.Rack)
-		answers := b.alive && b.whySilent == ""
+		answers := b.alive && b.silence == nil
 		if d.Dead && !answers {
 			b.dead = true
 			b.alive = false
@@ -151,8 +158,9 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	return all
 }
 
-// nodesToStop returns the nodes that the options stop, sorted.
-func (all brokers) nodesToStop(o Options, voters []state.Voter) ([]state.BrokerID, error) {
+// nodesToStop returns the nodes that the options stop, sorted. An id that is not listed is an error
+// only if all nodes are known.
+func (all brokers) nodesToStop(o Options, voters []state.Voter, knowsAllNodes bool) ([]state.BrokerID, error) {
 	chosen := slices.Clone(o.WithoutBrokers)
 	var nodes []state.BrokerID
 	var racks []string
@@ -168,7 +176,7 @@ func (all brokers) nodesToStop(o Options, voters []state.Voter) ([]state.BrokerI
 	for _, v := range voters {
 		nodes = append(nodes, v.ID)
 	}
-	if missing := state.Without(chosen, nodes); len(missing) > 0 {
+	if missing := state.Without(chosen, nodes); len(missing) > 0 && knowsAllNodes {
 		return nil, fmt.Errorf("the cluster has no broker %d\nIts brokers and controllers: %s",
 			missing[0], phrase.List("%d", sortedSet(nodes)))
 	}
@@ -207,11 +215,11 @@ func (c checker) brokerFindings() (found, empty []Finding) {
 				Detail:  fmt.Sprintf(`Start it. If it never comes back, declare: broker "%d" { dead = true }`, id),
 				Brokers: []state.BrokerID{id},
 			})
-		case b.whySilent != "":
+		case b.silence != nil:
 			found = append(found, Finding{
 				Code:    BrokerSilent,
 				Summary: fmt.Sprintf("Broker %d does not answer", id),
-				Detail:  "Asked for its log dirs: " + b.whySilent + "\nCheck that it runs, and that ballast can reach and describe it.",
+				Detail:  findings.WhyUnread(*b.silence),
 				Brokers: []state.BrokerID{id},
 			})
 		}
@@ -222,9 +230,6 @@ func (c checker) brokerFindings() (found, empty []Finding) {
 // quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without
 // it, no partition gets a new leader.
 func (c checker) quorumFindings() []Finding {
-	if c.VotersErr != nil {
-		return []Finding{{Code: Unknown, Summary: "Cannot read the KRaft quorum", Detail: c.VotersErr.Error()}}
-	}
 	var missing []state.BrokerID
 	for _, v := range c.Voters {
 		b, isBroker := c.brokers[v.ID]
@@ -247,26 +252,32 @@ func (c checker) quorumFindings() []Finding {
 	}}
 }
 
-// neededReads are the parts of a snapshot without which it can hide a problem.
-var neededReads = []struct {
-	what    state.Part
-	summary string
-}{
-	{what: "topic", summary: "Cannot read all topics"},
-	{what: "replicas", summary: "Brokers have replicas of topics that ballast cannot see"},
-	{what: "metadata", summary: "The brokers disagree about the state of the cluster"},
-	{what: "fenced_brokers", summary: "Cannot read which brokers are down"},
+// unreadFindings names what could not be read: the parts that the verdict needs, and the others. It
+// leaves out the brokers that have a finding of their own, or are declared dead.
+func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
+	unread = lists.Filter(unread, func(u state.Unread) bool {
+		id, ofBroker := u.Broker()
+		return !ofBroker || c.brokers[id].silence == nil || c.stops(id) || u.What == state.PartMetadata
+	})
+	describe := func(list []state.Unread) []Finding {
+		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding { return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail} })
+	}
+	return describe(lists.Filter(unread, c.needs)), describe(slices.DeleteFunc(unread, c.needs))
 }
 
-// unreadFindings names what could not be read, with the first reason of each kind.
-func (c checker) unreadFindings() (found []Finding) {
-	for _, needed := range neededReads {
-		i := slices.IndexFunc(c.Snapshot.Unread, func(u state.Unread) bool { return u.What == needed.what })
-		if i >= 0 {
-			found = append(found, Finding{Code: Unknown, Summary: needed.summary, Detail: c.Snapshot.Unread[i].Reason})
-		}
+// needs reports whether a part can hide a reason to fail. A new part does, until it is listed here.
+func (c checker) needs(u state.Unread) bool {
+	switch u.What {
+	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
+		return false
+	case state.PartTopicConfig:
+		return false // each partition whose min ISR is unknown is a reason
+	case state.PartLogDirs: // they show that the broker runs, and topics that the metadata hides
+		id, _ := u.Broker()
+		return !c.stops(id) || c.brokers[id].silence == nil
+	default:
+		return true
 	}
-	return found
 }
 
 // notOffered says once what the check skips because the cluster does not offer it.

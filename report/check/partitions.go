@@ -44,7 +44,7 @@ var partitionWords = []struct {
 		code:   Unknown,
 		one:    "partition has an unknown min.insync.replicas",
 		many:   "partitions have an unknown min.insync.replicas",
-		detail: "ballast needs DescribeConfigs on each topic.",
+		detail: "ballast needs an answer to DescribeConfigs for each topic.",
 	}, {
 		code:   CannotSurvive,
 		one:    "partition can never survive this stop",

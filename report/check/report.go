@@ -33,6 +33,7 @@ type Report struct {
 	Findings []diag.Diagnostic `json:"findings,omitempty"`
 	Leaders  []LeaderChange    `json:"leaders"`           // of the brokers that would lead more partitions
 	Busiest  *state.Peak       `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
+	Unread   []state.Unread    `json:"unread,omitempty"`  // without the parts of brokers that are down; Reasons and Warnings have them in words
 }
 
 // Finding is one result of a check.

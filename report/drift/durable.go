@@ -14,7 +14,7 @@ import (
 // of brokers are not listed by topic.
 func removedBy(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
-	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "acls_unknown" })
+	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
 	var moves topicMoves
 	for e := range p.Edits() {
 		if e.Change != moves.change {
@@ -24,6 +24,7 @@ func removedBy(p *plans.Plan) []Item {
 		switch {
 		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
 		case e.Field == plans.FieldACL && aclsUnknown:
+		case e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address):
 		case e.Field == plans.FieldReplicas:
 			moves.add(e.Assignment)
 		default:
@@ -31,6 +32,12 @@ func removedBy(p *plans.Plan) []Item {
 		}
 	}
 	return append(items, moves.differences()...)
+}
+
+func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
+	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code == plans.CordonUnknown && d.Address == string(broker)
+	})
 }
 
 // differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.

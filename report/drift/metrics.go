@@ -25,9 +25,10 @@ func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
 		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(success.Unix()))
 	}
 	m.addDrift(r)
-	m.addPending(r.Pending)
-	m.addHealth(r.Transient)
-	m.addLeftovers(r.Leftovers)
+	m.addUnread(r.Unread)
+	m.addPending(r)
+	m.addHealth(r)
+	m.addLeftovers(r)
 	m.addBrokers(r.Brokers)
 	m.addFailover(r.Failover)
 	m.addLogDirs(r.withLogDirs)
@@ -79,7 +80,7 @@ func (m metrics) addDrift(r *Report) {
 		}
 		m.gauge("ballast_principals_undeclared", "Principals with ACLs that no block manages.", float64(len(names)))
 	}
-	m.gauge("ballast_drift_errored", "1 if the configuration has errors, so that differences can be missing, else 0.", oneIf(r.Errored))
+	m.gauge("ballast_drift_errored", "1 if errors can hide differences, else 0.", oneIf(r.Errored))
 	broken := m.vector("ballast_team_errored", "1 for each team with errors.", "team")
 	for _, team := range r.BrokenTeams {
 		broken.WithLabelValues(team).Set(1)
@@ -100,34 +101,59 @@ func (m metrics) addDrift(r *Report) {
 	}
 }
 
-func (m metrics) addPending(keys []Pending) {
-	var oldest int64
-	for _, key := range keys {
-		oldest = max(oldest, key.AgeSeconds)
+func (m metrics) addUnread(list []state.Unread) {
+	unread := m.vector("ballast_unread", "Parts of the cluster that could not be read, by kind and cause.", "what", "cause", "broker")
+	for _, u := range list {
+		broker := ""
+		if _, ofBroker := u.Broker(); ofBroker {
+			broker = u.Name
+		}
+		unread.WithLabelValues(label(string(u.What)), label(string(u.Cause)), broker).Inc()
 	}
-	m.gauge("ballast_pending_keys", "Merged changes that are not applied yet.", float64(len(keys)))
-	m.gauge("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest))
 }
 
-func (m metrics) addHealth(transient []Item) {
+// count adds a number of problems. If parts are unread that could show more, it has no sample instead of 0.
+func (m metrics) count(name, help string, value float64, isIncomplete bool) {
+	if value > 0 || !isIncomplete {
+		m.gauge(name, help, value)
+	}
+}
+
+func (m metrics) addPending(r *Report) {
+	var oldest int64
+	for _, key := range r.Pending {
+		oldest = max(oldest, key.AgeSeconds)
+	}
+	m.count("ballast_pending_keys", "Merged changes that are not applied yet.", float64(len(r.Pending)), r.IsUnread(state.PartJournal))
+	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), r.IsUnread(state.PartJournal))
+}
+
+func (m metrics) addHealth(r *Report) {
 	count := map[Kind]float64{}
-	for _, item := range transient {
+	for _, item := range r.Transient {
 		count[item.Kind] += float64(max(1, item.Count))
 	}
 	m.gauge("ballast_partitions_offline", "Partitions without a leader.", count[Offline])
-	m.gauge("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.", count[UnderMinISR])
+	m.count("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
+		count[UnderMinISR], r.IsUnread(state.PartTopicConfig))
 	m.gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
-	m.gauge("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight])
+	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight], r.IsUnread(state.PartReassignments))
 	m.gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
-	m.gauge("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker])
+	m.count("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker], r.IsUnread(state.PartFencedBrokers))
 }
 
-func (m metrics) addLeftovers(items []Item) {
+func (m metrics) addLeftovers(r *Report) {
 	byKind := m.vector("ballast_leftovers", "Settings that maintenance may have left behind, by kind.", "kind")
-	for _, kind := range []Kind{Cordon, Throttle, LowMinISR} {
-		byKind.WithLabelValues(string(kind)).Set(0)
+	for kind, shownBy := range map[Kind][]state.Part{
+		Cordon:    {state.PartLogDirs},
+		Throttle:  {state.PartBrokerConfig, state.PartTopicConfig, state.PartReassignments},
+		LowMinISR: {state.PartTopicConfig},
+	} {
+		if !r.IsUnread(shownBy...) {
+			byKind.WithLabelValues(string(kind)).Set(0)
+		}
 	}
-	for _, item := range items {
+	for _, item := range r.Leftovers {
 		byKind.WithLabelValues(string(item.Kind)).Inc()
 	}
 }

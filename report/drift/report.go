@@ -34,6 +34,9 @@ type Report struct {
 	Failover    *state.Failover       `json:"failover,omitempty"`    // nil if traffic is unknown
 	Diagnostics []diag.Diagnostic     `json:"diagnostics,omitempty"` // the errors
 	Warnings    []diag.Diagnostic     `json:"warnings,omitempty"`    // findings and policies; they are not drift
+	Unread      []state.Unread        `json:"unread,omitempty"`      // without the parts of brokers that are down
+
+	UnreadWarnings []diag.Diagnostic `json:"-"` // Unread in words, without the parts that are errors
 
 	withLogDirs   []state.Broker // those with several log dirs or a failed one, for metrics
 	onlyTeamsFail bool           // all errors belong to teams, and the others are watched
@@ -122,6 +125,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Brokers = loads(s, d)
 		r.Failover = s.Failover(s, d.Sites.Of)
 		r.addLogDirs(p, s, d)
+		r.addUnread(s)
 	}
 	r.Drifted = r.hasDrift()
 	return r
@@ -132,7 +136,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	for _, d := range list {
 		switch {
-		case d.Severity == diag.SeverityError || d.Code == "acls_unknown" || d.Code == "config_unreadable":
+		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
 			d.Severity = diag.SeverityError
 			r.Diagnostics = append(r.Diagnostics, d)
 			r.Errored = true

@@ -31,7 +31,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 	}
 	plan, err := recorded.Begin.DecodePlan(rep.Journal)
 	if err != nil {
-		rep.Unread = append(rep.Unread, Unread{What: "plan", Reason: err.Error()})
+		rep.addUnread(state.PartPlan, "", err)
 		return
 	}
 	progress := &Progress{Plan: plan.Digest}

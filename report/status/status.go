@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -43,6 +45,8 @@ type Report struct {
 	Brokers []Broker `json:"brokers"`
 	Unread  []Unread `json:"unread"`
 
+	NoBrokerAnswers bool `json:"-"` // see state.Snapshot.NoBrokerAnswers
+
 	Failover *state.Failover `json:"failover,omitempty"` // nil if traffic is unknown
 	// SiteLosses has the damage if each site fails. It counts only the topics and configs that were read.
 	SiteLosses []plans.Loss `json:"site_losses,omitempty"`
@@ -73,9 +77,24 @@ type Unread struct {
 	Address string      `json:"address,omitempty"`
 }
 
-// UnreadLock is the Unread.What of the journal's lock. With it, an apply can be running although
-// the report has no Holder.
-const UnreadLock = "lock"
+// IsUnread reports whether one of some parts could not be read, other than of a broker that is down.
+// If the lock is unread, an apply can be running although the report has no Holder.
+func (rep *Report) IsUnread(parts ...state.Part) bool {
+	return slices.ContainsFunc(rep.UnexpectedUnread(), func(u state.Unread) bool { return slices.Contains(parts, u.What) })
+}
+
+// UnexpectedUnread returns Unread without the parts of brokers that are down.
+func (rep *Report) UnexpectedUnread() []state.Unread {
+	s := state.Snapshot{
+		Brokers: lists.Map(rep.Brokers, func(b Broker) state.Broker { return state.Broker{ID: b.ID, Alive: b.Alive} }),
+		Unread:  lists.Map(rep.Unread, func(u Unread) state.Unread { return state.Unread(u) }),
+	}
+	return s.UnexpectedUnread()
+}
+
+func (rep *Report) addUnread(what state.Part, name string, err error) {
+	rep.Unread = append(rep.Unread, Unread(state.NewUnread(what, name, err)))
+}
 
 // Move is a move in flight.
 type Move struct {
@@ -166,7 +185,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	snap = d.Cluster.View(snap)
 	rep := newReport(snap, from.Now())
 	recorded := rep.readJournal(ctx, from.Journal, began)
-	stored, err := readSizes(ctx, from.Cluster, snap)
+	stored, err := rep.readSizes(ctx, from.Cluster, snap)
 	if err != nil {
 		return nil, err
 	}
@@ -195,6 +214,8 @@ func newReport(snap *state.Snapshot, at time.Time) *Report {
 		Throttles: []Throttle{},
 		Brokers:   []Broker{},
 		Unread:    []Unread{},
+
+		NoBrokerAnswers: snap.NoBrokerAnswers(),
 	}
 	for _, u := range snap.Unread {
 		rep.Unread = append(rep.Unread, Unread(u))
@@ -227,7 +248,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	if rep.Unfinished {
 		holder, err := j.HeldBy(ctx)
 		if err != nil {
-			rep.Unread = append(rep.Unread, Unread{What: UnreadLock, Reason: err.Error()})
+			rep.addUnread(state.PartLock, "", err)
 		}
 		rep.Holder = (*Holder)(holder)
 	}
@@ -253,11 +274,13 @@ type sizes struct {
 	brokers  map[state.BrokerID]int64
 }
 
-func readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
+// readSizes asks the brokers that have just reported their log dirs. It does not wait for the others again.
+func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
-	dirs, errs, err := c.LogDirs(ctx, snap.LiveBrokers())
+	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }))
 	for i, d := range dirs {
 		if errs[i] != nil {
+			rep.addUnread(state.PartLogDirs, fmt.Sprint(d.Broker), errs[i])
 			continue
 		}
 		s.brokers[d.Broker] = 0

@@ -21,19 +21,28 @@ import (
 // Access reads all ACLs, which needs Describe on the cluster. If that fails, the result
 // says why. The error is only that of the context.
 func (c *Client) Access(ctx context.Context) (*state.Access, error) {
-	acls, err := describeACLs(ctx, c.readFromAny())
-	if errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion) {
-		return &state.Access{}, nil
+	var s state.Snapshot
+	err := c.AddAccess(ctx, &s)
+	return s.Access, err
+}
+
+// AddAccess is Access for a snapshot. If the ACLs cannot be read, it lists them as unread, too.
+func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
+	switch acls, err := describeACLs(ctx, c.readFromAny()); {
+	case errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion):
+		s.Access = &state.Access{}
+	case err != nil:
+		unread := state.NewUnread(state.PartACLs, "", err)
+		s.Access = &state.Access{Authorizer: true, Unreadable: unread.Reason}
+		s.Unread = append(s.Unread, unread)
+	default:
+		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
+		groups, _, _ := c.ListGroups(ctx) // only for a warning
+		for _, g := range groups {
+			s.Access.Groups = append(s.Access.Groups, g.Name)
+		}
 	}
-	if err != nil {
-		return &state.Access{Authorizer: true, Unreadable: state.NewUnread(state.PartACLs, "", err).Reason}, ctx.Err()
-	}
-	access := &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
-	groups, _, _ := c.ListGroups(ctx) // only for a warning
-	for _, g := range groups {
-		access.Groups = append(access.Groups, g.Name)
-	}
-	return access, ctx.Err()
+	return ctx.Err()
 }
 
 // ACLsFrom reads the ACLs that one broker enforces, sorted.

@@ -47,7 +47,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	if misrouted := lists.Filter(failures, func(u state.Unread) bool { return u.Cause == state.CauseMisrouted }); len(misrouted) > 0 {
 		return &AddressError{Failures: misrouted}
 	}
-	if len(live) > 0 && !slices.ContainsFunc(failures, func(u state.Unread) bool { return !u.Cause.IsConnectionFailure() }) {
+	if s.NoBrokerAnswers() {
 		return &AddressError{Failures: failures, Snapshot: s}
 	}
 	return nil

@@ -95,6 +95,13 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
+// probe checks all brokers at the same time, after a request has waited for long.
+func (d *directory) probe() {
+	for _, b := range d.ranked() {
+		b.Probe()
+	}
+}
+
 // close closes all connections.
 func (d *directory) close() {
 	d.mu.Lock()

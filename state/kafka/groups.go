@@ -87,28 +87,31 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 	if listing.Type == state.ConsumerGroup {
 		return describeConsumerGroup(ctx, from, listing.Name)
 	}
-	group, err := describeClassicGroup(ctx, from, listing.Name)
+	group, err := readClassicGroup(ctx, from, listing.Name)
+	if err == nil {
+		return classicGroup(group), nil
+	}
 	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
 		// Brokers on which that type is turned off refuse the request.
 		if other, otherErr := describeConsumerGroup(ctx, from, listing.Name); otherErr == nil || isUnanswered(otherErr) {
 			return other, otherErr
 		}
 	}
-	return group, err
+	return state.Group{}, err
 }
 
 var errGroupNotMentioned = errors.New("the coordinator's answer does not mention this group")
 
-func describeClassicGroup(ctx context.Context, from requester, name string) (state.Group, error) {
+func readClassicGroup(ctx context.Context, from requester, name string) (*kmsg.DescribeGroupsResponseGroup, error) {
 	resp, err := (&kmsg.DescribeGroupsRequest{Groups: []string{name}}).RequestWith(ctx, from)
 	if err != nil || len(resp.Groups) == 0 {
-		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
+		return nil, cmp.Or(err, errGroupNotMentioned)
 	}
 	g := &resp.Groups[0]
 	if g.ErrorCode == 0 && g.State == "Dead" && len(g.Members) == 0 { // older versions have no error for this
-		return state.Group{}, noSuchGroup(name)
+		return nil, noSuchGroup(name)
 	}
-	return classicGroup(g), kafkaError(g.ErrorCode, g.ErrorMessage)
+	return g, kafkaError(g.ErrorCode, g.ErrorMessage)
 }
 
 func describeConsumerGroup(ctx context.Context, from requester, name string) (state.Group, error) {

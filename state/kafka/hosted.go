@@ -66,25 +66,27 @@ func inferMoves(s *state.Snapshot) {
 	}
 }
 
-// DeniesReassignments reports whether the cluster denies reassignments whatever our rights are.
-// Kafka cannot validate one, so it sends a request without any. That changes nothing. The error says
-// why the answer is unknown.
-func (c *Client) DeniesReassignments(ctx context.Context) (bool, error) {
-	err := c.readFromController(ctx, func(from requester) error {
+// ReassignmentDenial returns the refusal of a cluster that denies reassignments whatever our rights
+// are, or nil. Kafka cannot validate one, so it sends a request without any. That changes nothing.
+// err says why the result is unknown.
+func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
+	denial = c.readFromController(ctx, func(from requester) error {
 		_, err := c.sendReassignments(ctx, from, nil)
 		return err
 	})
-	switch {
-	case lacksRight(err): // plain Kafka says so only to those who lack Alter
-		allowed, err := c.clusterOperations(ctx)
-		if state.CauseOf(err).IsDenial() {
-			return false, nil
-		}
-		return allowed != nil && allowed.has(state.OpAlter), err
-	case state.CauseOf(err).IsDenial():
-		return true, nil
+	if !state.CauseOf(denial).IsDenial() {
+		return nil, denial
 	}
-	return false, err
+	if !lacksRight(denial) {
+		return denial, nil
+	}
+	switch allowed, err := c.clusterOperations(ctx); {
+	case err != nil && !state.CauseOf(err).IsDenial():
+		return nil, err
+	case allowed != nil && allowed.has(state.OpAlter): // plain Kafka would accept it
+		return denial, nil
+	}
+	return nil, nil
 }
 
 // AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are
@@ -104,7 +106,15 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
 		// Kafka refuses some resets of retention only because they conflict with other configs.
 		_, isKafkas := state.TopicConfigNamed(key)
-		if !(isKafkas && state.IsRetentionKey(key)) && len(c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})) > 0 {
+		if isKafkas && state.IsRetentionKey(key) {
+			continue
+		}
+		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
+		if err != nil {
+			s.Unread = append(s.Unread, state.NewUnread(state.PartValidation, "", err))
+			break
+		}
+		if len(refusals) > 0 {
 			fixed = append(fixed, key)
 		}
 	}

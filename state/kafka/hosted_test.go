@@ -42,7 +42,7 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-				if denies, err := client.DeniesReassignments(t.Context()); denies || err != nil {
+				if refusal, err := client.ReassignmentDenial(t.Context()); refusal != nil || err != nil {
 					t.Error("Kafka denies no reassignments:", err)
 				}
 				for _, api := range state.OptionalAPIs {
@@ -60,9 +60,9 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 				if _, err := client.Voters(t.Context()); !state.CauseOf(err).IsDenial() {
 					t.Error(err)
 				}
-				denies, err := client.DeniesReassignments(t.Context())
-				if lacksOnlyTheRight := name == "authorization"; denies == lacksOnlyTheRight || err != nil {
-					t.Errorf("denies reassignments: %t, %v", denies, err)
+				refusal, err := client.ReassignmentDenial(t.Context())
+				if lacksOnlyTheRight := name == "authorization"; (refusal == nil) != lacksOnlyTheRight || err != nil {
+					t.Errorf("the denial of reassignments: %v, %v", refusal, err)
 				}
 				if took := time.Since(began); took > time.Second {
 					t.Errorf("the denials took %s", took)

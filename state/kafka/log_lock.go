@@ -11,7 +11,9 @@ import (
 
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/state"
 	"ballast/state/kafka/connection"
 )
 
@@ -50,28 +52,31 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	if !l.client.mayHaveGroups(ctx) {
 		return nil, false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout)
-	defer cancel()
-	r, err := l.topicClient.DescribeGroups(ctx, &kafka.DescribeGroupsRequest{GroupIDs: []string{l.opts.Topic}})
-	if err != nil {
-		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", connection.ExplainFailure(ctx, err)))
+	var group *kmsg.DescribeGroupsResponseGroup
+	err = l.client.readFromCoordinator(ctx, l.opts.Topic, func(from requester) (err error) {
+		group, err = readClassicGroup(ctx, from, l.opts.Topic)
+		return err
+	})
+	switch {
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return nil, false, nil
+	case lacksRight(err):
+		return nil, false, l.missingRight(ctx, state.Right{Operation: state.OpRead, Group: l.opts.Topic})
+	case errors.As(err, new(*state.Error)):
+		return nil, false, fmt.Errorf("%w: %w", errHolderUnknown, err)
+	case err != nil:
+		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", err))
 	}
-	for _, g := range r.Groups {
-		err := fromKafkaGo(g.Error)
-		if lacksRight(err) {
-			return nil, false, fmt.Errorf("reading the lock of topic %q: needs Read on the group %q", l.opts.Topic, l.opts.Topic)
+	for _, m := range group.Members {
+		var assignment kmsg.ConsumerMemberAssignment
+		var subscription kmsg.ConsumerMemberMetadata
+		if assignment.ReadFrom(m.MemberAssignment) == nil && len(assignment.Topics) > 0 {
+			_ = subscription.ReadFrom(m.ProtocolMetadata) // a member that is not ours claims nothing
+			return readClaim(subscription.UserData).Holder, true, nil
 		}
-		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return nil, false, fmt.Errorf("%w: %w", errHolderUnknown, err)
-		}
-		for _, m := range g.Members {
-			if len(m.MemberAssignments.Topics) > 0 {
-				return readClaim(m.MemberMetadata.UserData).Holder, true, nil
-			}
-		}
-		if len(g.Members) > 0 {
-			return nil, false, fmt.Errorf("%w: its group is rebalancing", errHolderUnknown)
-		}
+	}
+	if len(group.Members) > 0 {
+		return nil, false, fmt.Errorf("%w: its group is rebalancing", errHolderUnknown)
 	}
 	return nil, false, nil
 }
@@ -113,6 +118,12 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, 
 	if errors.Is(err, errHeldByAnother) {
 		who, _, _ := l.Holder(ctx)
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
+	}
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return nil, "", l.missingRight(ctx, state.Right{Operation: state.OpRead, Group: l.opts.Topic})
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, "", l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return nil, "", l.unavailable(err)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/state"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -14,12 +16,12 @@ import (
 // fetches only the messages that it has not seen.
 func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 	l.last = recordID{}
-	s, err := l.client.Metadata(ctx, []string{l.opts.Topic})
+	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
 	if err != nil {
 		return nil, err
 	}
 	if slices.Contains(s.Unread, hiddenTopic(l.opts.Topic)) {
-		return nil, fmt.Errorf("reading the journal's topic %q: needs Read on the topic", l.opts.Topic)
+		return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
 	}
 	t := s.Topic(l.opts.Topic)
 	if t == nil && l.lock == nil { // under the lock it exists, whatever one broker shows

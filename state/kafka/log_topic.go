@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -31,7 +32,7 @@ func (l *Log) PlaceTopic(avoid []state.BrokerID, siteOf func(rack string) string
 
 // prepareTopic creates the topic, or reads the existing one and checks that it can be used.
 func (l *Log) prepareTopic(ctx context.Context) error {
-	s, err := l.client.Metadata(ctx, []string{l.opts.Topic})
+	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
 	if err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 		})
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
 		lastResort := len(replicas)+len(candidates) == 0
-		if lastResort || !l.isCordoned(ctx, b.ID) {
+		if lastResort || !l.isUnsuitable(ctx, b.ID) {
 			inSite[siteOf(b)]++
 			inRack[b.Rack]++
 			replicas = append(replicas, b.ID)
@@ -81,10 +82,10 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 	return replicas
 }
 
-// isCordoned reports whether a broker is known to take no new replicas (KIP-1066).
-func (l *Log) isCordoned(ctx context.Context, id state.BrokerID) bool {
+// isUnsuitable reports whether a broker cannot be reached, or is known to take no new replicas (KIP-1066).
+func (l *Log) isUnsuitable(ctx context.Context, id state.BrokerID) bool {
 	dirs, err := l.client.logDirsOf(ctx, id)
-	return err == nil && state.AllCordoned(dirs.Dirs)
+	return state.CauseOf(err).IsConnectionFailure() || (err == nil && state.AllCordoned(dirs.Dirs))
 }
 
 // newTopics returns the requests that can create the topic, the best first. Hosted clusters
@@ -108,8 +109,7 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 		}
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		right := state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}
-		return fmt.Errorf("cannot create the journal: ballast needs %s\nNothing was written. Grant it:\n  %s", right, right.GrantCommand(""))
+		return fmt.Errorf("%w. Nothing was written", l.missingRight(ctx, state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}))
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another run was faster
 		return fmt.Errorf("creating the journal's topic %q: %w", l.opts.Topic, err)
@@ -164,4 +164,13 @@ func (l *Log) notAJournal(why string) error {
 // unavailable returns the error for a log whose brokers do not serve it now.
 func (l *Log) unavailable(why error) error {
 	return fmt.Errorf("the journal's topic %q is unavailable: %w. %s", l.opts.Topic, why, l.opts.Advice)
+}
+
+// missingRight returns the error for a right that the journal or its lock needs, with the command that grants it.
+func (l *Log) missingRight(ctx context.Context, right state.Right) error {
+	principal := ""
+	if own := l.client.Principals(ctx); len(own) > 0 {
+		principal = phrase.ShellWord(own[0])
+	}
+	return &state.MissingRightError{Subject: "the journal", Right: right, Principal: principal}
 }

@@ -154,37 +154,31 @@ func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 
 // AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets its
 // time to that of this reading. It reads no records. Offsets that cannot be read stay unknown,
-// and the returned sentences say why. The error is that of ctx.
-func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) (unknown []string, err error) {
-	queries := s.OffsetQueries()
+// and are listed in Unread. The error is that of ctx.
+func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	// A rate compares sizes with offsets, so both must be of the same moment.
 	start := time.Now()
 	var reading sync.WaitGroup
 	reading.Go(func() { c.updateSizes(ctx, s) })
-	offsets, err := c.PartitionOffsets(ctx, queries)
+	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	reading.Wait()
 	s.TakenAt = start.Add(time.Since(start) / 2).UTC().Truncate(time.Millisecond)
-	if err != nil {
-		return nil, err
+	for _, leader := range slices.Sorted(maps.Keys(errs)) {
+		s.Unread = append(s.Unread, state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
 	}
-	if missing := len(queries) - len(offsets); missing > 0 {
-		unknown = append(unknown, fmt.Sprintf("No leader returned the offsets of %d of %d partitions.", missing, len(queries)))
-	}
-	committed, groupsErr := c.committedOffsets(ctx)
-	if groupsErr != nil {
-		unknown = append(unknown, fmt.Sprintf("Cannot read the offsets of %v.", groupsErr))
-	}
+	committed, unread := c.committedOffsets(ctx)
+	s.Unread = append(s.Unread, unread...)
 	noGroups := map[string]int64{}
 	for tp, ends := range offsets {
 		positions := &state.Positions{Offsets: ends, Committed: committed[tp]}
-		if groupsErr == nil && positions.Committed == nil {
+		if len(unread) == 0 && positions.Committed == nil {
 			positions.Committed = noGroups
 		}
 		if p := s.Partition(tp); p != nil {
 			p.Offsets = positions
 		}
 	}
-	return unknown, ctx.Err()
+	return ctx.Err()
 }
 
 // updateSizes reads the sizes of the partitions again, from the leaders that reported them.
@@ -203,36 +197,34 @@ func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 }
 
 // committedOffsets reads the offsets of all consumer groups, by partition and group. If one
-// group cannot be read, it returns none: that group could be reading any partition.
-func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, error) {
+// group cannot be read, it returns only why: that group could be reading any partition.
+func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, []state.Unread) {
 	// Without this right, Kafka lists only some of the groups, and does not say so.
 	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
-	if err != nil {
-		return nil, fmt.Errorf("the consumer groups: %w", err)
-	}
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("all consumer groups: needs %s", missing[0])
+		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
 	}
-	groups, unread, err := c.ListGroups(ctx)
 	if err != nil {
-		return nil, err
+		return nil, []state.Unread{state.NewUnread(state.PartGroups, "", err)}
 	}
+	groups, unread, _ := c.ListGroups(ctx) // the caller checks ctx
 	if len(unread) > 0 {
-		return nil, fmt.Errorf("the consumer groups of broker %s: %s", unread[0].Name, unread[0].Reason)
+		return nil, unread
 	}
 	groups = slices.DeleteFunc(groups, func(g state.GroupListing) bool { return g.Type == state.ShareGroup })
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	committed := map[state.TopicPartition]map[string]int64{}
 	var mu sync.Mutex
 	inParallel(len(groups), func(i int) {
 		name := groups[i].Name
 		offsets, err := c.groupOffsets(ctx, name)
-		if err != nil {
-			stop(fmt.Errorf("consumer group %q: %s", name, err))
-		}
 		mu.Lock()
 		defer mu.Unlock()
+		if err != nil && unread == nil {
+			unread = []state.Unread{state.NewUnread(state.PartGroupOffsets, name, err)}
+			stop()
+		}
 		for tp, offset := range offsets {
 			if committed[tp] == nil {
 				committed[tp] = map[string]int64{}
@@ -240,8 +232,8 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 			committed[tp][name] = offset
 		}
 	})
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
+	if len(unread) > 0 {
+		return nil, unread
 	}
 	return committed, nil
 }

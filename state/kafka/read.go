@@ -44,7 +44,9 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if b == nil {
 			return nil, notAlive(id)
 		}
+		probe := time.AfterFunc(hedgeAfter, c.brokers.probe)
 		resp, err := b.Read(ctx, req, c.readTimeout())
+		probe.Stop()
 		if isUnanswered(err) && ctx.Err() == nil {
 			if _, _, err := c.liveBrokers(ctx); err == nil && c.brokers.withID(id) == nil {
 				return nil, notAlive(id)
@@ -91,9 +93,7 @@ func (c *Client) readFromAny() requester {
 		for slow := time.After(wait); pending > 0; {
 			select {
 			case <-slow:
-				for _, b := range unasked {
-					b.Probe()
-				}
+				c.brokers.probe()
 				askNext()
 				wait *= 4
 				slow = time.After(wait)

@@ -187,9 +187,8 @@ func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 	noRights := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
 	s.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
 	snap := s.Snapshot()
-	unknown, err := connect(t, s).AddOffsets(t.Context(), snap)
-	must(t, err)
-	if committed := snap.Topics[0].Partitions[0].Offsets.Committed; committed != nil || len(unknown) != 1 {
-		t.Errorf("committed offsets: %#v, warnings: %q", committed, unknown)
+	must(t, connect(t, s).AddOffsets(t.Context(), snap))
+	if committed := snap.Topics[0].Partitions[0].Offsets.Committed; committed != nil || !snap.IsUnread(state.PartGroups) {
+		t.Errorf("committed offsets: %#v, unread: %v", committed, snap.Unread)
 	}
 }

@@ -157,6 +157,20 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map
 	return unread
 }
 
+// mayHideTopics lists all topics as unread if we lack the right to describe any name. Without log dirs,
+// nothing else shows that the metadata leaves topics out.
+func (c *Client) mayHideTopics(ctx context.Context) []state.Unread {
+	const anyName = "any-topic-that-ballast-may-describe"
+	m, err := c.metadata(ctx, anyBroker, []string{anyName})
+	if err == nil && len(m.Topics) > 0 && m.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		err = kafkaError(m.Topics[0].ErrorCode, nil)
+	}
+	if err == nil {
+		return nil
+	}
+	return []state.Unread{state.NewUnread(state.PartTopicList, "", err)}
+}
+
 func hiddenTopic(name string) state.Unread {
 	return state.NewUnread(state.PartTopic, name, kafkaError(kerr.TopicAuthorizationFailed.Code, nil))
 }

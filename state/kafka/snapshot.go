@@ -130,7 +130,11 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unre
 			}
 		}
 	}
-	return append(unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs), c.hiddenTopics(ctx, s, onlyOnDisk)...)
+	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
+	if !slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil }) {
+		return append(unread, c.mayHideTopics(ctx)...)
+	}
+	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
 }
 
 // partitionsPerPage is how many partitions one DescribeTopicPartitions returns at most;

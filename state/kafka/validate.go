@@ -28,14 +28,17 @@ type Trial struct {
 // cluster's policy.
 //
 // A topic that is missing from the result is not proven valid: validation needs the same
-// rights as the change, and an answer within the client's timeout.
-func (c *Client) Refusals(ctx context.Context, trial Trial) map[string]error {
+// rights as the change. The error is set if a request got no answer within the client's timeout.
+func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	refusals := map[string]error{}
+	refusals = map[string]error{}
 	addIfRefused := func(topic string, err error) {
 		if isRefusal(err) {
 			refusals[topic] = err
+		}
+		if isUnanswered(err) && noAnswer == nil {
+			noAnswer = err
 		}
 	}
 	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly) // each item has the request's error
@@ -50,7 +53,7 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) map[string]error {
 	for i, err := range errs {
 		addIfRefused(trial.Configs[i].Resource.Name, err)
 	}
-	return refusals
+	return refusals, noAnswer
 }
 
 // isRefusal reports whether a cluster has refused an item because of what it asks for.

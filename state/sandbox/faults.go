@@ -27,7 +27,7 @@ type Fault struct {
 	NoAnswer  bool          // the connection is cut after it has been done
 	Unknown   bool          // the brokers do not know the request, like those of some managed services
 	Throttle  time.Duration // the throttle time in the answer, as with a quota
-	Outage    Outage        // begins at the address of the broker that gets the request; needs Options.Network
+	Outage    Outage        // begins at the addresses of all Brokers; needs Options.Network
 
 	// Rewrite changes the answer, as a broker with a stale or partial view would. It must
 	// not change lists of metadata in place: the cluster shares them.
@@ -72,8 +72,10 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 		if !f.permanent {
 			c.lastFault = c.now
 		}
-		if f.Outage != NoOutage {
-			c.Network.Fail(c.byID[broker].address(), f.Outage)
+		for _, b := range c.brokers {
+			if f.Outage != NoOutage && (f.Brokers == nil || slices.Contains(f.Brokers, state.BrokerID(b.id))) {
+				c.Network.Fail(b.address(), f.Outage)
+			}
 		}
 		effect.Delay += f.Delay
 		effect.Code = cmp.Or(f.Code, effect.Code)

@@ -26,6 +26,14 @@ groups:
         annotations:
           summary: "A merged change of {{ $labels.cluster }} has been pending for over a day. The drift job says why."
 
+      - alert: KafkaCannotBeRead
+        expr: sum by (cluster, cause, broker) (ballast_unread{cause!~"unauthorized|rejected"}) > 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The drift job cannot read all of {{ $labels.cluster }} ({{ $labels.cause }}). See its output."
+
       - alert: KafkaDriftCheckIsLate
         expr: time() - ballast_last_success_timestamp_seconds > 3 * 3600 or absent(ballast_last_success_timestamp_seconds)
         for: 15m
@@ -35,7 +43,7 @@ groups:
           summary: "No complete drift report for 3 hours. Reviews fail once the snapshot is a day old."
 
       - alert: KafkaPartitionsCannotBeWritten
-        expr: ballast_partitions_offline + ballast_partitions_under_min_isr > 0
+        expr: ballast_partitions_offline > 0 or ballast_partitions_under_min_isr > 0
         for: 1m
         labels:
           severity: critical

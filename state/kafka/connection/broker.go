@@ -46,17 +46,18 @@ type Broker struct {
 	lifetime  context.Context
 	stop      context.CancelFunc
 
-	mu         sync.Mutex
-	changed    chan struct{} // is closed and replaced when a connection is opened, released or fails
-	idle       []*conn       // the last used one is at the end
-	busy       int
-	versions   Versions // nil until it has answered
-	connecting bool
-	attempts   int   // to connect; counts those that have ended
-	failure    error // of the last attempt; nil if the broker has answered since
-	silent     bool
-	heardAt    time.Time      // when it last sent a part of an answer
-	refuses    map[int16]bool // the API keys at which it closes the connection
+	mu           sync.Mutex
+	changed      chan struct{} // is closed and replaced when a connection is opened, released or fails
+	idle         []*conn       // the last used one is at the end
+	busy         int
+	versions     Versions // nil until it has answered
+	connecting   bool
+	attempts     int       // to connect; counts those that have ended
+	failure      error     // of the last attempt; nil if the broker has answered since
+	failingSince time.Time // when the first of the failed attempts began
+	silent       bool
+	heardAt      time.Time      // when it last sent a part of an answer
+	refuses      map[int16]bool // the API keys at which it closes the connection
 }
 
 // NewBroker returns the Broker at an address, without connecting. clusterID is "" for a bootstrap
@@ -357,6 +358,9 @@ func (b *Broker) connect() (silent bool) {
 	defer b.mu.Unlock()
 	defer b.notify()
 	b.attempts++
+	if b.failure == nil {
+		b.failingSince = began
+	}
 	b.failure = err
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
 	b.silent = err != nil && tookLong && !b.heardAt.After(began)
@@ -370,9 +374,10 @@ func (b *Broker) connect() (silent bool) {
 // Dial opens a connection for kafka-go. It fails if the broker does not return its versions within
 // the timeout: a broker that hangs still accepts connections, and kafka-go would keep choosing it.
 func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
-	if err := b.Silence(); err != nil {
+	if err := b.silence(); err != nil {
 		return nil, err
 	}
+	defer time.AfterFunc(probeAfter, b.Probe).Stop() // so that nobody else waits for it again
 	c, err := b.open(ctx, timeout)
 	if err != nil {
 		return nil, err
@@ -381,8 +386,18 @@ func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, err
 	return c.stream, c.socket.SetDeadline(time.Time{})
 }
 
-// Silence returns the *state.NoAnswerError of a broker that is known to be silent, or nil.
-func (b *Broker) Silence() error {
+// FailingFor returns for how long no connection could be opened, or 0 if the broker answers.
+func (b *Broker) FailingFor() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.failure == nil {
+		return 0
+	}
+	return time.Since(b.failingSince)
+}
+
+// silence returns the error of a broker that is known to be silent, or nil.
+func (b *Broker) silence() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.silent {

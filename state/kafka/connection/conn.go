@@ -174,7 +174,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	}
 	frame := make([]byte, size)
 	_, err := io.ReadFull(r, frame)
-	if isClosed(err) {
+	if IsClosed(err) {
 		return nil, errCutOff
 	}
 	return frame, err

@@ -19,6 +19,9 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
 		t.Blank()
+		for _, n := range r.UnreadWarnings {
+			writeNotice(t, n)
+		}
 		writeBriefNotices(t, r.Warnings)
 		writeDifferences(t, "Lasting differences", r.Durable, layout.Yellow)
 		writePending(t, r.Pending)
@@ -133,6 +136,8 @@ func driftSummary(r *drift.Report) string {
 		line = "Drift is unknown"
 	} else if r.Errored {
 		line = "No drift found"
+	} else if len(r.Unread) > 0 {
+		line = "No drift in what could be read"
 	}
 	if r.Drifted {
 		line = "Drift: " + phrase.Count(len(r.Durable), "lasting difference")

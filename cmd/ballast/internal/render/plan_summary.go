@@ -33,6 +33,9 @@ func heading(p *plans.Plan) string {
 // Summary returns the last line of a plan: its changes, and how many warnings and errors it has.
 func Summary(p *plans.Plan) string {
 	line := "No changes. " + unchangedWords(p.Summary)
+	if p.HasUnread() {
+		line = "No changes in what could be read."
+	}
 	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.AwaitsSync }) {
 		line = "No changes for now: some partitions wait for replicas that are out of sync."
 	}
@@ -47,7 +50,7 @@ func Summary(p *plans.Plan) string {
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:
 		line = "No changes beyond the moves in progress. Apply waits for them."
-	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0:
+	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
 		line = "No changes."
 	}
 	n := map[string]int{}

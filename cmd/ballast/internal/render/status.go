@@ -1,18 +1,15 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/findings"
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/report/status"
 	"ballast/state"
@@ -47,17 +44,11 @@ func Status(w io.Writer, d *status.Report, o layout.Options) error {
 
 // statusNotices returns what an operator should know first.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
-	var down []state.BrokerID
-	for _, b := range d.Brokers {
-		if !b.Alive {
-			down = append(down, b.ID)
-		}
-	}
 	return slices.Concat(
 		findingNotices(d, o),
 		backlogNotices(d.Progress, o),
 		journalNotices(d, o),
-		unreadNotices(d.Unread, down, o),
+		findings.Unread(d.UnexpectedUnread()),
 	)
 }
 
@@ -100,8 +91,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
-	holderIsUnknown := slices.ContainsFunc(d.Unread, func(u status.Unread) bool { return u.What == status.UnreadLock })
-	if holderIsUnknown {
+	if d.IsUnread(state.PartLock) {
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
@@ -113,20 +103,6 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	}
 	if d.JournalError != "" {
 		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)
-	}
-	return out
-}
-
-// unreadNotices returns one warning for all that could not be read for the same reason. It
-// leaves out brokers that are down.
-func unreadNotices(all []status.Unread, down []state.BrokerID, o layout.Options) (out []diag.Diagnostic) {
-	unexpected := slices.DeleteFunc(slices.Clone(all), func(u status.Unread) bool {
-		id, err := strconv.Atoi(u.Name)
-		return err == nil && slices.Contains(down, state.BrokerID(id))
-	})
-	for _, same := range lists.GroupBy(unexpected, func(u status.Unread) string { return string(u.What) + u.Reason }) {
-		parts := phrase.Fold(same, o.ShownCount(len(same), 1), func(u status.Unread) string { return Unread(state.Unread(u)) })
-		out = append(out, diag.Diagnostic{Severity: diag.SeverityWarning, Summary: "Cannot read " + parts, Detail: same[0].Reason})
 	}
 	return out
 }
@@ -190,10 +166,20 @@ func statusFacts(d *status.Report) []layout.Fact {
 			alive++
 		}
 	}
+	// count says what is unknown if parts are unread that could show more.
+	count := func(n int, noun string, shownBy ...state.Part) string {
+		switch {
+		case !d.IsUnread(shownBy...):
+			return phrase.Count(n, noun)
+		case n == 0:
+			return "unknown " + noun + "s"
+		}
+		return "at least " + phrase.Count(n, noun)
+	}
 	return []layout.Fact{
 		{Label: "alive", Text: phrase.Count(alive, "broker")},
-		{Label: "in progress", Text: phrase.Count(len(d.Moves)+len(d.LogDirMoves), "move")},
-		{Label: "set", Text: phrase.Count(len(d.Throttles), "throttle")},
+		{Label: "in progress", Text: count(len(d.Moves)+len(d.LogDirMoves), "move", state.PartReassignments)},
+		{Label: "set", Text: count(len(d.Throttles), "throttle", state.PartBrokerConfig, state.PartTopicConfig)},
 	}
 }
 
@@ -264,31 +250,4 @@ func secondsLeft(seconds *float64) string {
 		return ""
 	}
 	return Seconds(int64(*seconds))
-}
-
-// unreadWords name parts of a cluster that could not be read, before the topic or broker.
-var unreadWords = map[string]string{
-	"topic":          "topic",
-	"topic_config":   "the configs of topic",
-	"broker_config":  "the configs of broker",
-	"log_dirs":       "the log dirs of broker",
-	"metadata":       "the current metadata of broker",
-	"replicas":       "all replicas of broker",
-	"reassignments":  "the moves in progress",
-	"fenced_brokers": "the fenced brokers",
-	"plan":           "the plan of the unfinished apply",
-	"elr":            "the eligible leader replicas",
-	"lock":           "the journal's lock",
-}
-
-// Unread names a part of a cluster that could not be read.
-func Unread(u state.Unread) string {
-	words := cmp.Or(unreadWords[string(u.What)], QuoteIfNeeded(string(u.What)))
-	switch {
-	case u.Name == "":
-		return words
-	case u.What == "topic", u.What == "topic_config":
-		return words + " " + strconv.Quote(u.Name)
-	}
-	return words + " " + QuoteIfNeeded(u.Name)
 }
