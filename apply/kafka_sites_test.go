@@ -36,7 +36,8 @@ func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	}
 	east := list(1, 2, 3, 4)
 	for _, id := range east {
-		defer r.kill(id)()
+		r.must(r.cluster.Kill(id))
+		defer func() { r.must(r.cluster.Restart(id)) }()
 	}
 	s := r.await("that no replica in the east is in sync", func(s *state.Snapshot) bool {
 		isInSyncInTheEast := func(p state.Partition) bool { return len(state.Without(p.ISR, east)) < len(p.ISR) }

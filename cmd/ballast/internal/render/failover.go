@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
@@ -30,17 +31,20 @@ func failoverWords(t *plans.Takeover) string {
 		changes = changes || was != is
 		return Arrow(was, is)
 	}
-	words := "The busiest broker sends " + change(before.Broker, after.Broker) + " if a broker fails"
+	cases := []string{change(before.Broker, after.Broker) + " if a broker fails"}
 	if before.Rack != nil && after.Rack != nil {
-		words += ", and " + change(before.Rack, after.Rack) + " if a rack fails"
+		cases = append(cases, change(before.Rack, after.Rack)+" if a rack fails")
 	}
 	if before.Site != nil && after.Site != nil {
-		words += ", and " + change(before.Site, after.Site) + " if a site fails"
+		cases = append(cases, change(before.Site, after.Site)+" if a site fails")
 	}
 	if !changes {
 		return ""
 	}
-	return words
+	if last := len(cases) - 1; last > 0 {
+		cases[last] = "and " + cases[last]
+	}
+	return "The busiest broker sends " + strings.Join(cases, ", ")
 }
 
 // failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown.
