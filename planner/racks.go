@@ -29,14 +29,14 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 		absent = len(topo.where(func(b *brokerModel) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }))
 	}
 	switch racks := bounds[:len(topo.racks)]; {
-	case mustKeepRacks(topo, p, eligible), absent > 0 && len(topo.sites) > 0:
+	case mustKeepRacks(topo, p, eligible):
 		for rack := range racks {
 			racks[rack] = placement.Exactly(evenest[rack])
 		}
 	case absent > 0:
 		inUse := len(lists.Filter(eligibleIn[:len(racks)], func(brokers int16) bool { return brokers > 0 }))
 		for rack := range racks {
-			racks[rack].Max = placement.Exactly(p.RF).Split(inUse + absent).Max
+			racks[rack].Max = min(racks[rack].Max, placement.Exactly(p.RF).Split(inUse+absent).Max)
 		}
 	}
 	return including(bounds, evenest)

@@ -169,6 +169,16 @@ func TestLeadersCanPreferASite(t *testing.T) {
 	}
 }
 
+func TestALeaderInAPreferredSiteCanRestart(t *testing.T) {
+	w := want("t", 0, 2)
+	w.Replicas.RackSpread = config.SpreadNone
+	w.Leaders.Sites = []string{"west"}
+	s := stretched(twoSites, topic("t", on(5, 6)))
+	takeDown(s, 5)
+	s.Broker(5).Rack = "" // Kafka before 4.0 no longer shows it.
+	unchanged(t, planOf(withSites(desired(w)), s), "t")
+}
+
 // Without rack e2, rack e1 can have two replicas of a partition. That would relieve the west.
 func TestARackThatIsAwayStartsNoMovesInItsSite(t *testing.T) {
 	w := want("t", 0, 3)
@@ -200,9 +210,9 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 }
 
 func TestABalanceNamesSitesOfDifferentSizes(t *testing.T) {
-	s := stretched("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 5, 6)...))
+	s := stretched("e1 e2 e3 e3 w1 w2 w3 e1 e2", topic("t", times(40, 1, 2, 5, 6)...))
 	p := planOf(withSites(balanced(desired(want("t", 0, 4)), config.ByReplicas)), s)
-	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 4, site "west": 2`) {
+	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 6, site "west": 3`) {
 		t.Error(all)
 	}
 	p = planOf(withSites(desired(want("t", 0, 4))), stretched("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))

@@ -66,25 +66,20 @@ func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]
 }
 
 // otherOrders yields the orders of a list that can have other successors, all in the same buffer. The
-// second replica always matters. The third matters if the second can fail with the leader. The fourth
-// matters if both are in the leader's site.
+// second replica always matters. The third matters if the second is in the leader's rack or site.
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
-		inLeadersSite := func(b int16) bool { return f.failTogether(list[0], b, siteFails) }
 		for second := 1; second < len(list); second++ {
-			thirdMatters := f.failTogether(list[0], list[second], rackFails) || inLeadersSite(list[second])
+			thirdMatters := f.failTogether(list[0], list[second], rackFails) || f.failTogether(list[0], list[second], siteFails)
 			for third := 2; third == 2 || (thirdMatters && third < len(list)); third++ {
+				if isPresentOrder := second == 1 && third == 2; isPresentOrder {
+					continue
+				}
 				f.tried = append(f.tried[:0], list...)
 				moveForward(f.tried, second, 1)
 				moveForward(f.tried, third, 2)
-				if isPresentOrder := second == 1 && third == 2; !isPresentOrder && !yield(f.tried) {
+				if !yield(f.tried) {
 					return
-				}
-				// Each pass moves another replica to the fourth place.
-				for fourth := 4; fourth < len(list) && inLeadersSite(f.tried[1]) && inLeadersSite(f.tried[2]); fourth++ {
-					if moveForward(f.tried, fourth, 3); !yield(f.tried) {
-						return
-					}
 				}
 			}
 		}
