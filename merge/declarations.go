@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -18,6 +17,7 @@ import (
 type value struct {
 	text    string         // in the form of a live value; that of a config is quoted, or plans.Absent
 	context string         // other declarations that decide what the value does
+	sites   config.Sites   // the sites that a placement rule depends on; see regroups
 	acl     *state.ACL     // of an ACL's key
 	block   config.Grantee // the same: its principal, and the folder that declares it
 }
@@ -37,7 +37,7 @@ func declare(versions Versions, undeclared []state.Topic) *declarations {
 	for i := range d.Topics {
 		t := &d.Topics[i]
 		d.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Present)
-		d.addTopic(t, versions.ofTopic(t.Name).Desired.Classes)
+		d.addTopic(t, versions.ofTopic(t.Name).Desired)
 		d.addConsent(t.Name, allowDataLoss, t.AllowDataLoss, on)
 	}
 	for _, t := range d.Absent {
@@ -50,7 +50,7 @@ func declare(versions Versions, undeclared []state.Topic) *declarations {
 		name := undeclared[i].Name
 		if v := versions.ofTopic(name); v != nil && !v.Desired.Declares(name) {
 			if rules, _ := v.Desired.UndeclaredRules(name); rules != nil { // the plan reports their errors
-				d.addTopic(rules, v.Desired.Classes)
+				d.addTopic(rules, v.Desired)
 			}
 		}
 	}
@@ -72,7 +72,10 @@ func declare(versions Versions, undeclared []state.Topic) *declarations {
 // source returns the version that says how a key is declared, or nil if that is unknown. other is the
 // key's value in the configuration that d is compared with.
 func (d *declarations) source(key plans.Key, other value) *Version {
-	v := cmp.Or(d.values[key], other)
+	v, isDeclared := d.values[key]
+	if !isDeclared {
+		v = other
+	}
 	switch {
 	case topicOf(key) != "":
 		return d.versions.ofTopic(topicOf(key))
@@ -98,7 +101,8 @@ func (d *declarations) addConsent(topic, attribute string, isGiven bool, text st
 
 func (d *declarations) set(key plans.Key, text string) { d.values[key] = value{text: text} }
 
-func (d *declarations) addTopic(t *config.Topic, classes []config.BrokerClass) {
+// addTopic adds the keys of a topic. from is the configuration that declares it.
+func (d *declarations) addTopic(t *config.Topic, from *config.Desired) {
 	key := func(field plans.Field) plans.Key { return plans.TopicKey(t.Name, field, "") }
 	if t.Partitions > 0 {
 		d.set(key(plans.FieldPartitions), strconv.Itoa(t.Partitions))
@@ -116,13 +120,20 @@ func (d *declarations) addTopic(t *config.Topic, classes []config.BrokerClass) {
 		}
 	}
 	rules := asJSON(replicas)
-	for _, class := range classes {
+	for _, class := range from.Classes {
 		if class.Name == replicas.Class {
 			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
 		}
 	}
-	d.set(key(plans.FieldReplicas), rules)
-	d.set(key(plans.FieldLeaders), asJSON(leaders))
+	setRule := func(field plans.Field, text string, dependsOnSites bool) {
+		v := value{text: text}
+		if dependsOnSites {
+			v.sites = from.Sites
+		}
+		d.values[key(field)] = v
+	}
+	setRule(plans.FieldReplicas, rules, followsSites(&replicas))
+	setRule(plans.FieldLeaders, asJSON(leaders), len(leaders.Sites) > 0)
 }
 
 // The values of keys that are switches.
@@ -189,7 +200,7 @@ func (d *declarations) value(key plans.Key) value {
 // differs reports whether two configurations declare a key differently.
 func differs(key plans.Key, a, b *declarations) bool {
 	before, after := a.value(key), b.value(key)
-	return !same(key, before.text, after.text) || before.context != after.context
+	return !same(key, before.text, after.text) || before.context != after.context || regroups(before.sites, after.sites)
 }
 
 // diff returns the keys that differ between two configurations, sorted.

@@ -51,6 +51,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
+	r.checkSites()
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
 }

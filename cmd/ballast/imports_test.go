@@ -41,7 +41,7 @@ var layers = map[string]string{
 	"apply/event":                 "apply/throttle plans state",
 	"internal/wildcard":           "",
 	"internal/lists":              "",
-	"merge":                       "apply/journal config plans state",
+	"merge":                       "apply/journal config findings plans state",
 	"merge/git":                   "merge config config/hclfile",
 	"apply/journal":               "apply/temporary apply/throttle plans state",
 	"apply/throttle":              "apply/delay apply/temporary planner/schedule state",
