@@ -40,8 +40,9 @@ type Options struct {
 	// declared: Vars, VarFiles, Env and the files on the disk then reach only the cluster block.
 	Commit hclfile.Dir
 
-	// ReadsTeam is nil, or chooses the teams whose folders are read. The others are Broken, without an error.
-	ReadsTeam func(*Team) bool
+	// Only limits what is read. TopicIndex is nil, or speeds up Only.Topic over several loads.
+	Only       Part
+	TopicIndex *hclfile.TopicIndex
 
 	// Submodules are the folders that git does not have, such as "teams/payments/". Their files
 	// are unknown, not absent, so their teams are Broken.
@@ -52,6 +53,15 @@ type Options struct {
 	Blocks []string
 
 	edited map[string][]byte // see Loaded.With
+}
+
+// Part chooses what is read of a configuration. The zero value is all of it.
+type Part struct {
+	// Team is nil, or chooses the teams whose folders are read. The others are Broken, without an error.
+	Team func(*Team) bool
+	// Topic is nil, or chooses the topics that are read. The others count as undeclared, and the lines in
+	// diagnostics can be wrong.
+	Topic func(name string) bool
 }
 
 // Loaded is a configuration that has been read.
@@ -116,6 +126,9 @@ func (l *loader) readFile(name string) *hclfile.File {
 	if err != nil {
 		unreadable := diag.ErrorAt("unreadable", "Cannot read a file", phrase.Sentence(err), hclfile.Start(name))
 		return &hclfile.File{Name: name, Diags: []diag.Diagnostic{unreadable}}
+	}
+	if o := l.options; o.Only.Topic != nil && o.TopicIndex != nil {
+		src = o.TopicIndex.Filter(src, o.Only.Topic)
 	}
 	return hclfile.Parse(name, src)
 }

@@ -30,7 +30,7 @@ const maxTeamErrors = 20
 // readTeamFolder returns the topics that a team's files declare, and adds their principals to d.
 // An error that is not about one topic or principal makes the team Broken: it then declares nothing.
 func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) []*declaration {
-	if reads := l.options.ReadsTeam; reads != nil && !reads(team) {
+	if reads := l.options.Only.Team; reads != nil && !reads(team) {
 		team.Broken = true
 		return nil
 	}

@@ -30,6 +30,9 @@ type declaration struct {
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
 	for _, in := range l.instances("topic") {
+		if reads := l.options.Only.Topic; reads != nil && !in.nameUnknown && !reads(in.name) {
+			continue
+		}
 		t := l.openTopic(in)
 		l.readTopic(t, d)
 		if l.budget.Spend(len(t.topic.Config)*budget.ConfigCost) != nil {

@@ -15,7 +15,7 @@ import (
 
 func load(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
-	loaded := versionOf(t, hcl, nil)
+	loaded := versionOf(t, hcl, config.Part{})
 	if diag.HasErrors(loaded.Diagnostics) {
 		t.Fatalf("%s: %+v", hcl, loaded.Diagnostics)
 	}
@@ -50,14 +50,14 @@ func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Plan
 
 func mergeOf(t *testing.T, head string, cursor journal.Cursor, live *state.Snapshot) *Merge {
 	t.Helper()
-	m := &Merge{Head: versionOf(t, head, nil), Cursor: cursor, Live: live}
-	m.Read = func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
+	m := &Merge{Head: versionOf(t, head, config.Part{}), Cursor: cursor, Live: live}
+	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
 		if commit == head {
 			return m.Head, nil
 		}
-		return versionOf(t, commit, readsTeam), nil
+		return versionOf(t, commit, only), nil
 	}
-	first, _ := m.Read(cursor.Commit, "", nil)
+	first, _ := m.Read(cursor.Commit, "", config.Part{})
 	m.Base, _ = ReadBase(first, cursor.Applied(), m.Read)
 	return m
 }
@@ -72,7 +72,7 @@ func mustDecide(t *testing.T, m *Merge, makePlan Planner) *Decision {
 }
 
 func declarationsOf(t *testing.T, hcl string, live *state.Snapshot) *declarations {
-	return declare(Versions{versionOf(t, hcl, nil)}, live.Topics)
+	return declare(Versions{versionOf(t, hcl, config.Part{})}, live.Topics)
 }
 
 func TestWhichKeysDiffer(t *testing.T) {
@@ -457,7 +457,7 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 		"the stop of a drain":          {"", cluster(""), []journal.OpenKey{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
 		got := ""
-		for _, key := range Pending(test.open, versionOf(t, test.head, nil).Desired, test.live, time.Time{}.Add(time.Hour)) {
+		for _, key := range Pending(test.open, versionOf(t, test.head, config.Part{}).Desired, test.live, time.Time{}.Add(time.Hour)) {
 			got += string(key.Field)
 		}
 		expectEqual(t, name, got, test.want)
@@ -465,8 +465,8 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 }
 
 func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
-	balance := versionOf(t, "balance {}", nil)
-	expectEqual(t, "new", Balances(Versions{versionOf(t, "", nil)}, balance, nil), true)
+	balance := versionOf(t, "balance {}", config.Part{})
+	expectEqual(t, "new", Balances(Versions{versionOf(t, "", config.Part{})}, balance, nil), true)
 	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: plans.BalanceKey}}), true)
 	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: segmentKey}}), false)
 }

@@ -17,7 +17,7 @@ func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, wai
 	t.Helper()
 	live := cluster("")
 	live.Topics[0].Name = "t1"
-	for _, p := range versionOf(t, commits[0], nil).Desired.Principals {
+	for _, p := range versionOf(t, commits[0], config.Part{}).Desired.Principals {
 		live.Access.ACLs = state.SortedACLs(live.Access.ACLs, p.ACLs)
 	}
 	d := &Decision{Cursor: journal.Cursor{Commit: commits[0]}}

@@ -28,7 +28,7 @@ func TestOnlyARunsOwnNotesFailIt(t *testing.T) {
 
 func TestEachAddressWithErrorsHasOneNote(t *testing.T) {
 	var n Notes
-	n.addErrors(versionOf(t, commitOf("a=!"), nil), versionOf(t, commitOf("a=! t: +! +!"), nil))
+	n.addErrors(versionOf(t, commitOf("a=!"), config.Part{}), versionOf(t, commitOf("a=! t: +! +!"), config.Part{}))
 	const waits = ". Its changes wait until a merge fixes that"
 	expectEqual(t, "notes", n.Unreadable, []Note{
 		{Key: plans.Key{Address: "topic.a"}, Reason: "Invalid value for brokers (main.hcl:3)" + waits},

@@ -63,11 +63,16 @@ func (m *Merge) open(base, head *declarations) (changes []*change, unconfirmed [
 }
 
 // declarationsBefore returns what the commit of some open keys declares for them, or nil if it cannot be
-// used. It reads only the top folder, and those of their teams.
+// used. It reads only the top folder and those of their teams, and no other topics. So each pending
+// change adds little to the cost of a run.
 func (m *Merge) declarationsBefore(keys []journal.OpenKey) (*declarations, error) {
 	names := lists.SortedUnique(lists.Map(keys, func(k journal.OpenKey) string { return nameOf(k.Key) }))
-	v, err := m.Read.usable(keys[0].Since, cmp.Or(keys[0].SinceDir, m.Cursor.Dir), func(t *config.Team) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return wildcard.MatchAny(t.Topics, name) })
+	isNamed := lists.Set(names)
+	v, err := m.Read.usable(keys[0].Since, cmp.Or(keys[0].SinceDir, m.Cursor.Dir), config.Part{
+		Team: func(t *config.Team) bool {
+			return slices.ContainsFunc(names, func(name string) bool { return wildcard.MatchAny(t.Topics, name) })
+		},
+		Topic: func(name string) bool { return isNamed[name] },
 	})
 	if v == nil {
 		return nil, err

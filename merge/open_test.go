@@ -31,7 +31,7 @@ func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
 	for failure, fails := range map[error]bool{errors.New("git has failed"): true, Unusable("not an ancestor"): false} {
 		m := mergeOf(t, "", journal.Cursor{Open: []journal.OpenKey{{Key: segmentKey, Since: "since"}}}, cluster(""))
-		m.Read = func(string, string, func(*config.Team) bool) (*Version, error) { return nil, failure }
+		m.Read = func(string, string, config.Part) (*Version, error) { return nil, failure }
 		_, err := m.Decide(planOf)
 		expectEqual(t, "for a key", err != nil, fails)
 		_, err = ReadBase(nil, []state.AppliedCommit{{}}, m.Read)
@@ -45,13 +45,28 @@ func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 	open := []journal.OpenKey{{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since}, {Key: revocation, Since: since}}
 	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster(""))
 	var read []string
-	m.Read = func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
-		v := versionOf(t, commit, readsTeam)
+	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
+		v := versionOf(t, commit, only)
 		read = append(read, v.Desired.Files...)
 		return v, nil
 	}
 	expectEqual(t, "unconfirmed", mustDecide(t, m, planOf).Unconfirmed, nil)
 	expectEqual(t, "read", read, []string{"main.hcl", "teams/t/main.hcl", "teams/u/main.hcl"})
+}
+
+func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
+	const others = "topic \"other\" {\n for_each = [\"b\", \"c\"]\n name = each.value\n}\n"
+	since, head := withSegment(1)+"\n"+others, withSegment(2)
+	open := []journal.OpenKey{{Key: segmentKey, Since: since, Expected: []string{`"1"`}}}
+	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster("1"))
+	topics := 0
+	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
+		v := versionOf(t, commit, only)
+		topics += len(v.Desired.Topics)
+		return v, nil
+	}
+	expectEqual(t, "unconfirmed", mustDecide(t, m, planOf).Unconfirmed, nil)
+	expectEqual(t, "topics read", topics, 1)
 }
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 // versionOf returns a commit whose id is its own text, which is that of main.hcl. What follows a line
 // "--- NAME" is the file of a team. A line "---" also declares the team t, which owns t*.
-func versionOf(t *testing.T, text string, readsTeam func(*config.Team) bool) *Version {
+func versionOf(t *testing.T, text string, only config.Part) *Version {
 	t.Helper()
 	parts := strings.Split(strings.Replace(text, "---\n", "\nteam \"t\" { topics = [\"t*\"] }\n--- t\n", 1), "--- ")
 	files, folders := map[string]string{"main.hcl": parts[0]}, map[string]string{}
@@ -31,19 +31,19 @@ func versionOf(t *testing.T, text string, readsTeam func(*config.Team) bool) *Ve
 			t.Fatal(err)
 		}
 	}
-	return NewVersion(text, ".", config.Load(dir, config.Options{ReadsTeam: readsTeam}), folders)
+	return NewVersion(text, ".", config.Load(dir, config.Options{Only: only}), folders)
 }
 
 // pullRequest returns one whose snapshot has some last applied commits.
 func pullRequest(t *testing.T, base, head string, live *state.Snapshot, lastApplied ...state.AppliedCommit) *PullRequest {
 	t.Helper()
-	pr := &PullRequest{Head: versionOf(t, head, nil), Target: versionOf(t, base, nil), Live: live}
+	pr := &PullRequest{Head: versionOf(t, head, config.Part{}), Target: versionOf(t, base, config.Part{}), Live: live}
 	first := pr.Target
 	if len(SharedErrors(first.Loaded)) > 0 {
 		first = nil
 	}
-	pr.Base, _ = ReadBase(first, lastApplied, func(commit, _ string, readsTeam func(*config.Team) bool) (*Version, error) {
-		return versionOf(t, commit, readsTeam), nil
+	pr.Base, _ = ReadBase(first, lastApplied, func(commit, _ string, only config.Part) (*Version, error) {
+		return versionOf(t, commit, only), nil
 	})
 	return pr
 }

@@ -52,13 +52,13 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	return v
 }
 
-// Reader returns the configuration in a directory of a commit, with any errors that it has. Unless readsTeam
-// is nil, it reads only the folders of the teams that this chooses. An error can wrap ErrUnusableCommit.
-type Reader func(commit, dir string, readsTeam func(*config.Team) bool) (*Version, error)
+// Reader returns a part of the configuration in a directory of a commit, with any errors that it has. It can
+// return more than that part. An error can wrap ErrUnusableCommit.
+type Reader func(commit, dir string, only config.Part) (*Version, error)
 
 // usable is a Reader that returns nil for a commit that cannot be used, or whose top folder has errors.
-func (read Reader) usable(commit, dir string, readsTeam func(*config.Team) bool) (*Version, error) {
-	v, err := read(commit, dir, readsTeam)
+func (read Reader) usable(commit, dir string, only config.Part) (*Version, error) {
+	v, err := read(commit, dir, only)
 	if errors.Is(err, ErrUnusableCommit) || (err == nil && len(SharedErrors(v.Loaded)) > 0) {
 		return nil, nil
 	}
@@ -135,18 +135,18 @@ func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (b
 		base = Versions{first}
 	}
 	for i, applied := range lastApplied {
-		readsTeam := func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }
+		only := config.Part{Team: func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }}
 		switch {
 		case len(base) > 0 && (base[0].isComplete() || applied.Commit == base[0].Commit):
 			continue
 		case len(base) == 0 && i > 0:
 			return nil, nil
 		case len(base) == 0:
-			readsTeam = nil
+			only.Team = nil
 		case i == 0:
-			readsTeam = first.needsTeam
+			only.Team = first.needsTeam
 		}
-		v, err := read.usable(applied.Commit, applied.Dir, readsTeam)
+		v, err := read.usable(applied.Commit, applied.Dir, only)
 		if err != nil {
 			return nil, err
 		}

@@ -152,7 +152,7 @@ func TestAnErrorBelongsToTheCommitThatAddsItOrChangesItsFolder(t *testing.T) {
 		{"! t: !", "t: !", "[]"},
 		{"! t: !", "t: t1=1 !", "[team.t]"},
 	} {
-		own := ownErrors(versionOf(t, commitOf(test.base), nil), versionOf(t, commitOf(test.head), nil))
+		own := ownErrors(versionOf(t, commitOf(test.base), config.Part{}), versionOf(t, commitOf(test.head), config.Part{}))
 		got := lists.SortedUnique(lists.Map(own, func(d diag.Diagnostic) string { return d.Address }))
 		expectEqual(t, test.base+" to "+test.head, fmt.Sprint(got), test.want)
 	}

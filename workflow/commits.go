@@ -61,8 +61,8 @@ func refusedPlan(ctx context.Context, ws *Workspace, err error) Planned {
 
 // readerOf returns the merge.Reader of a history.
 func readerOf(ctx context.Context, h *git.History) merge.Reader {
-	return func(commit, dir string, readsTeam func(*config.Team) bool) (*merge.Version, error) {
-		return h.Read(ctx, commit, dir, readsTeam)
+	return func(commit, dir string, only config.Part) (*merge.Version, error) {
+		return h.Read(ctx, commit, dir, only)
 	}
 }
 
@@ -213,7 +213,7 @@ func (m *Merge) readStart(ctx context.Context) (v *merge.Version, err error) {
 			return nil, err
 		}
 	}
-	if v, err = h.Read(ctx, commit, dir, nil); err != nil {
+	if v, err = h.Read(ctx, commit, dir, config.Part{}); err != nil {
 		return nil, err
 	}
 	if errs := merge.SharedErrors(v.Loaded); len(errs) > 0 {

@@ -50,7 +50,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	if r.request.Target, err = r.history.Read(ctx, commit, r.history.Dir, nil); err != nil {
+	if r.request.Target, err = r.history.Read(ctx, commit, r.history.Dir, config.Part{}); err != nil {
 		return Planned{}, err
 	}
 	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), func(d diag.Diagnostic) bool { return d.File != "" })
@@ -165,7 +165,7 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 	first := r.request.Target
 	dir, err := r.history.Find(ctx, first.Commit, lastDir)
 	if err == nil && dir != first.Dir {
-		first, err = r.history.Read(ctx, first.Commit, dir, nil)
+		first, err = r.history.Read(ctx, first.Commit, dir, config.Part{})
 	}
 	switch {
 	case errors.Is(err, merge.ErrUnusableCommit):

@@ -21,6 +21,7 @@ type History struct {
 	Latest *merge.Version // that of the head
 
 	cluster string // as in config.Options
+	topics  hclfile.TopicIndex
 }
 
 // ReadHead evaluates the configuration at the head. onDisk is the directory as it was given to Open: the
@@ -44,7 +45,7 @@ func (h *History) label() string { return h.Latest.Desired.Cluster.Name }
 // Read is a merge.Reader. It reads neither secrets nor the environment. The commit and the directory
 // can come from anybody, so the commit must be an ancestor of the head, and the directory must be the
 // head's or one that the configuration has moved from.
-func (h *History) Read(ctx context.Context, commit, dir string, readsTeam func(*config.Team) bool) (*merge.Version, error) {
+func (h *History) Read(ctx context.Context, commit, dir string, only config.Part) (*merge.Version, error) {
 	if commit == h.Head && dir == h.Dir {
 		return h.Latest, nil
 	}
@@ -65,7 +66,7 @@ func (h *History) Read(ctx context.Context, commit, dir string, readsTeam func(*
 	if files.isEmpty() {
 		return merge.NewVersion(commit, dir, config.Empty(), nil), nil
 	}
-	o := config.Options{Cluster: h.cluster, EarlierThan: h.Latest.Desired, Commit: files, Offline: true, ReadsTeam: readsTeam}
+	o := config.Options{Cluster: h.cluster, EarlierThan: h.Latest.Desired, Commit: files, Offline: true, Only: only, TopicIndex: &h.topics}
 	v := merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
 	if v.Desired != nil && v.IsEmpty() { // it has other labels
 		if o.Cluster, err = h.EarlierLabel(ctx, commit); err == nil && o.Cluster != h.label() {

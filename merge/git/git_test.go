@@ -90,7 +90,7 @@ func (r *repository) history() *History {
 // expectTopics compares the topics of a commit, as name=partitions.
 func (r *repository) expectTopics(h *History, commit, want string) {
 	r.Helper()
-	v, err := h.Read(r.Context(), commit, h.Dir, nil)
+	v, err := h.Read(r.Context(), commit, h.Dir, config.Part{})
 	r.must(err)
 	d := v.Desired
 	var got []string
@@ -196,7 +196,7 @@ func TestEachCommitIsReadWithItsOwnFiles(t *testing.T) {
 	for commit, want := range map[string]string{empty: "", plain: "a=1", head: "a=2 b=1"} {
 		r.expectTopics(h, commit, want)
 	}
-	_, err := h.Read(t.Context(), r.commit(nil), h.Dir, nil)
+	_, err := h.Read(t.Context(), r.commit(nil), h.Dir, config.Part{})
 	r.expectError(err, "is newer than the checkout", true)
 }
 
@@ -211,7 +211,7 @@ func TestOnlyTheClusterBlockReadsTheDisk(t *testing.T) {
 	if got := h.Latest.Desired.Cluster.SASL.Username; got != "2" {
 		t.Errorf("the user is %q", got)
 	}
-	if v, err := h.Read(t.Context(), first, h.Dir, nil); err != nil || len(merge.SharedErrors(v.Loaded)) > 0 {
+	if v, err := h.Read(t.Context(), first, h.Dir, config.Part{}); err != nil || len(merge.SharedErrors(v.Loaded)) > 0 {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -249,7 +249,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 				t.Errorf("got %q, %v", got, err)
 			}
 			if test.lastApplied != test.want && test.lastApplied != "" && test.lastApplied != h.Dir {
-				_, err := h.Read(t.Context(), base, test.lastApplied, nil)
+				_, err := h.Read(t.Context(), base, test.lastApplied, config.Part{})
 				r.expectError(err, "is not an earlier directory", true)
 			}
 		})
@@ -262,7 +262,7 @@ func TestADirectoryThatWasALinkWasNotEmpty(t *testing.T) {
 	base := r.commit(files{"real/main.hcl": topic("a", 1)})
 	r.must(os.Remove(r.path("kafka")))
 	r.commit(files{"kafka/main.hcl": topic("a", 1)})
-	if v, err := r.history().Read(t.Context(), base, "kafka", nil); err != nil || len(merge.SharedErrors(v.Loaded)) == 0 {
+	if v, err := r.history().Read(t.Context(), base, "kafka", config.Part{}); err != nil || len(merge.SharedErrors(v.Loaded)) == 0 {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -275,7 +275,7 @@ func TestTheFolderOfASubmoduleIsUnknown(t *testing.T) {
 	r.git("update-index", "--add", "--cacheinfo", modeSubmodule+","+first+",kafka/teams/t")
 	withSubmodule := r.commit(nil)
 	r.commit(nil)
-	if loaded, err := r.history().Read(t.Context(), withSubmodule, "kafka", nil); err != nil || !loaded.Desired.IsBrokenTeam("t") {
+	if loaded, err := r.history().Read(t.Context(), withSubmodule, "kafka", config.Part{}); err != nil || !loaded.Desired.IsBrokenTeam("t") {
 		t.Errorf("got %+v, %v", loaded, err)
 	}
 	if got := Submodules(t.Context(), r.path("kafka")); !slices.Equal(got, []string{"teams/t/"}) {
