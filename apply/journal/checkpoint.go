@@ -91,7 +91,9 @@ func (s *State) progress() *progress {
 		return p
 	}
 	p.Pace = s.Pace
-	p.Finished = s.finished
+	if s.Unfinished() { // only the report of a running apply needs it
+		p.Finished = s.finished
+	}
 	p.Ended = slices.SortedFunc(maps.Keys(s.Ended), state.TopicPartition.Compare)
 	for _, request := range slices.SortedFunc(maps.Keys(s.Outcomes), Request.compare) {
 		p.Outcomes = append(p.Outcomes, requestOutcome{request, s.Outcomes[request]})

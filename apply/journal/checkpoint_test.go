@@ -142,7 +142,10 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 				s.Begin = &Begin{Outline: s.Begin.Outline}
 			}
 			if s.Complete() {
-				s.Ended, s.Outcomes, s.Pace, s.finished = nil, nil, nil, nil
+				s.Ended, s.Outcomes, s.Pace = nil, nil, nil
+			}
+			if !s.Unfinished() {
+				s.finished = nil
 			}
 			return s
 		}

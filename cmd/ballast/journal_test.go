@@ -8,12 +8,63 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 )
+
+// newBranchWithTopic starts an empty cluster that has the journal in the topic "runs", and applies a first commit.
+func newBranchWithTopic(t *testing.T) *branch {
+	t.Parallel()
+	b := startBranch(t, sandbox.Empty(3, 1))
+	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\n", b.box.Bootstrap()[0])+kafkaJournalBlock+
+		"defaults {\n partitions = 1\n replication_factor = 1\n}\n")
+	b.commit("")
+	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
+func TestCommandsReadTheJournalOnceAndNotWhatHasEnded(t *testing.T) {
+	b := newBranchWithTopic(t)
+	b.setByHand("runs", "max.message.bytes", "50000")
+	var bulk strings.Builder
+	for i := range 300 {
+		fmt.Fprintf(&bulk, "topic \"t%d\" {}\n", i)
+	}
+	b.write("bulk.hcl", bulk.String())
+	b.merge(exitDone, "", "")
+	for i := range 5 {
+		b.merge(exitDone, "", topicWith("a", segmentOf(fmt.Sprint(i+1, "h"))))
+	}
+	fetched := func(args ...string) int64 {
+		b.box.ForgetRequests()
+		b.ballast(exitDone, "", args...)
+		return b.box.Loads()[kmsg.Fetch.Int16()].Bytes
+	}
+	once := fetched("history")
+	if all := b.box.Snapshot().Topic("runs").Partitions[0].Size.Bytes; once > all/4 {
+		t.Errorf("history has fetched %d of %d bytes", once, all)
+	}
+	b.commit(topicWith("a", segmentOf("1h")))
+	for _, command := range []string{"plan", "status", "apply -changed", "drift", "apply -auto-approve", "cancel"} {
+		if bytes := fetched(strings.Fields(command)...); bytes > once*3/2 {
+			t.Errorf("%s has fetched %d bytes, and history %d", command, bytes, once)
+		}
+	}
+}
+
+func TestMergesContinueAfterTheJournalsTopicIsDeleted(t *testing.T) {
+	b := newBranchWithTopic(t)
+	last := b.git("rev-parse", "HEAD")
+	b.ok(b.box.ForeignDelete("runs"))
+	b.merge(exitError, "-since", topicA)
+	b.job(exitDone, "", "-since", last)
+	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")
+}
 
 func TestTheJournalOutlivesItsBrokersInTheSandbox(t *testing.T) {
 	t.Parallel()

@@ -53,7 +53,7 @@ func (l *Log) catchUp(ctx context.Context) error {
 	}
 	from := l.runs.end
 	if from == 0 {
-		if from, err = l.findStart(ctx, bounds.LogStartOffset, bounds.HighWatermark); err != nil {
+		if from, err = l.findStart(ctx, max(bounds.LogStartOffset, 0), bounds.HighWatermark); err != nil {
 			return err
 		}
 	}

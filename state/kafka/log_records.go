@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/state"
-
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/state"
 )
 
 // Records returns the last checkpoint and the records after it, or none if there is no topic. It

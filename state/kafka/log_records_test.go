@@ -157,6 +157,7 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 		record, want string
 	}{
 		{(*Log).Append, "c", "[a b c]"},
+		{(*Log).Append, "c", "[a b c c]"},
 		{(*Log).Checkpoint, "d", "[d]"},
 		{(*Log).Append, "e", "[d e]"},
 	}
@@ -216,6 +217,51 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
 		lab.deliver(late)
 		lab.want(lab.open(), "[a b]")
+	})
+}
+
+func TestARecordThatFailedCanArriveLate(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		l := lab.lock()
+		lab.must(l.Checkpoint(ctx, []byte("a")))
+		late := l.split(recordID{l.run, 2}, l.run, []byte("late"))
+		lab.box.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
+		if l.Append(ctx, []byte("late")) == nil {
+			lab.Fatal("no error")
+		}
+		lab.want(l, "[a]")
+		lab.deliver(late)
+		lab.must(l.Append(ctx, []byte("b")))
+		lab.want(lab.open(), "[a b]")
+	})
+}
+
+func TestARecordFollowsOnlyWhatWasReadUnderTheLock(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		first, next := lab.lock(), lab.open()
+		lab.must(first.Checkpoint(ctx, []byte("a")))
+		lab.want(next, "[a]")
+		lab.must(errors.Join(first.Append(ctx, []byte("b")), first.Close(), next.Lock(ctx, nil)))
+		if next.Append(ctx, []byte("c")) == nil {
+			lab.Error("it has replaced a record that it has not read")
+		}
+		lab.want(next, "[a b]")
+		lab.must(errors.Join(lab.box.ForeignDelete("journal"), next.createTopic(ctx, []state.BrokerID{1})))
+		if next.Append(ctx, []byte("c")) == nil {
+			lab.Error("it has added to records that are deleted")
+		}
+	})
+}
+
+func TestAMessageWithAWrongStartHidesNothing(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		lab.must(lab.lock().Checkpoint(lab.Context(), []byte("a")))
+		for _, m := range []message{{key: "1/a/1/0/1", start: 1000}, {key: "of another program", start: 1}} {
+			lab.deliver([]message{m})
+			lab.want(lab.open(), "[a]")
+		}
 	})
 }
 
