@@ -10,6 +10,7 @@
 # make bench-kafka  the same moves by ballast and by kafka-reassign-partitions, on real Kafka;
 #                   then what producers feel behind slow links (as root), drawn into the SVG file PICTURE;
 #                   then the traffic after a rack stops
+# make bench-year   what commands cost after a year of merges, and after a short one on real Kafka
 # make demo     repair and balance an embedded cluster
 # make build    bin/ballast
 # make install  ballast and its shell completions, below PREFIX (/usr/local)
@@ -38,7 +39,7 @@ TIME        := 1m
 HISTORIES   := 2000
 SEED        := $(shell date +%s)000
 
-.PHONY: build install release demo check lint test test-stories test-versions race soak histories fuzz vulncheck bench bench-kafka clean
+.PHONY: build install release demo check lint test test-stories test-versions race soak histories fuzz vulncheck bench bench-kafka bench-year clean
 
 build:
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
@@ -98,11 +99,14 @@ vulncheck:
 	$(GO) run $(GOVULNCHECK) ./...
 
 bench:
-	$(GO) test -run '^$$' -bench . -skip BenchmarkKafka -benchmem -timeout 30m ./...
+	$(GO) test -run '^$$' -bench . -skip 'BenchmarkKafka|BenchmarkYear' -benchmem -timeout 30m ./...
 
 bench-kafka:
 	$(GO) test -run '^$$' -bench BenchmarkKafka -benchtime 1x -timeout 30m ./apply
 	$(GO) test ./internal/busytest -run '^$$' -bench . -benchtime 1x -timeout 40m -picture '$(abspath $(PICTURE))'
+
+bench-year:
+	$(GO) test ./internal/benchmarks -run '^$$' -bench BenchmarkYear -benchtime 1x -timeout 90m -v
 
 clean:
 	rm -rf bin dist
