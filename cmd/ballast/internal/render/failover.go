@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -65,10 +64,7 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 
 // statusSiteTable returns what the loss of each site would do, or nothing without sites.
 func statusSiteTable(r *status.Report) []layout.TitledTable {
-	hidesDamage := func(u status.Unread) bool {
-		return slices.Contains([]state.Part{state.PartTopic, state.PartTopicList, state.PartReplicas, state.PartTopicConfig}, u.What)
-	}
-	if slices.ContainsFunc(r.Unread, hidesDamage) {
+	if r.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas, state.PartTopicConfig) {
 		return siteTable("If a site fails, at least", r.SiteLosses...)
 	}
 	return siteTable("If a site fails", r.SiteLosses...)
