@@ -76,7 +76,7 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	if d.Topic(acl.Name) != nil || isUnknown || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
 		return false
 	}
-	mayBeHidden := slices.ContainsFunc(c.snapshot.Unread, func(u state.Unread) bool { return u.What == "topic" || u.What == "replicas" })
+	mayBeHidden := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
 	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
 		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) })
 	})

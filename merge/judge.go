@@ -65,7 +65,7 @@ func (c *change) stopsDrain() bool {
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t := live.Topic(name)
-	isHidden := func(u state.Unread) bool { return u.What == "topic" && u.Name == name }
+	isHidden := func(u state.Unread) bool { return u.What == state.PartTopic && u.Name == name }
 	switch {
 	case t == nil && slices.ContainsFunc(live.Unread, isHidden):
 		c.wait("ballast has no permission to describe the topic")

@@ -66,7 +66,7 @@ func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan
 
 // warnUnread warns of the parts of the snapshot that could not be read and can matter to the plan.
 func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics) {
-	affectsClients := slices.ContainsFunc(p.Changes, func(change plans.Change) bool {
+	needsOffsets := c.config.Balance.Uses(config.ByNetwork) || slices.ContainsFunc(p.Changes, func(change plans.Change) bool {
 		return change.Action == plans.Delete || (change.Action == plans.Update && change.Partitions != nil)
 	})
 	unread := lists.Filter(c.snapshot.UnexpectedUnread(), func(u state.Unread) bool {
@@ -75,8 +75,10 @@ func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics)
 			return false // the declarations that need them have their own errors
 		case state.PartJournal:
 			return false // the caller warns of what follows from that
-		case state.PartGroups, state.PartGroupOffsets, state.PartOffsets:
-			return affectsClients || c.config.Balance.Uses(config.ByNetwork)
+		case state.PartGroups:
+			return needsOffsets || len(p.Access) > 0
+		case state.PartGroupOffsets, state.PartOffsets:
+			return needsOffsets
 		default:
 			return true
 		}

@@ -73,7 +73,7 @@ func (r Right) OnAll() Right {
 	return r
 }
 
-// plainName matches the names that a shell takes as they are.
+// plainName matches the names that need no quotes in a shell.
 var plainName = regexp.MustCompile(`^[\w.-]*$`)
 
 // GrantCommand returns the kafka-acls command that grants the right. The principal must be

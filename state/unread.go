@@ -233,6 +233,15 @@ func (s *Snapshot) NoBrokerAnswers() bool {
 	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)
 }
 
+// AddUnread lists parts as unread, unless they already are.
+func (s *Snapshot) AddUnread(list ...Unread) {
+	for _, u := range list {
+		if _, isListed := s.FindUnread(u.What, u.Name); !isListed {
+			s.Unread = append(s.Unread, u)
+		}
+	}
+}
+
 // FindUnread returns the entry with a part and a name, or false.
 func (s *Snapshot) FindUnread(what Part, name string) (Unread, bool) {
 	for _, u := range s.Unread {
@@ -243,7 +252,7 @@ func (s *Snapshot) FindUnread(what Part, name string) (Unread, bool) {
 	return Unread{}, false
 }
 
-// IsUnread reports whether a part is unread, of any topic or broker.
-func (s *Snapshot) IsUnread(what Part) bool {
-	return slices.ContainsFunc(s.Unread, func(u Unread) bool { return u.What == what })
+// IsUnread reports whether one of some parts is unread, of any topic or broker.
+func (s *Snapshot) IsUnread(what ...Part) bool {
+	return slices.ContainsFunc(s.Unread, func(u Unread) bool { return slices.Contains(what, u.What) })
 }

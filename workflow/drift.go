@@ -25,16 +25,14 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 		}
 		attributeErrors(ctx, seen, d, p)
 	}
+	unfinished, runs := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
 	r.ExcusePending(pendingKeys(ctx, ws, seen.snapshot, p.Scope), time.Now())
 	if seen.snapshot == nil {
 		return r, false
 	}
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
-	if r.IsUnread(state.PartJournal) {
-		return r, true
-	}
-	if unfinished, runs := ws.unfinishedPlan(ctx); runs {
+	if runs {
 		r.ExcuseWorkOf(unfinished)
 	} else if unfinished != nil {
 		r.SuggestResume(unfinished)

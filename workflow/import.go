@@ -78,7 +78,7 @@ func (ws *Workspace) CheckImport(ctx context.Context, snap *state.Snapshot) erro
 		first := findings.Unread(missing)[0]
 		return diag.Fail(first.Summary, "%s\nNothing was written.", first.Detail)
 	}
-	if len(snap.Topics) == 0 && (snap.IsUnread(state.PartTopic) || snap.IsUnread(state.PartTopicList)) {
+	if len(snap.Topics) == 0 && snap.IsUnread(state.PartTopic, state.PartTopicList) {
 		principal := ""
 		if ws.Client != nil {
 			principal = ws.principal(ctx)

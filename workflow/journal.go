@@ -127,17 +127,21 @@ func (ws *Workspace) localJournalAdvice() string {
 }
 
 // unfinishedPlan returns the plan of an apply that has not ended, and whether it still runs. It
-// returns nil if there is none, or if that is unknown.
-func (ws *Workspace) unfinishedPlan(ctx context.Context) (p *plans.Plan, runs bool) {
-	if ws.Journal == nil {
+// returns nil if there is none. If that is unknown, it lists the reason in the snapshot.
+func (ws *Workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, runs bool) {
+	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil, false
 	}
-	holder, err := ws.Journal.HeldBy(ctx)
-	if err != nil {
-		return nil, false
-	}
+	holder, lockErr := ws.Journal.HeldBy(ctx) // first, so that a run that ends meanwhile does not seem to have stopped
 	memory, err := ws.Journal.Read(ctx)
-	if err != nil || !memory.Unfinished() {
+	switch {
+	case err != nil:
+		snap.AddUnread(state.NewUnread(state.PartJournal, "", err))
+		return nil, false
+	case !memory.Unfinished():
+		return nil, false
+	case lockErr != nil:
+		snap.AddUnread(state.NewUnread(state.PartLock, "", lockErr))
 		return nil, false
 	}
 	p, _ = memory.Begin.DecodePlan(ws.Journal.Name())

@@ -130,7 +130,7 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 		return diag.Interrupted()
 	}
 	if err != nil {
-		snap.Unread = append(snap.Unread, state.NewUnread(state.PartJournal, "", err))
+		snap.AddUnread(state.NewUnread(state.PartJournal, "", err))
 		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
 			Severity: diag.SeverityWarning,
 			Code:     plans.JournalUnreadable,
@@ -161,11 +161,7 @@ func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, sna
 		return nil
 	}
 	err := client.AddOffsets(ctx, affected)
-	for _, u := range affected.Unread {
-		if !slices.Contains(snap.Unread, u) { // a measurement of traffic has failed in the same way
-			snap.Unread = append(snap.Unread, u)
-		}
-	}
+	snap.AddUnread(affected.Unread...)
 	return err
 }
 

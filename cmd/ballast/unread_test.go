@@ -79,6 +79,7 @@ func onRemote(t *testing.T, s scene, test func(*remote)) {
 		r.ok(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(remoteConfig+s.hcl), 0o600))
 		if s.after != nil {
 			s.after(r)
+			r.ForgetRequests()
 		}
 		test(r)
 	})
@@ -225,9 +226,15 @@ var verdicts = []struct {
 	{"a throttle is left over", "drift -json", exitChanges, scene{
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") },
 	}},
+	{"an apply has stopped", "drift", exitChanges, scene{hcl: `broker "1" { leaders = false }`, after: func(r *remote) {
+		defer r.Order(sandbox.Fault{Key: state.AlterReassignmentsAPI.Key, Code: kerr.PolicyViolation.Code})()
+		r.expect(exitPartWay, "apply -auto-approve")
+	}}},
 	{"a topic grows", "plan -detailed-exitcode -json", exitChanges, scene{
 		before: func(o *sandbox.Options) {
-			o.Snapshot.Topics = append(o.Snapshot.Topics, topicOn("payments", state.MinISRConfig, "2", []state.BrokerID{3, 4, 1}))
+			payments := topicOn("payments", state.MinISRConfig, "2", []state.BrokerID{3, 4, 1})
+			payments.Partitions[0].WriteRate, payments.Partitions[0].ReadRate = state.KnownRate(1), state.KnownRate(1) // it has a group
+			o.Snapshot.Topics = append(o.Snapshot.Topics, payments)
 		},
 		hcl: "topic \"payments\" {\npartitions = 2\nmin_insync_replicas = 2\n}",
 	}},

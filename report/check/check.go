@@ -253,7 +253,7 @@ func (c checker) quorumFindings() []Finding {
 }
 
 // unreadFindings names what could not be read: the parts that the verdict needs, and the others. It
-// leaves out the brokers that have a finding of their own, or are declared dead.
+// leaves out the brokers that are reported as silent, or declared dead.
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()

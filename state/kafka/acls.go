@@ -37,7 +37,8 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		s.Unread = append(s.Unread, unread)
 	default:
 		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
-		groups, _, _ := c.ListGroups(ctx) // only for a warning
+		groups, unread, _ := c.ListGroups(ctx) // for the warning about a group's first ACL
+		s.AddUnread(unread...)
 		for _, g := range groups {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
 		}

@@ -66,8 +66,8 @@ func inferMoves(s *state.Snapshot) {
 	}
 }
 
-// ReassignmentDenial returns the refusal of a cluster that denies reassignments whatever our rights
-// are, or nil. Kafka cannot validate one, so it sends a request without any. That changes nothing.
+// ReassignmentDenial returns the refusal of a cluster that denies reassignments regardless of our
+// rights, or nil. Kafka cannot validate one, so it sends a request without any. That changes nothing.
 // err says why the result is unknown.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	denial = c.readFromController(ctx, func(from requester) error {
@@ -111,7 +111,7 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		}
 		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
 		if err != nil {
-			s.Unread = append(s.Unread, state.NewUnread(state.PartValidation, "", err))
+			s.AddUnread(state.NewUnread(state.PartValidation, "", err))
 			break
 		}
 		if len(refusals) > 0 {

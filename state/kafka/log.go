@@ -26,8 +26,9 @@ import (
 type Log struct {
 	opts        LogOptions
 	client      *Client
-	topicClient *kafka.Client // reads and writes the topic
-	batchBytes  int           // how much of a record one request carries
+	topicClient *kafka.Client   // writes the topic
+	knownLeader *state.BrokerID // of the topic; nil before the first fetch, and after an error
+	batchBytes  int             // how much of a record one request carries
 
 	avoid  []state.BrokerID // see PlaceTopic
 	siteOf func(rack string) string

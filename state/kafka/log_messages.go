@@ -110,67 +110,6 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 	}
 }
 
-// fetch returns the messages at an offset. It retries for twice the client's timeout. Without the
-// lock, it does not wait for a leader that cannot be reached.
-func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*l.client.opts.Timeout)
-	defer cancel()
-	req := &kafka.FetchRequest{Topic: l.opts.Topic, Offset: offset, MaxBytes: maxBatchBytes, MaxWait: time.Second}
-	for n := 1; ; n++ {
-		limited, cancel := l.attempt(ctx, n)
-		probe := time.AfterFunc(hedgeAfter, l.client.brokers.probe)
-		resp, err := l.topicClient.Fetch(limited, req)
-		probe.Stop()
-		cancel()
-		if err == nil {
-			err = resp.Error
-		}
-		if err == nil {
-			return resp, nil
-		}
-		if lacksRight(fromKafkaGo(err)) {
-			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
-		}
-		if !isRetriable(err) {
-			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, fromKafkaGo(err))
-		}
-		if l.lock == nil {
-			if err := l.checkLeader(ctx, connection.IsClosed(err) && n >= maxClosedFetches); err != nil {
-				return nil, l.unavailable(err)
-			}
-		}
-		if sleep(ctx, 100*time.Millisecond) != nil {
-			return nil, l.unavailable(connection.ExplainFailure(ctx, fromKafkaGo(err)))
-		}
-	}
-}
-
-// maxClosedFetches is how often a fetch is tried if the leader closes the connection. After a restart
-// of that broker, kafka-go can still have several old connections.
-const maxClosedFetches = 10
-
-// checkLeader returns why the topic's leader cannot be reached, once that has lasted too long for a
-// failover. Kafka replaces a dead leader within nine seconds, but never one behind a firewall. A leader
-// that keeps closing the connection at a fetch, and answers other requests, refuses it.
-func (l *Log) checkLeader(ctx context.Context, keepsClosing bool) error {
-	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
-	if err != nil {
-		return err
-	}
-	p := s.Partition(state.TopicPartition{Topic: l.opts.Topic})
-	if p == nil || p.Leader == state.NoLeader {
-		return nil
-	}
-	_, err = l.client.metadata(ctx, p.Leader, []string{})
-	if err == nil && keepsClosing {
-		return state.ErrClosedOnRequest
-	}
-	if leader := l.client.brokers.withID(p.Leader); leader != nil && leader.FailingFor() >= connection.SilenceTimeout {
-		return err
-	}
-	return nil
-}
-
 // visitMessages is read for one response. stopped reports whether visit returned false.
 func visitMessages(records kafka.RecordReader, from int64, visit func(message) bool) (next int64, stopped bool, err error) {
 	next = from

@@ -167,7 +167,7 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 		s.Unread = append(s.Unread, state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
 	}
 	committed, unread := c.committedOffsets(ctx)
-	s.Unread = append(s.Unread, unread...)
+	s.AddUnread(unread...)
 	noGroups := map[string]int64{}
 	for tp, ends := range offsets {
 		positions := &state.Positions{Offsets: ends, Committed: committed[tp]}

@@ -25,7 +25,8 @@ const (
 	// first connection can be an old one, and the second can break by chance.
 	closesToRefuse = 3
 
-	// maxMute is the longest time for which a quota of requests mutes a connection.
+	// maxMute is the longest time for which a quota of requests mutes a connection. Those of bytes
+	// and of new partitions can take longer.
 	maxMute = time.Second
 )
 
@@ -160,7 +161,7 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 
 // Write sends a request at most once, on a connection that has just answered. Then it waits for the
 // whole timeout, since a broker that hangs can still carry it out. The errors are those of Read.
-// NoAnswerError.Sent tells whether the request may have arrived.
+// NoAnswerError.Sent says whether the request may have arrived.
 func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	for closes := 1; ; closes++ {
 		c, err := b.acquire(ctx)
@@ -203,7 +204,7 @@ func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeou
 	return nil, b.unlessStopped(ctx, noAnswer)
 }
 
-// exchangeUnlessSilent is exchange, but gives up as soon as the broker turns out to be silent.
+// exchangeUnlessSilent is exchange, but ends as soon as the broker turns out to be silent.
 func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -307,9 +308,9 @@ func muteOf(resp kmsg.Response) time.Duration {
 	return 0
 }
 
-// keep notes that the broker has answered on a connection, and keeps that for later requests. A
-// long mute comes from the quota for new partitions (KIP-599). The controller enforces that by
-// refusals, and reads need not wait for it. b.mu must be locked.
+// keep notes that the broker has answered on a connection, and keeps that for later requests. It
+// closes one that is muted for long: Kafka enforces such quotas by refusals and empty answers, and
+// other requests need not wait for them. b.mu must be locked.
 func (b *Broker) keep(c *conn, mute time.Duration) {
 	b.versions, b.heardAt = c.versions, time.Now()
 	b.failure, b.silent = nil, false
@@ -337,7 +338,7 @@ func (b *Broker) notify() {
 }
 
 // startConnecting opens a connection in the background, unless that is under way. So the attempt
-// finds its cause even if a caller gives up earlier. b.mu must be locked.
+// finds its cause even if a caller stops waiting. b.mu must be locked.
 func (b *Broker) startConnecting() {
 	if b.connecting {
 		return

@@ -57,10 +57,11 @@ type conn struct {
 // Versions has the range of versions of each request that a broker supports, by API key.
 type Versions map[int16]kmsg.ApiVersionsResponseApiKey
 
-// ourVersions are the newest versions that ballast sends. Later versions of these two requests
+// ourVersions are the newest versions that ballast sends. Later versions of these requests
 // name their groups and topics in other fields.
 var ourVersions = func() *kversion.Versions {
 	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
 	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 5)
 	return versions
@@ -174,11 +175,11 @@ func readFrame(r io.Reader) ([]byte, error) {
 	}
 	frame := make([]byte, size)
 	_, err := io.ReadFull(r, frame)
-	if IsClosed(err) {
+	if isClosed(err) {
 		return nil, errCutOff
 	}
 	return frame, err
 }
 
-// close closes the connection at once. A TLS connection would first try to tell the broker.
+// close closes the connection at once. A TLS connection would first send an alert, which can block.
 func (c *conn) close() { c.socket.Close() }

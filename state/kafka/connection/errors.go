@@ -54,7 +54,7 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 		return d.explainGreeting(ctx, err, d.Timeout)
 	case errors.As(err, &otherName):
 		err = fmt.Errorf("its certificate is for another name (%w): use that address, or set server_name in the tls block", otherName)
-	case errors.As(err, new(tls.RecordHeaderError)), IsClosed(err):
+	case errors.As(err, new(tls.RecordHeaderError)), isClosed(err):
 		err = errors.New("this listener does not use TLS: remove the tls block, or use the port with TLS")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		err = errors.New("its certificate is from an unknown authority: set ca_file in the tls block to the authority's certificate")
@@ -107,7 +107,7 @@ func (d *Dialer) explainGreeting(ctx context.Context, err error, timeout time.Du
 		return state.CauseHandshake, errNoCertificate
 	case errors.Is(err, kerr.RebootstrapRequired):
 		return state.CauseMisrouted, errors.New("this address leads to another broker")
-	case IsClosed(err):
+	case isClosed(err):
 		return state.CauseSilent, ErrClosed
 	}
 	return state.CauseHandshake, socketError(err)
@@ -120,7 +120,7 @@ func explainExchange(ctx context.Context, err error, timeout time.Duration) (sta
 		return state.CauseTimeout, errNoAnswerInTime
 	case isTimeout(err):
 		return state.CauseTimeout, fmt.Errorf("no answer to this request within %s", timeout)
-	case IsClosed(err):
+	case isClosed(err):
 		return state.CauseSilent, ErrClosed
 	}
 	return state.CauseSilent, socketError(err)
@@ -137,7 +137,7 @@ func ExplainFailure(ctx context.Context, err error) error {
 		return noAnswer
 	case isTimeout(err):
 		return errNoAnswerInTime
-	case IsClosed(err):
+	case isClosed(err):
 		return errors.New("the broker closed the connection")
 	}
 	return socketError(err)
@@ -148,8 +148,8 @@ func isTimeout(err error) bool {
 	return ok && netErr.Timeout()
 }
 
-// IsClosed reports whether a connection has ended. Systems differ in their errors for a reset.
-func IsClosed(err error) bool {
+// isClosed reports whether a connection has ended. Systems differ in their errors for a reset.
+func isClosed(err error) bool {
 	op, isOp := errors.AsType[*net.OpError](err)
 	isReset := isOp && (op.Op == "read" || op.Op == "write") && !op.Timeout()
 	return isReset || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe)

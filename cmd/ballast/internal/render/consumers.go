@@ -13,6 +13,7 @@ import (
 	"ballast/calculators/allocation"
 	"ballast/calculators/consumers"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/findings"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -27,8 +28,8 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s", QuoteIfNeeded(d.ClusterID))
 		writeResized(t, d)
-		for _, u := range d.Unread {
-			t.Painted(layout.Yellow, "", "  ", fmt.Sprintf("Warning: broker %s did not return its consumer groups: %s", u.Name, u.Reason))
+		for _, n := range findings.Unread(d.Unread) {
+			writeNotice(t, n)
 		}
 		switch {
 		case len(d.Groups) > 0:

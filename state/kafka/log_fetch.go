@@ -1,0 +1,118 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/kafka/connection"
+)
+
+// fetch returns the messages at an offset, or none and the ends of the topic for kafka.LastOffset. It
+// retries for twice the client's timeout while the topic can still get a leader that answers.
+func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
+	for began := time.Now(); ; {
+		leader, err := l.leader(ctx)
+		var resp *kafka.FetchResponse
+		if err == nil {
+			resp, err = l.fetchFrom(ctx, leader, offset)
+		}
+		if err == nil {
+			return resp, nil
+		}
+		l.knownLeader = nil
+		switch refusal, isRefusal := errors.AsType[*state.Error](err); {
+		case lacksRight(err):
+			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
+		case isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code)), errors.Is(err, connection.ErrClientClosed):
+			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
+		case l.lock == nil && l.isLasting(err), time.Since(began) >= 2*l.client.opts.Timeout, sleep(ctx, 100*time.Millisecond) != nil:
+			return nil, l.unavailable(err)
+		}
+	}
+}
+
+// isLasting reports whether a failover will not end an error. Kafka replaces a dead leader within nine
+// seconds, but never one behind a firewall. Only a run that holds the lock keeps trying then.
+func (l *Log) isLasting(err error) bool {
+	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
+	if !ok {
+		return errors.Is(err, state.ErrClosedOnRequest)
+	}
+	b := l.client.brokers.withID(noAnswer.Broker)
+	isFailingOver := b != nil && b.Health() == connection.Failing && b.FailingFor() < connection.SilenceTimeout
+	return !isFailingOver
+}
+
+// leader returns the leader of the topic. It asks again after each error.
+func (l *Log) leader(ctx context.Context) (state.BrokerID, error) {
+	if l.knownLeader != nil {
+		return *l.knownLeader, nil
+	}
+	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
+	if err != nil {
+		return 0, err
+	}
+	switch p := s.Partition(state.TopicPartition{Topic: l.opts.Topic}); {
+	case s.IsUnread(state.PartTopic):
+		return 0, kafkaError(kerr.TopicAuthorizationFailed.Code, nil)
+	case p == nil || p.Leader == state.NoLeader:
+		return 0, kafkaError(kerr.LeaderNotAvailable.Code, nil)
+	default:
+		l.knownLeader = &p.Leader
+		return p.Leader, nil
+	}
+}
+
+// fetchFrom is one attempt of fetch.
+func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64) (*kafka.FetchResponse, error) {
+	if offset == kafka.LastOffset {
+		tp := state.TopicPartition{Topic: l.opts.Topic}
+		ends, err := l.client.listOffsets(ctx, []state.OffsetQuery{{TopicPartition: tp, Leader: leader}}, consumerReplica, latestOffset)
+		if err != nil {
+			return nil, err
+		}
+		offset = ends[tp]
+	}
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.FetchOffset, partition.PartitionMaxBytes = offset, maxBatchBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes = maxBatchBytes
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: l.opts.Topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(ctx, l.client.readFrom(leader))
+	if err == nil {
+		err = kafkaError(resp.ErrorCode, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // as Kafka answers while a quota is exceeded
+		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // the caller checks ctx
+		return nil, errors.New("the answer to Fetch is empty")
+	}
+	p := &resp.Topics[0].Partitions[0]
+	if err := kafkaError(p.ErrorCode, nil); err != nil {
+		return nil, err
+	}
+	records, err := decodeRecords(p.RecordBatches)
+	return &kafka.FetchResponse{LogStartOffset: p.LogStartOffset, HighWatermark: p.HighWatermark, Records: records}, err
+}
+
+// decodeRecords reads the record batches of an answer. kafka-go expects their length before them.
+func decodeRecords(batches []byte) (kafka.RecordReader, error) {
+	var set protocol.RecordSet
+	_, err := set.ReadFrom(bytes.NewBuffer(append(binary.BigEndian.AppendUint32(nil, uint32(len(batches))), batches...)))
+	if set.Records == nil {
+		return kafka.NewRecordReader(), err
+	}
+	return set.Records, err
+}
