@@ -355,6 +355,46 @@ func TestDriftFailsOnlyIfItNeedsTheBrokerBehindAFirewall(t *testing.T) {
 	}
 }
 
+func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
+	t.Parallel()
+	hang := func(key int16, brokers ...state.BrokerID) sandbox.Fault {
+		return sandbox.Fault{Key: key, Brokers: brokers, Delay: time.Hour}
+	}
+	logDirs, moves, configs := state.DescribeLogDirsAPI.Key, state.ListReassignmentsAPI.Key, kmsg.DescribeConfigs.Int16()
+	failedDir := scene{after: func(r *remote) { r.ok(r.FailLogDir(3, "")) }}
+	throttled := scene{after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") }}
+	moving := scene{after: func(r *remote) {
+		r.StallMove("orders", 0)
+		r.ok(r.ForeignReassignment("orders", 0, 1, 2, 4))
+	}}
+	drained := scene{hcl: `broker "5" { drain = true }`, before: func(o *sandbox.Options) { o.Snapshot.Brokers = sandbox.Empty(5, 0).Brokers }}
+	newTopic := scene{hcl: "topic \"new\" {\npartitions = 1\nreplication_factor = 3\n}"}
+	for name, c := range map[string]struct {
+		scene   scene
+		fault   sandbox.Fault
+		command string
+		code    int
+		says    string
+	}{
+		"a failed log dir":        {failedDir, hang(logDirs, 3), "drift", exitError, "Cannot read the log dirs of broker 3"},
+		"a leftover throttle":     {throttled, hang(moves), "drift", exitError, "Cannot read the moves in progress"},
+		"moves, and nothing lags": {scene{}, hang(moves), "drift", exitDone, "No drift in what could be read"},
+		"a move":                  {moving, hang(moves), "drift", exitError, `Moves can be in progress for topic "orders"`},
+		"the end of a drain":      {drained, hang(configs, 5), "plan", exitError, "Cannot compare the cordon of broker 5"},
+		"the brokers' policies":   {newTopic, hang(kmsg.CreateTopics.Int16()), "plan", exitDone, "Cannot read which changes the brokers accept"},
+		"a controller's id":       {scene{}, hang(state.DescribeQuorumAPI.Key), "check -without-broker 1000", exitChanges, "the KRaft quorum"},
+		"configs to import":       {scene{}, hang(configs), "import", exitError, "Nothing was written"},
+		"the number of moves":     {scene{}, hang(moves), "status", exitDone, "unknown moves in progress"},
+	} {
+		onRemote(t, c.scene, func(r *remote) {
+			r.Order(c.fault)
+			if o := r.run(c.command); o.code != c.code || !strings.Contains(o.out+o.errOut, c.says) {
+				t.Errorf("%s: %s", name, o)
+			}
+		})
+	}
+}
+
 func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 	t.Parallel()
 	for api, says := range map[state.API]string{state.ListReassignmentsAPI: "the moves in progress", state.DescribeQuorumAPI: "the KRaft quorum"} {

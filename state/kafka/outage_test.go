@@ -253,6 +253,24 @@ func TestAConnectionThatBreaksIsNotARefusal(t *testing.T) {
 	}
 }
 
+func TestAReadFollowsABrokerToItsNewAddress(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		c := dial(t, n.options)
+		synctest.Wait()
+		n.network.Fail(n.address(3), sandbox.Dropped)
+		read := make(chan error)
+		go func() {
+			_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{3})
+			read <- errs[0]
+		}()
+		synctest.Wait()
+		n.network.Forward("127.0.0.1:1", n.address(3))
+		n.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).Brokers[2].Port = 1 }})
+		_, err := c.Metadata(t.Context(), nil)
+		must(t, errors.Join(err, <-read))
+	})
+}
+
 // With ZooKeeper, only the controller lists the moves and takes most writes.
 func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {

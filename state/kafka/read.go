@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // This file chooses the broker of a read. Every read uses readFrom, readFromAny, readFromController
@@ -47,6 +48,9 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		probe := time.AfterFunc(hedgeAfter, c.brokers.probe)
 		resp, err := b.Read(ctx, req, c.readTimeout())
 		probe.Stop()
+		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b { // it has a new address
+			return c.readFrom(id)(ctx, req)
+		}
 		if isUnanswered(err) && ctx.Err() == nil {
 			if _, _, err := c.liveBrokers(ctx); err == nil && c.brokers.withID(id) == nil {
 				return nil, notAlive(id)
