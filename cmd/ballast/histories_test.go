@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply/journal"
+	"ballast/internal/lists"
 	"ballast/internal/wait"
 	"ballast/plans"
 	"ballast/state"
@@ -30,8 +32,8 @@ var (
 	historySeed  = flag.Uint64("histories.seed", 1, "the seed of the first history")
 )
 
-// TestRandomHistories plays merges, reverts, changes by hand and faults with real git. It shares
-// no code with package merge: it only compares the cluster before and after each job.
+// TestRandomHistories plays reviews, merges, reverts, changes by hand and faults with real git. It shares no
+// code with package merge: it only compares the reviews with the journal and the cluster around each job.
 func TestRandomHistories(t *testing.T) {
 	t.Parallel()
 	count := *historyCount
@@ -49,21 +51,30 @@ func TestRandomHistories(t *testing.T) {
 // values has declared or live values. A key without one is undeclared, or does not exist.
 type values map[plans.Key]string
 
+// draft is what a commit has.
+type draft struct {
+	files  values            // as written, also in folders that cannot be read
+	broken map[string]string // by team: the entry of `git fast-import` that breaks its folder, or ""
+	path   string            // of the configuration in the repository
+}
+
 // history is a repository and a cluster, with what a correct job can do to that cluster.
 type history struct {
 	*branch
 	*rand.Rand
-	files    values          // as written, also in folders that cannot be read
-	broken   map[string]bool // by team
-	consent  bool            // all topics allow data loss
-	pending  string          // commits that git does not have yet, for `git fast-import`
-	declared []values        // by commit, with each team as it was last readable
-	cursor   int             // into declared
-	hands    int             // counts changes by hand, so that each has a value of its own
+	draft           // of the next commit
+	consent  bool   // all topics allow data loss
+	pending  string // commits that git does not have yet, for `git fast-import`
+	commits  []draft
+	reviewed int    // into commits: the head of the last pull request
+	cursor   int    // into commits: the head of the last job
+	applied  values // as of that job, with each team as a job could last read it
+	hands    int    // counts changes by hand, so that each has a value of its own
 
 	beforeJob         values // of the cluster
 	replicasBeforeJob map[string][]state.BrokerID
 
+	shown   map[plans.Key]bool // by a review since the last job
 	owed    map[plans.Key]bool // a merge has changed it, and no job has applied it or reported a conflict
 	allowed map[plans.Key]bool // a job can write it, but need not: it was forged, or is the drain of a killed job
 	byHand  map[plans.Key]bool // it has a value that nobody has declared or seen before
@@ -73,7 +84,11 @@ var (
 	historyTeams  = []string{"one", "two"}
 	historyTopics = []string{"one.a", "one.b", "two.a", "two.b"}
 	drainKey      = plans.BrokerKey(4, plans.FieldDrain, "")
+	pinKey        = topicKey(pinnedTopic, plans.FieldReplicas)
 )
+
+// pinnedTopic is always declared. Only its pin to the broker that drains comes and goes.
+const pinnedTopic = "one.pinned"
 
 func teamOf(topic string) string { return topic[:len("one")] }
 
@@ -87,14 +102,14 @@ func newHistory(t *testing.T, seed uint64) *history {
 	snap := sandbox.Empty(4, 1)
 	snap.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{readACL("User:app", "one.a"), readACL("User:app", "two.manual")}}
 	files := values{}
-	for _, name := range []string{"one.a", "two.a"} {
+	for _, name := range []string{"one.a", pinnedTopic, "two.a"} {
 		list := []state.BrokerID{4, 2}
 		snap.Topics = append(snap.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{},
 			Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 4, Size: state.KnownSize(1000)}}})
 		declareTopic(files, name)
 	}
-	h := &history{branch: startBranch(t, snap), Rand: rand.New(rand.NewPCG(seed, 0)), files: files, broken: map[string]bool{}}
-	h.push()
+	h := &history{branch: startBranch(t, snap), Rand: rand.New(rand.NewPCG(seed, 0)), draft: draft{files: files, broken: map[string]string{}, path: "prod"}}
+	h.commit()
 	h.startAnew()
 	h.beforeJob, h.replicasBeforeJob = h.live()
 	return h
@@ -111,12 +126,14 @@ func (h *history) play() {
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
+		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain,
 	}
 	for range 4 + h.IntN(17) { // a short history is cheaper, and shows its fault more clearly
 		events[h.IntN(len(events))]()
 	}
 	h.startBroker()
 	h.consent = true
+	clear(h.broken)
 	h.push()
 	h.runJob()
 }
@@ -125,8 +142,14 @@ func (h *history) pick(choices ...string) string { return choices[h.IntN(len(cho
 
 // edit merges one or two changes.
 func (h *history) edit() {
+	h.change(historyTopics...)
+	h.push()
+}
+
+// change makes one or two changes to some topics, or to the drain.
+func (h *history) change(topics ...string) {
 	for range 1 + h.IntN(2) {
-		topic := h.pick(historyTopics...)
+		topic := h.pick(topics...)
 		set := func(k plans.Key, choices ...string) {
 			if h.files[k] = h.pick(choices...); h.files[k] == "" {
 				delete(h.files, k)
@@ -135,7 +158,7 @@ func (h *history) edit() {
 		switch choice := h.IntN(12); {
 		case choice < 2:
 			set(aclKey(topic), plans.Present, "")
-		case choice == 2:
+		case choice == 2 && len(topics) == len(historyTopics):
 			set(drainKey, "true", "")
 		case h.files[topicKey(topic, plans.FieldExists)] != plans.Present:
 			declareTopic(h.files, topic)
@@ -153,7 +176,6 @@ func (h *history) edit() {
 			set(topicKey(topic, plans.FieldConfig, segment), "3600000", "7200000", "")
 		}
 	}
-	h.push()
 }
 
 // editWhatWasChangedByHand leads to a conflict, which chance alone seldom does.
@@ -177,58 +199,100 @@ func (h *history) cutRetentionWithoutConsent() {
 }
 
 func (h *history) revert() {
-	h.files = maps.Clone(h.declared[max(0, len(h.declared)-2)])
+	h.files = maps.Clone(h.commits[max(0, len(h.commits)-2)].files)
 	h.push()
+}
+
+// inlineFile returns the entry of `git fast-import` for a file.
+func inlineFile(mode, name, text string) string {
+	return fmt.Sprintf("M %s inline %s\ndata %d\n%s\n", mode, name, len(text), text)
 }
 
 func (h *history) breakOrFix() {
-	team := h.pick(historyTeams...)
-	h.broken[team] = !h.broken[team]
+	if team := h.pick(historyTeams...); h.broken[team] != "" {
+		delete(h.broken, team)
+	} else {
+		h.broken[team] = h.pick(
+			inlineFile("644", "FOLDER/more.hcl", "topic {{"),
+			inlineFile("644", "FOLDER/.gitattributes", "*.hcl text eol=crlf"),
+			inlineFile("120000", "FOLDER/link", "main.hcl"))
+	}
 	h.push()
 }
 
-// push commits the files.
+// rebaseDrafts merges a pull request whose first commits nobody has reviewed. Its last one can break a folder.
+func (h *history) rebaseDrafts() {
+	final := maps.Clone(h.files)
+	for range 1 + h.IntN(2) {
+		h.change(historyTopics...)
+		h.commit()
+	}
+	h.files = final
+	[]func(){h.edit, h.breakOrFix}[h.IntN(2)]()
+}
+
+// collide merges two pull requests of one team that each add the same local. The second one was not up to
+// date, so no review shows it, and the folder has errors.
+func (h *history) collide() {
+	team := h.pick(historyTeams...)
+	h.change(team+".a", team+".b")
+	h.push()
+	h.change(team+".a", team+".b")
+	h.commit()
+	h.broken[team] = inlineFile("644", "FOLDER/first.hcl", "locals { n = 1 }") + inlineFile("644", "FOLDER/second.hcl", "locals { n = 2 }")
+	h.commit()
+	h.reviewed = len(h.commits) - 1
+}
+
+func (h *history) moveDirectory() {
+	h.path = h.pick("prod", "clusters/prod", "kafka")
+	h.edit()
+}
+
+func (h *history) pinAndDrain() {
+	if h.files[pinKey] != "" {
+		delete(h.files, pinKey)
+	} else {
+		h.files[pinKey], h.files[drainKey] = "true", "true"
+	}
+	h.push()
+}
+
+// push commits the files, and reviews all commits since the last pull request.
 func (h *history) push() {
-	declared := maps.Clone(h.files)
-	texts := map[string]string{}
+	h.commit()
+	h.checkOut()
+	base := fmt.Sprint("HEAD~", len(h.commits)-1-h.reviewed)
+	h.reviewed = len(h.commits) - 1
+	_, out, errOut := ballast("plan", "-json", "-base", base, "-snapshot", h.snapshotFile(), h.dir)
+	var p struct{ Review *plans.Review }
+	if err := json.Unmarshal([]byte(out), &p); err != nil || p.Review == nil {
+		h.Fatalf("the review has failed: %v\n%s%s", err, out, errOut)
+	}
+	for _, k := range p.Review.Keys {
+		h.shown[k.Key] = true
+	}
+}
+
+// commit adds a commit to those that are pending. Three processes per commit would cost more than the jobs do.
+func (h *history) commit() {
+	isFirst := h.pending == ""
+	h.pending += "commit refs/heads/main\ncommitter test <test@example.com> 0 +0000\ndata 0\n"
+	if isFirst && len(h.commits) > 0 {
+		h.pending += "from refs/heads/main^0\n"
+	}
+	h.pending += "deleteall\n" + inlineFile("644", h.path+"/cluster.hcl", h.read("cluster.hcl"))
 	top := ""
-	if declared[drainKey] != "" {
+	if h.files[drainKey] != "" {
 		top = "broker \"4\" { drain = true }\n"
 	}
 	for _, team := range historyTeams {
 		top += fmt.Sprintf("team %q { topics = [\"%s.*\"] }\n", team, team)
-		text := h.folderOf(team)
-		if h.broken[team] {
-			text += "topic {{"
-			isOfTeam := func(k plans.Key, _ string) bool { return strings.Contains(string(k.Address)+k.Item, team+".") }
-			maps.DeleteFunc(declared, isOfTeam)
-			for k, v := range h.declared[len(h.declared)-1] {
-				if isOfTeam(k, v) {
-					declared[k] = v
-				}
-			}
-		}
-		texts["teams/"+team+"/main.hcl"] = text
+		h.pending += strings.ReplaceAll(inlineFile("644", "FOLDER/main.hcl", h.folderOf(team))+h.broken[team], "FOLDER", h.path+"/teams/"+team)
 	}
-	texts["main.hcl"] = top
-	h.addCommit(texts)
-	h.declared = append(h.declared, declared)
-	h.Logf("commit %d: %v, broken: %v, consent: %v", len(h.declared)-1, h.files, h.broken, h.consent)
-}
-
-// addCommit adds a commit to those that are pending. Three processes per commit would cost more
-// than the jobs do.
-func (h *history) addCommit(texts map[string]string) {
-	isFirst := h.pending == ""
-	h.pending += "commit refs/heads/main\ncommitter test <test@example.com> 0 +0000\ndata 0\n"
-	if len(h.declared) == 0 {
-		texts["cluster.hcl"] = read(filepath.Join(h.dir, "cluster.hcl"))
-	} else if isFirst {
-		h.pending += "from refs/heads/main^0\n"
-	}
-	for name, text := range texts {
-		h.pending += fmt.Sprintf("M 644 inline prod/%s\ndata %d\n%s\n", name, len(text), text)
-	}
+	h.pending += inlineFile("644", h.path+"/main.hcl", top)
+	h.commits = append(h.commits, draft{files: maps.Clone(h.files), broken: maps.Clone(h.broken), path: h.path})
+	h.Logf("commit %d in %s: %v, broken: %q, consent: %v", len(h.commits)-1, h.path, h.files, h.broken, h.consent)
 }
 
 // checkOut gives git the pending commits, and checks out the last one.
@@ -237,16 +301,30 @@ func (h *history) checkOut() {
 		h.gitWith(h.pending, "-c", "fastimport.unpackLimit=0", "fast-import", "--quiet")
 		h.git("reset", "--quiet", "--hard")
 		h.pending = ""
+		h.workIn(h.path)
+	}
+}
+
+// workIn lets the next commands run in a directory, and takes the journal there.
+func (h *history) workIn(path string) {
+	old := h.dir
+	if h.dir = filepath.Join(h.root, path); h.dir != old {
+		h.ok(os.Rename(filepath.Join(old, journal.LocalDir), filepath.Join(h.dir, journal.LocalDir)))
 	}
 }
 
 // commitID returns the id of a commit, given by its number.
 func (h *history) commitID(n int) string {
 	h.checkOut()
-	return h.git("rev-parse", fmt.Sprint("main~", len(h.declared)-1-n))
+	return h.git("rev-parse", fmt.Sprint("main~", len(h.commits)-1-n))
 }
 
 func (h *history) folderOf(team string) (text string) {
+	if team == teamOf(pinnedTopic) && h.files[pinKey] != "" {
+		text = topicWith(pinnedTopic, `replicas { pin = { "0" = [4, 2] } }`)
+	} else if team == teamOf(pinnedTopic) {
+		text = topicWith(pinnedTopic)
+	}
 	for _, topic := range historyTopics {
 		if teamOf(topic) != team {
 			continue
@@ -405,6 +483,8 @@ func (h *history) loseJournal() {
 	if h.IntN(2) == 0 {
 		return
 	}
+	clear(h.broken) // only the journal knows what a broken team has applied
+	h.push()
 	h.startBroker() // without its journal, nobody restores a throttle that an earlier job has left
 	h.runJob()
 	h.Log("the journal is lost")
@@ -415,7 +495,9 @@ func (h *history) loseJournal() {
 
 func (h *history) startAnew() {
 	h.checkJobChangesNothing(exitDone, "", "-since", "HEAD")
-	h.cursor = len(h.declared) - 1
+	h.takeSnapshot()
+	h.cursor, h.applied = len(h.commits)-1, maps.Clone(h.files)
+	h.shown = map[plans.Key]bool{}
 	h.owed, h.allowed, h.byHand = map[plans.Key]bool{}, map[plans.Key]bool{}, map[plans.Key]bool{}
 }
 
@@ -433,14 +515,14 @@ func (h *history) checkJobChangesNothing(want int, says string, flags ...string)
 func (h *history) forge() {
 	topic, since := h.pick(historyTopics...), h.IntN(h.cursor+1)
 	k := []plans.Key{aclKey(topic), topicKey(topic, plans.FieldConfig, segment)}[h.IntN(2)]
-	if h.owed[k] {
-		return // it would hide that change
+	if h.owed[k] || h.broken[teamOf(topic)] != "" {
+		return // it would hide that change, or wait for the repair
 	}
 	h.Logf("forged: %s since commit %d", k.Words(), since)
-	h.forgeKey(k, h.commitID(since), "prod")
-	for _, later := range h.declared[since:] {
-		exists := topicKey(topic, plans.FieldExists)
-		h.allowed[k] = h.allowed[k] || later[k] != h.declared[since][k] || (k.Field == plans.FieldConfig && later[exists] != h.declared[since][exists])
+	old, exists := h.commits[since], topicKey(topic, plans.FieldExists)
+	h.forgeKey(k, h.commitID(since), old.path)
+	for _, later := range h.commits[since:] {
+		h.allowed[k] = h.allowed[k] || later.files[k] != old.files[k] || (k.Field == plans.FieldConfig && later.files[exists] != old.files[exists])
 	}
 	delete(h.byHand, k)
 	h.runJob()
@@ -449,9 +531,12 @@ func (h *history) forge() {
 func (h *history) runOldJob() {
 	if h.cursor > 0 {
 		h.Log("an old job runs again")
-		h.git("checkout", "--quiet", h.commitID(h.IntN(h.cursor)))
+		old := h.IntN(h.cursor)
+		h.git("checkout", "--quiet", "--force", h.commitID(old))
+		h.workIn(h.commits[old].path)
 		h.checkJobChangesNothing(exitError, "is newer than the checkout")
-		h.git("checkout", "--quiet", "main")
+		h.git("checkout", "--quiet", "--force", "main")
+		h.workIn(h.path)
 	}
 }
 
@@ -464,11 +549,23 @@ func (h *history) checkJob(stopAt int32) {
 	h.openKeys()
 	before, replicasBefore := h.live()
 	h.beforeJob, h.replicasBeforeJob = before, replicasBefore
+	h.checkOut()
+	wasOpen := h.openInJournal()
 	code, out, stopped := h.startJob(stopAt)
 	after, replicas := h.live()
 	h.Logf("job at commit %d: exit %d, stopped: %v\n%s", h.cursor, code, stopped, out)
 	if !stopped && code != exitDone && code != exitPartWay {
 		h.Fatal("the job has failed")
+	}
+	for k := range h.openInJournal() {
+		if !wasOpen[k] {
+			h.checkShown(k)
+		}
+	}
+	clear(h.shown)
+	h.takeSnapshot()
+	if !stopped && !strings.Contains(out, "Stopped") {
+		h.checkDrain(replicasBefore, replicas)
 	}
 	for _, v := range []values{before, after} {
 		for k := range v {
@@ -476,7 +573,7 @@ func (h *history) checkJob(stopAt int32) {
 		}
 	}
 	for topic, was := range replicasBefore {
-		canMove := h.canWrite(drainKey) || h.canWrite(topicKey(topic, plans.FieldReplicationFactor))
+		canMove := h.canWrite(drainKey) || h.canWrite(topicKey(topic, plans.FieldReplicationFactor)) || h.canWrite(topicKey(topic, plans.FieldReplicas))
 		if now, exists := replicas[topic]; exists && !slices.Equal(now, was) && !canMove {
 			h.Fatalf("no merge has asked to move %s from %v to %v", topic, was, now)
 		}
@@ -491,19 +588,68 @@ func (h *history) checkJob(stopAt int32) {
 
 func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] }
 
+func (h *history) openInJournal() (keys map[plans.Key]bool) {
+	h.editJournal(func(_ *journal.Journal, s *journal.State) error {
+		_, cursor := onlyCursor(s)
+		keys = lists.Set(lists.Map(cursor.Open, func(k journal.OpenKey) plans.Key { return k.Key }))
+		return nil
+	})
+	return keys
+}
+
+// checkShown checks that a review has shown a key that a merge opens. A block that is new or
+// removed stands for all keys of its topic.
+func (h *history) checkShown(k plans.Key) {
+	if !h.shown[k] && !h.shown[plans.Key{Address: k.Address, Field: plans.FieldExists}] {
+		h.Fatalf("no review has shown %s, only %v", k.Words(), h.shown)
+	}
+}
+
+// checkDrain checks that a pin keeps its own topic on the broker that drains, and no other one.
+func (h *history) checkDrain(before, after map[string][]state.BrokerID) {
+	if h.applied[pinKey] != "" && slices.Contains(before[pinnedTopic], 4) && !slices.Contains(after[pinnedTopic], 4) {
+		h.Fatal("the drain has moved a pinned partition")
+	}
+	if !h.owed[drainKey] || h.applied[drainKey] == "" || !h.box.Snapshot().Broker(3).Alive {
+		return
+	}
+	for topic, replicas := range after {
+		isDeclared := h.applied[topicKey(topic, plans.FieldExists)] == plans.Present
+		if isDeclared && topic != pinnedTopic && len(replicas) < 4 && slices.Contains(replicas, 4) {
+			h.Fatalf("the drain has left %s on %v", topic, replicas)
+		}
+	}
+}
+
+// isUnreadable reports whether the last job could not read the folder that declares a key.
+func (h *history) isUnreadable(k plans.Key) bool {
+	return slices.ContainsFunc(historyTeams, func(team string) bool {
+		return h.commits[h.cursor].broken[team] != "" && strings.Contains(string(k.Address)+k.Item, team+".")
+	})
+}
+
 // openKeys notes what has been merged since the last job.
 func (h *history) openKeys() {
-	base, head := h.declared[h.cursor], h.declared[len(h.declared)-1]
-	h.cursor = len(h.declared) - 1
+	h.cursor = len(h.commits) - 1
+	base, head := h.applied, maps.Clone(h.files)
+	maps.DeleteFunc(head, func(k plans.Key, _ string) bool { return h.isUnreadable(k) })
+	for k, v := range base {
+		if h.isUnreadable(k) {
+			head[k] = v
+		}
+	}
+	h.applied = head
 	for _, v := range []values{base, head} {
 		for k := range v {
-			h.owed[k] = h.owed[k] || base[k] != head[k]
+			if base[k] != head[k] {
+				h.checkShown(k)
+				h.owed[k] = true
+			}
 			if exists := (plans.Key{Address: k.Address, Field: plans.FieldExists}); base[exists] != plans.Present {
 				delete(h.byHand, k) // a new block expects whatever it finds
 			}
 		}
 	}
-	maps.DeleteFunc(h.owed, func(_ plans.Key, owed bool) bool { return !owed })
 }
 
 // startJob runs the job. Only one that gets a signal needs a process of its own.
@@ -529,7 +675,7 @@ func (h *history) startJob(stopAt int32, flags ...string) (code int, out string,
 
 // target returns the live value that a declaration asks for, or false if it asks for none.
 func (h *history) target(k plans.Key) (string, bool) {
-	head := h.declared[h.cursor]
+	head := h.applied
 	exists := head[plans.Key{Address: k.Address, Field: plans.FieldExists}]
 	if k.Field == plans.FieldExists && exists == plans.Absent {
 		return "", true
@@ -540,6 +686,9 @@ func (h *history) target(k plans.Key) (string, bool) {
 // checkWrite checks that a job has changed a value only as a merge has asked.
 func (h *history) checkWrite(k plans.Key, before, after values) {
 	exists := plans.Key{Address: k.Address, Field: plans.FieldExists}
+	if before[k] != after[k] && h.isUnreadable(k) {
+		h.Fatalf("%s is written, although the head cannot read it", k.Words())
+	}
 	if before[k] == after[k] || (k != exists && before[exists] != after[exists]) {
 		return
 	}
@@ -558,8 +707,10 @@ func (h *history) checkWrite(k plans.Key, before, after values) {
 func (h *history) checkReported(k plans.Key, after values, out string, stopped bool) {
 	target, isDeclared := h.target(k)
 	isApplied := !isDeclared || after[k] == target
-	if k == drainKey {
-		isApplied = h.declared[h.cursor][k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
+	if k == pinKey {
+		isApplied = true // checkDrain follows its replicas
+	} else if k == drainKey {
+		isApplied = h.applied[k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
 	}
 	// A topic that does not exist yet is named once, with a sentence instead of a field.
 	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Pending: "+k.Address.Words()+": ") + "[A-Z]")
@@ -567,7 +718,7 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 	switch {
 	case staysOpen, strings.Contains(out, "Stopped"), stopped:
 		if isApplied && !staysOpen {
-			h.allowed[k] = h.allowed[k] || k == drainKey
+			h.allowed[k] = h.allowed[k] || k == drainKey || k == pinKey
 			delete(h.owed, k)
 		}
 		conflict := "Conflict: " + k.Words() + ":"

@@ -31,9 +31,7 @@ func tuneGarbageCollection() {
 	debug.SetGCPercent(off)
 	noLimit := debug.SetMemoryLimit(128 << 20)
 	runtime.AddCleanup(new(*int), func(limit int64) { // runs after the first collection
-		if present := debug.SetGCPercent(percent); present != off {
-			debug.SetGCPercent(present) // a command has chosen its own
-		}
+		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(limit)
 	}, noLimit)
 }

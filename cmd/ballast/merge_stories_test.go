@@ -32,16 +32,18 @@ func newTeams(t *testing.T) *branch {
 	return b
 }
 
+func (b *branch) snapshotFile() string { return filepath.Join(b.root, ".git", "snapshot.json") }
+
 // takeSnapshot takes the snapshot for later reviews.
 func (b *branch) takeSnapshot() {
 	b.Helper()
-	b.ballast(exitDone, "Saved", "snapshot", "-out", filepath.Join(b.root, ".git", "snapshot.json"))
+	b.ballast(exitDone, "Saved", "snapshot", "-out", b.snapshotFile())
 }
 
 // review reviews the last commit.
 func (b *branch) review(code int, says string, flags ...string) string {
 	b.Helper()
-	return b.ballast(code, says, append([]string{"plan", "-base", "HEAD~1", "-snapshot", filepath.Join(b.root, ".git", "snapshot.json")}, flags...)...)
+	return b.ballast(code, says, append([]string{"plan", "-base", "HEAD~1", "-snapshot", b.snapshotFile()}, flags...)...)
 }
 
 // moveTo moves the configuration to another directory of the repository, with its local journal.
@@ -139,7 +141,7 @@ func TestANewLabelKeepsTheLastAppliedCommit(t *testing.T) {
 	b.moveTo("main")
 	b.setByHand("a", segment, "60000")
 	b.merge(exitError, "-since COMMIT", twoTeams)
-	b.job(exitError, `has no configuration in "main"`, "-since", "HEAD~1")
+	b.job(exitError, "which cluster block", "-since", "HEAD~1")
 	b.checkConfig("a", segment, "60000")
 }
 

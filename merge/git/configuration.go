@@ -148,11 +148,12 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 		return "", err
 	}
 	var same, others []string
-	for _, dir := range candidates {
+	for _, dir := range append(candidates, h.Dir) {
 		removed, err := h.removedClusters(ctx, commit, dir)
 		switch {
 		case err != nil:
 			return "", err
+		case dir == h.Dir && len(removed) <= 1: // see EarlierLabel
 		case slices.Contains(removed, h.label()):
 			same = append(same, dir)
 		case slices.ContainsFunc(removed, func(label string) bool { return label != "" }):
@@ -163,8 +164,8 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	case len(same) == 1 && h.label() != "":
 		return same[0], nil
 	case len(same)+len(others) > 0:
-		return "", merge.Unusable("commit %.12s has no configuration in %q, and it is unknown whether %q has become that",
-			commit, h.Dir, slices.Concat(same, others)[0])
+		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. It can be one in %q",
+			commit, slices.Concat(same, others)[0])
 	case lastApplied != "" && files.isEmpty():
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}

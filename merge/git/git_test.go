@@ -233,6 +233,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 		"it is a copy":                 {before: files{"old/main.hcl": prod, "old/x.hcl": ""}, stays: files{"old/main.hcl": prod}, want: "kafka"},
 		"it was applied, but is gone":  {lastApplied: "kafka"},
 		"its label can have changed":   {before: files{"old/main.hcl": other}},
+		"two labels are possible":      {before: files{"kafka/main.hcl": `cluster "a" {}` + "\n" + `cluster "b" {}`}, stays: files{"kafka/other.hcl": other}},
 		"two directories are possible": {before: files{"a/main.hcl": prod, "b/main.hcl": prod}},
 		"a journal names another one":  {before: files{"kafka/main.hcl": prod, "old/main.hcl": other}, lastApplied: "old", want: "kafka"},
 		"or no directory at all":       {before: files{"kafka/main.hcl": prod}, lastApplied: "../x", want: "kafka"},
