@@ -35,11 +35,14 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 		return nil
 	}
 	own := l.loaderFor(team, hidden)
-	d.Files = append(d.Files, own.addTeamFiles(team)...)
+	names := own.addTeamFiles(team)
+	d.Files = append(d.Files, names...)
 	own.readLocals()
 	own.dropOtherClusters()
 	principals := own.readPrincipals(team)
 	topics := slices.DeleteFunc(own.readDeclarations(d), func(t *declaration) bool { return !own.checkOwner(d, team, t) })
+
+	l.dropSyntax(names, topics)
 
 	found := own.Sorted()
 	if own.budget.Err != nil { // the other errors can be its consequences
@@ -61,6 +64,17 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	}
 	d.Principals = append(d.Principals, principals...)
 	return topics
+}
+
+// dropSyntax frees the syntax trees of a team's files once they are evaluated. For hundreds of teams, they
+// would take more memory than all that is declared.
+func (l *loader) dropSyntax(files []string, topics []*declaration) {
+	for _, name := range files {
+		l.files[name].DropBody()
+	}
+	for _, t := range topics {
+		t.syntax.Body, t.block, t.ctx = nil, nil, nil
+	}
 }
 
 // firstErrors returns up to maxTeamErrors errors, with those that are about no address first.

@@ -181,7 +181,7 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 		second.broken = true
 	}
 	detail := fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. Rename one of them.",
-		phrase.Quote(second.name), phrase.Quote(first.name), place(first.block.at))
+		phrase.Quote(second.name), phrase.Quote(first.name), place(first.syntax.DefRange))
 	l.Set.Add(diag.New(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt).About(second.name))
 }
 

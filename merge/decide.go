@@ -73,7 +73,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 
 // declarations returns both sides of the diff. What the head cannot read is the same in both.
 func (m *Merge) declarations() (base, head *declarations) {
-	return declare(m.Base, m.Live.Topics), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)), m.Live.Topics)
+	return declare(m.Base), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)))
 }
 
 // maxEarlier limits journal.Cursor.Earlier. A force push seldom drops more merges.
@@ -172,7 +172,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 		return nil
 	}
 	latest := NewVersion("", "", &config.Loaded{Desired: d}, nil)
-	head := declare(Versions{latest}, live.Topics)
+	head := declare(Versions{latest})
 	acls := map[plans.Key]state.ACL{}
 	for _, acl := range live.ACLs() {
 		acls[plans.ACLKey(acl)] = acl
@@ -205,11 +205,6 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 // Balances reports whether a run from base to head can balance the cluster. Only then does it
 // need to measure traffic.
 func Balances(base Versions, head *Version, open []journal.OpenKey) bool {
-	balanceOf := func(v *Version) *declarations {
-		only := &declarations{combination: &combination{Desired: *v.Desired}, values: map[plans.Key]value{}}
-		only.addBalance()
-		return only
-	}
 	isOpen := slices.ContainsFunc(open, func(k journal.OpenKey) bool { return k.Key == plans.BalanceKey })
-	return isOpen || len(base) == 0 || differs(plans.BalanceKey, balanceOf(base[0]), balanceOf(head))
+	return isOpen || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
 }

@@ -71,8 +71,8 @@ func mustDecide(t *testing.T, m *Merge, makePlan Planner) *Decision {
 	return d
 }
 
-func declarationsOf(t *testing.T, hcl string, live *state.Snapshot) *declarations {
-	return declare(Versions{versionOf(t, hcl, config.Part{})}, live.Topics)
+func declarationsOf(t *testing.T, hcl string) *declarations {
+	return declare(Versions{versionOf(t, hcl, config.Part{})})
 }
 
 func TestWhichKeysDiffer(t *testing.T) {
@@ -119,8 +119,8 @@ func TestWhichKeysDiffer(t *testing.T) {
 			"topic.a leaders, topic.a replicas, topic.a replication_factor",
 		},
 	} {
-		base, head := declarationsOf(t, common+test.base, cluster("")), declarationsOf(t, common+test.head, cluster(""))
-		if got := words(diff(base, head)); got != test.want {
+		base, head := declarationsOf(t, common+test.base), declarationsOf(t, common+test.head)
+		if got := words(diff(base, head, cluster(""))); got != test.want {
 			t.Errorf("from %q to %q: got %q, want %q", test.base, test.head, got, test.want)
 		}
 	}
@@ -324,7 +324,7 @@ func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
 func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
 	for head, fails := range map[string]bool{"": true, `topic "a" {}`: true, `topic "a" { allow_data_loss = true }`: false} {
 		loss := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Loss: "old records"}
-		r := &reviewer{head: declarationsOf(t, head, cluster("")), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
+		r := &reviewer{head: declarationsOf(t, head), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
 		if r.checkConsent(); diag.HasErrors(r.plan.Diagnostics) != fails {
 			t.Errorf("with %q: %+v", head, r.plan.Diagnostics)
 		}
@@ -333,7 +333,6 @@ func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
 
 func TestWhichKeysAConfigurationLeavesUndeclared(t *testing.T) {
 	const placesAll = "unmanaged { replicas = \"place\" }\n"
-	live := &state.Snapshot{Topics: []state.Topic{{Name: "a"}, {Name: "t1"}}}
 	rules := func(topic string) plans.Key { return plans.TopicKey(topic, plans.FieldReplicas, "") }
 	for _, test := range []struct {
 		hcl      string
@@ -348,7 +347,7 @@ func TestWhichKeysAConfigurationLeavesUndeclared(t *testing.T) {
 		{`topic "a" {}`, factorKey, false},
 		{`topic "a" {}`, plans.TopicKey("a", plans.FieldPartitions, ""), false},
 	} {
-		expectEqual(t, test.hcl+": "+test.key.Words(), declarationsOf(t, test.hcl, live).value(test.key).isDeclared(), test.declared)
+		expectEqual(t, test.hcl+": "+test.key.Words(), declarationsOf(t, test.hcl).value(test.key).isDeclared(), test.declared)
 	}
 }
 

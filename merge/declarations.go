@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -24,36 +26,18 @@ type value struct {
 
 func (v value) isDeclared() bool { return v.text != "" }
 
+// values are some keys with what is declared for them.
+type values map[plans.Key]value
+
 // declarations are the keys of one configuration.
 type declarations struct {
 	*combination
-	values map[plans.Key]value
+	values values // all but those of topics, which are too many to keep: see topicValues
 }
 
-// declare returns the keys of a configuration. undeclared has the live topics that rules for undeclared
-// ones can apply to.
-func declare(versions Versions, undeclared []state.Topic) *declarations {
-	d := &declarations{combination: versions.combine(), values: map[plans.Key]value{}}
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		d.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Present)
-		d.addTopic(t, versions.ofTopic(t.Name).Desired)
-		d.addConsent(t.Name, allowDataLoss, t.AllowDataLoss, on)
-	}
-	for _, t := range d.Absent {
-		d.set(plans.TopicKey(t.Name, plans.FieldExists, ""), plans.Absent)
-		d.addConsent(t.Name, maxBytes, t.MaxBytes > 0, strconv.FormatInt(t.MaxBytes, 10))
-		d.addConsent(t.Name, "allow_remote", t.AllowRemote, on)
-		d.addConsent(t.Name, "allow_unknown_size", t.AllowUnknownSize, on)
-	}
-	for i := range undeclared {
-		name := undeclared[i].Name
-		if v := versions.ofTopic(name); v != nil && !v.Desired.Declares(name) {
-			if rules, _ := v.Desired.UndeclaredRules(name); rules != nil { // the plan reports their errors
-				d.addTopic(rules, v.Desired)
-			}
-		}
-	}
+// declare returns the keys of a configuration.
+func declare(versions Versions) *declarations {
+	d := &declarations{combination: versions.combine(), values: values{}}
 	for _, b := range d.Brokers {
 		d.addBroker(b)
 	}
@@ -65,7 +49,7 @@ func declare(versions Versions, undeclared []state.Topic) *declarations {
 		}
 	}
 	d.addBalance()
-	d.set(plans.ThrottleKey, asJSON(d.Apply.Throttle))
+	d.values[plans.ThrottleKey] = value{text: asJSON(d.Apply.Throttle)}
 	return d
 }
 
@@ -85,34 +69,50 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 	return d.versions.latest()
 }
 
-// The items of some keys of plans.FieldConsent. They are the names of the attributes.
-const (
-	allowDataLoss = "allow_data_loss"
-	maxBytes      = "max_bytes"
-)
+// allowDataLoss is the item of a key of plans.FieldConsent.
+const allowDataLoss = "allow_data_loss"
 
-// addConsent adds an attribute that lets a merge delete records. It has no live value, but a pending
-// change can wait for it, so a review must show it.
-func (d *declarations) addConsent(topic, attribute string, isGiven bool, text string) {
-	if isGiven {
-		d.set(plans.TopicKey(topic, plans.FieldConsent, attribute), text)
+// topicValues returns the keys of a topic. One without a block has those of the rules for undeclared topics.
+// Consent has no live value, but a pending change can wait for it, so a review must show it.
+func (d *declarations) topicValues(name string) values {
+	all := values{}
+	setIf := func(isDeclared bool, field plans.Field, item, text string) {
+		if isDeclared {
+			all[plans.TopicKey(name, field, item)] = value{text: text}
+		}
 	}
+	source := d.versions.ofTopic(name)
+	if source == nil {
+		return nil
+	}
+	t := d.Topic(name)
+	i, isAbsent := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int { return cmp.Compare(a.Name, name) })
+	setIf(t != nil, plans.FieldExists, "", plans.Present)
+	setIf(isAbsent, plans.FieldExists, "", plans.Absent)
+	if isAbsent {
+		a := &d.Absent[i]
+		setIf(a.MaxBytes > 0, plans.FieldConsent, "max_bytes", strconv.FormatInt(a.MaxBytes, 10))
+		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
+		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
+	}
+	if !source.Desired.Declares(name) {
+		t, _ = source.Desired.UndeclaredRules(name) // the plan reports their errors
+	}
+	if t == nil {
+		return all
+	}
+	setIf(t.AllowDataLoss, plans.FieldConsent, allowDataLoss, on)
+	setIf(t.Partitions > 0, plans.FieldPartitions, "", strconv.Itoa(t.Partitions))
+	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", strconv.Itoa(t.ReplicationFactor))
+	for item, text := range t.Config {
+		setIf(true, plans.FieldConfig, item, strconv.Quote(text))
+	}
+	all[plans.TopicKey(name, plans.FieldReplicas, "")], all[plans.TopicKey(name, plans.FieldLeaders, "")] = placementOf(t, source.Desired)
+	return all
 }
 
-func (d *declarations) set(key plans.Key, text string) { d.values[key] = value{text: text} }
-
-// addTopic adds the keys of a topic. from is the configuration that declares it.
-func (d *declarations) addTopic(t *config.Topic, from *config.Desired) {
-	key := func(field plans.Field) plans.Key { return plans.TopicKey(t.Name, field, "") }
-	if t.Partitions > 0 {
-		d.set(key(plans.FieldPartitions), strconv.Itoa(t.Partitions))
-	}
-	if t.ReplicationFactor > 0 {
-		d.set(key(plans.FieldReplicationFactor), strconv.Itoa(t.ReplicationFactor))
-	}
-	for name, text := range t.Config {
-		d.set(plans.TopicKey(t.Name, plans.FieldConfig, name), strconv.Quote(text))
-	}
+// placementOf returns the values of a topic's rules. from is the configuration that declares it.
+func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders value) {
 	replicas, leaders := t.Replicas, t.Leaders
 	for _, balance := range []*config.Balance{&replicas.Balance, &leaders.Balance} {
 		if *balance == config.BalanceKeep {
@@ -125,15 +125,14 @@ func (d *declarations) addTopic(t *config.Topic, from *config.Desired) {
 			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
 		}
 	}
-	setRule := func(field plans.Field, text string, dependsOnSites bool) {
-		v := value{text: text}
-		if dependsOnSites {
-			v.sites = from.Sites
-		}
-		d.values[key(field)] = v
+	ofReplicas.text, ofLeaders.text = rules, asJSON(leaders)
+	if followsSites(&replicas) {
+		ofReplicas.sites = from.Sites
 	}
-	setRule(plans.FieldReplicas, rules, followsSites(&replicas))
-	setRule(plans.FieldLeaders, asJSON(leaders), len(leaders.Sites) > 0)
+	if len(leaders.Sites) > 0 {
+		ofLeaders.sites = from.Sites
+	}
+	return ofReplicas, ofLeaders
 }
 
 // The values of keys that are switches.
@@ -187,7 +186,10 @@ func asJSON(v any) string {
 // value returns what is declared for a key. A topic's block declares all of its configs: those
 // that it does not name are absent.
 func (d *declarations) value(key plans.Key) value {
-	v, named := d.values[key]
+	if topicOf(key) == "" {
+		return d.values[key]
+	}
+	v, named := d.topicValues(topicOf(key))[key]
 	if named || key.Field != plans.FieldConfig {
 		return v
 	}
@@ -199,19 +201,35 @@ func (d *declarations) value(key plans.Key) value {
 
 // differs reports whether two configurations declare a key differently.
 func differs(key plans.Key, a, b *declarations) bool {
-	before, after := a.value(key), b.value(key)
+	return valuesDiffer(key, a.value(key), b.value(key))
+}
+
+func valuesDiffer(key plans.Key, before, after value) bool {
 	return !same(key, before.text, after.text) || before.context != after.context || regroups(before.sites, after.sites)
 }
 
-// diff returns the keys that differ between two configurations, sorted.
-func diff(base, head *declarations) []plans.Key {
-	changed := map[plans.Key]bool{}
+// diff returns the keys that differ between two configurations, sorted. Rules for undeclared topics count
+// for those that the cluster has.
+func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
+	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
 	for _, d := range []*declarations{base, head} {
-		for key := range d.values {
-			if differs(key, base, head) {
-				changed[key] = true
+		names = append(names, lists.Map(d.Topics, func(t config.Topic) string { return t.Name })...)
+		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
+	}
+	changed := map[plans.Key]bool{}
+	compare := func(before, after values) {
+		for _, side := range []values{before, after} {
+			for key := range side {
+				// The first test is cheap. Only the second one knows that a config without a value can be absent.
+				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) {
+					changed[key] = true
+				}
 			}
 		}
+	}
+	compare(base.values, head.values)
+	for _, name := range lists.SortedUnique(names) {
+		compare(base.topicValues(name), head.topicValues(name))
 	}
 	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
 }

@@ -77,13 +77,7 @@ func (m *Merge) declarationsBefore(keys []journal.OpenKey) (*declarations, error
 	if v == nil {
 		return nil, err
 	}
-	var live []state.Topic
-	for _, name := range names {
-		if t := m.Live.Topic(name); t != nil {
-			live = append(live, *t)
-		}
-	}
-	return declare(Versions{v}, live), nil
+	return declare(Versions{v}), nil
 }
 
 // newChange returns a key with its old value and its target.
@@ -99,7 +93,7 @@ func newChange(key journal.OpenKey, old, head *declarations) *change {
 // opened returns the keys that differ from the base, sorted. Each expects its old value. Without one,
 // the judge takes the live value.
 func (m *Merge) opened(base, head *declarations) []*change {
-	return lists.Map(diff(base, head), func(key plans.Key) *change {
+	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
 		c := newChange(journal.OpenKey{Key: key, Opened: m.Now.UTC()}, base, head)
 		c.fresh = true
 		switch {

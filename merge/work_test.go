@@ -11,7 +11,7 @@ import (
 // started returns a key once a plan writes it.
 func started(key plans.Key, p *plans.Plan) journal.OpenKey {
 	c := &change{OpenKey: journal.OpenKey{Key: key}}
-	c.start(workOf(p), declare(nil, nil))
+	c.start(workOf(p), declare(nil))
 	return c.OpenKey
 }
 

@@ -80,6 +80,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	}
 	r.request.Live = seen.snapshot
 	p := r.request.Review(func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) })
+	r.request = merge.PullRequest{} // frees the base before the next plan
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
 	return seen.result(p), nil
 }

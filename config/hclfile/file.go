@@ -19,8 +19,10 @@ type File struct {
 	Name  string
 	Src   []byte
 	lines []int           // the byte offset of each line
-	Body  *hclsyntax.Body // nil if there are syntax errors
+	Body  *hclsyntax.Body // nil if there are syntax errors, and after DropBody
 	Diags []diag.Diagnostic
+
+	isDropped bool
 }
 
 // Parse parses a text.
@@ -48,6 +50,10 @@ func Parse(name string, src []byte) *File {
 	}
 	return f
 }
+
+// DropBody frees the syntax tree, which takes about fifty times the memory of the text. Print parses the
+// text again if it needs to.
+func (f *File) DropBody() { f.Body, f.isDropped = nil, true }
 
 // Start returns the range for a diagnostic about a whole file.
 func Start(name string) hcl.Range {

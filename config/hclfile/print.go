@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
@@ -23,8 +24,12 @@ type PrintOptions struct {
 // Print writes diagnostics with the lines of some files, which it finds by Diagnostic.File.
 func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o PrintOptions) error {
 	out := bufio.NewWriter(w)
+	parsed := maps.Clone(files)
 	for _, d := range diags {
-		printDiagnostic(out, d, files[d.File], o)
+		if f := parsed[d.File]; f != nil && f.isDropped {
+			parsed[d.File] = Parse(f.Name, f.Src)
+		}
+		printDiagnostic(out, d, parsed[d.File], o)
 	}
 	return out.Flush()
 }
