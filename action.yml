@@ -75,7 +75,7 @@ runs:
         for run in $runs; do
           if gh run download "$run" --name "ballast-snapshot-$NAME" --dir "$WORK"; then exit 0; fi
         done
-        echo "There is no snapshot yet. Unless this cluster is new, run the workflow $WORKFLOW first." >&2
+        echo "No snapshot was found. Unless this cluster is new, run the workflow $WORKFLOW first." >&2
 
     - name: Review
       id: review

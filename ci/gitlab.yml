@@ -86,7 +86,7 @@ workflow:
     - >-
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
       --get --data-urlencode "job=drift $dir" --output "$work/snapshot.json" ||
-      echo "There is no snapshot yet. Unless this cluster is new, run the job drift $dir first." >&2
+      echo "No snapshot was found. Unless this cluster is new, run the job drift $dir first." >&2
     - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
     - gate=0
     - >-

@@ -44,7 +44,7 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// rulesFor returns what the block of a topic is checked against. In a commit, a drain is no error of the
+// rulesFor returns what the block of a topic is checked against. In a commit, a drain does not break the
 // topics that it cannot move: the merge leaves them in place, and the planner checks those that change.
 func (l *loader) rulesFor(d *Desired) *Desired {
 	if l.options.Commit == nil {

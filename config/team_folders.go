@@ -14,7 +14,6 @@ import (
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
-	"ballast/state"
 )
 
 // A team's folder is evaluated alone, by a loader of its own. That loader gets the values of the
@@ -205,33 +204,6 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 	out.Absent = filter(d.Absent, func(t AbsentTopic) bool { return keeps(t.Name) })
 	out.Principals = filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
 	out.sortTopics()
-	return &out
-}
-
-// WithTeamFrom returns a copy of the configuration in which the folder of a Broken team declares
-// what it did in an older one. It stays Broken if it was so then. Topics count by their names, since
-// a block can have moved into the folder. It leaves out what the team no longer owns, and topics
-// that are declared already.
-func (d *Desired) WithTeamFrom(name string, older *Desired) *Desired {
-	out := *d
-	out.Teams = slices.Clone(d.Teams)
-	team, err := out.Team(name)
-	if err != nil || !team.Broken {
-		return d
-	}
-	team.Broken = older.IsBrokenTeam(name)
-	keeps := func(topic string) bool { return team.OwnsTopic(topic) && !d.Declares(topic) }
-	out.Topics = slices.Concat(d.Topics, filter(older.Topics, func(t Topic) bool { return keeps(t.Name) }))
-	out.Absent = slices.Concat(d.Absent, filter(older.Absent, func(t AbsentTopic) bool { return keeps(t.Name) }))
-	out.Broken = slices.Concat(d.Broken, filter(older.Broken, keeps))
-	out.sortTopics()
-	out.Principals = slices.Clone(d.Principals)
-	for _, p := range filter(older.Principals, func(p Principal) bool { return p.Folder == name && !team.Broken }) {
-		p.ACLs = filter(p.ACLs, func(acl state.ACL) bool { return team.owns(acl.Resource) })
-		p.InRules = min(p.InRules, len(p.ACLs))
-		out.Principals = append(out.Principals, p)
-	}
-	out.Digest = digest(out)
 	return &out
 }
 

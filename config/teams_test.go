@@ -105,16 +105,6 @@ func TestABrokenFolderStopsOnlyItsTeam(t *testing.T) {
 	}
 }
 
-func TestABrokenTeamCanCountAsItWas(t *testing.T) {
-	const before = "topic \"a.x\" {}\ntopic \"a.moved\" {}\nabsent_topic \"a.old\" {}\nprincipal \"User:x\" { reads = [\"a.x\"] }"
-	older := Load(write(t, "main.hcl", twoTeams, "teams/a/x.hcl", before, "teams/b/x.hcl", `topic "b.old" {}`), Options{}).Desired
-	now := Load(write(t, "main.hcl", twoTeams+`topic "a.moved" { partitions = 7 }`, "teams/a/x.hcl", "{"), Options{}).Desired
-	d := now.WithTeamFrom("a", older)
-	if d.Teams[0].Broken || !now.Teams[0].Broken || len(d.Topics) != 2 || d.Topic("a.moved").Partitions != 7 || len(d.Absent)+len(d.Principals) != 2 {
-		t.Errorf("%+v", d)
-	}
-}
-
 func TestOneTeamCannotBreakTheTopicsOrPoliciesOfAnother(t *testing.T) {
 	l := Load(write(t, "main.hcl", `team "a" { topics = ["x_*"] }
 team "b" { topics = ["x.*"] }

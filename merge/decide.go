@@ -71,7 +71,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	return d, nil
 }
 
-// declarations returns both sides of the diff. What the head cannot read is the same in both.
+// declarations returns both sides of the diff. The parts that the head cannot read are the same in both.
 func (m *Merge) declarations() (base, head *declarations) {
 	return declare(m.Base), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)))
 }

@@ -29,7 +29,7 @@ const hasErrors = "its declaration, or the folder of its team, has errors"
 
 // awaitsRepair reports whether an ACL must not change, although its own block can be read. Other blocks
 // can also declare it. They count as they were, so that a broken folder does not keep a leaked principal in.
-// But that is no reason to revoke an ACL whose block may just have moved there.
+// But an ACL is not revoked if its block may just have moved into such a folder.
 func (c *change) awaitsRepair(head *declarations) bool {
 	if c.Field != plans.FieldACL {
 		return false

@@ -99,7 +99,7 @@ func (r *reviewer) listKeys(changes []*change) {
 	r.plan.Review.Keys = keys
 }
 
-// isListed reports whether a change needs a line of its own. isWhole says that the block of its topic is new or removed.
+// isListed reports whether a change needs a line. isWhole says that the block of its topic is new or removed.
 func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:

@@ -26,7 +26,7 @@ func topicByTopic(makePlan Planner, live *state.Snapshot) Planner {
 		for _, name := range scope.Unmoved {
 			warning := stuck[name]
 			warning.Severity, warning.Code = diag.SeverityWarning, "topic_cannot_move"
-			warning.Summary, warning.Detail = fmt.Sprintf("Topic %q cannot move, so it stays where it is", name), reasonOf(warning)+"."
+			warning.Summary, warning.Detail = fmt.Sprintf("Topic %q cannot move, and keeps its replicas", name), reasonOf(warning)+"."
 			p.Diagnostics = append(p.Diagnostics, warning)
 		}
 		return p

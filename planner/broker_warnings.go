@@ -43,7 +43,9 @@ func warnIncompleteDrains(c *clusterModel, topics []*topicModel, _ *plans.Plan, 
 		if len(failed) > 0 {
 			detail += fmt.Sprintf(" Fix the errors of %s.", phrase.List("%q", failed))
 		}
-		if len(outside) > 0 {
+		if len(outside) > 0 && c.scope.ByKeys {
+			detail += fmt.Sprintf(" The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
+		} else if len(outside) > 0 {
 			detail += fmt.Sprintf(" A plan that also covers %s may move more: add -target %s.",
 				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
@@ -96,7 +98,7 @@ var brokerWarnings = []struct {
 			return slices.Contains(t.after[p], b.ID) && (b.drains || b.evicts(&t.live.Partitions[p]))
 		},
 		summary: "Broker %d keeps %s with a pin outside of the scope",
-		detail:  "This plan cannot follow the pins of %s. To move such a partition, add its topic with -target.",
+		detail:  "This plan cannot follow the pins of %s. Change a pin that names the broker. To follow any other one, add its topic with -target.",
 	}, {
 		code:  "broker_cordoned",
 		about: func(b *brokerModel) bool { return b.Cordoned && !b.drains && !b.closed },

@@ -158,7 +158,7 @@ func renamedCursor(ctx context.Context, h *git.History, label string, cursors ma
 func (m *Merge) labelIsTaken(by string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
 		"On this Kafka cluster, that label belongs to %s. Nothing was written. An old job that runs again needs no action.\n"+
-			"Otherwise, merge a label of its own for this cluster block. Then pass the last commit that was applied:\n  %s",
+			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
 		by, m.suggestSince("COMMIT"))
 }
 

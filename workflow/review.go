@@ -118,7 +118,7 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 
 // planWithoutCluster returns a plan that only lists the keys.
 func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
-	r.warn("no_snapshot", "There is no snapshot of this cluster yet",
+	r.warn("no_snapshot", "This cluster has no snapshot yet",
 		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: ballast plan")
 	if err := r.readBase(ctx, nil); err != nil {
 		return Planned{}, err
@@ -132,7 +132,11 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 		if r.ws.saved.err != nil {
 			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
 		}
-		return r.ws.saved.snapshot.LastApplied, nil
+		snap := r.ws.saved.snapshot
+		if base := r.request.Target; base.Desired != nil && base.IsEmpty() && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
+			return nil, nil // a new configuration shares the Kafka cluster of another one
+		}
+		return snap.LastApplied, nil
 	}
 	if err := r.connectForReview(ctx); err != nil {
 		return nil, err

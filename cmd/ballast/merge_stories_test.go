@@ -153,7 +153,7 @@ func TestEachLabelBelongsToOneConfiguration(t *testing.T) {
 	for label, other := range map[string]*branch{"directory": another, "repository": foreign} {
 		other.write("cluster.hcl", b.read("cluster.hcl"))
 		other.merge(exitError, "belongs to "+map[string]string{"directory": `the directory "prod"`, "repository": "another repository"}[label], "")
-		other.job(exitError, "a label of its own", "-since", "HEAD")
+		other.job(exitError, "another label", "-since", "HEAD")
 		other.relabel("lab", label)
 		other.merge(exitError, "-since COMMIT", strings.Replace(topicC, `"c"`, `"`+label+`"`, 1))
 		other.job(exitDone, "1 topic created", "-since", "HEAD~1")

@@ -460,7 +460,7 @@ func TestOnlyANewClusterIsReviewedWithoutASnapshot(t *testing.T) {
 			d.checkContains(d.comment(first), `+ topic "a" is declared`, "no snapshot")
 			d.merge(first)
 			d.review(exitError, "more.hcl", topicB)
-			d.checkContains(d.printed, "There is no snapshot yet")
+			d.checkContains(d.printed, "No snapshot was found")
 		})
 	}
 }

@@ -146,7 +146,7 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
 }
 
-// FirstCommit returns the commit that the head's branch begins with. It tells repositories apart. It is
+// FirstCommit returns the commit that the head's branch begins with. It identifies the repository. It is
 // "" in a shallow checkout.
 func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
 	if c.isShallow(ctx) {

@@ -34,8 +34,12 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("<!-- ballast-plan %s -->", p.Cluster.ID)
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
 	b.review(p)
-	b.line("%s. Cluster %s as of %s.\n",
-		truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), Timestamp(p.Cluster.TakenAt))
+	if p.Cluster.TakenAt == "" { // the cluster was not read
+		b.line("%s.\n", truncateMessage(Summary(p)))
+	} else {
+		b.line("%s. Cluster %s as of %s.\n",
+			truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), Timestamp(p.Cluster.TakenAt))
+	}
 	revocations, grants := accessLists(p)
 	b.access("Revokes from", revocations)
 	list := notices(p)

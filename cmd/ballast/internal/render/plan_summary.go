@@ -44,6 +44,8 @@ func Summary(p *plans.Plan) string {
 		line = "Plan: " + Changes(p)
 	case p.Errored:
 		line = "Plan: nothing could be planned."
+	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + "."
 	case len(shownKeys(p)) > 0:
 		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The cluster needs no write, unless it has changed since it was read."
 	case len(changedBlocks(p)) > 0:
