@@ -125,8 +125,10 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 func Done(c journal.Cursor) journal.Cursor {
 	after := withoutKeys(c)
 	for _, key := range c.Open {
-		if !key.Started || key.Partial {
+		if key.Partial {
 			after.Open = append(after.Open, atRest(key, key.Reason))
+		} else if !key.Started { // the copies of an earlier run can still be in flight
+			after.Open = append(after.Open, key)
 		}
 	}
 	return after

@@ -388,6 +388,8 @@ func TestTheCursorAfterARun(t *testing.T) {
 	before := cursor("plan", waiting, whole, partial)
 
 	expectEqual(t, "done", Done(before), cursor("", waiting, journal.OpenKey{Key: factorKey, SinceDir: ".", Reason: "no room"}))
+	copying := journal.OpenKey{Key: factorKey, Copying: true}
+	expectEqual(t, "done without a key that copies", Done(cursor("plan", copying)), cursor("", copying))
 	interrupted := whole
 	interrupted.Reason = "interrupted"
 	expectEqual(t, "stopped", Stopped(before, "interrupted"), cursor("plan", waiting, interrupted, partial))
