@@ -237,6 +237,7 @@ func TestAReviewReadsTheLastAppliedCommitsForWhatTheBaseCannot(t *testing.T) {
 	}{
 		"the top folder":               {"! t: u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1, app Read u1"},
 		"a team":                       {"t: ! u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1"},
+		"a topic":                      {"t: t1=! u:", []state.AppliedCommit{applied("t: t1=1 u: +u1")}, "t1 exists"},
 		"a principal":                  {"t: +! u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1"},
 		"a team that was broken there": {"t: ! u:", []state.AppliedCommit{applied("t: ! u: +u1"), applied("t: +t1 u:", "t")}, "app Read t1"},
 	} {

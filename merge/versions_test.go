@@ -86,6 +86,7 @@ func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 		"a team is broken when it's new": {[]string{"", "t: !", "a=1 t: !"}, "a leaders, a replicas", "0[]"},
 		"then it is fixed":               {[]string{"", "t: !", "t: +t2"}, "app Read t2", ""},
 		"a broken team is renamed":       {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "a=1 v/t: !"}, "a leaders, a replicas", "0[t]"},
+		"one without topics is renamed":  {[]string{"t:", "v/t: !", "v/t: +t2"}, "app Read t2", ""},
 		"then that is fixed":             {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "v/t: t1=1"}, "app Read t1", ""},
 		"it is renamed by its fix":       {[]string{"t: t1=1 +t1", "t: !", "v/t: t1=2 +t1"}, "t1 replicas", ""},
 		"it is renamed as it breaks":     {[]string{"t: +t1", "v/t: +!"}, "", "0[t v]"},
@@ -138,6 +139,18 @@ func TestADrainFollowsTheAppliedRulesOfABrokenTeam(t *testing.T) {
 		expectEqual(t, "broken", d.IsBrokenTeam("t"), false)
 		return planOf(d, scope)
 	})
+}
+
+func TestANewBlockWithErrorsKeepsTheRulesForUndeclaredTopicsAway(t *testing.T) {
+	decide(t, "", brokenTopic, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		expectEqual(t, "broken", d.Broken, []string{"a"})
+		return planOf(d, scope)
+	})
+}
+
+func TestAPendingChangeWaitsAlsoIfNoCommitCanReadItsTopic(t *testing.T) {
+	d := decide(t, brokenTopic, brokenTopic, cluster("1"), planOf, journal.OpenKey{Key: segmentKey, Since: withSegment(1)})
+	expectEqual(t, "waiting", d.Waiting, []Note{{Key: segmentKey, Reason: hasErrors}})
 }
 
 func TestAnErrorBelongsToTheCommitThatAddsItOrChangesItsFolder(t *testing.T) {

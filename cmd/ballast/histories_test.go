@@ -126,7 +126,7 @@ func (h *history) play() {
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
-		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain,
+		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain, h.changeWhileBroken,
 	}
 	for range 4 + h.IntN(17) { // a short history is cheaper, and shows its fault more clearly
 		events[h.IntN(len(events))]()
@@ -217,6 +217,20 @@ func (h *history) breakOrFix() {
 			inlineFile("644", "FOLDER/.gitattributes", "*.hcl text eol=crlf"),
 			inlineFile("120000", "FOLDER/link", "main.hcl"))
 	}
+	h.push()
+}
+
+// changeWhileBroken leads to a fix whose review must show earlier changes, which chance alone seldom does.
+func (h *history) changeWhileBroken() {
+	team := h.pick(historyTeams...)
+	h.files[aclKey(team+".a")] = plans.Present
+	h.push()
+	h.runJob()
+	h.broken[team] = inlineFile("644", "FOLDER/more.hcl", "{")
+	delete(h.files, aclKey(team+".a"))
+	h.edit()
+	h.runJob()
+	delete(h.broken, team)
 	h.push()
 }
 
