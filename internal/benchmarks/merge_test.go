@@ -28,7 +28,9 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 		b.Run(fmt.Sprintf("%d topics, %d teams", size.topics, size.teams), func(b *testing.B) {
 			r := newTeamRepository(b, size.topics, size.teams)
 			r.ballast(binary, "apply", "-changed", "-since", "HEAD")
-			r.ballast(binary, "snapshot", "-out", SnapshotFile)
+			if size.teams > 0 { // this one has all configs and offsets, and is much larger than the generated one
+				r.ballast(binary, "snapshot", "-out", SnapshotFile)
+			}
 			var review, merge Used
 			for b.Loop() {
 				r.addTopic()
@@ -52,7 +54,8 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 	}
 }
 
-// teamRepository has the configuration of an embedded cluster. Its teams share the topics evenly.
+// teamRepository has the configuration of an embedded cluster. Its teams share the topics evenly,
+// and give each a retention.
 type teamRepository struct {
 	*testing.B
 	box           *sandbox.Sandbox
@@ -67,9 +70,11 @@ func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
 	r.must(err)
 	for i := range snapshot.Topics {
 		snapshot.Topics[i].Name = r.declareTopic()
-		snapshot.Topics[i].Config[state.RetentionMs] = state.ConfigValue{Value: "86400000", Source: state.SourceTopic}
+		if teams > 0 {
+			snapshot.Topics[i].Config[state.RetentionMs] = state.ConfigValue{Value: "86400000", Source: state.SourceTopic}
+		}
 	}
-	r.must(snapshot.Normalize())
+	r.must(state.WriteFile(filepath.Join(r.dir, SnapshotFile), snapshot))
 	r.box, err = sandbox.Start(sandbox.Options{Snapshot: snapshot})
 	r.must(err)
 	b.Cleanup(func() { r.box.Close() })
@@ -98,13 +103,13 @@ func (r *teamRepository) declare(file, format string, args ...any) {
 
 // declareTopic declares the next topic, and returns its name.
 func (r *teamRepository) declareTopic() string {
-	name, file := TopicName(r.topics), ConfigFile
+	name, file, config := TopicName(r.topics), ConfigFile, ""
 	if r.teams > 0 {
 		team := fmt.Sprint("t", r.topics%r.teams)
-		name, file = team+"."+name, "teams/"+team+"/topics.hcl"
+		name, file, config = team+"."+name, "teams/"+team+"/topics.hcl", "  config     = { \"retention.ms\" = \"1d\" }\n"
 	}
 	r.topics++
-	r.declare(file, "topic %q {\n  partitions = 10\n  config     = { \"retention.ms\" = \"1d\" }\n}\n", name)
+	r.declare(file, "topic %q {\n  partitions = 10\n%s}\n", name, config)
 	return name
 }
 
