@@ -51,7 +51,7 @@ func Parse(name string, src []byte) *File {
 	return f
 }
 
-// DropBody frees the syntax tree, which takes about fifty times the memory of the text. Print parses the
+// DropBody frees the syntax tree, which takes about thirty times the memory of the text. Print parses the
 // text again if it needs to.
 func (f *File) DropBody() { f.Body, f.isDropped = nil, true }
 
