@@ -37,8 +37,10 @@ func (l *loader) readDefaults(d *Desired) {
 		}
 	}
 	l.defaults = readLayers(b)
-	for _, diag := range checkTopic(&l.defaults.Settings, d) {
-		l.add(diag)
+	if !l.options.IgnoreContradictions {
+		for _, diag := range checkTopic(&l.defaults.Settings, d) {
+			l.add(diag)
+		}
 	}
 	if !*b.failed {
 		d.Defaults = l.defaults.Settings

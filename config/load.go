@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -52,7 +53,11 @@ type Options struct {
 	// Errors in other blocks are then not reported, and cost nothing.
 	Blocks []string
 
-	edited map[string][]byte // see Loaded.With
+	// Edited has texts that replace files of the directory, or add to them, by names as in Desired.Files.
+	Edited map[string][]byte
+	// IgnoreContradictions accepts settings of a topic that are each valid, but not together. The result
+	// says what the files state, and must not be planned.
+	IgnoreContradictions bool
 }
 
 // Part chooses what is read of a configuration. The zero value is all of it.
@@ -72,23 +77,19 @@ type Loaded struct {
 	Diagnostics []diag.Diagnostic // in file order
 	Clusters    []string          // as in Desired, but also if that is nil
 
-	files   map[string]*hclfile.File // by the names in diag.Diagnostic.File
-	dir     string
-	options Options
-	loader  *loader // nil if there are no files
+	files  map[string]*hclfile.File // by the names in diag.Diagnostic.File
+	loader *loader                  // nil if there are no files
 }
 
 // Empty returns a configuration that declares nothing, and has the default settings.
 func Empty() *Loaded { return &Loaded{Desired: &Desired{Apply: DefaultApply()}} }
 
-// Text returns the text of one of Desired.Files. The caller must not change it.
-func (l *Loaded) Text(name string) []byte { return l.files[name].Src }
-
-// With loads the configuration again, as if some of its files had other texts.
-func (l *Loaded) With(texts map[string][]byte) *Loaded {
-	o := l.options
-	o.edited = texts
-	return Load(l.dir, o)
+// Text returns the text of one of Desired.Files, or nil for any other name. The caller must not change it.
+func (l *Loaded) Text(name string) []byte {
+	if f := l.files[name]; f != nil {
+		return f.Src
+	}
+	return nil
 }
 
 // Load reads all *.hcl files of a directory and of its teams as one configuration.
@@ -96,7 +97,8 @@ func (l *Loaded) With(texts map[string][]byte) *Loaded {
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
-	if err != nil {
+	names = o.withEdited(names, false)
+	if err != nil && len(names) == 0 {
 		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
 	}
@@ -113,13 +115,25 @@ func Load(dir string, o Options) *Loaded {
 		return l.load(l.onlyNeeded(files))
 	}
 	l.subfolders = hclfile.ListSubfolders(l.source)
+	l.subfolders.Files = o.withEdited(l.subfolders.Files, true)
 	l.subfolders.Skipped = append(l.subfolders.Skipped, o.Submodules...)
 	return l.load(files)
 }
 
+// withEdited adds the new files of Edited to a list of those at the top, or of those in subfolders.
+func (o Options) withEdited(names []string, inSubfolders bool) []string {
+	added := lists.Filter(slices.Collect(maps.Keys(o.Edited)), func(name string) bool {
+		return strings.Contains(name, "/") == inSubfolders && !slices.Contains(names, name)
+	})
+	if len(added) == 0 {
+		return names
+	}
+	return lists.SortedUnique(append(names, added...))
+}
+
 // readFile reads and parses a file, given by its path within the directory.
 func (l *loader) readFile(name string) *hclfile.File {
-	if src, ok := l.options.edited[name]; ok {
+	if src, ok := l.options.Edited[name]; ok {
 		return hclfile.Parse(name, src)
 	}
 	src, err := hclfile.ReadConfiguration(l.source, name)
@@ -217,7 +231,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 }
 
 func (l *loader) result(d *Desired) *Loaded {
-	return &Loaded{Desired: d, Diagnostics: l.Sorted(), Clusters: l.clusters, files: l.files, dir: l.dir, options: l.options, loader: l}
+	return &Loaded{Desired: d, Diagnostics: l.Sorted(), Clusters: l.clusters, files: l.files, loader: l}
 }
 
 // addFile adds the blocks and the diagnostics of a file.

@@ -109,6 +109,9 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 			errs = append(errs, c.diagnostic(t.name))
 		}
 	}
+	if l.options.IgnoreContradictions {
+		errs = nil
+	}
 	for _, diag := range errs {
 		l.add(diag.About(t.name))
 	}

@@ -1,12 +1,14 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/plans"
@@ -54,19 +56,43 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 			r.fail("unknown_team", "", diag.Source{}, "Invalid -target", "Cannot use it, because "+err.Error())
 			continue
 		}
-		before := len(addresses)
-		for address := range declared {
-			if wildcard.MatchAny(globs, string(address)) {
-				addresses = append(addresses, address)
-			}
-		}
-		if len(addresses) == before {
+		matching := addressesMatching(declared, globs)
+		if len(matching) == 0 {
 			r.fail("target_unknown", "", diag.Source{}, fmt.Sprintf("Nothing matches the target %q", target),
-				"A target is something that the configuration declares: topic.NAME with the topic's Kafka name, "+
-					"broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
+				suggestTarget(d, declared, target)+"A target is something that the configuration declares: topic.NAME with the "+
+					"topic's Kafka name, broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
 		}
+		addresses = append(addresses, matching...)
 	}
 	return plans.Only(addresses...), r.list
+}
+
+func addressesMatching(declared map[plans.Address]any, globs []string) (matching []plans.Address) {
+	for address := range declared {
+		if wildcard.MatchAny(globs, string(address)) {
+			matching = append(matching, address)
+		}
+	}
+	return matching
+}
+
+// suggestTarget returns a question with a space after it, or "". It tries the target after each kind of
+// address, and then looks for a typo.
+func suggestTarget(d *config.Desired, declared map[plans.Address]any, target string) string {
+	var known []string
+	for _, team := range d.Teams {
+		known = append(known, team.Address())
+	}
+	for address := range declared {
+		known = append(known, string(address))
+	}
+	known = lists.SortedUnique(known)
+	for _, kind := range []string{"topic.", "team.", "principal.", "broker."} {
+		if globs, err := d.ExpandTargets([]string{kind + target}); err == nil && len(addressesMatching(declared, globs)) > 0 {
+			return "Did you mean " + phrase.ShellWord(kind+target) + "? "
+		}
+	}
+	return cmp.Or(phrase.DidYouMeanAs("%s", target, known), phrase.DidYouMeanAs("%s", "topic."+target, known))
 }
 
 // DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.

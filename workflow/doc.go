@@ -10,5 +10,5 @@
 //	commits.go  chooses the commits that those two compare
 //	apply.go    checks a plan and carries it out
 //
-// check.go and drift.go read what the reports in package report need.
+// import.go writes a cluster into the configuration. check.go and drift.go read what the reports in package report need.
 package workflow

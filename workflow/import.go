@@ -1,12 +1,17 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strconv"
 
 	"ballast/apply/temporary"
+	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/importer"
 	"ballast/findings"
 	"ballast/internal/files"
 	"ballast/internal/lists"
@@ -14,19 +19,161 @@ import (
 	"ballast/state"
 )
 
-// ReadForImport is ReadState with the ACLs. It leaves out a min ISR that an apply has lowered
-// during a copy: once it was declared, it would stay.
-func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error) {
-	snap, err := ws.ReadState(ctx)
-	if err != nil || ws.Client == nil {
-		return snap, err
+// Imported is an import that was written.
+type Imported struct {
+	importer.Result
+	AddedCluster string // the label of the cluster that now shares the files with others, or ""
+}
+
+// Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
+// options name a cluster that has none. written is called for each file, with its path.
+func Import(ctx context.Context, ws *Workspace, o importer.Options, written func(path string)) (*Imported, error) {
+	ws.Options.Config.Offline = ws.Options.Snapshot != "" // it needs no secrets then
+	isNew, err := ws.loadForImport(o.Update)
+	if err != nil {
+		return nil, err
 	}
-	if err := ws.Client.AddAccess(ctx, snap); err != nil {
+	snap, err := ws.readForImport(ctx, isNew)
+	if err != nil {
+		return nil, err
+	}
+	if err := ws.checkImportedID(snap, isNew); err != nil {
+		return nil, err
+	}
+	inputs, whyHosted := ws.Options.Config, ""
+	if isNew {
+		if whyHosted, err = ws.whyHosted(ctx, snap); err != nil {
+			return nil, err
+		}
+		o.NewCluster = ws.newClusterBlock(snap.ClusterID, whyHosted != "")
+		inputs.Cluster = o.NewCluster.Name
+	}
+	if err := ws.checkUnreadForImport(ctx, cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster).View(snap)); err != nil {
+		return nil, err
+	}
+	r, err := importer.Import(ws.Options.Dir, inputs, snap, o)
+	if err != nil {
+		return nil, err
+	}
+	ws.View.GroupedDiagnostics(r.Loaded, r.Diagnostics)
+	if err := ws.checkImportResult(r, snap, o); err != nil {
+		return nil, err
+	}
+	if err := writeFiles(ws.Options.Dir, r.Files, written); err != nil {
+		return nil, err
+	}
+	if whyHosted != "" {
+		ws.View.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
+			"%s\nWith that line, ballast plans no moves, drains or elections. "+
+				"If you run the brokers yourself and only a right is missing, remove it.", whyHosted)})
+	}
+	result := &Imported{Result: r}
+	if isNew && len(r.Loaded.Clusters) > 1 {
+		result.AddedCluster = inputs.Cluster
+	}
+	return result, nil
+}
+
+// writeFiles writes the files of an import in their order, each as a whole.
+func writeFiles(dir string, changed []importer.File, written func(path string)) error {
+	for _, f := range changed {
+		path, write := filepath.Join(dir, f.Name), files.Rewrite
+		if f.IsNew {
+			write = files.Create
+		}
+		if err := write(path, f.Text); err != nil {
+			return err
+		}
+		written(path)
+	}
+	return nil
+}
+
+// loadForImport loads the configuration, and reports whether the import adds a cluster block. For a new
+// cluster, Loaded has only the labels: the settings and secrets of the others must not reach it.
+func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
+	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
+	exists := files.HasConfiguration(dir)
+	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.NameCluster()
+	switch {
+	case update && !exists:
+		return false, diag.Fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
+	case !hasSource && !exists:
+		return false, diag.Fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
+	}
+	ws.Loaded = config.Empty()
+	labels := config.ClusterNames(dir)
+	switch {
+	case update || slices.Contains(labels, name) || (name == "" && len(labels) > 0):
+		return false, ws.LoadValid()
+	case len(labels) > 0 && !hasSource:
+		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add it, say where it is: %s",
+			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
+	case len(labels) == 0 && exists:
+		ws.Options.Config.Cluster = "" // no block has the name yet
+		err := ws.LoadValid()
+		ws.Options.Config.Cluster = name
+		switch {
+		case err != nil:
+			return false, err
+		case name != "" && declaresSomething(ws.Loaded.Desired):
+			return false, diag.Fail("The configuration does not say which cluster it is for",
+				"No file was changed. Add a block for the cluster that the files describe, and import again: cluster \"NAME\" { … }")
+		case declaresSomething(ws.Loaded.Desired) || !hasSource:
+			return false, nil
+		}
+	}
+	if name == "" && ws.Options.Snapshot != "" {
+		return false, nil // a snapshot does not say how to connect
+	}
+	ws.Loaded = config.Empty()
+	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
+	return true, nil
+}
+
+// declaresSomething reports whether a configuration has blocks that were written for some cluster. Teams,
+// defaults and policies can come before the first import.
+func declaresSomething(d *config.Desired) bool {
+	return len(d.Topics)+len(d.Absent)+len(d.Principals)+len(d.Brokers) > 0
+}
+
+// readForImport reads the snapshot file, or else the cluster with its ACLs. It leaves out topics with names
+// that a configuration cannot have.
+func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state.Snapshot, err error) {
+	if ws.Options.Snapshot != "" {
+		snap, err = ws.readSnapshotFile()
+	} else {
+		snap, err = ws.readLiveForImport(ctx, isNew)
+	}
+	if err != nil {
+		return nil, err
+	}
+	snap.Topics = slices.DeleteFunc(snap.Topics, func(t state.Topic) bool {
+		err := config.CheckTopicName(t.Name)
+		if err != nil {
+			ws.View.Notice("Warning: skipped topic " + strconv.Quote(t.Name) + ": " + phrase.Safe(err.Error()))
+		}
+		return err != nil
+	})
+	return snap, nil
+}
+
+// readLiveForImport leaves out a min ISR that an apply has lowered during a copy: once it was declared, it
+// would stay.
+func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.Snapshot, error) {
+	if err := ws.dial(ctx); err != nil {
+		return nil, err
+	}
+	snap, err := ws.Client.Snapshot(ctx)
+	if err == nil {
+		err = ws.Client.AddAccess(ctx, snap)
+	}
+	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddFixedOverrides(ctx, snap)
-	if !files.HasConfiguration(ws.Options.Dir) {
-		return snap, nil // a new configuration has no journal
+	if isNew {
+		return snap, nil // it has no journal yet
 	}
 	if err := ws.OpenJournal(ctx, nil); err != nil {
 		return nil, err
@@ -39,9 +186,21 @@ func (ws *Workspace) ReadForImport(ctx context.Context) (*state.Snapshot, error)
 	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
 }
 
-// WhyHosted returns why the cluster that a snapshot was just read from seems to place replicas
+// newClusterBlock returns the block for the imported cluster. It connects as the options do.
+func (ws *Workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
+	var flags ConnectFlags
+	if ws.Client != nil { // with a snapshot, addresses from the environment can be those of another cluster
+		flags = ws.Options.Connect
+	}
+	block := flags.Block(ws.Options.Dir, id)
+	block.Name = cmp.Or(ws.Options.Config.Cluster, block.Name, "main")
+	block.Hosted = hosted
+	return &block
+}
+
+// whyHosted returns why the cluster that a snapshot was just read from seems to place replicas
 // itself, or "". Only the brokers' own refusals count, and not a missing right to move replicas.
-func (ws *Workspace) WhyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
+func (ws *Workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
 	moves, _ := snap.FindUnread(state.PartReassignments, "")
 	switch {
 	case snap.NotOffered.Replicas:
@@ -50,6 +209,8 @@ func (ws *Workspace) WhyHosted(ctx context.Context, snap *state.Snapshot) (strin
 		return "The cluster does not offer reassignments.", nil
 	case moves.Cause.IsDenial():
 		return "The cluster denies the list of its moves: " + findings.WhyUnread(moves), nil
+	case ws.Client == nil:
+		return "", nil
 	}
 	denial, err := ws.Client.ReassignmentDenial(ctx)
 	if err != nil {
@@ -66,10 +227,10 @@ var importedParts = []state.Part{
 	state.PartTopic, state.PartTopicList, state.PartTopicConfig, state.PartMetadata, state.PartReassignments, state.PartACLs,
 }
 
-// CheckImport warns of all that could not be read for an import. It returns an error if the files
+// checkUnreadForImport warns of all that could not be read for an import. It returns an error if the files
 // would lack something that another try can read: a later plan would remove that from the cluster.
 // It also returns one if no topic can be seen because a right is missing.
-func (ws *Workspace) CheckImport(ctx context.Context, snap *state.Snapshot) error {
+func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
 		return slices.Contains(importedParts, u.What) && !u.Cause.IsDenial() && u.Cause != ""
@@ -94,4 +255,42 @@ func (ws *Workspace) CheckImport(ctx context.Context, snap *state.Snapshot) erro
 	// The importer itself says that it leaves out the ACLs.
 	ws.View.Diagnostics(ws.Loaded, findings.Unread(lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })))
 	return nil
+}
+
+// checkImportedID refuses to import one Kafka cluster under the label of another.
+func (ws *Workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
+	d := ws.Loaded.Desired
+	if want := d.Cluster.ClusterID; want != "" && want != snap.ClusterID {
+		return diag.Fail("This is another cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
+			"To add it to the same files, give it a name with -cluster NAME.", want, snap.ClusterID)
+	}
+	if !isNew || snap.ClusterID == "" {
+		return nil
+	}
+	o := ws.Options.Config
+	o.Offline, o.Blocks = true, []string{"cluster"}
+	for _, o.Cluster = range d.Clusters {
+		if other := config.Load(ws.Options.Dir, o).Desired; other != nil && other.Cluster.ClusterID == snap.ClusterID {
+			return diag.FailAt(other.Cluster.Source, "", "This is cluster "+strconv.Quote(o.Cluster),
+				"Both have the id %q. No file was changed. Check -bootstrap or -snapshot.\n"+
+					"If two environments share one Kafka cluster, write the second cluster block by hand.", snap.ClusterID)
+		}
+	}
+	return nil
+}
+
+// checkImportResult returns an error if an import has nothing to write, or must not write it.
+func (ws *Workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
+	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && len(r.Files) == 1
+	switch {
+	case diag.HasErrors(r.Diagnostics):
+		return diag.Fail("The configuration would have errors",
+			"No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
+	case o.Update || (len(r.Files) > 0 && !onlyConnects):
+		return nil
+	case len(snap.Topics) == 0:
+		return diag.Fail("The cluster has no topics yet", "To create some, declare them and run `ballast apply`. `ballast init` shows how.")
+	}
+	return diag.Fail("No topics to import", "All topics are declared already, managed by Kafka or applications, or not selected.\n"+
+		"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")
 }

@@ -122,7 +122,7 @@ func (ws *Workspace) LoadOptional() error {
 	if files.HasConfiguration(dir) {
 		return ws.LoadValid()
 	}
-	if _, err := os.ReadDir(dir); err != nil && !ws.Options.CreatesDir {
+	if _, err := os.ReadDir(dir); err != nil {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
 	}
 	ws.Loaded = config.Empty()

@@ -21,7 +21,6 @@ import (
 type Options struct {
 	Tool         string // such as "ballast 0.1.0"
 	Dir          string // of the configuration
-	CreatesDir   bool   // Dir need not exist
 	Config       config.Options
 	Connect      ConnectFlags
 	LocalJournal string // a directory that replaces the configured journal, or ""
@@ -123,6 +122,11 @@ func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 	if err := ws.LoadOptional(); err != nil {
 		return nil, err
 	}
+	return ws.readSnapshotFile()
+}
+
+// readSnapshotFile reads the snapshot of the options, and shows its warnings. The configuration must be loaded.
+func (ws *Workspace) readSnapshotFile() (*state.Snapshot, error) {
 	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
 	if err != nil {
 		return nil, err

@@ -59,8 +59,8 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		snap, err := assumedBrokers(c)
 		return config.Empty(), snap, err
 	case "snapshot":
-		if _, err := files.Configuration(pathArgument(c)); err != nil && c.NArg() > 0 {
-			return nil, nil, err
+		if c.NArg() > 0 && !files.HasConfiguration(pathArgument(c)) {
+			return nil, nil, ws.LoadValid() // it says what is wrong with the directory
 		}
 	default:
 		ws.Options.Snapshot = "" // it can come from the environment

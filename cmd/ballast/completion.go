@@ -1,11 +1,19 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
-	"text/template"
 
 	"github.com/urfave/cli/v2"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 )
 
 func completionCommand() *cli.Command {
@@ -19,66 +27,149 @@ func completionCommand() *cli.Command {
 			"  ballast completion fish > ~/.config/fish/completions/ballast.fish",
 		Before: requireArgs(1, 1),
 		Action: func(c *cli.Context) error {
-			script := completions.Lookup(c.Args().First())
-			if script == nil {
+			script, known := completionScripts[c.Args().First()]
+			if !known {
 				return fail("Unknown shell "+strconv.Quote(c.Args().First()), "Use bash, zsh or fish.")
 			}
-			return script.Execute(c.App.Writer, c.App.Commands)
+			_, err := io.WriteString(c.App.Writer, script)
+			return err
 		},
 	}
 }
 
-// completions are the scripts of the shells, for all commands and their flags.
-var completions = template.Must(template.New("").Funcs(template.FuncMap{
-	"zsh":  strings.NewReplacer("`", "", "'", `'\''`, "[", `\[`, "]", `\]`, ":", `\:`).Replace,
-	"fish": strings.NewReplacer("`", "", `\`, `\\`, "'", `\'`).Replace,
-}).Parse(`
-{{- define "bash"}}# bash completion for ballast
-_ballast() {
-  local cur=${COMP_WORDS[COMP_CWORD]} flags=
-  if [ "$COMP_CWORD" -eq 1 ]; then
-    COMPREPLY=($(compgen -W "{{range .}}{{.Name}} {{end}}" -- "$cur"))
-    return
-  fi
-  case ${COMP_WORDS[1]} in
-  help) flags="{{range .}}{{.Name}} {{end}}" ;;
-{{- range .}}
-  {{.Name}}) flags="{{range .VisibleFlags}}-{{index .Names 0}} {{end}}" ;;
-{{- end}}
-  esac
-  if [[ $cur == -* || ${COMP_WORDS[1]} == help ]]; then
-    COMPREPLY=($(compgen -W "$flags" -- "$cur"))
-  else
-    COMPREPLY=($(compgen -f -- "$cur"))
-  fi
-}
-complete -o filenames -F _ballast ballast
-{{end}}
+// completeRequest is the first argument with which the scripts ask for completions. The second is the word
+// at the cursor, as far as it is typed. The others are the words before it, beginning with the command.
+const completeRequest = "__complete"
 
-{{- define "zsh"}}#compdef ballast
+// completionScripts ask the program for the candidates. If it has none, they complete file names.
+var completionScripts = map[string]string{
+	"bash": `# bash completion for ballast
 _ballast() {
-  local -a commands
-  commands=(
-{{- range .}}
-    '{{.Name}}:{{zsh .Usage}}'
-{{- end}}
-  )
-  if (( CURRENT == 2 )); then
-    _describe command commands
-    return
+  local words line typed=${COMP_LINE:0:COMP_POINT} current=
+  read -ra words <<< "$typed" # unlike COMP_WORDS, this does not split -format=json
+  if [[ $typed != *[[:space:]] ]]; then
+    current=${words[${#words[@]}-1]}
+    unset 'words[${#words[@]}-1]'
   fi
-  shift words
-  (( CURRENT-- ))
-  case $words[1] in
-{{- range .}}
-    {{.Name}}) _arguments{{range .VisibleFlags}} '-{{index .Names 0}}[{{zsh .GetUsage}}]{{if .TakesValue}}:value:_files{{end}}'{{end}} '*:file:_files' ;;
-{{- end}}
-  esac
+  COMPREPLY=()
+  while IFS=$'\t' read -r line _; do
+    if [[ $current == -*=* && $COMP_WORDBREAKS == *=* ]]; then line=${line#*=}; fi
+    printf -v line %q "$line"
+    COMPREPLY+=("$line")
+  done < <(ballast __complete "$current" "${words[@]:1}" 2> /dev/null)
 }
-compdef _ballast ballast
-{{end}}
+complete -o default -F _ballast ballast
+`,
+	"zsh": `#compdef ballast
+_ballast() {
+  local -a candidates
+  local name help
+  ballast __complete "$PREFIX" "${(@)words[2,CURRENT-1]}" 2> /dev/null | while IFS=$'\t' read -r name help; do
+    candidates+=("${name//:/\\:}${help:+:$help}")
+  done
+  _describe ballast candidates || _files
+}
+if [[ $funcstack[1] == _ballast ]]; then _ballast; else compdef _ballast ballast; fi
+`,
+	"fish": `# fish completion for ballast
+function __ballast_complete
+    set -l before (commandline -opc)
+    set -l current (commandline -ct)
+    set -l candidates (ballast __complete "$current" $before[2..] 2> /dev/null)
+    if set -q candidates[1]
+        printf '%s\n' $candidates
+    else
+        __fish_complete_path "$current"
+    end
+end
+complete -c ballast -f -a '(__ballast_complete)'
+`,
+}
 
-{{- define "fish"}}# fish completion for ballast
-{{range $c := .}}complete -c ballast -f -n __fish_use_subcommand -a {{.Name}} -d '{{fish .Usage}}'
-{{range .VisibleFlags}}complete -c ballast -n '__fish_seen_subcommand_from {{$c.Name}}' -o {{index .Names 0}}{{if .TakesValue}} -r{{end}} -d '{{fish .GetUsage}}'
-{{end}}{{end}}{{end}}`))
+// candidate is a word that can complete a command line.
+type candidate struct{ word, help string }
+
+// printCompletions prints a line for each candidate that begins with the current word: the word, a tab and
+// its help.
+func printCompletions(app *cli.App, current string, before []string) {
+	for _, c := range candidates(app, current, before) {
+		isPrintable := phrase.Safe(c.word) == c.word && !strings.ContainsAny(c.word, "\t\n") // labels can come from a stranger
+		if isPrintable && strings.HasPrefix(c.word, current) {
+			fmt.Fprintf(app.Writer, "%s\t%s\n", c.word, c.help)
+		}
+	}
+}
+
+// candidates returns the words that can follow some others.
+func candidates(app *cli.App, current string, before []string) []candidate {
+	commands := lists.Map(app.Commands, func(c *cli.Command) candidate { return candidate{c.Name, c.Usage} })
+	if len(before) == 0 {
+		return commands
+	}
+	command := app.Command(before[0])
+	if command == nil {
+		return nil
+	}
+	line := reorderArgs(app, append([]string{app.Name}, before...))
+	end := slices.Index(line, "--")
+	if end < 0 { // the last word is a flag without its value
+		return flagValues(command, before[len(before)-1], "", before)
+	}
+	if flag, _, hasValue := strings.Cut(current, "="); hasValue && strings.HasPrefix(flag, "-") {
+		return flagValues(command, flag, flag+"=", before)
+	}
+	switch hasArgument := len(line) > end+1; {
+	case strings.HasPrefix(current, "-"):
+		dashes := "-"
+		if strings.HasPrefix(current, "--") {
+			dashes = "--"
+		}
+		return lists.Map(command.VisibleFlags(), func(f cli.Flag) candidate {
+			return candidate{dashes + f.Names()[0], strings.ReplaceAll(f.(cli.DocGenerationFlag).GetUsage(), "`", "")}
+		})
+	case hasArgument:
+		return nil
+	case command.Name == "help":
+		return commands
+	case command.Name == "completion":
+		return withoutHelp("", slices.Sorted(maps.Keys(completionScripts)))
+	case command.Name == "throttle":
+		return withoutHelp("", []string{"clear"})
+	}
+	return nil
+}
+
+// flagValues returns the values of a flag such as "--format", each after a prefix.
+func flagValues(command *cli.Command, flag, prefix string, before []string) []candidate {
+	switch f := findFlag(command, strings.TrimLeft(flag, "-")).(type) {
+	case *choiceFlag:
+		return withoutHelp(prefix, f.valid)
+	case *cli.StringFlag:
+		if f.Name == "cluster" {
+			return withoutHelp(prefix, clusterLabels(before[1:]))
+		}
+	}
+	return nil
+}
+
+// clusterLabels returns the labels of the cluster blocks in the directories that some words name, or else in
+// the current one. People usually type DIR last, so the subfolders come next.
+func clusterLabels(words []string) []string {
+	var subfolders []string
+	entries, _ := os.ReadDir(".") // without them, there are fewer candidates
+	for _, e := range entries {
+		if e.IsDir() {
+			subfolders = append(subfolders, e.Name())
+		}
+	}
+	for _, dirs := range [][]string{words, {"."}, subfolders} {
+		if labels := slices.Concat(lists.Map(dirs, config.ClusterNames)...); len(labels) > 0 {
+			return lists.SortedUnique(labels)
+		}
+	}
+	return nil
+}
+
+func withoutHelp(prefix string, words []string) []candidate {
+	return lists.Map(words, func(word string) candidate { return candidate{word: prefix + word} })
+}

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,42 +23,63 @@ func completionScript(t *testing.T, shell string) string {
 	return file
 }
 
-func TestBashCompletesCommandsAndFlags(t *testing.T) {
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip(err)
-	}
-	file := completionScript(t, "bash")
-	for line, want := range map[string]string{
-		"ballast pl":           "plan",
-		"ballast plan -detail": "-detailed-exitcode",
-		"ballast apply -auto":  "-auto-approve",
-		"ballast help snap":    "snapshot",
+// completionDir returns a directory with two clusters in kafka/, and a third in other/.
+func completionDir(t *testing.T) string {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"kafka": "cluster \"dev\" {}\ncluster \"prod\" { bootstrap = env(\"UNSET\") }\n",
+		"other": "cluster \"preview\" {}\ncluster \"p\\u001b[2J\" {}\n",
 	} {
-		words := strings.Fields(line)
-		script := `source "$1"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ballast; echo "${COMPREPLY[@]}"`
-		out, err := exec.Command("bash", append([]string{"-c", script, "bash", file}, words...)...).CombinedOutput()
-		if got := strings.TrimSpace(string(out)); err != nil || got != want {
-			t.Errorf("%s is completed to %q, want %q (%v)", line, got, want, err)
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o755), os.WriteFile(filepath.Join(dir, name, "main.hcl"), []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
 		}
+	}
+	return dir
+}
+
+// The shells run the real scripts. Each prints the candidates for the line in $LINE, without their help.
+func TestShellsComplete(t *testing.T) {
+	t.Parallel()
+	drivers := map[string]string{
+		"bash": `source "$SCRIPT"; COMP_LINE=$LINE COMP_POINT=${#LINE} COMP_WORDBREAKS=; _ballast; echo "${COMPREPLY[@]}"`,
+		"zsh": `compdef() { : }; _files() { : }; _describe() { print -r -- ${${(P)2}%%:*} }; source $SCRIPT; ` +
+			`words=("${(@s: :)LINE}"); CURRENT=$#words; PREFIX=$words[-1]; _ballast`,
+		"fish": `source $SCRIPT; complete --do-complete $LINE | string split -f1 \t; true`,
+	}
+	dir := completionDir(t)
+	for shell, driver := range drivers {
+		t.Run(shell, func(t *testing.T) {
+			if _, err := exec.LookPath(shell); err != nil {
+				t.Skip(err)
+			}
+			script := completionScript(t, shell)
+			for line, want := range map[string]string{
+				"ballast pl":                          "plan",
+				"ballast help snap":                   "snapshot",
+				"ballast throttle ":                   "clear",
+				"ballast completion z":                "zsh",
+				"ballast plan -detail":                "-detailed-exitcode",
+				"ballast apply --auto":                "--auto-approve",
+				"ballast status -format ":             "html json text",
+				"ballast plan --format=ma":            "--format=markdown",
+				"ballast plan kafka -json --cluster ": "dev prod",
+				"ballast apply -cluster p":            "preview prod",
+			} {
+				cmd := exec.Command(shell, "-c", driver)
+				cmd.Dir, cmd.Env = dir, append(os.Environ(), "SCRIPT="+script, "LINE="+line, "HOME="+t.TempDir())
+				out, err := cmd.CombinedOutput()
+				if got := strings.Join(slices.Sorted(strings.FieldsSeq(string(out))), " "); err != nil || got != want {
+					t.Errorf("%q is completed to %q, want %q (%v)", line, got, want, err)
+				}
+			}
+		})
 	}
 }
 
-func TestZshAndFishReadTheirScripts(t *testing.T) {
-	for shell, check := range map[string][]string{"zsh": {"zsh", "-n"}, "fish": {"fish", "--no-execute"}} {
-		file := completionScript(t, shell)
-		src, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(string(src), "detailed-exitcode") || strings.Contains(string(src), "`") {
-			t.Errorf("the script for %s is\n%s", shell, src)
-		}
-		if _, err := exec.LookPath(shell); err != nil {
-			t.Logf("not read by %s itself: %v", shell, err)
-			continue
-		}
-		if out, err := exec.Command(check[0], check[1], file).CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", shell, err, out)
+func TestFileNamesAreLeftToTheShell(t *testing.T) {
+	for _, words := range [][]string{{"", "plan"}, {"", "plan", "-snapshot"}, {"", "throttle", "clear"}, {"", "nope"}, {"", "plan", "--"}} {
+		if code, out, errOut := ballast(append([]string{completeRequest}, words...)...); code != exitDone || out+errOut != "" {
+			t.Errorf("%q: exit %d: %s%s", words, code, out, errOut)
 		}
 	}
 }

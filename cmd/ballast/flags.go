@@ -89,10 +89,16 @@ func withCheck(f *cli.StringFlag, check func(string) error) cli.Flag {
 	return f
 }
 
+// choiceFlag is a flag with a list of valid values.
+type choiceFlag struct {
+	*cli.StringFlag
+	valid []string
+}
+
 // oneOf refuses values of a flag that are not in a list.
 func oneOf(f *cli.StringFlag, valid ...string) cli.Flag {
 	f.Action = func(_ *cli.Context, text string) error { return checkChoice(f.Name, text, valid) }
-	return f
+	return &choiceFlag{StringFlag: f, valid: valid}
 }
 
 func checkChoice(flag, text string, valid []string) error {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
@@ -20,11 +19,13 @@ func fmtCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "fmt",
 		Usage:     "format configuration files",
-		UsageText: "ballast fmt [flags] [DIR|FILE]",
-		Description: "Prints the names of changed files.\n\n" +
+		UsageText: "ballast fmt [flags] [DIR|FILE]…",
+		Description: "Formats the *.hcl files in a directory and in all of its subfolders, except hidden ones. Prints the\n" +
+			"names of changed files.\n\n" +
 			"Examples:\n" +
-			"  ballast fmt\tformat the *.hcl files in this directory\n" +
+			"  ballast fmt\tformat all files below this directory\n" +
 			"  ballast fmt -check -diff prod\tcheck them in CI",
+		Before: func(*cli.Context) error { return nil }, // it takes any number of arguments
 		Flags: []cli.Flag{
 			boolFlag("check", "write nothing; exit with 1 if a file would change"),
 			boolFlag("diff", "print the changes"),
@@ -34,19 +35,17 @@ func fmtCommand() *cli.Command {
 }
 
 func runFmt(c *cli.Context) error {
-	names, err := files.Configuration(pathArgument(c))
-	if err != nil {
-		return err
+	targets := c.Args().Slice()
+	if len(targets) == 0 {
+		targets = []string{"."}
 	}
-	dir := pathArgument(c)
-	if names[0] == dir { // a single FILE
-		dir = filepath.Dir(dir)
-	}
-	for _, file := range names {
-		name, _ := filepath.Rel(dir, file) // the file is within the directory
-		if err := hclfile.CheckFile(hclfile.Disk(dir), filepath.ToSlash(name)); err != nil {
-			return fail("Cannot read "+strconv.Quote(file), "%v.", err)
+	var names []string
+	for _, target := range targets {
+		found, err := files.HCLFiles(target)
+		if err != nil {
+			return err
 		}
+		names = append(names, found...)
 	}
 	var result error
 	for _, file := range names {

@@ -97,6 +97,10 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	app.Writer = out
 	app.ErrWriter = errOut
 	app.Before = requireCommandFirst(args)
+	if len(args) > 2 && args[1] == completeRequest {
+		printCompletions(app, args[2], args[3:])
+		return exitDone
+	}
 	if err := startDebugLog(errOut); err != nil {
 		return printError(app, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"ballast/internal/files"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -35,7 +38,7 @@ func TestMain(m *testing.M) {
 // the snapshot in FILE, and sets BALLAST_BOOTSTRAP to its addresses; `join GROUP
 // ASSIGNOR TOPICS N` lets N static members of a real client join a group of it.
 // `shop` writes a large cluster and its configuration, see writeShop. `commit BASE DIR` makes DIR a
-// repository whose HEAD~1 has the files of BASE, and whose HEAD has its own.
+// repository whose HEAD~1 has the files of BASE, and whose HEAD has its own. `guide` runs a page, see runGuide.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -47,12 +50,14 @@ func TestStories(t *testing.T) {
 			e.Values["test"] = e.T()
 			e.Setenv(checkersVariable, string(checkers()))
 			e.Setenv("NO_COLOR", "1")
+			e.Setenv("GUIDES", absolute(t, "../../docs/guides"))
 			e.Setenv("EXAMPLES", absolute(t, "../../examples"))
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"cluster": startCluster,
 			"shop":    writeShop,
+			"guide":   runGuide,
 			"join":    joinGroup,
 			"commit": func(ts *testscript.TestScript, _ bool, dirs []string) {
 				commitOver(t, ts.MkAbs(dirs[0]), ts.MkAbs(dirs[1]))
@@ -88,6 +93,33 @@ func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	box := startChecked(ts.Value("test").(testing.TB), sandbox.Options{Snapshot: snap, Speed: 1000})
 	ts.Setenv("BALLAST_BOOTSTRAP", strings.Join(box.Bootstrap(), ","))
+}
+
+var codeBlock = regexp.MustCompile("(?s)```(sh|hcl)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
+
+// runGuide is `guide NAME [OLD NEW]…`. It follows a page of docs/guides, after replacing words such as addresses.
+// Shell commands must succeed. HCL that begins with a comment such as "# kafka/teams.hcl" is written to that
+// file. Other HCL shows a result, so some file must have it.
+func runGuide(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args)%2 != 1 {
+		ts.Fatalf("usage: guide NAME [OLD NEW]…")
+	}
+	page := strings.NewReplacer(args[1:]...).Replace(ts.ReadFile(filepath.Join(ts.Getenv("GUIDES"), args[0]+".md")))
+	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
+		switch language, file, text := m[1], m[2], m[3]; {
+		case language == "sh":
+			ts.Check(ts.Exec("sh", "-ec", text))
+		case file != "":
+			ts.Check(os.MkdirAll(filepath.Dir(ts.MkAbs(file)), 0o755))
+			ts.Check(os.WriteFile(ts.MkAbs(file), []byte(text), 0o644))
+		default:
+			names, err := files.HCLFiles(ts.MkAbs("."))
+			ts.Check(err)
+			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(ts.ReadFile(name), text) }) {
+				ts.Fatalf("no file has\n%s", text)
+			}
+		}
+	}
 }
 
 // inProcess lets one command run at a time, because urfave/cli writes to its global help flag.

@@ -258,9 +258,3 @@ func (s *Subfolders) add(dir Dir, folder string) {
 		}
 	}
 }
-
-// TeamFiles returns the *.hcl files below the TeamsFolder of a directory, relative to the
-// directory and with slashes.
-func TeamFiles(dir Dir) []string {
-	return slices.DeleteFunc(ListSubfolders(dir).Files, func(name string) bool { return !strings.HasPrefix(name, TeamsFolder) })
-}

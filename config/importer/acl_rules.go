@@ -108,7 +108,7 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 	if len(e.rules) == 0 {
 		return text, nil
 	}
-	return insert(text, bracesOf(parse("", text).Blocks[0]), e.rulesText()), nil
+	return insert(text, bracesOf(parse(text)), e.rulesText()), nil
 }
 
 // isConstant reports whether an expression uses no variable and no function.

@@ -1,174 +1,187 @@
-// Package importer writes a live cluster as a configuration whose plan is empty. It is
-// the reverse of package config.
+// Package importer writes a live cluster into a configuration, so that its plan is empty. It is the
+// reverse of package config.
 //
-// Write, in importer.go, makes new files. Update, in update.go, edits existing ones.
+// Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
+//
+//	write.go     adds blocks for what is not declared, with topics.go and principals.go
+//	update.go    gives existing blocks the live values; edit.go changes their text
+//	clusters.go  decides which blocks a cluster shares with the others
+//	rules.go     turns off the rules that a cluster does not follow
 package importer
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/specialtopics"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
+	"ballast/planner"
 	"ballast/state"
 )
 
-// Options say which topics are written, and how.
+// Options say what is imported, and how.
 type Options struct {
-	Topics   []string     // globs of names; nil: all
-	Team     *config.Team // only what belongs to this team; nil: all
-	Internal bool         // also the topics that Kafka and applications manage
-	// Cluster is written as the cluster block, with up to three addresses. It can
-	// be nil.
-	Cluster *config.Cluster
+	Topics   []string // globs of names; nil: all
+	Team     string   // only what belongs to this team; "": all
+	Internal bool     // also the topics that Kafka and applications manage
+	Update   bool     // write live values into existing blocks, instead of adding blocks
+	// NewCluster is a cluster block to add, with up to three addresses. It is nil if the
+	// configuration has the block, or needs none.
+	NewCluster *config.Cluster
 	// Separator splits topics into files by the part of their names before it. With "",
 	// they share one file.
 	Separator string
 }
 
-// selects reports whether the options ask for a topic.
-func (o *Options) selects(topic string) bool {
-	ofTeam := o.Team == nil || o.Team.OwnsTopic(topic)
-	return ofTeam && (o.Topics == nil || wildcard.MatchAny(o.Topics, topic))
-}
-
 // Result is what an import writes, and what it leaves to a person.
 type Result struct {
-	Files      []File // sorted by name; none if there is nothing to write
-	Principals int    // blocks that were written or updated
-	Warnings   []diag.Diagnostic
-}
+	Files      []File // in the order in which to write them; none if there is nothing to write
+	Topics     int    // blocks that were added or changed
+	Principals int    // the same
+	// Matches reports whether the next plan has neither changes nor errors.
+	Matches bool
 
-func (r *Result) warn(at diag.Source, summary, detail string) {
-	r.Warnings = append(r.Warnings, diag.Diagnostic{
-		Severity: diag.SeverityWarning,
-		Summary:  summary,
-		Detail:   detail,
-		File:     at.File,
-		Line:     at.Line,
-	})
+	Diagnostics []diag.Diagnostic // if there is an error, there are no Files
+	Loaded      *config.Loaded    // prints the Diagnostics with the lines of the new texts
 }
 
 // File is a file of a configuration, formatted.
 type File struct {
-	Name   string // relative to the configuration, with slashes
-	Text   []byte
-	Topics int // how many were written or updated
+	Name  string // relative to the configuration, with slashes
+	Text  []byte
+	IsNew bool
 }
 
-// Write returns new files for what a snapshot has and a configuration does not declare.
-// For a first import, the configuration is empty. Topics of a team go into its folder.
-func Write(d *config.Desired, s *state.Snapshot, o Options) Result {
-	var r Result
-	w := &writer{files: map[string]*hclwrite.File{}, topics: map[string]int{}}
-	topics, expected := undeclaredTopics(d, s, o)
-	sharedFile := "topics.hcl"
-	if o.Separator != "" {
-		sharedFile = "defaults.hcl"
-	}
-	// Configs never become defaults: each future topic would get them.
-	if factor := majorityFactor(topics); o.Team == nil && takesDefaults(d) && factor > 0 {
-		w.block(sharedFile, "defaults", nil, "Most topics have this setting.").SetAttributeValue("replication_factor", number(factor))
-		withDefaults := *d
-		withDefaults.Defaults.ReplicationFactor = factor
-		d = &withDefaults
-	}
-	switch {
-	case len(expected) == 0:
-	case d.Unmanaged.Source.File == "":
-		const comment = "Applications such as Kafka Streams and Kafka Connect manage these topics."
-		w.block(sharedFile, "unmanaged", nil, comment).SetAttributeValue("expected", texts(expected))
-	default:
-		r.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
-			"Add them to expected, or drift names them: "+hclText(texts(expected)))
-	}
-	for _, t := range topics {
-		name := folderOf(d.TeamOf(t.name)) + fileOf(t.name, o.Separator)
-		w.topics[name]++
-		writeAttributes(w.block(name, "topic", []string{t.name}, t.notes...), t.attributes(d))
-	}
-	r.writePrincipals(w, d, s, o)
-	if o.Cluster != nil && len(w.files) > 0 {
-		w.cluster(*o.Cluster, s)
-	}
-	r.Files = w.formattedFiles()
-	return r
-}
+// maxChanges limits how often an import changes its draft. One change can call for another, as when a
+// topic inherits a value once its own is removed.
+const maxChanges = 30
 
-// undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
-// leaves to their applications. A topic that the options name exactly is always imported.
-func undeclaredTopics(d *config.Desired, s *state.Snapshot, o Options) (topics []*topic, expected []string) {
-	declarationOf := declarer(s, cmp.Or(o.Cluster, &d.Cluster), d.Sites)
-	others := append(mirroredTopics(s), config.DefaultJournalTopic)
-	for i := range s.Topics {
-		t := &s.Topics[i]
-		_, glob := specialtopics.Of(t.Name)
-		if i := slices.IndexFunc(others, func(g string) bool { return wildcard.Match(g, t.Name) }); i >= 0 {
-			glob = others[i]
-		}
-		switch {
-		case d.Mentions(t.Name) || !o.selects(t.Name):
-		case o.Internal || slices.Contains(o.Topics, t.Name):
-			topics = append(topics, declarationOf(t))
-		case d.Expects(t):
-		case glob != "":
-			expected = append(expected, glob)
-		default:
-			topics = append(topics, declarationOf(t))
+// Import returns the files that change if the configuration in a directory gets what a snapshot has.
+// The directory need not exist. inputs has the cluster to import, and the variables.
+//
+// With one cluster, it either adds files or, with Options.Update, edits existing blocks. With several,
+// the existing blocks can describe another cluster, so it always does both. It never changes what
+// the files declare for the other clusters.
+func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Result, error) {
+	im := &importer{draft: newDraft(dir, inputs), snapshot: s, options: o}
+	if o.NewCluster != nil {
+		im.addCluster(*o.NewCluster)
+	}
+	others, invalid := im.otherClusters()
+	if diag.HasErrors(im.loaded.Diagnostics) || invalid != nil {
+		return refused(im.loaded, invalid), nil
+	}
+	if o.Team != "" {
+		var err error
+		if im.team, err = im.desired().Team(o.Team); err != nil {
+			return Result{}, diag.Fail("Invalid -team", "Cannot use it, because %v", err)
 		}
 	}
-	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
-	slices.Sort(expected)
-	return topics, slices.Compact(expected)
-}
-
-// mirroredTopics returns globs for the copies that MirrorMaker 2 keeps in line with other
-// clusters. Their names begin with the alias of their source, as its checkpoints do (KIP-382).
-func mirroredTopics(s *state.Snapshot) []string {
-	var globs []string
-	for i := range s.Topics {
-		if alias, ok := strings.CutSuffix(s.Topics[i].Name, ".checkpoints.internal"); ok {
-			globs = append(globs, alias+".*")
+	im.managedBefore = managedGrantees(im.desired(), s)
+	if !o.Update {
+		if im.addDefaults(others) {
+			others, _ = im.otherClusters()
+		}
+		im.shareBlocksOf(others)
+	}
+	for range maxChanges {
+		if !im.runSteps() {
+			break
 		}
 	}
-	return globs
+	im.format()
+	return im.result(others)
 }
 
-// takesDefaults reports whether a configuration has no defaults block, and no topic that a new one would change.
-func takesDefaults(d *config.Desired) bool {
-	hasRules := len(d.Topics)+len(d.Broken)+len(d.Patterns) > 0 || d.Unmanaged.Replicas == config.UnmanagedPlace
-	return !hasRules && d.Defaults.Source.File == ""
+// importer is one import.
+type importer struct {
+	*draft
+	snapshot *state.Snapshot
+	options  Options
+	team     *config.Team // of Options.Team, or nil
+
+	managedBefore map[config.Grantee]bool // by the principal blocks that existed before the import
+	withoutRules  []string                // the topics whose rules for placement were turned off
+	notices       []diag.Diagnostic       // about edits that were made
 }
 
-// majorityFactor returns the replication factor of more than half of several topics, or 0.
-func majorityFactor(topics []*topic) int {
-	counts := map[int]int{}
-	for _, t := range topics {
-		counts[t.factor]++
-		if counts[t.factor] > max(1, len(topics)/2) {
-			return t.factor
+// runSteps runs the steps of the import until one changes the draft, and reports whether one did. So each
+// step can rely on those before it, and the warnings of the last run have the lines of the final texts.
+func (im *importer) runSteps() (changed bool) {
+	steps := []func(){im.addBlocks}
+	switch several := im.hasOtherClusters(); {
+	case several && im.options.Update:
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.addBlocks}
+	case several:
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.addBlocks, im.turnOffPlacement, im.turnOffPolicies}
+	case im.options.Update:
+		steps = []func(){im.updateTopics, im.updatePrincipals}
+	}
+	im.warnings = diag.Set{}
+	before := im.loaded
+	for _, step := range steps {
+		if step(); im.loaded != before {
+			return im.loaded.Desired != nil // otherwise the files have become too large, and result reports that
 		}
 	}
-	return 0
+	return false
 }
 
-// folderOf returns the folder of a team, or "" for none.
-func folderOf(team string) string {
-	if team == "" {
-		return ""
-	}
-	return (&config.Team{Name: team}).Folder()
+// isAddingCluster reports whether the existing blocks were all written for other clusters.
+func (im *importer) isAddingCluster() bool {
+	return im.options.NewCluster != nil && im.hasOtherClusters()
 }
 
-func fileOf(topic, separator string) string {
-	prefix, _, found := strings.Cut(topic, separator)
-	if separator == "" || !found || prefix == "" {
-		return "topics.hcl"
+// selects reports whether the options ask for a topic.
+func (im *importer) selects(topic string) bool {
+	ofTeam := im.team == nil || im.team.OwnsTopic(topic)
+	return ofTeam && (im.options.Topics == nil || wildcard.MatchAny(im.options.Topics, topic))
+}
+
+// result checks the edited configuration for all of its clusters. before is what the others declared.
+func (im *importer) result(before []*config.Desired) (Result, error) {
+	loaded := im.load(im.inputs.Cluster, false)
+	others, invalid := im.otherClusters()
+	if diag.HasErrors(loaded.Diagnostics) || invalid != nil {
+		return refused(loaded, invalid), nil
 	}
-	return "topics-" + strings.ToLower(prefix) + ".hcl"
+	for i, after := range others {
+		if after.Digest != before[i].Digest {
+			return Result{}, diag.Fail("The import would change another cluster",
+				"Cluster %q would get other declarations, so no file was changed. Select fewer topics with -topic, "+
+					"or edit the files by hand.", after.Cluster.Name)
+		}
+	}
+	if !im.options.Update {
+		im.warnOfLateTeams()
+	}
+	if names := lists.SortedUnique(im.withoutRules); len(names) > 0 {
+		im.notice(fmt.Sprintf("Rules for placement are turned off in cluster %q", im.inputs.Cluster),
+			"It does not follow those of "+phrase.NounAndList("topic", "%q", names)+". To apply them, remove the nulls in replicas and leaders.")
+	}
+	r := Result{
+		Files:       im.files(),
+		Topics:      len(im.changed["topic"]),
+		Principals:  len(im.changed["principal"]),
+		Diagnostics: slices.Concat(im.notices, im.warnings.All),
+		Loaded:      loaded,
+	}
+	if len(r.Files) > 0 && loaded.Desired.Balance == nil { // the balance depends on traffic, which was not measured
+		p := planner.Make(loaded.Desired, im.snapshot, planner.Options{})
+		r.Matches = p.Empty() && !p.Errored
+	}
+	return r, nil
+}
+
+// refused returns the errors of the imported cluster, or else those of another one.
+func refused(imported, other *config.Loaded) Result {
+	l := imported
+	if !diag.HasErrors(l.Diagnostics) {
+		l = other
+	}
+	isWarning := func(d diag.Diagnostic) bool { return d.Severity != diag.SeverityError }
+	return Result{Loaded: l, Diagnostics: slices.DeleteFunc(slices.Clone(l.Diagnostics), isWarning)}
 }

@@ -12,10 +12,31 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
+
+// imported returns the files of an import into a directory that has main.hcl, unless its text is "".
+func imported(t fataler, existing string, s *state.Snapshot, o Options) []File {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "ballast-import")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	if existing != "" {
+		if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(existing), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := Import(dir, config.Options{}, s, o)
+	if err != nil || diag.HasErrors(r.Diagnostics) {
+		t.Fatal(err, r.Diagnostics)
+	}
+	return r.Files
+}
 
 // cluster is a snapshot of six brokers in three racks.
 func cluster(topics ...state.Topic) *state.Snapshot {
@@ -57,12 +78,12 @@ func TestOnlyTheReplicationFactorBecomesADefault(t *testing.T) {
 		liveTopic("d", map[string]string{"vendor.note": "say \"${hi}\""}, []state.BrokerID{1, 3}, even),
 		unread, internal,
 	)
-	files := Write(&config.Desired{}, s, Options{Cluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}, ClusterID: "x"}}).Files
+	files := imported(t, "", s, Options{NewCluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}, ClusterID: "x"}})
 	got := ""
 	for _, f := range files {
-		got += fmt.Sprintf("-- %s, %d --\n%s", f.Name, f.Topics, f.Text)
+		got += fmt.Sprintf("-- %s --\n%s", f.Name, f.Text)
 	}
-	want := `-- cluster.hcl, 0 --
+	want := `-- cluster.hcl --
 cluster "lab" {
   bootstrap  = ["kafka-1:9092"]
   cluster_id = "x"
@@ -72,7 +93,7 @@ cluster "lab" {
 journal {
   backend = "kafka"
 }
--- topics.hcl, 5 --
+-- topics.hcl --
 # Most topics have this setting.
 defaults {
   replication_factor = 3
@@ -247,8 +268,8 @@ topic "declared" {
   leaders { balance = null }
 }
 `
-	files := Write(load(t, existing), s, Options{}).Files
-	if len(files) != 1 || files[0].Topics != 1 || strings.Contains(string(files[0].Text), "defaults") {
+	files := imported(t, existing, s, Options{})
+	if len(files) != 1 || strings.Count(string(files[0].Text), "topic ") != 1 || strings.Contains(string(files[0].Text), "defaults") {
 		t.Fatalf("%s", files[0].Text)
 	}
 	checkImported(t, s, files, "main.hcl", existing)
@@ -259,7 +280,7 @@ func TestATopicThatIsUnevenOverSitesKeepsItsReplicas(t *testing.T) {
 	s := cluster(liveTopic("t", nil, []state.BrokerID{1, 3}))
 	sites := fmt.Sprintf("site \"east\" { racks = [%q, %q] }\nsite \"west\" { racks = [%q] }\n", s.Broker(1).Rack, s.Broker(3).Rack, s.Broker(5).Rack)
 	for existing, keeps := range map[string]bool{sites: true, "defaults {}\n": false} {
-		text := string(Write(load(t, existing), s, Options{}).Files[0].Text)
+		text := string(imported(t, existing, s, Options{})[0].Text)
 		if strings.Contains(text, `rack_spread = "keep"`) != keeps {
 			t.Errorf("%s\ngives\n%s", existing, text)
 		}
@@ -269,15 +290,15 @@ func TestATopicThatIsUnevenOverSitesKeepsItsReplicas(t *testing.T) {
 func TestImportIsSplitAndChosenByName(t *testing.T) {
 	even := []state.BrokerID{1, 3, 5}
 	s := cluster(liveTopic("shop.orders", nil, even), liveTopic("shop.carts", nil, even), liveTopic("billing.invoices", nil, even), liveTopic("plain", nil, even))
-	files := Write(&config.Desired{}, s, Options{Separator: ".", Topics: []string{"shop.*", "p*"}}).Files
+	files := imported(t, "", s, Options{Separator: ".", Topics: []string{"shop.*", "p*"}})
 	var names []string
 	for _, f := range files {
-		names = append(names, fmt.Sprint(f.Name, " ", f.Topics))
+		names = append(names, fmt.Sprint(f.Name, " ", strings.Count(string(f.Text), `topic "`)))
 	}
 	if want := []string{"defaults.hcl 0", "topics-shop.hcl 2", "topics.hcl 1"}; !cmp.Equal(names, want) {
 		t.Error(names)
 	}
-	if r := Write(&config.Desired{}, s, Options{Topics: []string{"none*"}}); len(r.Files) > 0 {
+	if r := imported(t, "", s, Options{Topics: []string{"none*"}}); len(r) > 0 {
 		t.Error("files, although there is nothing to import")
 	}
 }
@@ -327,7 +348,7 @@ func TestImportChangesNothing(t *testing.T) {
 			}
 			s.Topics = append(s.Topics, topic)
 		}
-		files := Write(&config.Desired{}, s, Options{}).Files
+		files := imported(t, "", s, Options{})
 		checkImported(t, s, files)
 	})
 }
@@ -338,7 +359,7 @@ func TestTheClusterBlockSurvivesADeadBroker(t *testing.T) {
 		s.Brokers[i].Host, s.Brokers[i].Port = fmt.Sprint("kafka-", i+1), 9092
 	}
 	s.Brokers[2].Alive = false
-	files := Write(&config.Desired{}, s, Options{Cluster: &config.Cluster{Bootstrap: []string{"kafka-1:9092"}}}).Files
+	files := imported(t, "", s, Options{NewCluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}}})
 	got := load(t, string(files[0].Text)).Cluster.Bootstrap
 	if want := []string{"kafka-1:9092", "kafka-4:9092", "kafka-5:9092"}; !cmp.Equal(got, want) {
 		t.Errorf("%v, want one address per rack: %v", got, want)
@@ -348,12 +369,12 @@ func TestTheClusterBlockSurvivesADeadBroker(t *testing.T) {
 func TestKafkasOwnTopicKeepsAConfigThatTheDefaultsAlsoHave(t *testing.T) {
 	const existing = `defaults { config = { "cleanup.policy" = "compact" } }`
 	s := cluster(liveTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact"}, []state.BrokerID{1, 3, 5}))
-	checkImported(t, s, Write(load(t, existing), s, Options{Internal: true}).Files, "main.hcl", existing)
+	checkImported(t, s, imported(t, existing, s, Options{Internal: true}), "main.hcl", existing)
 }
 
 func TestVeryLargeLimitsAreImportedExactly(t *testing.T) {
 	for _, limit := range []string{"31536000000000", "9223372036854775000", "9223372036854000000"} {
 		s := cluster(liveTopic("a", map[string]string{"retention.ms": limit, "retention.bytes": limit}, []state.BrokerID{1, 3, 5}))
-		checkImported(t, s, Write(&config.Desired{}, s, Options{}).Files)
+		checkImported(t, s, imported(t, "", s, Options{}))
 	}
 }

@@ -6,39 +6,72 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2/hclwrite"
+
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 // selectsAccess reports whether the options ask for the ACLs on a team's resources. Globs of
 // topics select none: a block with only some of its ACLs would revoke the others.
-func (o *Options) selectsAccess(team string) bool {
-	return o.Topics == nil && (o.Team == nil || o.Team.Name == team)
+func (im *importer) selectsAccess(team string) bool {
+	return im.options.Topics == nil && (im.team == nil || im.team.Name == team)
 }
 
-// hasACLs reports whether the ACLs of a snapshot are known, and warns if they were refused.
-func (r *Result) hasACLs(s *state.Snapshot) bool {
-	if s.Access != nil && s.Access.Unreadable != "" {
-		r.warn(diag.Source{}, "The ACLs could not be read, and are left out", s.Access.Unreadable)
-		return false
-	}
-	return s.Access != nil && s.Access.Authorizer
+// hasACLs reports whether the cluster has an authorizer, and its ACLs are known.
+func hasACLs(s *state.Snapshot) bool {
+	return s.Access != nil && s.Access.Unreadable == "" && s.Access.Authorizer
 }
 
-// writePrincipals writes blocks for the ACLs that no block manages yet, and lists the ACLs
-// that it leaves alone.
-func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot, o Options) {
-	if !r.hasACLs(s) {
-		return
+// checkACLs is hasACLs with a warning if they were refused.
+func (im *importer) checkACLs() bool {
+	if access := im.snapshot.Access; access != nil && access.Unreadable != "" {
+		im.warn(diag.Source{}, "The ACLs could not be read, and are left out", access.Unreadable)
 	}
-	managed := map[config.Grantee]bool{}
-	for _, a := range d.Access(s.ACLs()) {
-		managed[a.Grantee] = true
+	return hasACLs(im.snapshot)
+}
+
+// managedGrantees returns those whose ACLs the principal blocks manage.
+func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bool {
+	return lists.Set(lists.Map(d.Access(s.ACLs()), func(a *config.Access) config.Grantee { return a.Grantee }))
+}
+
+// principalDeclarations is declarations for principal blocks. Blocks add up, so one fits a cluster that has
+// all of its ACLs.
+func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
+	s := im.snapshot
+	isLive, isNeeded := lists.Set(s.ACLs()), lists.Set(config.WithoutImplied(s.ACLs(), s.ACLs()))
+	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
+	for _, p := range d.Principals {
+		found := declaration{at: p.Source}
+		for _, acl := range lists.Filter(p.ACLs, func(acl state.ACL) bool { return isNeeded[acl] }) {
+			found.keys = append(found.keys, fmt.Sprintf("acl %#v", acl))
+		}
+		switch {
+		case !im.selectsAccess(p.Folder):
+		case hasACLs(s) && !slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return !isLive[acl] }):
+			found.fit = fits
+		case hasACLs(s) || (hasNoAuthorizer && !im.options.Update):
+			found.fit = doesNotFit
+		}
+		all = append(all, found)
 	}
+	return all
+}
+
+// principalBlocks returns blocks for the ACLs that no block manages yet, and for those that a shared block
+// would revoke. It lists the ACLs that it leaves alone.
+func (im *importer) principalBlocks() (added []newBlock) {
+	if !im.checkACLs() {
+		return nil
+	}
+	d, s := im.desired(), im.snapshot
+	managed := managedGrantees(d, s)
 	own := s.Access.OwnPrincipals()
-	blocks := map[config.Grantee][]state.ACL{}
+	blocks := map[config.Grantee][]state.ACL{} // by the principal and the folder of the block
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
 		g := d.GranteeOf(acl)
@@ -47,7 +80,7 @@ func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot
 			folder.Team = "" // teams cannot declare it
 		}
 		switch line := fmt.Sprintf("%s: %s", acl.Principal, acl); {
-		case !o.selectsAccess(folder.Team):
+		case !im.selectsAccess(folder.Team) || (im.options.Update && !im.managedBefore[g]):
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
 		case managed[g]:
@@ -57,24 +90,49 @@ func (r *Result) writePrincipals(w *writer, d *config.Desired, s *state.Snapshot
 			blocks[folder] = append(blocks[folder], acl)
 		}
 	}
-	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
-		body := w.block(folderOf(g.Team)+"principals.hcl", "principal", []string{g.Principal})
-		acls := config.WithoutImplied(blocks[g], blocks[g])
-		for _, activity := range config.Activities {
-			if names := namesIn(activity, acls); names != nil {
-				body.SetAttributeValue(activity.Attribute, texts(names))
-			}
+	for _, a := range d.Access(s.ACLs()) {
+		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
+		if surplus := a.Surplus(); len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
 		}
-		writeRules(body, withoutAttribute(acls))
 	}
-	r.Principals = len(blocks)
-	r.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	r.listACLs(ofBallast, "that ballast itself may need")
+	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
+		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, func(body *hclwrite.Body) {
+			writeACLs(body, config.WithoutImplied(blocks[g], blocks[g]))
+		}))
+	}
+	im.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
+	im.listACLs(ofBallast, "that ballast itself may need")
+	return added
 }
 
-func (r *Result) listACLs(lines []string, which string) {
+// unsharedBlockOf returns a block that manages some access in no other cluster, or nil.
+func (im *importer) unsharedBlockOf(a *config.Access) *config.Principal {
+	if !im.hasOtherClusters() {
+		return a.Block
+	}
+	all := im.desired().Principals
+	for i, p := range all {
+		if p.Name == a.Principal && p.Folder == a.Block.Folder && !im.isShared(im.blockAt(p.Source)) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// writeACLs writes the attributes and rules of a principal block.
+func writeACLs(body *hclwrite.Body, acls []state.ACL) {
+	for _, activity := range config.Activities {
+		if names := namesIn(activity, acls); names != nil {
+			body.SetAttributeValue(activity.Attribute, texts(names))
+		}
+	}
+	writeRules(body, withoutAttribute(acls))
+}
+
+func (im *importer) listACLs(lines []string, which string) {
 	if len(lines) > 0 {
-		r.warn(diag.Source{}, "Left alone: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
+		im.warn(diag.Source{}, "Left alone: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
 	}
 }
 
@@ -89,25 +147,33 @@ func namesIn(activity config.Activity, acls []state.ACL) []string {
 	return names
 }
 
-// principalEdits adds the edits after which the principal blocks grant the live ACLs.
-func (r *Result) principalEdits(d *config.Desired, s *state.Snapshot, o Options, byBlock map[diag.Source][]edit) {
-	if len(d.Principals) == 0 || !r.hasACLs(s) {
+// updatePrincipals edits the principal blocks that no other cluster shares, so that they grant the live ACLs.
+func (im *importer) updatePrincipals() {
+	d := im.desired()
+	if len(d.Principals) == 0 || !im.checkACLs() {
 		return
 	}
 	var missing []state.ACL
 	surplus := map[*config.Principal][]state.ACL{}
-	for _, a := range d.Access(s.ACLs()) {
-		if o.selectsAccess(a.Team) {
+	for _, a := range d.Access(im.snapshot.ACLs()) {
+		if im.selectsAccess(a.Team) {
 			missing = append(missing, a.Missing()...)
 			a.Declared = state.ACLsWithout(a.Declared, a.Missing()) // these no longer imply others
-			surplus[a.Block] = append(surplus[a.Block], config.WithoutImplied(a.Surplus(), a.Live)...)
+			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
+				p := im.unsharedBlockOf(a)
+				surplus[p] = append(surplus[p], added...)
+			}
 		}
 	}
 	missing = state.SortedACLs(missing)
+	edits := map[*block][]edit{}
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		byBlock[p.Source] = append(byBlock[p.Source], editsOf(p, missing, surplus[p])...)
+		if b := im.blockAt(p.Source); !im.isShared(b) {
+			edits[b] = append(edits[b], editsOf(p, missing, surplus[p])...)
+		}
 	}
+	im.edit(edits)
 }
 
 // editsOf returns the edits that take the missing ACLs out of a block, and add others to it.

@@ -25,6 +25,7 @@ type topic struct {
 	partitions int
 	factor     int               // 0 if its partitions differ
 	config     map[string]string // also min.insync.replicas
+	overrides  map[string]string // all, also those that are not in config
 	spread     config.RackSpread
 	ignored    []string // config keys that cannot be declared, or "*"
 	notes      []string // comments above the block
@@ -34,13 +35,15 @@ func (t *topic) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// declarer returns the function that makes the declarations of a cluster's topics.
-func declarer(s *state.Snapshot, cluster *config.Cluster, sites config.Sites) func(*state.Topic) *topic {
-	s = cluster.View(s)
-	racks := racksOf(s, sites)
+// declarer returns the function that makes the declarations of live topics.
+func (im *importer) declarer() func(*state.Topic) *topic {
+	cluster := &im.desired().Cluster
+	s := cluster.View(im.snapshot)
+	racks := racksOf(s, im.desired().Sites)
 	return func(live *state.Topic) *topic {
 		t := &topic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
-		overrides := live.Overrides()
+		t.overrides = live.Overrides()
+		overrides := maps.Clone(t.overrides)
 		for _, key := range s.NotOffered.ConfigResets {
 			delete(overrides, key)
 		}
@@ -52,6 +55,28 @@ func declarer(s *state.Snapshot, cluster *config.Cluster, sites config.Sites) fu
 		}
 		return t
 	}
+}
+
+// topicDeclarations is declarations for topic and absent_topic blocks. An update leaves a topic declared that
+// the cluster lacks.
+func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
+	s := im.snapshot
+	for _, t := range d.Topics {
+		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}}
+		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
+		switch {
+		case !im.selects(t.Name):
+		case s.Topic(t.Name) != nil:
+			found.fit = fits
+		case !im.options.Update && !isUnread && !s.IsUnread(state.PartTopicList):
+			found.fit = doesNotFit
+		}
+		all = append(all, found)
+	}
+	for _, t := range d.Absent {
+		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}})
+	}
+	return all
 }
 
 // readReplicas takes the replication factor and the spread over racks. It returns the number of
@@ -181,6 +206,18 @@ func number(n int) cty.Value {
 	return cty.NumberIntVal(int64(n))
 }
 
+// attributeOrder is the order of the attributes and blocks of a topic.
+var attributeOrder = []string{"partitions", "replication_factor", "min_insync_replicas", "keyed", "config", "ignore_config", "replicas", "leaders"}
+
+// attributeRank returns the place in attributeOrder of a path as in config.Topic.Lines.
+func attributeRank(path string) int {
+	name, _, _ := strings.Cut(path, ".")
+	if path == "config."+state.MinISRConfig {
+		name = "min_insync_replicas"
+	}
+	return slices.Index(attributeOrder, name)
+}
+
 // writeAttributes writes the result of attributes into a block.
 func writeAttributes(body *hclwrite.Body, values map[string]cty.Value) {
 	groups := map[string]map[string]cty.Value{"config": {}, "replicas": {}, "leaders": {}}
@@ -197,7 +234,7 @@ func writeAttributes(body *hclwrite.Body, values map[string]cty.Value) {
 	if len(groups["config"]) > 0 {
 		own["config"] = cty.ObjectVal(groups["config"])
 	}
-	for _, name := range []string{"partitions", "replication_factor", "min_insync_replicas", "keyed", "config", "ignore_config"} {
+	for _, name := range attributeOrder {
 		if value, ok := own[name]; ok {
 			body.SetAttributeValue(name, value)
 		}

@@ -1,9 +1,8 @@
 package importer
 
 import (
-	"cmp"
+	"bytes"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -14,38 +13,26 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
-	"ballast/config/hclfile"
 	"ballast/config/topicconfig"
 	"ballast/state"
 )
 
-// writer collects the files.
-type writer struct {
-	files  map[string]*hclwrite.File
-	topics map[string]int // how many each file has
-}
+// This file writes new blocks and values as HCL.
 
-// block adds a block to a file, with comments above it.
-func (w *writer) block(file, name string, labels []string, comments ...string) *hclwrite.Body {
-	if w.files[file] == nil {
-		w.files[file] = hclwrite.NewEmptyFile()
-	} else {
-		w.files[file].Body().AppendNewline()
+// makeBlock returns a block with comments above it. The label is "" for a kind that has none.
+func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.Body)) newBlock {
+	var labels []string
+	if label != "" {
+		labels = []string{label}
 	}
-	body := w.files[file].Body()
-	for _, c := range comments {
-		body.AppendUnstructuredTokens(hclwrite.Tokens{{Type: hclsyntax.TokenComment, Bytes: []byte("# " + c + "\n")}})
+	syntax := hclwrite.NewBlock(kind, labels)
+	fill(syntax.Body())
+	var text strings.Builder
+	for _, comment := range comments {
+		text.WriteString("# " + comment + "\n")
 	}
-	return body.AppendNewBlock(name, labels).Body()
-}
-
-func (w *writer) formattedFiles() []File {
-	var out []File
-	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		text, _ := hclfile.Format(name, w.files[name].Bytes())
-		out = append(out, File{Name: name, Text: text, Topics: w.topics[name]})
-	}
-	return out
+	text.Write(bytes.TrimSpace(syntax.BuildTokens(nil).Bytes()))
+	return newBlock{file: file, kind: kind, label: label, text: text.String()}
 }
 
 // bootstrapAddresses fills a list up to three addresses, so that one broker can be down. It
@@ -79,10 +66,14 @@ func bootstrapAddresses(given []string, brokers []state.Broker) []string {
 	return addresses
 }
 
-// cluster writes the cluster block.
-func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
-	body := w.block("cluster.hcl", "cluster", []string{cmp.Or(c.Name, "main")})
-	body.SetAttributeValue("bootstrap", texts(bootstrapAddresses(c.Bootstrap, s.Brokers)))
+func clusterBlock(c config.Cluster, s *state.Snapshot) newBlock {
+	return makeBlock("cluster.hcl", "cluster", c.Name, nil, func(body *hclwrite.Body) { writeCluster(body, c, s) })
+}
+
+func writeCluster(body *hclwrite.Body, c config.Cluster, s *state.Snapshot) {
+	if addresses := bootstrapAddresses(c.Bootstrap, s.Brokers); len(addresses) > 0 {
+		body.SetAttributeValue("bootstrap", texts(addresses))
+	}
 	if c.PropertiesFile != "" {
 		body.SetAttributeValue("properties_file", cty.StringVal(c.PropertiesFile))
 	}
@@ -95,8 +86,13 @@ func (w *writer) cluster(c config.Cluster, s *state.Snapshot) {
 		body.AppendUnstructuredTokens(hclwrite.Tokens{{Type: hclsyntax.TokenComment, Bytes: []byte(why)}})
 		body.SetAttributeValue("place_replicas", cty.False)
 	}
-	const comment = "Each apply records its work in a topic, so any machine can continue it."
-	w.block("cluster.hcl", "journal", nil, comment).SetAttributeValue("backend", cty.StringVal(string(config.KafkaJournal)))
+}
+
+func journalBlock() newBlock {
+	comments := []string{"Each apply records its work in a topic, so any machine can continue it."}
+	return makeBlock("cluster.hcl", "journal", "", comments, func(body *hclwrite.Body) {
+		body.SetAttributeValue("backend", cty.StringVal(string(config.KafkaJournal)))
+	})
 }
 
 // literal returns the value of a config as a person would write it: with a unit,

@@ -2,7 +2,6 @@ package files
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -66,29 +65,37 @@ func Open(file, what, create string) (*os.File, error) {
 	return nil, diag.Fail("Cannot read "+strconv.Quote(file), "%v.", errors.Unwrap(err))
 }
 
-// Configuration returns the configuration files in a directory. For a file it returns
-// the file itself.
-func Configuration(target string) ([]string, error) {
+// HCLFiles returns the paths of the *.hcl files in a directory and in its subfolders, except hidden ones. For a
+// file it returns the file itself. A link that leads out of the directory is an error.
+func HCLFiles(target string) ([]string, error) {
 	info, err := os.Stat(target)
 	if err != nil {
 		return nil, diag.Fail(strconv.Quote(target)+" not found", "Give a directory with *.hcl files, or one such file.")
 	}
-	if !info.IsDir() {
-		return []string{target}, nil
+	dir, names := filepath.Dir(target), []string{filepath.Base(target)}
+	if info.IsDir() {
+		dir = target
+		names, _ = hclfile.List(hclfile.Disk(dir)) // a directory that cannot be read has none
+		names = append(names, hclfile.ListSubfolders(hclfile.Disk(dir)).Files...)
 	}
-	names, err := fs.Glob(os.DirFS(target), "*.hcl")
-	if err != nil || len(names) == 0 {
+	if len(names) == 0 {
 		return nil, diag.Fail("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")
 	}
-	names = append(names, hclfile.TeamFiles(hclfile.Disk(target))...)
 	for i, name := range names {
-		names[i] = filepath.Join(target, name)
+		names[i] = filepath.Join(dir, name)
+		if err := hclfile.CheckFile(hclfile.Disk(dir), name); err != nil {
+			return nil, diag.Fail("Cannot read "+strconv.Quote(names[i]), "%v.", err)
+		}
 	}
 	return names, nil
 }
 
-// HasConfiguration reports whether a directory has configuration files.
+// HasConfiguration reports whether a directory has configuration files. It is also true for a file, so that
+// loading reports that mistake.
 func HasConfiguration(dir string) bool {
-	_, err := Configuration(dir)
-	return err == nil
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return true
+	}
+	names, _ := hclfile.List(hclfile.Disk(dir))
+	return len(names) > 0
 }

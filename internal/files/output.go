@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -118,8 +119,8 @@ func (o Output) cannotWrite(file string, err error) error {
 		return diag.Fail("Directory "+strconv.Quote(dir)+" of "+o.flag+" not found",
 			"Nothing was written. Create it with: mkdir -p %s", phrase.ShellWord(dir))
 	}
-	if path, ok := errors.AsType[*os.PathError](err); ok {
-		err = path.Err
+	if cause, ok := errors.AsType[*os.PathError](err); ok {
+		err = cause.Err
 	}
 	return diag.Fail("Cannot write "+o.flag+" "+strconv.Quote(file), "%v.", err)
 }
@@ -174,14 +175,14 @@ func Create(file string, text []byte) error {
 	return nil
 }
 
-// UnusedName returns the path for an imported file in a directory. Its name gets a number if
+// UnusedName returns the name of a new file within a directory, with slashes. It adds a number to the name if
 // there already is such a file.
 func UnusedName(dir, name string) string {
-	path := filepath.Join(dir, name)
+	unused := name
 	for n := 1; ; n++ {
-		if _, err := os.Lstat(path); err != nil {
-			return path // it does not exist, or writing says what is wrong
+		if _, err := os.Lstat(filepath.Join(dir, unused)); err != nil {
+			return unused // it does not exist, or writing says what is wrong
 		}
-		path = filepath.Join(dir, filepath.Dir(name), fmt.Sprintf("imported-%d-%s", n, filepath.Base(name)))
+		unused = path.Join(path.Dir(name), fmt.Sprintf("imported-%d-%s", n, path.Base(name)))
 	}
 }

@@ -1,0 +1,15 @@
+- id: ballast-fmt
+  name: ballast fmt
+  description: Formats the *.hcl files of a commit.
+  language: golang
+  entry: ballast fmt
+  files: \.hcl$
+
+# It runs for any file, since the configuration can read others, and a deleted one can break it.
+- id: ballast-validate
+  name: ballast validate
+  description: Checks the configuration for all of its clusters. Give its directory in args.
+  language: golang
+  entry: ballast validate
+  pass_filenames: false
+  always_run: true

@@ -1,0 +1,333 @@
+package importer
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner"
+	"ballast/state"
+)
+
+// directory is a configuration that several clusters are imported into.
+type directory struct {
+	t    fataler
+	path string
+}
+
+func (d directory) write(name, text string) {
+	path := filepath.Join(d.path, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		d.t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+// text returns all files, each after its name.
+func (d directory) text() (text string) {
+	_ = filepath.WalkDir(d.path, func(path string, _ os.DirEntry, _ error) error {
+		if src, err := os.ReadFile(path); err == nil {
+			text += fmt.Sprintf("-- %s --\n%s", strings.TrimPrefix(path, d.path+string(filepath.Separator)), src)
+		}
+		return nil
+	})
+	return text
+}
+
+// importAs imports a snapshot under a label, and adds the cluster block if there is none.
+func (d directory) importAs(label string, s *state.Snapshot, o Options) Result {
+	d.t.Helper()
+	if !slices.Contains(config.ClusterNames(d.path), label) {
+		o.NewCluster = &config.Cluster{Name: label, Hosted: s.NotOffered.Replicas}
+	}
+	r, err := Import(d.path, config.Options{Cluster: label}, s, o)
+	if err != nil || diag.HasErrors(r.Diagnostics) {
+		d.t.Fatalf("importing %s: %v %+v\n%s", label, err, r.Diagnostics, d.text())
+	}
+	for _, f := range r.Files {
+		d.write(f.Name, string(f.Text))
+	}
+	return r
+}
+
+// checkPlanIsEmpty also checks that the files cause no warning, apart from that of a vendor's config.
+func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Desired {
+	d.t.Helper()
+	l := config.Load(d.path, config.Options{Cluster: label})
+	if slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Code != "vendor_config_key" }) {
+		d.t.Fatalf("%s has %+v\n%s", label, l.Diagnostics, d.text())
+	}
+	p := planner.Make(l.Desired, s, planner.Options{})
+	for e := range p.Edits() {
+		d.t.Fatalf("%s: %s changes from %s to %s\n%s", label, e.Words(), e.Before, e.After, d.text())
+	}
+	if p.Errored {
+		d.t.Fatalf("%s has %+v\n%s", label, p.Diagnostics, d.text())
+	}
+	return l.Desired
+}
+
+var topicNames = []string{"shop.orders", "shop.carts", "shop.stock", "audit", "clicks", "app-store-changelog"}
+
+// drawCluster draws from few names and values, so that clusters often agree, and often do not.
+func drawCluster(t *rapid.T, label string) *state.Snapshot {
+	s := &state.Snapshot{ClusterID: label}
+	brokers, racks := rapid.IntRange(1, 6).Draw(t, "brokers"), rapid.SampledFrom([]int{0, 1, 3}).Draw(t, "racks")
+	var ids []state.BrokerID
+	for i := range brokers {
+		b := state.Broker{ID: state.BrokerID(i + 1), Alive: true}
+		if racks > 0 {
+			b.Rack = fmt.Sprint("r", i%racks+1)
+		}
+		s.Brokers, ids = append(s.Brokers, b), append(ids, b.ID)
+	}
+	usualFactor := rapid.IntRange(1, min(3, brokers)).Draw(t, "usual factor")
+	isRare := func(what string) bool { return rapid.IntRange(0, 5).Draw(t, what) == 5 }
+	for _, name := range slices.Sorted(slices.Values(topicNames)) {
+		if isRare("missing") {
+			continue
+		}
+		var partitions [][]state.BrokerID
+		factor := usualFactor
+		for range rapid.IntRange(1, 3).Draw(t, "partitions") {
+			if isRare("other factor") {
+				factor = rapid.IntRange(1, brokers).Draw(t, "factor")
+			}
+			partitions = append(partitions, rapid.Permutation(ids).Draw(t, "replicas")[:factor])
+		}
+		overrides := map[string]string{}
+		choices := map[string][]string{
+			"retention.ms":        {"", "86400000", "604800000"},
+			"min.insync.replicas": {"", "1", "2"},
+			"cleanup.policy":      {"", "", "compact"},
+			"segment.bytes":       {"", "", "", "1073741824", "14"}, // Kafka 4 refuses the last one
+			"confluent.x":         {"", "", "1"},
+		}
+		for _, key := range slices.Sorted(maps.Keys(choices)) {
+			if value := rapid.SampledFrom(choices[key]).Draw(t, key); value != "" {
+				overrides[key] = value
+			}
+		}
+		s.Topics = append(s.Topics, liveTopic(name, overrides, partitions...))
+	}
+	s.Access = &state.Access{Authorizer: !isRare("no authorizer")}
+	if s.Access.Authorizer {
+		s.Access.ACLs = state.SortedACLs(rapid.SliceOfN(rapid.Custom(drawACL), 0, 6).Draw(t, "acls"))
+	}
+	return s
+}
+
+func drawACL(t *rapid.T) state.ACL {
+	return state.ACL{
+		Principal: rapid.SampledFrom([]string{"User:web", "User:batch", "User:*"}).Draw(t, "principal"),
+		Resource:  state.Resource{Kind: state.OnTopic, Name: rapid.SampledFrom([]string{"shop.orders", "audit"}).Draw(t, "resource")},
+		Operation: rapid.SampledFrom([]state.Operation{state.OpRead, state.OpWrite, state.OpDescribe}).Draw(t, "operation"),
+		Host:      state.Wildcard,
+		Deny:      rapid.IntRange(0, 7).Draw(t, "deny") == 7,
+	}
+}
+
+func drawClusters(t *rapid.T) (labels []string, live map[string]*state.Snapshot) {
+	live = map[string]*state.Snapshot{}
+	labels = []string{"dev", "staging", "prod"}
+	for _, label := range labels {
+		live[label] = drawCluster(t, label)
+	}
+	return rapid.Permutation(labels).Draw(t, "order"), live
+}
+
+func newDirectory(t *rapid.T) directory {
+	path, err := os.MkdirTemp("", "ballast-import")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(path) })
+	return directory{t: t, path: path}
+}
+
+// All plans are empty, also after an update of one cluster, and each topic has one block.
+func TestThreeClustersImportInAnyOrder(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		labels, live := drawClusters(t)
+		dir := newDirectory(t)
+		if rapid.Bool().Draw(t, "team") {
+			dir.write("teams.hcl", `team "shop" { topics = ["shop.*"] }`)
+		}
+		if rapid.Bool().Draw(t, "declared by hand") {
+			dir.write("clusters.hcl", "cluster \"dev\" {}\ncluster \"staging\" {}\ncluster \"prod\" {}\n")
+		}
+		for _, label := range labels {
+			if r := dir.importAs(label, live[label], Options{}); !r.Matches && len(r.Files) > 0 {
+				dir.checkPlanIsEmpty(label, live[label])
+				t.Fatalf("the import of %s does not say that its plan is empty", label)
+			}
+		}
+		for _, label := range labels {
+			d := dir.checkPlanIsEmpty(label, live[label])
+			for _, topic := range live[label].Topics {
+				blocks := strings.Count(dir.text(), fmt.Sprintf("topic %q {", topic.Name))
+				if !strings.HasSuffix(topic.Name, "-changelog") && (blocks != 1 || d.Topic(topic.Name) == nil) {
+					t.Fatalf("%s of %s has %d blocks, or none for it\n%s", topic.Name, label, blocks, dir.text())
+				}
+			}
+			managed := managedGrantees(d, live[label])
+			for _, acl := range live[label].ACLs() {
+				if !managed[d.GranteeOf(acl)] {
+					t.Fatalf("%s lacks %s\n%s", label, acl, dir.text())
+				}
+			}
+			if again := dir.importAs(label, live[label], Options{}); len(again.Files) > 0 {
+				t.Fatalf("a second import of %s changes the files to\n%s", label, dir.text())
+			}
+		}
+
+		changed := rapid.SampledFrom(labels).Draw(t, "changed")
+		changeByHand(t, live[changed])
+		dir.importAs(changed, live[changed], Options{Update: true})
+		for _, label := range labels {
+			dir.checkPlanIsEmpty(label, live[label])
+		}
+	})
+}
+
+// changeByHand changes retentions, partitions and ACLs.
+func changeByHand(t *rapid.T, s *state.Snapshot) {
+	for i := range s.Topics {
+		topic := &s.Topics[i]
+		delete(topic.Config, "retention.ms")
+		if value := rapid.SampledFrom([]string{"", "86400000", "604800000"}).Draw(t, "retention"); value != "" {
+			topic.Config["retention.ms"] = state.ConfigValue{Value: value, Source: state.SourceTopic}
+		}
+		if rapid.Bool().Draw(t, "grows") {
+			added := topic.Partitions[0]
+			added.ID = int32(len(topic.Partitions))
+			topic.Partitions = append(topic.Partitions, added)
+		}
+	}
+	if s.Access.Authorizer {
+		kept := s.Access.ACLs[:rapid.IntRange(0, len(s.Access.ACLs)).Draw(t, "kept")]
+		s.Access.ACLs = state.SortedACLs(append(kept, rapid.SliceOfN(rapid.Custom(drawACL), 0, 2).Draw(t, "granted")...))
+	}
+}
+
+// byHand has blocks that people write for the cluster "first". None of them may reach a new cluster
+// unless that already follows it.
+var byHand = []string{
+	"defaults { # 1\n  replication_factor = 3 # 2\n  min_insync_replicas = 2\n  config = { \"retention.ms\" = \"7d\" } # 3\n" +
+		"  replicas { racks = [\"r1\", \"r2\", \"r3\"] }\n  leaders { balance = \"topic\" }\n} # 4",
+	"# 5\ntopic \"audit\" {\n  partitions = 1 + 1\n  config = merge({ \"confluent.x\" = \"2\" }, {})\n  replicas { brokers = [4, 5, 6] } /* 6 */\n}",
+	"topic \"clicks\" { partitions = cluster.name == \"first\" ? 6 : 1 } # 7",
+	"topic \"shop\" {\n  for_each = [\"orders\", \"carts\"] # 8\n  name = \"shop.${each.key}\"\n  partitions = 2\n  replicas { balance = \"topic\" }\n}",
+	"topic \"shop.stock\" {\n  # 9\n  replicas { class = \"ssd\" }\n}\nbroker_class \"ssd\" { brokers = [1, 5, 6] }",
+	"defaults \"streams\" {\n  topics = [\"*-changelog\", \"clicks\"]\n  undeclared = true # 10\n  replication_factor = 3\n}",
+	"unmanaged {\n  replicas = \"place\"\n  expected = [\"*-changelog\"] # 11\n}",
+	"principal \"User:web\" { reads = [\"audit\"] } # 12\nprincipal \"User:batch\" {}",
+	"principal \"apps\" {\n  for_each = [\"web\", \"batch\"]\n  name = \"User:${each.key}\"\n  writes = [\"shop.orders\"]\n}",
+	"broker \"2\" { drain = true } # 13",
+	"absent_topic \"shop.old\" {}",
+	"balance {}",
+	"policy \"copies\" {\n  condition = topic.replication_factor >= 2\n  error_message = \"too few\"\n}",
+}
+
+func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		labels, live := drawClusters(t)
+		dir := newDirectory(t)
+		text := "cluster \"first\" {}\n"
+		if rapid.IntRange(0, 3).Draw(t, "sites") == 3 {
+			text += "site \"east\" { racks = [\"r1\"] }\ndefaults {\n  leaders { sites = [\"east\"] }\n}\n"
+		}
+		for _, block := range byHand {
+			if rapid.Bool().Draw(t, "has") && !(strings.HasPrefix(block, "defaults {") && strings.Contains(text, "defaults {")) {
+				text += block + "\n"
+			}
+		}
+		dir.write("main.hcl", text)
+		before := config.Load(dir.path, config.Options{}).Desired
+		for _, label := range labels[:2] {
+			live[label].NotOffered.Replicas = rapid.IntRange(0, 5).Draw(t, "hosted") == 5
+			dir.importAs(label, live[label], Options{})
+		}
+		for _, label := range labels[:2] {
+			dir.checkPlanIsEmpty(label, live[label])
+		}
+		after := config.Load(dir.path, config.Options{Cluster: "first"}).Desired
+		if len(before.Topics) > 0 && after.Digest != before.Digest { // without topics, it can get defaults
+			t.Fatalf("the first cluster has other declarations\n%s", dir.text())
+		}
+		for _, comment := range regexp.MustCompile(`# \d+\n|/\* \d+ \*/`).FindAllString(text, -1) {
+			if !strings.Contains(dir.text(), comment) {
+				t.Fatalf("the comment %q is lost\n%s", comment, dir.text())
+			}
+		}
+	})
+}
+
+func TestOnlyTheRulesThatAClusterBreaksAreTurnedOff(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	const rules = " {\n  replicas { racks = [\"r1\", \"r2\"] }\n  leaders { brokers = [1] }\n}\n"
+	dir.write("main.hcl", "cluster \"prod\" {}\ntopic \"elsewhere\""+rules+"topic \"follows\""+rules+"topic \"led\""+rules)
+	dev := cluster(
+		liveTopic("elsewhere", nil, []state.BrokerID{1, 5}), liveTopic("follows", nil, []state.BrokerID{1, 3}), liveTopic("led", nil, []state.BrokerID{3, 1}))
+	r := dir.importAs("dev", dev, Options{})
+	got := lists.Map(dir.checkPlanIsEmpty("dev", dev).Topics, func(t config.Topic) string { return fmt.Sprint(t.Replicas.Racks, t.Leaders.Brokers) })
+	if want := []string{"[] []", "[r1 r2] [1]", "[r1 r2] []"}; !slices.Equal(got, want) {
+		t.Errorf("the rules are %q\n%s", got, dir.text())
+	}
+	if len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Detail, `topics "elsewhere", "led"`) {
+		t.Errorf("it says %+v", r.Diagnostics)
+	}
+}
+
+func TestAPartialImportOfANewClusterLeavesItsOtherTopicsAlone(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", `cluster "prod" {}
+topic "a" { partitions = 9 }
+topic "b" { partitions = 9 }
+principal "User:app" { reads = ["a"] }
+`)
+	dev := cluster(liveTopic("a", nil, []state.BrokerID{1}), liveTopic("b", nil, []state.BrokerID{1}))
+	dir.importAs("dev", dev, Options{Topics: []string{"a"}})
+	if d := dir.checkPlanIsEmpty("dev", dev); len(d.Topics) != 1 || len(d.Principals) > 0 {
+		t.Error(dir.text())
+	}
+}
+
+func TestADeclaredClusterKeepsWhatTheImportCannotJudge(t *testing.T) {
+	const text = `cluster "dev" {}
+cluster "prod" {}
+topic "hidden" { partitions = 1 }
+topic "pending" { clusters = ["dev"] }
+principal "User:app" { reads = ["a"] }
+policy "never" {
+  condition     = topic.name == ""
+  error_message = "no"
+}
+balance {}
+`
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", text)
+	dev := cluster(liveTopic("new", nil, []state.BrokerID{1}))
+	dev.Unread = []state.Unread{{What: state.PartTopic, Name: "hidden"}}
+	if r := dir.importAs("dev", dev, Options{}); r.Matches {
+		t.Error("it promises an empty plan")
+	}
+	if got, _, _ := strings.Cut(dir.text(), "-- topics.hcl"); got != "-- main.hcl --\n"+text {
+		t.Error(cmp.Diff(text, got))
+	}
+}

@@ -1,0 +1,187 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/specialtopics"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// This file adds blocks for what the configuration does not declare.
+
+// addBlocks adds the blocks of all kinds. Those of a team go into its folder. An update adds only the
+// principal blocks that the cluster can no longer share with others.
+func (im *importer) addBlocks() {
+	var added []newBlock
+	if !im.options.Update {
+		added = im.topicBlocks()
+	}
+	im.change(nil, append(added, im.principalBlocks()...))
+}
+
+// ownBlock returns a block that exists only in the imported cluster.
+func (im *importer) ownBlock(file, kind, label string, comments []string, fill func(*hclwrite.Body)) newBlock {
+	return makeBlock(file, kind, label, comments, func(body *hclwrite.Body) {
+		if im.hasOtherClusters() {
+			body.SetAttributeValue("clusters", texts([]string{im.inputs.Cluster}))
+		}
+		fill(body)
+	})
+}
+
+// sharedFile returns the file for the blocks that are about all topics.
+func (im *importer) sharedFile() string {
+	if im.options.Separator != "" {
+		return "defaults.hcl"
+	}
+	return "topics.hcl"
+}
+
+// addDefaults adds a defaults block with the replication factor of most topics, if that changes no topic of
+// any cluster. Configs never become defaults: each future topic would get them.
+func (im *importer) addDefaults(others []*config.Desired) (added bool) {
+	topics, _ := im.undeclaredTopics()
+	factor := majorityFactor(topics)
+	if im.team != nil || factor == 0 || slices.ContainsFunc(append(others, im.desired()), hasTopicsOrDefaults) {
+		return false
+	}
+	im.change(nil, []newBlock{makeBlock(im.sharedFile(), "defaults", "", []string{"Most topics have this setting."}, func(body *hclwrite.Body) {
+		body.SetAttributeValue("replication_factor", number(factor))
+	})})
+	return true
+}
+
+// topicBlocks returns the blocks of the undeclared topics, and an unmanaged block for those of applications.
+func (im *importer) topicBlocks() (added []newBlock) {
+	d := im.desired()
+	topics, expected := im.undeclaredTopics()
+	switch {
+	case len(expected) == 0:
+	case d.Unmanaged.Source.File == "":
+		comments := []string{"Applications such as Kafka Streams and Kafka Connect manage these topics."}
+		added = append(added, im.ownBlock(im.sharedFile(), "unmanaged", "", comments, func(body *hclwrite.Body) {
+			body.SetAttributeValue("expected", texts(expected))
+		}))
+	default:
+		im.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
+			"Add them to expected, or drift names them: "+hclText(texts(expected)))
+	}
+	for _, t := range topics {
+		file := folderOf(d.TeamOf(t.name)) + fileOf(t.name, im.options.Separator)
+		added = append(added, im.ownBlock(file, "topic", t.name, t.notes, func(body *hclwrite.Body) { writeAttributes(body, t.attributes(d)) }))
+	}
+	return added
+}
+
+// warnOfLateTeams says how to start again if teams were declared after their topics were imported: the
+// top folder has their blocks, and their own folders are empty.
+func (im *importer) warnOfLateTeams() {
+	d := im.desired()
+	teams, files := map[string]bool{}, map[string]bool{}
+	for _, t := range d.Topics {
+		team := d.TeamOf(t.Name)
+		isOfTeam := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
+		if team != "" && !isOfTeam(t.Source.File) && !im.created[t.Source.File] && !slices.ContainsFunc(d.Files, isOfTeam) {
+			teams[team], files[t.Source.File] = true, true
+		}
+	}
+	if len(teams) == 0 {
+		return
+	}
+	for _, p := range d.Principals {
+		if p.Folder == "" && slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return teams[d.GranteeOf(acl).Team] }) {
+			files[p.Source.File] = true
+		}
+	}
+	again := "run import again"
+	if im.hasOtherClusters() {
+		again += " for each cluster"
+	}
+	im.warn(diag.Source{}, "The top folder has the topics of "+phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(teams))),
+		fmt.Sprintf("Import moves no blocks into the folders of teams. Move them by hand, or start again: "+
+			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
+}
+
+// undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
+// leaves to their applications. A topic that the options name exactly is always imported.
+func (im *importer) undeclaredTopics() (topics []*topic, expected []string) {
+	d, s, o := im.desired(), im.snapshot, im.options
+	declarationOf := im.declarer()
+	others := append(mirroredTopics(s), config.DefaultJournalTopic)
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		_, glob := specialtopics.Of(t.Name)
+		if i := slices.IndexFunc(others, func(g string) bool { return wildcard.Match(g, t.Name) }); i >= 0 {
+			glob = others[i]
+		}
+		switch {
+		case d.Mentions(t.Name) || !im.selects(t.Name):
+		case o.Internal || slices.Contains(o.Topics, t.Name):
+			topics = append(topics, declarationOf(t))
+		case d.Expects(t):
+		case glob != "":
+			expected = append(expected, glob)
+		default:
+			topics = append(topics, declarationOf(t))
+		}
+	}
+	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
+	slices.Sort(expected)
+	return topics, slices.Compact(expected)
+}
+
+// mirroredTopics returns globs for the copies that MirrorMaker 2 keeps in line with other
+// clusters. Their names begin with the alias of their source, as its checkpoints do (KIP-382).
+func mirroredTopics(s *state.Snapshot) []string {
+	var globs []string
+	for i := range s.Topics {
+		if alias, ok := strings.CutSuffix(s.Topics[i].Name, ".checkpoints.internal"); ok {
+			globs = append(globs, alias+".*")
+		}
+	}
+	return globs
+}
+
+// hasTopicsOrDefaults reports whether a configuration has a defaults block, or a topic that a new one would change.
+func hasTopicsOrDefaults(d *config.Desired) bool {
+	hasRules := len(d.Topics)+len(d.Broken)+len(d.Patterns) > 0 || d.Unmanaged.Replicas == config.UnmanagedPlace
+	return hasRules || d.Defaults.Source.File != ""
+}
+
+// majorityFactor returns the replication factor of more than half of several topics, or 0.
+func majorityFactor(topics []*topic) int {
+	counts := map[int]int{}
+	for _, t := range topics {
+		counts[t.factor]++
+		if counts[t.factor] > max(1, len(topics)/2) {
+			return t.factor
+		}
+	}
+	return 0
+}
+
+// folderOf returns the folder of a team, or "" for none.
+func folderOf(team string) string {
+	if team == "" {
+		return ""
+	}
+	return (&config.Team{Name: team}).Folder()
+}
+
+func fileOf(topic, separator string) string {
+	prefix, _, found := strings.Cut(topic, separator)
+	if separator == "" || !found || prefix == "" {
+		return "topics.hcl"
+	}
+	return "topics-" + strings.ToLower(prefix) + ".hcl"
+}
