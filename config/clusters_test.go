@@ -8,7 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/state"
 )
 
 const devAndProd = "cluster \"dev\" {}\ncluster \"prod\" {}\n"
@@ -287,6 +289,76 @@ func TestAReviewShowsOnlyTheBlocksOfItsCluster(t *testing.T) {
 		got := lists.Map(ChangedBlocks(Load(base, o), Load(head, o)), func(c BlockChange) string { return c.Block })
 		if !slices.Equal(got, want) {
 			t.Errorf("%s has %q", cluster, got)
+		}
+	}
+}
+
+func TestAValueThatOnlyAnotherClusterNeedsCanBeMissing(t *testing.T) {
+	const clusters = `
+variable "dev_host" {
+  validation {
+    condition     = var.dev_host != ""
+    error_message = "empty"
+  }
+}
+cluster "dev" { bootstrap = ["${var.dev_host}:9092"] }
+cluster "prod" {}
+`
+	declaredFor(t, write(t, "main.hcl", clusters), "prod")
+	for cluster, text := range map[string]string{"dev": "", "prod": `topic "t" { name = var.dev_host }`} {
+		if got := printed(t, Load(write(t, "main.hcl", clusters+text), Options{Cluster: cluster})); !strings.Contains(got, "No value for variable") {
+			t.Errorf("%s has\n%s", cluster, got)
+		}
+	}
+}
+
+const sharedKafka = `
+locals { ids = { dev = "lab", test = "lab", prod = "other" } }
+cluster "dev" { cluster_id = "lab" }
+cluster "test" { cluster_id = local.ids[cluster.name] }
+cluster "prod" { cluster_id = local.ids[cluster.name] }
+team "shop" { topics = ["shop.*"] }
+`
+
+func TestLabelsOnOneKafkaClusterMustAgree(t *testing.T) {
+	const grantInTest = "principal \"User:app\" {\n clusters = [\"test\"]\n reads = [\"shop.a\"]\n}"
+	for _, c := range []struct{ top, team, want string }{
+		{top: `topic "a" { partitions = 1 }`},
+		{top: "topic \"a\" {\n on \"prod\" { partitions = 2 }\n}"},
+		{top: "topic \"a\" {\n name = cluster.name\n on \"dev\" { partitions = 2 }\n}"},
+		{top: "topic \"a\" {\n on \"dev\" { partitions = 2 }\n}", want: "topic.a"},
+		{top: "defaults {\n on \"test\" { partitions = 2 }\n}", team: `topic "shop.a" {}`, want: "topic.shop.a"},
+		{top: "topic \"a\" { clusters = [\"dev\"] }\nabsent_topic \"a\" { clusters = [\"test\"] }", want: "topic.a"},
+		{top: `principal "User:app" { reads = ["a"] }`},
+		{top: `principal "User:app" { reads = [cluster.name] }`, want: "principal.User:app"},
+		{team: grantInTest},
+		{top: `principal "User:app" { reads = ["a"] }`, team: grantInTest, want: "team.shop.principal.User:app"},
+	} {
+		dir := write(t, "clusters.hcl", sharedKafka, "main.hcl", c.top, "teams/shop/main.hcl", c.team)
+		declaredFor(t, dir, "prod")
+		for _, cluster := range []string{"dev", "test"} {
+			l := Load(dir, Options{Cluster: cluster})
+			broken := lists.Map(l.Desired.Broken, func(name string) string { return "topic." + name })
+			for _, a := range lists.Filter(l.Desired.Access(nil), func(a *Access) bool { return a.Broken }) {
+				broken = append(broken, a.Address())
+			}
+			errs := lists.Map(l.Diagnostics, func(d diag.Diagnostic) string { return d.Address })
+			if strings.Join(errs, " ") != c.want || strings.Join(broken, " ") != c.want {
+				t.Errorf("%s\n%s\nin %s breaks %q, with\n%s", c.top, c.team, cluster, broken, printed(t, l))
+			}
+		}
+	}
+}
+
+func TestTheTopicsOfANeighborAreNotUndeclared(t *testing.T) {
+	dir := write(t, "main.hcl", sharedKafka+`
+topic "a" { name = "a-${cluster.name}" }
+unmanaged { replicas = "place" }
+`)
+	d := declaredFor(t, dir, "dev")
+	for name, want := range map[string]bool{"a-test": true, "a-prod": false} {
+		if rules, _ := d.UndeclaredRules(name); d.Expects(&state.Topic{Name: name}) != want || (rules == nil) != want {
+			t.Errorf("%s has the rules %v", name, rules)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func (p *Pattern) governs(topic string) bool {
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.governs(topic) })
 	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
-	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
+	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) || d.Neighbors.Topics[topic] {
 		return nil, nil
 	}
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}

@@ -16,8 +16,12 @@ import (
 // Desired is an evaluated configuration: how the cluster should be. It is plain
 // data; topics have the defaults merged in.
 type Desired struct {
-	Cluster    Cluster  // the one that the files were evaluated for
-	Clusters   []string `json:"-"` // the labels of all cluster blocks, in the order of Files
+	Cluster  Cluster  // the one that the files were evaluated for
+	Clusters []string `json:"-"` // the labels of all cluster blocks, in the order of Files
+	// ClusterIDs has the cluster_id of each label, if there are several, and the files alone decide it.
+	ClusterIDs map[string]string `json:"-"`
+	Neighbors  Neighbors         `json:"-"`
+
 	Apply      Apply
 	Journal    Journal
 	Brokers    []Broker      // sorted by id
@@ -58,10 +62,10 @@ func (d *Desired) Declares(name string) bool {
 	return d.Topic(name) != nil || slices.Contains(d.Broken, name) || isJournal || isAbsent
 }
 
-// Expects reports whether a live topic needs no declaration: it is one of Kafka's own, or
-// in unmanaged.expected.
+// Expects reports whether a live topic needs no declaration: it is one of Kafka's own or
+// of a neighbor's, or it is in unmanaged.expected.
 func (d *Desired) Expects(t *state.Topic) bool {
-	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
+	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || d.Neighbors.Topics[t.Name] || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
 }
 
 // Cluster says how to reach the cluster. Planning from a snapshot does not need it.

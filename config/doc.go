@@ -10,7 +10,8 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.
 //
-// clusters.go chooses one of several clusters, and instances.go evaluates name and for_each.
+// clusters.go chooses one of several clusters, and shared_cluster.go compares those on one Kafka cluster.
+// instances.go evaluates name and for_each.
 // team_folders.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
 // settings that contradict each other.
 //

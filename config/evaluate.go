@@ -78,6 +78,9 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		switch t.RootName() {
 		case "var":
 			missing = unknownName(l.variables, "variable", "variable", name, t.SourceRange())
+			if v := l.variables[name]; v != nil && v.unset {
+				missing = new(v.missing())
+			}
 		case "local":
 			missing = unknownName(l.locals, "local", "locals", name, t.SourceRange())
 		case "cluster":

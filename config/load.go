@@ -58,6 +58,8 @@ type Options struct {
 	// IgnoreContradictions accepts settings of a topic that are each valid, but not together. The result
 	// says what the files state, and must not be planned.
 	IgnoreContradictions bool
+
+	ignoresNeighbors bool // the load is itself that of a neighbor
 }
 
 // Part chooses what is read of a configuration. The zero value is all of it.
@@ -197,7 +199,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		if len(l.All) > 0 {
 			return l.result(nil)
 		}
-		return &Loaded{Desired: &Desired{Apply: DefaultApply()}, Clusters: l.clusters}
+		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 	}
 	d.Clusters = l.clusters
 	teamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string { return (&Team{Name: b.Labels[0]}).Folder() })
@@ -222,10 +224,11 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	if l.budget.Err != nil {
 		l.reportBudget(hcl.Range{}) // unless an expression has done so
 	}
-	d.Digest = digest(*d)
 	if l.partial || l.budget.Err != nil {
 		return l.result(nil)
 	}
+	l.readNeighbors(d)
+	d.Digest = digest(*d)
 	l.warnOfUnreadFiles(teamFolders)
 	return l.result(d)
 }

@@ -31,6 +31,7 @@ type variable struct {
 	validations  []*block
 	input        *input // nil if only the default gives a value
 	failed       bool
+	unset        bool      // it has no value, which only other clusters need
 	value        cty.Value // unknown if there is an error
 }
 
@@ -62,6 +63,8 @@ func (l *loader) readVariables() {
 		v.input = inputs[name]
 		switch {
 		case v.sensitive:
+		case v.input == nil && v.defaultExpr == nil && l.isForOtherClusters(v):
+			v.unset = true
 		case l.isOutsideOfCommit(v):
 			if inCommit := l.evaluateOutsideOfCommit(v); v.defaultExpr != nil {
 				values[name] = inCommit
@@ -79,20 +82,21 @@ func (l *loader) readVariables() {
 // stay unknown. So do those of other clusters: a job has only its own secrets.
 func (l *loader) readSensitiveVariables() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
-		if v := l.variables[name]; v.sensitive && !l.options.Offline && !l.isSecretOfOtherCluster(v) {
+		if v := l.variables[name]; v.sensitive && !l.options.Offline && !l.isForOtherClusters(v) {
 			l.evaluateVariable(v)
 		}
 	}
 }
 
-// isSecretOfOtherCluster reports whether a variable is sensitive, and only clusters other than the
-// chosen one use it.
-func (l *loader) isSecretOfOtherCluster(v *variable) bool {
-	usesIt := func(b *hcl.Block) bool {
-		syntax := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
-		return hclfile.UsedNames([]*hclsyntax.Block{syntax}, []string{b.Type}).Has("var", v.name)
-	}
-	return v.sensitive && slices.ContainsFunc(l.blocks["cluster"], usesIt) && !usesIt(l.cluster)
+// isForOtherClusters reports whether the blocks of other clusters use a variable, and the chosen one does not.
+func (l *loader) isForOtherClusters(v *variable) bool {
+	return slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy) && !v.isUsedBy(l.cluster)
+}
+
+// isUsedBy reports whether an expression in a block refers to the variable.
+func (v *variable) isUsedBy(b *hcl.Block) bool {
+	syntax := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
+	return hclfile.UsedNames([]*hclsyntax.Block{syntax}, []string{b.Type}).Has("var", v.name)
 }
 
 func (l *loader) evaluateVariable(v *variable) {
@@ -102,9 +106,14 @@ func (l *loader) evaluateVariable(v *variable) {
 	if v.input != nil {
 		v.value = l.evaluateInput(v, v.input)
 	} else if v.defaultExpr == nil && !v.failed {
-		l.add(diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name),
-			fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at))
+		l.add(v.missing())
 	}
+}
+
+// missing is the error for a variable without a value.
+func (v *variable) missing() diag.Diagnostic {
+	return diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name),
+		fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at)
 }
 
 // isOutsideOfCommit reports whether the files are those of a commit that does not decide the value of a variable.
@@ -119,10 +128,7 @@ func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 		inCommit = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
 	}
 	defer l.budget.SetAside()()
-	isUsed := slices.ContainsFunc(l.blocks["cluster"], func(b *hcl.Block) bool {
-		cluster := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
-		return hclfile.UsedNames([]*hclsyntax.Block{cluster}, []string{b.Type}).Has("var", v.name)
-	})
+	isUsed := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
 	switch {
 	case v.input != nil && !isUsed:
 		l.add(outsideOfCommit(v, v.at))
@@ -172,6 +178,9 @@ func (l *loader) validateVariables() {
 	in := scope{ctx: l.ctx.NewChild(), seesOutsideValues: true, allowsUnknown: l.options.Commit != nil}
 	in.ctx.Variables = l.publicVariables()
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
+		if l.variables[name].unset {
+			continue
+		}
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
 			if message := l.condition(condition, b.expression("error_message"), in); message != "" {
@@ -213,7 +222,7 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 func (l *loader) inputs() map[string]*input {
 	out := map[string]*input{}
 	for name, v := range l.variables {
-		if l.isSecretOfOtherCluster(v) {
+		if v.sensitive && l.isForOtherClusters(v) {
 			continue
 		}
 		if text, ok := l.options.Env(variablePrefix + name); ok {

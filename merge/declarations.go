@@ -221,7 +221,7 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 		for _, side := range []values{before, after} {
 			for key := range side {
 				// The first test is cheap. Only the second one knows that a config without a value can be absent.
-				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) {
+				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesToNeighbor(key, base) {
 					changed[key] = true
 				}
 			}
@@ -232,6 +232,13 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 		compare(base.topicValues(name), head.topicValues(name))
 	}
 	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
+}
+
+// leavesToNeighbor reports whether a key is an ACL of the base that only another label on the same Kafka
+// cluster still declares. It must not be revoked, since no diff of that label would grant it again.
+func (d *declarations) leavesToNeighbor(key plans.Key, base *declarations) bool {
+	acl := base.value(key).acl
+	return acl != nil && !d.value(key).isDeclared() && d.Neighbors.ACLs[*acl]
 }
 
 // same reports whether two values of a key mean the same.

@@ -33,6 +33,10 @@ func Import(ctx context.Context, ws *Workspace, o importer.Options, written func
 	if err != nil {
 		return nil, err
 	}
+	if neighbors := ws.Loaded.Desired.Neighbors.Labels; len(neighbors) > 0 && !o.Update && o.Topics == nil {
+		return nil, diag.Fail("This Kafka cluster is shared with "+phrase.NounAndList("cluster", "%q", neighbors),
+			"Its topics do not say which label they belong to. Select those to import with -topic GLOB.")
+	}
 	snap, err := ws.readForImport(ctx, isNew)
 	if err != nil {
 		return nil, err

@@ -94,7 +94,10 @@ func (m *Merge) lockCursor(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if m.name, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil || m.cursor.FirstCommit != "" {
+	if m.name, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil {
+		return err
+	}
+	if err := m.checkNeighbors(recorded.Cursors()); err != nil || m.cursor.FirstCommit != "" {
 		return err
 	}
 	m.cursor.FirstCommit, err = m.history.FirstCommit(ctx)
