@@ -6,8 +6,10 @@ inputs:
     description: review, apply, cancel or drift
     required: true
   dir:
-    description: The directory with one cluster's configuration.
+    description: The directory with the configuration.
     default: .
+  cluster:
+    description: The label of the cluster block, if the configuration has several. Give the job only this cluster's secrets.
   since:
     description: >-
       With apply, the last commit that was applied. The first run needs it. Nobody has
@@ -37,6 +39,7 @@ runs:
       env:
         COMMAND: ${{ inputs.command }}
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         REPOSITORY: ${{ github.action_repository }}
         REF: ${{ github.action_ref }}
       run: |
@@ -47,6 +50,7 @@ runs:
         work=$(mktemp -d "$RUNNER_TEMP/ballast.XXXXXX")
         name=${DIR//[^A-Za-z0-9_]/-}
         journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name # if it is not in the cluster
+        name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of snapshots, comments and metrics
         mkdir -p "$work/bin" "$journal"
         if [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
           "$GITHUB_ACTION_PATH/ci/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
@@ -83,6 +87,7 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         WORK: ${{ steps.setup.outputs.work }}
       run: |
@@ -96,6 +101,7 @@ runs:
         if [ -f "$WORK/plan" ]; then
           ballast show -format html "$WORK/plan" > "$WORK/plan.html"
           echo "page=$WORK/plan.html" >> "$GITHUB_OUTPUT"
+          echo "unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$WORK/plan")" >> "$GITHUB_OUTPUT"
         fi
         exit "$gate"
 
@@ -115,6 +121,7 @@ runs:
         GH_ENTERPRISE_TOKEN: ${{ github.token }}
         GH_REPO: ${{ github.repository }}
         NUMBER: ${{ github.event.pull_request.number }}
+        UNCHANGED: ${{ steps.review.outputs.unchanged }}
         PAGE: ${{ steps.page.outputs.artifact-url }}
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}
@@ -128,7 +135,7 @@ runs:
           --jq ".[] | select(.user.login == \"github-actions[bot]\" and (.body | startswith(\"$marker\"))) | .id" | tail -n 1)
         if [ -n "$comment" ]; then
           gh api --method PATCH "repos/{owner}/{repo}/issues/comments/$comment" --field "body=@$WORK/comment.md" --silent
-        else
+        elif [ "$UNCHANGED" != true ]; then # only for a cluster that the pull request changes
           gh api --method POST "repos/{owner}/{repo}/issues/$NUMBER/comments" --field "body=@$WORK/comment.md" --silent
         fi
 
@@ -137,6 +144,7 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         SINCE: ${{ inputs.since }}
         TARGETS: ${{ inputs.targets }}
         WORK: ${{ steps.setup.outputs.work }}
@@ -151,6 +159,7 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: exec ballast cancel -auto-approve -lock-timeout 5m "$DIR"
 
@@ -159,6 +168,7 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         TRAFFIC: ${{ inputs.traffic }}
         WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
@@ -177,6 +187,7 @@ runs:
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
         METRICS: ${{ inputs.metrics-dir }}
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}

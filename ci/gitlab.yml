@@ -10,8 +10,16 @@ spec:
       description: The image of a release of ballast, with its tag or digest. Write it out, without variables.
       regex: ^[\w:/.@-]+$
     dir:
-      description: The directory with the cluster's configuration. It also names the jobs and the environments.
-      regex: ^\w[\w./-]*$
+      description: The directory with the configuration.
+      default: .
+      regex: ^[\w.][\w./-]*$
+    cluster:
+      description: The label of the cluster block. It also names the jobs, and the environments that have its secrets.
+      regex: ^\w[\w.-]*$
+    after:
+      description: A cluster that gets each merge first. This one then gets the same commit, unless that job fails.
+      default: ""
+      regex: ^[\w.-]*$
     runner:
       description: The tag of the runners that can reach Kafka.
       default: kafka
@@ -44,24 +52,27 @@ workflow:
   auto_cancel:
     on_new_commit: interruptible # a merge interrupts the running apply, and takes over its work
 
-".ballast $[[ inputs.dir ]]":
+".ballast $[[ inputs.cluster ]]":
   image: { name: "$[[ inputs.image ]]", entrypoint: [""] }
   variables:
     GIT_DEPTH: 0
   before_script:
     # ballast gets neither the token, nor flags from variables.
     - token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
-    - dir='$[[ inputs.dir ]]'
-    - name=${dir//[^A-Za-z0-9_]/-}
+    - dir='$[[ inputs.dir ]]' cluster='$[[ inputs.cluster ]]' after='$[[ inputs.after ]]'
     # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
     - work=$(mktemp -d)
-    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/$name" # if it is not in the cluster
+    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}" # if it is not in the cluster
     - |
-      ballast() { command ballast "$@" "$dir"; }
+      ballast() { command ballast "$@" -cluster "$cluster" "$dir"; }
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
         git fetch --quiet origin "$CI_DEFAULT_BRANCH"
-        git checkout --quiet --force --detach FETCH_HEAD
+        commit=FETCH_HEAD
+        if [ -n "$after" ] && [ -f .ballast-out/commit ]; then # but none that the earlier cluster has not got
+          commit=$(git merge-base FETCH_HEAD "$(cat .ballast-out/commit)")
+        fi
+        git checkout --quiet --force --detach "$commit"
       fi
     - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
     - mkdir -p .ballast-out "$BALLAST_JOURNAL_DIR"
@@ -71,8 +82,8 @@ workflow:
     expire_in: 30 days
 
 # Plans what a merge request changes from the latest snapshot, without access to Kafka.
-"review $[[ inputs.dir ]]":
-  extends: ".ballast $[[ inputs.dir ]]"
+"review $[[ inputs.cluster ]]":
+  extends: ".ballast $[[ inputs.cluster ]]"
   stage: test
   interruptible: true
   rules:
@@ -85,17 +96,18 @@ workflow:
       }
     - >-
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
-      --get --data-urlencode "job=drift $dir" --output "$work/snapshot.json" ||
-      echo "No snapshot was found. Unless this cluster is new, run the job drift $dir first." >&2
+      --get --data-urlencode "job=drift $cluster" --output "$work/snapshot.json" ||
+      echo "No snapshot was found. Unless this cluster is new, run the job drift $cluster first." >&2
     - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
-    - gate=0
+    - gate=0 unchanged=false
     - >-
       ballast plan -base "$base" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
       -out "$work/plan" -format markdown > "$work/plan.md" || gate=$?
-    - marker="<!-- ballast-plan $name -->" # also if the plan does not know its cluster
+    - marker="<!-- ballast-plan $cluster -->" # also if the plan does not know its cluster
     - sed "1s/.*/$marker/" "$work/plan.md" > "$work/comment.md"
     - |
       if [ -f "$work/plan" ]; then
+        unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$work/plan")
         command ballast show -format html "$work/plan" > .ballast-out/plan.html
         printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
       fi
@@ -104,38 +116,40 @@ workflow:
     - |
       if [ -n "$note" ]; then
         gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/comment.md" --output /dev/null
-      else
+      elif [ "$unchanged" != true ]; then # only for a cluster that the request changes
         gitlab "$notes" --data-urlencode "body@$work/comment.md" --output /dev/null
       fi
     - exit "$gate"
 
 # Applies what was merged, and retries the pending changes.
-"apply $[[ inputs.dir ]]":
-  extends: ".ballast $[[ inputs.dir ]]"
+"apply $[[ inputs.cluster ]]":
+  extends: ".ballast $[[ inputs.cluster ]]"
   stage: deploy
   tags: ["$[[ inputs.runner ]]"]
   interruptible: true
-  resource_group: ballast-$[[ inputs.dir ]]
-  environment: $[[ inputs.dir ]]
+  resource_group: ballast-$[[ inputs.cluster ]]
+  environment: $[[ inputs.cluster ]]
   timeout: 3 days
-  dependencies: []
+  needs:
+    - { job: "apply $[[ inputs.after ]]", optional: true }
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
     - ballast apply -changed -lock-timeout 5m -report .ballast-out/report.md
+    - git rev-parse HEAD > .ballast-out/commit
 
 # Evens out the load, up to max_copy.
-"balance $[[ inputs.dir ]]":
-  extends: "apply $[[ inputs.dir ]]"
+"balance $[[ inputs.cluster ]]":
+  extends: "apply $[[ inputs.cluster ]]"
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && "$[[ inputs.schedule ]]" == "balance"
   script:
     - ballast apply -auto-approve -target balance -lock-timeout 5m -report .ballast-out/report.md
 
 # Nobody has reviewed the inputs of this job. Protect its environment, and require an approval for it.
-"manual $[[ inputs.dir ]]":
-  extends: "apply $[[ inputs.dir ]]"
-  environment: $[[ inputs.dir ]]-manual
+"manual $[[ inputs.cluster ]]":
+  extends: "apply $[[ inputs.cluster ]]"
+  environment: $[[ inputs.cluster ]]-manual
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
       when: manual
@@ -146,13 +160,13 @@ workflow:
     - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m -report .ballast-out/report.md
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
-"drift $[[ inputs.dir ]]":
-  extends: ".ballast $[[ inputs.dir ]]"
+"drift $[[ inputs.cluster ]]":
+  extends: ".ballast $[[ inputs.cluster ]]"
   stage: deploy
   tags: ["$[[ inputs.runner ]]"]
   needs:
-    - { job: "apply $[[ inputs.dir ]]", optional: true, artifacts: false }
-  environment: { name: "$[[ inputs.dir ]]", action: verify }
+    - { job: "apply $[[ inputs.cluster ]]", optional: true, artifacts: false }
+  environment: { name: "$[[ inputs.cluster ]]", action: verify }
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   allow_failure: # GitLab serves the snapshot only from pipelines that succeed
@@ -161,4 +175,4 @@ workflow:
     - ballast snapshot -traffic '$[[ inputs.traffic ]]' -out .ballast-out/snapshot.json
     - metrics='$[[ inputs.metrics-dir ]]'
     # An error of one topic must not keep the snapshot from everybody's reviews.
-    - ballast drift ${metrics:+-metrics "$metrics/ballast-$name.prom"} || exit 2
+    - ballast drift ${metrics:+-metrics "$metrics/ballast-$cluster.prom"} || exit 2

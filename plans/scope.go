@@ -107,11 +107,6 @@ type KeyChange struct {
 // Revokes reports whether the key is an ACL that is no longer declared.
 func (k *KeyChange) Revokes() bool { return k.Field == FieldACL && k.After == "" }
 
-// ReviewsChanges reports whether the plan is that of a pull request that changes a key or a block.
-func (p *Plan) ReviewsChanges() bool {
-	return p.Review != nil && len(p.Review.Keys)+len(p.Review.Blocks) > 0
-}
-
 // ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.
 func (p *Plan) ReviewedKeys() []KeyChange {
 	if p.Review == nil {

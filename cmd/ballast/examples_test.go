@@ -17,7 +17,6 @@ import (
 // cluster afterwards.
 var examples = map[string]struct {
 	says  []string
-	vars  string // the -var-file, of several
 	holds func(t *testing.T, s *state.Snapshot)
 }{
 	"quickstart": {
@@ -70,14 +69,6 @@ var examples = map[string]struct {
 					t.Errorf("orders-%d on %v spans %d racks", p.ID, p.Replicas, n)
 				}
 			}
-		},
-	},
-	"multi-environment": {
-		vars: "prod.hclvars",
-		says: []string{`+ topic "audit" will be created`, "partitions 6 -> 12", "retention.ms 604800000 (7 days) -> 2592000000 (30 days)"},
-		holds: func(t *testing.T, s *state.Snapshot) {
-			checkShape(t, s, "orders", 12, 3)
-			checkShape(t, s, "audit", 3, 3)
 		},
 	},
 	"thousand-topics": {
@@ -164,29 +155,16 @@ func TestExamples(t *testing.T) {
 				return out
 			}
 			bootstrap := strings.Join(box.Bootstrap(), ",")
-			files, _ := filepath.Glob(filepath.Join(dir, "*.hclvars"))
-			for _, file := range files {
-				mustRun(exitDone, "validate", "-var-file", file)
-			}
-			var vars []string
-			if want.vars != "" {
-				vars = []string{"-var-file", filepath.Join(dir, want.vars)}
-			}
-			mustRun(exitDone, append([]string{"validate"}, vars...)...)
+			mustRun(exitDone, "validate")
 			mustRun(exitDone, "fmt", "-check")
-			plan := mustRun(exitChanges, append([]string{
-				"plan",
-				"-detailed-exitcode",
-				"-snapshot",
-				filepath.Join(dir, "snapshot.json"),
-			}, vars...)...)
+			plan := mustRun(exitChanges, "plan", "-detailed-exitcode", "-snapshot", filepath.Join(dir, "snapshot.json"))
 			for _, s := range want.says {
 				if !strings.Contains(strings.Join(strings.Fields(plan), " "), s) {
 					t.Errorf("the plan does not say %q:\n%s", s, plan)
 				}
 			}
-			mustRun(exitDone, append([]string{"apply", "-auto-approve", "-bootstrap", bootstrap}, vars...)...)
-			mustRun(exitDone, append([]string{"plan", "-detailed-exitcode", "-bootstrap", bootstrap}, vars...)...)
+			mustRun(exitDone, "apply", "-auto-approve", "-bootstrap", bootstrap)
+			mustRun(exitDone, "plan", "-detailed-exitcode", "-bootstrap", bootstrap)
 			want.holds(t, box.Snapshot())
 		})
 	}

@@ -27,7 +27,8 @@ type forge struct {
 	repo     string // the repository, with main checked out
 	home     string // what a runner keeps between jobs
 	release  string // the files of ballast's release
-	kafka    string // addresses, which the configuration reads as a secret
+	kafka    string // the addresses of prod, which the configuration reads as a secret
+	staging  string // those of staging
 	server   *httptest.Server
 	mu       sync.Mutex
 	runs     []*pipelineRun
@@ -46,6 +47,8 @@ type pipelineRun struct {
 	name, ref string
 	event     string // "push" or "pull_request"
 	ok        bool
+	job       string            // the one that ran
+	outputs   map[string]string // of that job
 	artifacts map[string]string
 }
 
@@ -215,6 +218,23 @@ func (f *forge) end(run *pipelineRun, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	run.ok = ok
+}
+
+// lastSuccess returns the latest run in which a job has succeeded, or an empty one.
+func (f *forge) lastSuccess(name, job string) *pipelineRun {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, run := range slices.Backward(f.runs) {
+		if run.ok && run.name == name && run.job == job {
+			return run
+		}
+	}
+	return &pipelineRun{}
+}
+
+// secretOf returns the addresses that the jobs of an environment get.
+func (f *forge) secretOf(environment string) string {
+	return map[string]string{"prod": f.kafka, "staging": f.staging}[strings.TrimSuffix(environment, "-manual")]
 }
 
 func answer(w http.ResponseWriter, document any) { _ = json.NewEncoder(w).Encode(document) }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -163,13 +164,8 @@ func TestEachLabelBelongsToOneConfiguration(t *testing.T) {
 
 func TestEachLabelOfADirectoryGetsEveryMerge(t *testing.T) {
 	b := newBranch(t, "")
-	declare := func(labels ...string) {
-		text := `journal { backend = "local" }` + "\n"
-		for _, label := range labels {
-			text += fmt.Sprintf("cluster %q {\n bootstrap = [%q]\n cluster_id = %q\n}\n", label, b.box.Bootstrap()[0], b.box.Snapshot().ClusterID)
-		}
-		b.write("cluster.hcl", text)
-	}
+	id := b.box.Snapshot().ClusterID
+	declare := func(labels ...string) { b.declareLabels(map[string]string{labels[0]: id, labels[1]: id}, labels...) }
 	topicOfEach := func(segment string) string {
 		return topicWith("t", `name = "t.${cluster.name}"`, "partitions = 1", "replication_factor = 2", segmentOf(segment))
 	}
@@ -188,6 +184,70 @@ func TestEachLabelOfADirectoryGetsEveryMerge(t *testing.T) {
 	b.commit(topicOfEach("2h"))
 	b.review(exitDone, `topic "t.test" is no longer declared`, "-cluster", "trial")
 	b.job(exitDone, "1 topic created", "-cluster", "trial")
+}
+
+// declareLabels makes the cluster blocks of the directory, which all reach its Kafka cluster. ids has their cluster_id, if any.
+func (b *branch) declareLabels(ids map[string]string, labels ...string) {
+	text := `journal { backend = "local" }` + "\n"
+	for _, label := range labels {
+		id := "null"
+		if ids[label] != "" {
+			id = strconv.Quote(ids[label])
+		}
+		text += fmt.Sprintf("cluster %q {\n bootstrap = [%q]\n cluster_id = %s\n}\n", label, b.box.Bootstrap()[0], id)
+	}
+	b.write("cluster.hcl", text)
+}
+
+func TestLabelsThatShareAKafkaClusterMustSaySo(t *testing.T) {
+	b := newBranch(t, "")
+	id := b.box.Snapshot().ClusterID
+	const refusal = "are one Kafka cluster"
+	b.declareLabels(nil, "lab", "test")
+	b.commit("")
+	b.job(exitDone, "", "-cluster", "lab") // nothing shows yet that test is here, too
+	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
+
+	b.declareLabels(map[string]string{"test": id}, "lab", "test")
+	b.commit("")
+	b.job(exitError, refusal, "-cluster", "lab")
+	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
+
+	b.declareLabels(map[string]string{"lab": id, "test": id}, "lab", "test")
+	b.commit("")
+	b.job(exitDone, "", "-cluster", "test", "-since", "HEAD")
+	b.ballast(exitError, "-topic GLOB", "import", "-cluster", "test")
+
+	b.declareLabels(map[string]string{"test": "elsewhere"}, "lab", "test") // its last applied commit is a leftover
+	b.commit("")
+	b.job(exitDone, "", "-cluster", "lab")
+}
+
+func TestLabelsThatShareAKafkaClusterDoNotUndoEachOther(t *testing.T) {
+	b := newBranch(t, "")
+	id := b.box.Snapshot().ClusterID
+	b.declareLabels(map[string]string{"lab": id, "test": id}, "lab", "test")
+	b.commit("")
+	b.job(exitDone, "", "-cluster", "test", "-since", "HEAD")
+	mergeBoth := func(code int, says, hcl string, acls int) {
+		t.Helper()
+		b.commit(hcl)
+		b.job(code, says, "-cluster", "lab")
+		b.job(code, says, "-cluster", "test")
+		b.checkText(len(b.box.Snapshot().ACLs()), fmt.Sprint(acls))
+	}
+	reader := func(clusters string) string {
+		return "principal \"User:app\" {\n reads = [\"a\"]\n clusters = " + clusters + "\n}\n"
+	}
+	mergeBoth(exitDone, "", reader("null"), 1)
+	mergeBoth(exitDone, "", reader(`["lab"]`), 1)
+	mergeBoth(exitDone, "", reader(`["test"]`), 1)
+	mergeBoth(exitDone, "", "", 0)
+
+	mergeBoth(exitPartWay, `declare topic "a" differently`, topicWith("a", `on "test" { `+segmentOf("1h")+" }"), 0)
+	b.checkConfig("a", segment, "")
+	mergeBoth(exitDone, "", topicWith("a", segmentOf("1h")), 0)
+	b.checkConfig("a", segment, anHour)
 }
 
 func TestTheAdviceAfterAForcePushCanBeFollowed(t *testing.T) {

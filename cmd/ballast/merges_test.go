@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"html"
@@ -39,9 +40,13 @@ type jobOutcome struct {
 	code   int
 }
 
-// labCluster replaces the connection of the example. Only jobs with secrets have the addresses.
+// labCluster replaces the connections of the example. Only jobs with secrets have the addresses.
 func labCluster(throttle string) string {
-	return fmt.Sprintf(`cluster "prod" {
+	return fmt.Sprintf(`cluster "staging" {
+  bootstrap = split(",", env("KAFKA_USER"))
+}
+
+cluster "prod" {
   bootstrap = split(",", env("KAFKA_USER"))
 }
 
@@ -69,7 +74,7 @@ func newDay(t *testing.T, bootstrap []string, r runner) *day {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files["prod/cluster.hcl"] = labCluster("10kB/s")
+	files["kafka/clusters.hcl"] = labCluster("10kB/s")
 	d := &day{forge: newForge(t, bootstrap, files), runner: r}
 	if d.client, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap}); err != nil {
 		t.Fatal(err)
@@ -80,10 +85,10 @@ func newDay(t *testing.T, bootstrap []string, r runner) *day {
 	return d
 }
 
-// must runs a job for prod, which must end with an exit code.
+// must runs a job, by default for prod. It must end with an exit code.
 func (d *day) must(want int, j job) string {
 	d.Helper()
-	j.dir = "prod"
+	j.cluster = cmp.Or(j.cluster, "prod")
 	ctx, cancel := context.WithTimeout(d.Context(), 5*time.Minute)
 	defer cancel()
 	out, code := d.runner(d.forge, ctx, j)
@@ -94,10 +99,10 @@ func (d *day) must(want int, j job) string {
 	return out
 }
 
-// review opens a pull request that writes one file of prod, and returns its number.
+// review opens a pull request that writes one file of the configuration, and returns its number.
 func (d *day) review(want int, file, text string) int {
 	d.Helper()
-	return d.reviewRequest(want, d.propose("Change "+file, map[string]string{"prod/" + file: text}))
+	return d.reviewRequest(want, d.propose("Change "+file, map[string]string{"kafka/" + file: text}))
 }
 
 func (d *day) reviewRequest(want, n int) int {
@@ -116,9 +121,13 @@ func (d *day) comment(request int) string {
 	return html.UnescapeString(comments[0])
 }
 
-// edited returns a file of prod with one text replaced.
+// edited returns a file of the configuration with one text replaced.
 func (d *day) edited(file, old, new string) string {
-	return strings.Replace(read(filepath.Join(d.repo, "prod", file)), old, new, 1) + "\n"
+	return strings.Replace(read(filepath.Join(d.repo, "kafka", file)), old, new, 1) + "\n"
+}
+
+func (d *day) drainingBroker6() string {
+	return d.edited("brokers.hcl", `"6" { clusters = ["prod"] }`, "\"6\" {\n  clusters = [\"prod\"]\n  drain    = true\n}")
 }
 
 // mergeAndApply merges pull requests. Their job interrupts the one that runs.
@@ -132,7 +141,7 @@ func (d *day) mergeAndApply(requests ...int) {
 	d.outcome = make(chan jobOutcome, 1)
 	go func(outcome chan<- jobOutcome) {
 		defer close(outcome)
-		out, code := d.runner(d.forge, ctx, job{name: "apply", dir: "prod"})
+		out, code := d.runner(d.forge, ctx, job{name: "apply", cluster: "prod"})
 		outcome <- jobOutcome{out, code}
 	}(d.outcome)
 }
@@ -254,7 +263,7 @@ func (d *day) play(cluster controls) {
 	}
 	draining := func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() }
 	d.must(exitDone, job{name: "drift"})
-	drain := d.review(exitDone, "brokers.hcl", d.edited("brokers.hcl", `"6" {}`, `"6" { drain = true }`))
+	drain := d.review(exitDone, "brokers.hcl", d.drainingBroker6())
 	d.checkContains(d.comment(drain), "### prod: drain broker 6, ")
 	d.mergeAndApply(drain)
 	d.await("the drain copies", draining)
@@ -264,7 +273,7 @@ func (d *day) play(cluster controls) {
 	if !draining(d.snapshot()) {
 		d.Fatal("the drain did not go on")
 	}
-	faster := d.review(exitDone, "cluster.hcl", labCluster("200MB/s"))
+	faster := d.review(exitDone, "clusters.hcl", labCluster("200MB/s"))
 	d.checkContains(d.comment(faster), "### prod: change the apply block", `+  throttle = "200MB/s"`)
 	d.merge(faster)
 	d.must(exitDone, job{name: "apply"}) // a conflict fails only one run
@@ -371,7 +380,8 @@ func (d *day) checkFinalState() {
 		}
 	}
 	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "2 lasting differences")
-	d.checkContains(read(filepath.Join(d.home, "ballast-prod.prom")), `kind="config",team="payments",topic="payments.events"} 1`)
+	metrics, _ := filepath.Glob(filepath.Join(d.home, "ballast-*prod.prom"))
+	d.checkContains(read(strings.Join(metrics, "")), `kind="config",team="payments",topic="payments.events"} 1`)
 }
 
 func startDay(t *testing.T, r runner) (*day, *sandbox.Sandbox) {
@@ -423,13 +433,13 @@ func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d.must(exitDone, job{name: "drift"})
 	run := d.begin("drift.yml", "main") // a stranger changes the workflow
 	run.event = "pull_request"
-	d.keep(run, "ballast-snapshot-prod", "merges_test.go")
+	d.keep(run, "ballast-snapshot-kafka.prod", "merges_test.go")
 	d.end(run, true)
 
 	shorter := d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "7d", "1d"))
 	d.must(exitError, job{name: "review", request: shorter}) // it replaces its comment
-	d.checkContains(d.comment(shorter), "allow_data_loss", "(artifacts/ballast-plan-prod)")
-	d.checkContains(read(d.runs[len(d.runs)-1].artifacts["ballast-plan-prod"]+"/plan.html"), "<html", "payments.events")
+	d.checkContains(d.comment(shorter), "allow_data_loss", "(artifacts/ballast-plan-kafka.prod)")
+	d.checkContains(read(d.runs[len(d.runs)-1].artifacts["ballast-plan-kafka.prod"]+"/plan.html"), "<html", "payments.events")
 	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
 }
 
@@ -440,7 +450,7 @@ func TestTheManualJobCancelsADrain(t *testing.T) {
 			partitions := box.Snapshot().Topic("orders.events").Partitions
 			slow := partitions[slices.IndexFunc(partitions, func(p state.Partition) bool { return slices.Contains(p.Replicas, 6) })].ID
 			box.StallMove("orders.events", slow)
-			d.mergeAndApply(d.propose("Drain", map[string]string{"prod/brokers.hcl": d.edited("brokers.hcl", `"6" {}`, `"6" { drain = true }`)}))
+			d.mergeAndApply(d.propose("Drain", map[string]string{"kafka/brokers.hcl": d.drainingBroker6()}))
 			d.await("the drain copies", func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() })
 			d.interrupt()
 			d.checkContains(d.must(exitDone, job{name: "manual", cancel: true}), "broker 6: drain", "Nothing to do")
@@ -465,13 +475,52 @@ func TestOnlyANewClusterIsReviewedWithoutASnapshot(t *testing.T) {
 	}
 }
 
+func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
+	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
+		t.Run(name, func(t *testing.T) {
+			d, prod := startDay(t, r)
+			empty := sandbox.Empty(3, 3)
+			empty.ClusterID = "staging-000000000000B"
+			staging := startChecked(t, sandbox.Options{Snapshot: empty, Speed: 1})
+			d.staging = strings.Join(staging.Bootstrap(), ",")
+			d.must(exitDone, job{name: "manual", cluster: "staging", targets: "team.search", since: "HEAD"})
+			d.must(exitChanges, job{name: "drift", cluster: "staging"}) // only one team is applied there
+			d.must(exitDone, job{name: "drift"})
+			if metrics, _ := filepath.Glob(filepath.Join(d.home, "*.prom")); len(metrics) != 2 {
+				t.Errorf("the metrics are in %q", metrics)
+			}
+			titles := func(topic, text string) (request int, all string) {
+				request = d.propose("Add "+topic, map[string]string{"kafka/teams/search/" + topic + ".hcl": topicWith(topic, text)})
+				d.must(exitDone, job{name: "review", cluster: "staging", request: request})
+				d.must(exitDone, job{name: "review", request: request})
+				return request, strings.Join(regexp.MustCompile(`### \w+`).FindAllString(strings.Join(d.requests[request-1].comments, "\n"), -1), ", ")
+			}
+			both, commented := titles("search.both", "")
+			later, commentedLater := titles("search.later", `clusters = ["prod"]`)
+			if commented != "### staging, ### prod" || commentedLater != "### prod" {
+				t.Errorf("the comments are %q and %q", commented, commentedLater)
+			}
+			d.comment(d.review(exitDone, "policy.hcl", "policy \"p\" {\n condition = true\n error_message = \"no\"\n}\n"))
+
+			d.merge(both)
+			d.must(exitDone, job{name: "apply", cluster: "staging"})
+			d.merge(later) // staging has not got this commit
+			d.must(exitDone, job{name: "apply"})
+			partitions := func(box *sandbox.Sandbox, name string) int {
+				return len(cmp.Or(box.Snapshot().Topic(name), &state.Topic{}).Partitions)
+			}
+			if got := fmt.Sprint(partitions(staging, "search.both"), partitions(prod, "search.both"), partitions(prod, "search.later")); got != "1 3 0" {
+				t.Errorf("the topics have %s partitions", got)
+			}
+		})
+	}
+}
+
 func TestTheExampleRepositoryIsValid(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"prod", "staging"} {
-		for _, command := range [][]string{{"validate"}, {"fmt", "-check"}} {
-			if code, out, errOut := ballast(append(command, exampleRepository+dir)...); code != exitDone || errOut != "" {
-				t.Errorf("%s %s: %s%s", command, dir, out, errOut)
-			}
+	for _, command := range [][]string{{"validate"}, {"fmt", "-check"}} {
+		if code, out, errOut := ballast(append(command, exampleRepository+"kafka")...); code != exitDone || errOut != "" {
+			t.Errorf("%s: %s%s", command, out, errOut)
 		}
 	}
 }

@@ -33,7 +33,7 @@ const (
 // job is a job to run for one cluster.
 type job struct {
 	name     string // review, apply, manual or drift
-	dir      string
+	cluster  string
 	request  int    // of a review
 	queued   bool   // the review runs in a merge queue
 	schedule string // of an apply: "" after a merge, "apply" every hour, or "balance" at night
@@ -51,6 +51,8 @@ type githubWorkflow struct {
 	Jobs        map[string]struct {
 		Concurrency struct{ Group string }
 		Environment string
+		Needs       string
+		Outputs     map[string]string
 		Env         map[string]string
 		Permissions map[string]string
 		Steps       []step
@@ -80,16 +82,18 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 		if w.Permissions == nil || len(w.Permissions) > 0 {
 			t.Errorf("workflow %s has the permissions %v, want none", name, w.Permissions)
 		}
-		job := w.Jobs[name]
-		if !strings.Contains(job.Concurrency.Group, ".dir") {
-			t.Errorf("job %s has the concurrency %+v", name, job.Concurrency)
-		}
-		for what, right := range job.Permissions {
-			if right == "write" && (what != "pull-requests" || name != "review") {
-				t.Errorf("job %s can write %s", name, what)
+		for id, job := range w.Jobs {
+			cluster := job.Steps[len(job.Steps)-1].With["cluster"]
+			if cluster == "" || !strings.Contains(job.Concurrency.Group, cluster) {
+				t.Errorf("job %s is for cluster %q, and has the concurrency %+v", id, cluster, job.Concurrency)
 			}
+			for what, right := range job.Permissions {
+				if right == "write" && (what != "pull-requests" || name != "review") {
+					t.Errorf("job %s can write %s", id, what)
+				}
+			}
+			steps = append(steps, job.Steps...)
 		}
-		steps = append(steps, job.Steps...)
 	}
 	pinned := regexp.MustCompile(`^[\w./-]+@[0-9a-f]{40}$`)
 	runsBallast := regexp.MustCompile(`(?m)^\s*(exec )?ballast `)
@@ -118,8 +122,10 @@ func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
 		var w githubWorkflow
 		parseYAML(t, exampleWorkflows+name+".yml", &w)
 		takesInputs := strings.Contains(read(exampleWorkflows+name+".yml"), "inputs.")
-		if environment := w.Jobs[name].Environment; takesInputs != strings.HasSuffix(environment, "-manual") {
-			t.Errorf("on GitHub, job %s has the environment %q", name, environment)
+		for id, job := range w.Jobs {
+			if takesInputs != strings.HasSuffix(job.Environment, "-manual") {
+				t.Errorf("on GitHub, job %s has the environment %q", id, job.Environment)
+			}
 		}
 	}
 	for name, j := range readPipeline(t, "prod", map[string]string{"targets": "unreviewed", "since": "unreviewed"}) {
@@ -146,7 +152,8 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 	parseYAML(f.T, exampleWorkflows+j.name+".yml", &w)
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
-		"matrix.dir": j.dir, "inputs.dir": j.dir, "inputs.targets": j.targets, "inputs.since": j.since, "inputs.cancel": fmt.Sprint(j.cancel),
+		"matrix.cluster": j.cluster, "inputs.cluster": j.cluster,
+		"inputs.targets": j.targets, "inputs.since": j.since, "inputs.cancel": fmt.Sprint(j.cancel),
 		"github.token": "token", "github.repository": "team/kafka", "github.event.repository.default_branch": "main",
 		"github.event.pull_request.number": fmt.Sprint(j.request), "github.event.pull_request.head.repo.full_name": "team/kafka",
 		"github.event.merge_group.base_sha": "", "vars.METRICS_DIR": f.home,
@@ -160,10 +167,20 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 		g.run = f.begin("review.yml", fmt.Sprint("request-", j.request))
 	} else {
 		g.run = f.begin(j.name+".yml", "main")
-		values["secrets.KAFKA_USER"] = f.kafka
-		values["secrets.KAFKA_PASSWORD"] = "secret"
 	}
-	code := g.steps(w.Jobs[j.name].Steps, values, g.expand(w.Jobs[j.name].Env, values))
+	id := j.name
+	if j.name == "apply" {
+		id = j.cluster
+	}
+	definition := w.Jobs[id]
+	if environment := g.expand(map[string]string{"": definition.Environment}, values)[""]; environment != "" {
+		values["secrets.KAFKA_USER"], values["secrets.KAFKA_PASSWORD"] = f.secretOf(environment), "secret"
+	}
+	if needed := definition.Needs; needed != "" {
+		values["needs."+needed+".outputs.commit"] = f.lastSuccess(j.name+".yml", needed).outputs["commit"]
+	}
+	code := g.steps(definition.Steps, values, g.expand(definition.Env, values))
+	g.run.job, g.run.outputs = id, g.expand(definition.Outputs, values)
 	f.end(g.run, code == 0 && ctx.Err() == nil)
 	return g.output + read(g.temp+"/summary"), code
 }
@@ -192,7 +209,12 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 		case uses == "actions/upload-artifact":
 			g.keep(g.run, with["name"], with["path"])
 			values["steps."+s.ID+".outputs.artifact-url"] = "artifacts/" + with["name"]
-		case uses != "actions/checkout":
+		case uses == "actions/checkout":
+			if ref := with["ref"]; ref != "" {
+				g.git("-C", g.workspace, "checkout", "--quiet", ref)
+			}
+			values["steps."+s.ID+".outputs.commit"] = g.git("-C", g.workspace, "rev-parse", "HEAD")
+		default:
 			g.Errorf("the forge does not know %s", s.Uses)
 		}
 	}
@@ -269,10 +291,25 @@ type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
 	Environment  any
+	Needs        []struct {
+		Job       string
+		Artifacts *bool
+	}
 	Artifacts    struct{ Paths []string }
 	AllowFailure struct {
 		ExitCodes []int `yaml:"exit_codes"`
 	} `yaml:"allow_failure"`
+}
+
+// environment returns the name of the job's environment, or else that of the job that it extends.
+func (j gitlabJob) environment(extended gitlabJob) string {
+	switch e := j.Environment.(type) {
+	case nil:
+		return extended.environment(gitlabJob{Environment: ""})
+	case map[string]any:
+		return fmt.Sprint(e["name"])
+	}
+	return fmt.Sprint(j.Environment)
 }
 
 // interpolate reads a file of GitLab CI with a header, as it is with some inputs.
@@ -298,13 +335,13 @@ func interpolate(t *testing.T, file string, inputs map[string]string, into any) 
 }
 
 // readPipeline returns the example's jobs for one cluster, by name.
-func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[string]gitlabJob) {
+func readPipeline(t *testing.T, cluster string, inputs map[string]string) (jobs map[string]gitlabJob) {
 	var pipeline struct {
 		Include []struct{ Inputs map[string]string }
 	}
 	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
 	for _, include := range pipeline.Include {
-		if include.Inputs["dir"] == dir {
+		if include.Inputs["cluster"] == cluster {
 			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
 			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
 		}
@@ -314,9 +351,9 @@ func readPipeline(t *testing.T, dir string, inputs map[string]string) (jobs map[
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	jobs := readPipeline(f.T, j.dir, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "cancel": fmt.Sprint(j.cancel)})
-	name := cmp.Or(j.schedule, j.name) + " " + j.dir
-	common, definition := jobs[".ballast "+j.dir], jobs[name]
+	jobs := readPipeline(f.T, j.cluster, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "cancel": fmt.Sprint(j.cancel)})
+	name := cmp.Or(j.schedule, j.name) + " " + j.cluster
+	common, definition := jobs[".ballast "+j.cluster], jobs[name]
 	temp := f.TempDir()
 	env := map[string]string{
 		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
@@ -330,10 +367,18 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = f.git("rev-parse", "main")
 	} else {
 		env["CI_COMMIT_BRANCH"] = "main"
-		env["KAFKA_USER"] = f.kafka
+		env["KAFKA_USER"] = f.secretOf(definition.environment(jobs["apply "+j.cluster]))
 	}
 	run := f.begin(name, ref)
+	run.job = name
 	workspace := f.workspace(j)
+	for _, needed := range definition.Needs {
+		if from := f.lastSuccess(needed.Job, needed.Job).artifacts[needed.Job]; from != "" && needed.Artifacts == nil {
+			if err := os.CopyFS(filepath.Join(workspace, common.Artifacts.Paths[0]), os.DirFS(from)); err != nil {
+				f.Error(err)
+			}
+		}
+	}
 	cmd := f.command(ctx, workspace, strings.Join(slices.Concat(common.BeforeScript, definition.Script), "\n"), env)
 	cmd.Cancel = func() error {
 		pid, err := strconv.Atoi(read(env["PID_FILE"]))

@@ -20,7 +20,8 @@ include:
     ref: v0.1.0
     file: ci/gitlab.yml
     inputs:
-      dir: staging
+      dir: kafka
+      cluster: staging
       image: REGISTRY/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]
@@ -31,7 +32,9 @@ include:
     ref: v0.1.0
     file: ci/gitlab.yml
     inputs:
-      dir: prod
+      dir: kafka
+      cluster: prod
+      after: staging
       image: REGISTRY/ballast:v0.1.0
       schedule: $[[ inputs.schedule ]]
       targets: $[[ inputs.targets ]]

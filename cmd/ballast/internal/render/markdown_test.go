@@ -37,7 +37,7 @@ func inOrder(t *testing.T, got string, want ...string) {
 }
 
 func TestACommentShowsDataLossThenWarningsThenChanges(t *testing.T) {
-	inOrder(t, comment(t, sample()), "<!-- ballast-plan abc -->\n### ", ": deletes data, create topic audit, delete topic old, change 2 topics",
+	inOrder(t, comment(t, sample()), "<!-- ballast-plan abc prod -->\n### ", ": deletes data, create topic audit, delete topic old, change 2 topics",
 		"**Deletes data:** Topic &#34;old&#34;", "**Deletes data:** Topic &#34;users&#34;", "**Warning:** Topic &#34;orders&#34;", "**Warning:** Broker 4 is dead",
 		"| **delete** | <code>old</code>", "| change | <code>orders</code>", "| create | <code>audit</code>", "<details>", "</details>", "<sub>Age of the state: 12 hours</sub>\n")
 }

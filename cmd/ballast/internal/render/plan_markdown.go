@@ -31,7 +31,7 @@ const (
 // equal plans.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
-	b.line("<!-- ballast-plan %s -->", p.Cluster.ID)
+	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name)) // two labels can share an id
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
 	b.review(p)
 	if p.Cluster.TakenAt == "" { // the cluster was not read

@@ -16,11 +16,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        dir: [staging, prod]
+        cluster: [staging, prod]
     concurrency:
-      group: drift-${{ matrix.dir }}
+      group: drift-${{ matrix.cluster }}
     runs-on: [self-hosted, kafka]
-    environment: ${{ matrix.dir }}
+    environment: ${{ matrix.cluster }}
     permissions:
       contents: read
     steps:
@@ -32,7 +32,8 @@ jobs:
         uses: OWNER/ballast@v0.1.0
         with:
           command: drift
-          dir: ${{ matrix.dir }}
+          dir: kafka
+          cluster: ${{ matrix.cluster }}
           metrics-dir: ${{ vars.METRICS_DIR }}
         env:
           KAFKA_USER: ${{ secrets.KAFKA_USER }}

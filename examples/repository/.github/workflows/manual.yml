@@ -1,11 +1,11 @@
 # Applies what nobody has reviewed. So its environments, such as prod-manual, must require an approval.
 name: manual
-run-name: ${{ inputs.dir }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}", cancel ${{ inputs.cancel }}
+run-name: ${{ inputs.cluster }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}", cancel ${{ inputs.cancel }}
 
 on:
   workflow_dispatch:
     inputs:
-      dir:
+      cluster:
         description: Cluster
         type: choice
         options: [staging, prod]
@@ -22,10 +22,10 @@ permissions: {}
 jobs:
   manual:
     concurrency: # it interrupts the running apply, and takes over its work
-      group: apply-${{ inputs.dir }}
+      group: apply-${{ inputs.cluster }}
       cancel-in-progress: true
     runs-on: [self-hosted, kafka]
-    environment: ${{ inputs.dir }}-manual
+    environment: ${{ inputs.cluster }}-manual
     timeout-minutes: 4320
     permissions:
       contents: read
@@ -44,14 +44,16 @@ jobs:
         uses: OWNER/ballast@v0.1.0
         with:
           command: cancel
-          dir: ${{ inputs.dir }}
+          dir: kafka
+          cluster: ${{ inputs.cluster }}
 
       - name: Revert drift
         if: inputs.targets != ''
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply
-          dir: ${{ inputs.dir }}
+          dir: kafka
+          cluster: ${{ inputs.cluster }}
           targets: ${{ inputs.targets }}
 
       - name: Apply what was merged
@@ -59,5 +61,6 @@ jobs:
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply
-          dir: ${{ inputs.dir }}
+          dir: kafka
+          cluster: ${{ inputs.cluster }}
           since: ${{ inputs.since }}

@@ -1,4 +1,4 @@
-# Comments on each pull request with its plan. It has no access to Kafka.
+# Comments on each pull request with the plan of each cluster that it changes. It has no access to Kafka.
 name: review
 
 on: [pull_request, merge_group]
@@ -10,9 +10,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        dir: [staging, prod]
+        cluster: [staging, prod]
     concurrency:
-      group: review-${{ matrix.dir }}-${{ github.ref }}
+      group: review-${{ matrix.cluster }}-${{ github.ref }}
       cancel-in-progress: true
     runs-on: ubuntu-24.04
     permissions:
@@ -29,4 +29,5 @@ jobs:
         uses: OWNER/ballast@v0.1.0
         with:
           command: review
-          dir: ${{ matrix.dir }}
+          dir: kafka
+          cluster: ${{ matrix.cluster }}

@@ -1,3 +1,14 @@
+# Each job gets these secrets from the environment that has its cluster's name.
+cluster "staging" {
+  bootstrap = ["kafka-staging-1:9093", "kafka-staging-2:9093"]
+  tls {}
+  sasl {
+    mechanism = "SCRAM-SHA-512"
+    username  = env("KAFKA_USER")
+    password  = env("KAFKA_PASSWORD")
+  }
+}
+
 cluster "prod" {
   bootstrap = ["kafka-prod-1:9093", "kafka-prod-2:9093"]
   tls {}

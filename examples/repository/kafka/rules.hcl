@@ -11,9 +11,11 @@ team "search" {
 }
 
 defaults {
-  partitions          = 1
+  partitions          = 3
   replication_factor  = 3
   min_insync_replicas = 2
+
+  on "staging" { partitions = 1 }
 }
 
 defaults "dlq" {

@@ -1,0 +1,22 @@
+# The nightly job copies at most this much.
+balance {
+  max_copy = cluster.name == "prod" ? "500GB" : "50GB"
+}
+
+# A drain also moves the topics that applications created.
+unmanaged {
+  replicas = "drain"
+  expected = ["*-changelog", "*-repartition"]
+}
+
+# A new block gives its broker a share of the load. To empty a broker, add drain = true.
+broker "1" { clusters = ["prod"] }
+broker "2" { clusters = ["prod"] }
+broker "3" { clusters = ["prod"] }
+broker "4" { clusters = ["prod"] }
+broker "5" { clusters = ["prod"] }
+broker "6" { clusters = ["prod"] }
+
+broker "1" { clusters = ["staging"] }
+broker "2" { clusters = ["staging"] }
+broker "3" { clusters = ["staging"] }

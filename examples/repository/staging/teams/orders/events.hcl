@@ -1,4 +1,0 @@
-topic "orders.events" {
-  partitions = 6
-  keyed      = true
-}

@@ -1,3 +1,0 @@
-topic "payments.events" {
-  config = { "retention.ms" = "7d" }
-}

@@ -1,3 +1,0 @@
-topic "search.queries" {
-  config = { "retention.ms" = "1d" }
-}
