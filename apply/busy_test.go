@@ -20,6 +20,7 @@ import (
 	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -141,9 +142,12 @@ func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
 	l.run = func(o *apply.Options) { o.Stop = stop }
 	l.after(2*time.Minute, func() { close(stop) })
 	l.stopped(l.plan(d))
-	if rate := topicconfig.IntValue(l.Sandbox.Snapshot().Broker(4).Config[followers].Value); rate == 0 || rate > 50*mb {
-		t.Errorf("left: %s", l.throttles())
-	}
+	l.pass(time.Minute)
+	l.Inspect(func(v sandbox.View) {
+		if delay := v.WorstWriteDelay(); delay > 150*time.Millisecond || delay < 20*time.Millisecond {
+			t.Errorf("writes now wait %s", delay)
+		}
+	})
 }
 
 func TestRemovedListsArePutBackEveryTime(t *testing.T) {
@@ -269,4 +273,86 @@ func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
 	if want := "broker 1 " + leaders + "=9000000 (broker)\nbroker 4 " + followers + "=7000000 (broker)"; l.throttles() != want {
 		t.Errorf("left: %s\n%s", l.throttles(), l.story())
 	}
+}
+
+func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
+	t.Parallel()
+	l, d := busyDrain(t, 20_000*mb, mb, 500*mb)
+	stop := make(chan struct{})
+	l.run = func(o *apply.Options) { o.Stop, o.Foresee = stop, func() time.Duration { return 10 * time.Second } }
+	l.after(10*time.Second, func() { l.SetLink(mb/2, 4) })
+	l.after(4*time.Minute, func() {
+		if l.ForgetRequests(); strings.Contains(l.story(), "lowest rate") {
+			t.Error("it warns too early")
+		}
+	})
+	l.after(12*time.Minute, func() {
+		if writes := len(l.Requests(kmsg.IncrementalAlterConfigs.Int16())); writes > 16 {
+			t.Errorf("%d writes in eight minutes", writes)
+		}
+		close(stop)
+	})
+	l.stopped(l.plan(d))
+	warnings := lists.Filter(l.messages(event.Warning), func(w string) bool { return strings.Contains(w, "lowest rate") })
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "Broker 4 ") || !strings.Contains(warnings[0], "max_write_delay (now 100ms)") {
+		t.Errorf("%q\n%s", warnings, l.story())
+	}
+}
+
+func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
+	t.Parallel()
+	orders := stored("orders", 200*mb, list(2, 1), list(2, 1))
+	orders.Partitions[0].WriteRate = state.KnownRate(mb / 10)
+	l := newLabOf(t, twoDisks, orders)
+	d := limited(10*mb, pinned("orders", list(2, 1), list(2, 1)))
+	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
+	var rates []int
+	noteRate := func() {
+		rates = append(rates, topicconfig.IntValue(l.Sandbox.Snapshot().Broker(2).Config[state.LogDirRate].Value))
+	}
+	l.after(10*time.Second, func() {
+		noteRate()
+		l.SetLink(mb/10, 2)
+	})
+	l.after(30*time.Second, func() {
+		noteRate()
+		l.SetLink(1000*mb, 2)
+	})
+	res := l.done(l.plan(d))
+	if len(rates) != 2 || rates[0] < 2*mb || rates[1] > mb/2 || res.Elapsed > 120 || res.WriteDelay == nil {
+		t.Errorf("the rates were %v, and it took %.0f s\n%s", rates, res.Elapsed, l.story())
+	}
+	l.expectMessage("slowed for the producers of broker 2")
+	l.inDirs("orders", "/b /b")
+}
+
+func TestProgressBlamesTheThrottleOnlyAtTheCeiling(t *testing.T) {
+	t.Parallel()
+	for link, want := range map[int64]bool{2 * mb: false, 100 * mb: true} {
+		l := newLab(t, stored("orders", 100*mb, list(1)))
+		l.SetLink(link)
+		blamed := false
+		l.on = func(e event.Event) { blamed = blamed || strings.Contains(e.Message, "limited by the throttle") }
+		if l.mustApply(limited(5*mb, pinned("orders", list(2)))); blamed != want {
+			t.Errorf("with links of %d MB/s: %t", link/mb, blamed)
+		}
+	}
+}
+
+func TestTheProgressOfAResumedRunCountsTheWholePlan(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, stored("orders", 50*mb, list(1), list(1), list(1)))
+	d := limited(5*mb, pinned("orders", list(2), list(2), list(2)))
+	d.Apply.MaxMovesPerBroker = 1
+	stop := make(chan struct{})
+	l.run = func(o *apply.Options) { o.Stop = stop }
+	l.once(func(e event.Event) bool { return copying(e) && e.Progress.MovesDone == 2 }, func() { close(stop) })
+	l.stopped(l.plan(d))
+	l.run = nil
+	l.on = func(e event.Event) {
+		if p := e.Progress; p != nil && (p.Bytes != 150*mb || p.BytesDone < 100*mb || p.Rate > 10*mb) {
+			t.Errorf("%+v", p)
+		}
+	}
+	l.done(nil)
 }

@@ -6,6 +6,8 @@
 //	probe.go    one measurement of some partitions
 //	sample.go   which partitions are measured, and which broker a delay is put down to
 //
+// Each leader is asked on its own, so a slow one does not raise the delay of the others.
+//
 // The signal cannot see idle partitions, partitions without a follower, delays below the round
 // trip to the brokers, or anything that consumers feel.
 package delay

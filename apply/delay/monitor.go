@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -17,15 +18,28 @@ type Reading struct {
 	Limit  time.Duration // Before, plus max_write_delay
 }
 
+// Ratio returns the part of max_write_delay that is in use: 0 at the baseline, and 1 at the limit.
+func (r Reading) Ratio() float64 {
+	if r.Delay <= r.Before {
+		return 0
+	}
+	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
+}
+
 // Monitor follows the write delay of brokers.
 type Monitor struct {
 	cluster  Cluster
 	clock    Clock
+	realTime bool
 	allowed  time.Duration
 	sampler  sampler
-	baseline map[state.BrokerID]time.Duration
-	usual    time.Duration // the median of the baseline, for brokers without one
+	causes   attribution
 	probedAt time.Time
+
+	baseline   map[state.BrokerID]time.Duration
+	usual      time.Duration                    // the median of the baseline, for brokers without one
+	roundTrips map[state.BrokerID]time.Duration // the shortest one to each leader so far
+	last       map[state.BrokerID]Reading
 }
 
 const (
@@ -33,30 +47,38 @@ const (
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
 	idleProbes     = 3 // without any write in so many probes, the baseline is 0
-	// confirmFor is how long a delay above its limit is measured again. Throttled copies run in
-	// bursts of half a second, and a JVM pauses, so one probe says little.
+	// confirmFor is how long a delay must stay above its limit. Throttled copies run in bursts of half a
+	// second, and a JVM pauses, so one probe says little.
 	confirmFor = 1200 * time.Millisecond
 )
 
 // ErrNoFollowers means that the brokers have no partition whose delay could be measured.
 var ErrNoFollowers = errors.New("no partition on these brokers has all of its followers in sync")
 
-// NewMonitor returns a monitor for copies that can raise the delay of a broker by allowed.
-func NewMonitor(cluster Cluster, clock Clock, allowed time.Duration) *Monitor {
+// NewMonitor returns a monitor for copies that can raise the delay of a broker by allowed. RealTime is
+// false for a simulated clock, which advances when somebody sleeps on it.
+func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Duration) *Monitor {
 	return &Monitor{
-		cluster: cluster,
-		clock:   clock,
-		allowed: allowed,
-		sampler: sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
+		cluster:    cluster,
+		clock:      clock,
+		realTime:   realTime,
+		allowed:    allowed,
+		sampler:    sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
+		causes:     attribution{},
+		roundTrips: map[state.BrokerID]time.Duration{},
 	}
 }
 
 // MeasureBaseline measures the delay of brokers before their copies, which takes up to two
 // seconds. It returns an error if no probe succeeds.
 func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (err error) {
-	delays := samples{}
+	delays := map[state.BrokerID][]time.Duration{}
 	for i := 1; ; i++ {
-		err = m.probe(ctx, cluster, brokers, delays)
+		var readings map[state.BrokerID]Reading
+		readings, err = m.probe(ctx, cluster, brokers)
+		for id, r := range readings {
+			delays[id] = append(delays[id], r.Delay)
+		}
 		isDone := i == baselineProbes || (i == idleProbes && !m.SeesProducers())
 		if isDone || errors.Is(err, ErrNoFollowers) || m.clock.Sleep(ctx, probeEvery) != nil {
 			break
@@ -67,6 +89,7 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 	}
 	m.baseline = map[state.BrokerID]time.Duration{}
 	for id, list := range delays {
+		slices.Sort(list)
 		m.baseline[id] = mean(list)
 	}
 	m.usual = median(slices.Sorted(maps.Values(m.baseline)))
@@ -99,53 +122,46 @@ func (m *Monitor) Due() bool {
 }
 
 // Measure returns a reading for each of some brokers that has a partition to measure. That takes
-// as long as the longest delay, and a second or more if that is above its limit. It returns an
+// as long as the longest delay, and a second or more if that has just exceeded its limit. It returns an
 // error if no leader reports its offsets.
+//
+// A delay only exceeds its limit if it does so in all probes for confirmFor. One that is over by the next
+// probe was a pause of a broker or a short burst, and not a queue.
 func (m *Monitor) Measure(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
-	delays := samples{}
 	began := m.clock.Now()
-	err := m.probe(ctx, cluster, brokers, delays)
-	for again := true; again && err == nil && m.isInDoubt(delays); again = m.clock.Now().Sub(began) < confirmFor {
-		if err = m.clock.Sleep(ctx, probeEvery); err == nil {
-			err = m.probe(ctx, cluster, brokers, delays)
+	readings, err := m.probe(ctx, cluster, brokers)
+	unconfirmed := lists.Filter(brokers, func(id state.BrokerID) bool { return readings[id].Ratio() > 1 && m.last[id].Ratio() <= 1 })
+	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
+		var again map[state.BrokerID]Reading
+		again, err = m.probe(ctx, cluster, brokers)
+		for _, id := range unconfirmed {
+			if r, measured := again[id]; measured {
+				readings[id] = r
+			}
 		}
+		unconfirmed = lists.Filter(unconfirmed, func(id state.BrokerID) bool { return again[id].Ratio() > 1 })
 	}
 	if err != nil && !errors.Is(err, ErrNoFollowers) {
 		return nil, err
 	}
-	readings := map[state.BrokerID]Reading{}
-	for id, list := range delays {
-		readings[id] = Reading{Delay: median(list), Before: m.limit(id) - m.allowed, Limit: m.limit(id)}
-	}
+	m.last = readings
 	return readings, nil
 }
 
-// isInDoubt reports whether at least half of some broker's delays are above its limit.
-func (m *Monitor) isInDoubt(delays samples) bool {
-	for id, list := range delays {
-		if list[len(list)/2] > m.limit(id) {
-			return true
-		}
-	}
-	return false
-}
-
-func (m *Monitor) limit(id state.BrokerID) time.Duration {
+// before returns the delay of a broker before the copies.
+func (m *Monitor) before(id state.BrokerID) time.Duration {
 	if before, measured := m.baseline[id]; measured {
-		return before + m.allowed
+		return before
 	}
-	return m.usual + m.allowed
+	return m.usual
 }
 
-// samples has the delays that some probes have found for each broker, sorted.
-type samples map[state.BrokerID][]time.Duration
-
-// probe adds a delay for each of some brokers that has a partition to measure.
-func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID, delays samples) error {
+// probe returns one reading for each of some brokers that has a partition to measure.
+func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
 	m.probedAt = m.clock.Now()
 	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
 	if len(partitions) == 0 {
-		return ErrNoFollowers
+		return nil, ErrNoFollowers
 	}
 	byLeader := map[state.BrokerID][]state.TopicPartition{}
 	for tp, p := range partitions {
@@ -154,18 +170,33 @@ func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []
 	// Far above all limits, the exact delay changes nothing.
 	longest := time.Second
 	for _, id := range brokers {
-		longest = max(longest, 4*m.limit(id))
+		longest = max(longest, 4*(m.before(id)+m.allowed))
 	}
-	measured, err := probe{cluster: m.cluster, clock: m.clock, longest: longest}.run(ctx, byLeader)
+	measured, err := probe{cluster: m.cluster, clock: m.clock, realTime: m.realTime, longest: longest}.run(ctx, byLeader)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	m.sampler.note(m.probedAt, measured)
-	for id, delay := range byBroker(measured, partitions, m.usual, m.allowed) {
-		if slices.Contains(brokers, id) {
-			delays[id] = append(delays[id], delay)
-			slices.Sort(delays[id])
+	delays := m.causes.byBroker(measured.delays, partitions, m.usual+m.allowed/4)
+	m.addLateAnswers(delays, measured.roundTrips)
+	readings := map[state.BrokerID]Reading{}
+	for _, id := range brokers {
+		if delay, isMeasured := delays[id]; isMeasured {
+			readings[id] = Reading{Delay: delay, Before: m.before(id), Limit: m.before(id) + m.allowed}
 		}
 	}
-	return nil
+	return readings, nil
+}
+
+// addLateAnswers raises the delay of each leader that has answered later than it can. Its producers wait
+// as long, although its offsets do not show that.
+func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
+	for id, roundTrip := range roundTrips {
+		if shortest, known := m.roundTrips[id]; !known || roundTrip < shortest {
+			m.roundTrips[id] = roundTrip
+		}
+		if m.SeesProducers() {
+			delays[id] = max(delays[id], roundTrip-m.roundTrips[id])
+		}
+	}
 }

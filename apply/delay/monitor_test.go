@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ballast/state"
@@ -87,7 +89,7 @@ func (f *fake) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []
 var all = []state.BrokerID{0, 1, 2, 3, 4, 5}
 
 func (f *fake) monitor(t *testing.T) *Monitor {
-	m := NewMonitor(f, f, 100*ms)
+	m := NewMonitor(f, f, false, 100*ms)
 	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all); err != nil {
 		t.Fatal(err)
 	}
@@ -121,6 +123,89 @@ func TestADelayIsPutDownToTheBrokerThatCausesIt(t *testing.T) {
 	}
 }
 
+func TestASlowBrokerLeavesTheOthersRoomToSpeedUp(t *testing.T) {
+	for _, delay := range []time.Duration{80 * ms, 400 * ms} {
+		f := newFake(12)
+		m := f.monitor(t)
+		f.delays[3] = delay
+		readings, err := m.Measure(t.Context(), f.Snapshot, all)
+		for id, r := range readings {
+			if err != nil || (id == 3 && r.Delay < delay) || (id != 3 && r.Ratio() > 0.3) {
+				t.Errorf("at %s, broker %d has %v, %v", delay, id, r, err)
+			}
+		}
+	}
+}
+
+func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
+	f := newFake(12)
+	m := f.monitor(t)
+	f.delays[3] = time.Hour
+	f.slow(t, m)
+	f.delays[3], f.delays[0], f.delays[4] = 0, 300*ms, 200*ms
+	for range 15 {
+		f.slow(t, m)
+	}
+	if got := f.slow(t, m); !strings.Contains(got, "0") || !strings.Contains(got, "4") || strings.Contains(got, "3") {
+		t.Error(got)
+	}
+}
+
+// wired is a cluster in real time, whose leaders take some time to answer.
+type wired struct {
+	*fake
+	answerTime func(state.BrokerID) time.Duration
+}
+
+func (wired) Now() time.Time { return time.Now() }
+
+func (wired) Sleep(_ context.Context, d time.Duration) error {
+	time.Sleep(d)
+	return nil
+}
+
+func (w wired) answer(leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+	time.Sleep(w.answerTime(leader))
+	offsets := map[state.TopicPartition]int64{}
+	for _, tp := range partitions {
+		offsets[tp] = time.Now().Add(-behind).UnixMilli()
+	}
+	return offsets, nil
+}
+
+func (w wired) LogEnds(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return w.answer(leader, partitions, 0)
+}
+
+func (w wired) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	return w.answer(leader, partitions, 5*ms)
+}
+
+func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
+	for _, distance := range []time.Duration{ms, 150 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			var late time.Duration
+			w := wired{newFake(12), func(leader state.BrokerID) time.Duration {
+				if leader == 3 {
+					return distance + late
+				}
+				return distance
+			}}
+			m := NewMonitor(w, w, true, 100*ms)
+			if err := m.MeasureBaseline(t.Context(), w.Snapshot, all); err != nil {
+				t.Fatal(err)
+			}
+			late = 500 * ms
+			readings, err := m.Measure(t.Context(), w.Snapshot, all)
+			for _, id := range all {
+				if got := readings[id].Delay; err != nil || (id == 3 && got != late) || (id != 3 && got > 15*ms) {
+					t.Errorf("%s away, broker %d has %s, %v", distance, id, got, err)
+				}
+			}
+		})
+	}
+}
+
 func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
 	f := newFake(12)
 	f.delays[3] = 400 * ms
@@ -139,7 +224,7 @@ func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
 	for _, id := range all {
 		f.delays[id] = 400 * ms
 	}
-	m := NewMonitor(f, f, 100*ms)
+	m := NewMonitor(f, f, false, 100*ms)
 	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all[:5]); err != nil {
 		t.Fatal(err)
 	}
@@ -211,13 +296,13 @@ func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
 func TestADelayThatCannotBeMeasuredIsAnError(t *testing.T) {
 	f := newFake(12)
 	f.err = errors.New("denied")
-	if err := NewMonitor(f, f, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, f.err) {
+	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, f.err) {
 		t.Errorf("without offsets: %v", err)
 	}
 	for _, p := range f.Partitions {
 		p.ISR = p.ISR[:2]
 	}
-	if err := NewMonitor(f, f, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, ErrNoFollowers) {
+	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, ErrNoFollowers) {
 		t.Errorf("with a follower out of sync: %v", err)
 	}
 }
@@ -244,7 +329,7 @@ func TestABaselineTakesNoMoreProbesThanItNeeds(t *testing.T) {
 		"interrupted":       {func(f *fake, m *Monitor) { m.clock = stopped{f} }, 1},
 	} {
 		f := newFake(12)
-		m := NewMonitor(f, f, 100*ms)
+		m := NewMonitor(f, f, false, 100*ms)
 		c.change(f, m)
 		began := f.now
 		m.MeasureBaseline(t.Context(), f.Snapshot, all)
@@ -275,7 +360,7 @@ func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
 func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
 	f := newFake(12)
 	f.delays[3] = time.Hour
-	if got := f.slow(t, NewMonitor(f, f, 5*time.Second)); got != "[3]" {
+	if got := f.slow(t, NewMonitor(f, f, false, 5*time.Second)); got != "[3]" {
 		t.Error(got)
 	}
 }
@@ -283,21 +368,12 @@ func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
 func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
 	f := newFake(12)
 	f.delays[3] = time.Hour
-	if readings, err := NewMonitor(f, f, ms).Measure(t.Context(), f.Snapshot, all); readings[3].Delay != time.Second {
+	if readings, err := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, all); readings[3].Delay != time.Second {
 		t.Errorf("%v, %v", readings, err)
 	}
 }
 
-func TestOnlyADelayAboveItsLimitIsMeasuredAgain(t *testing.T) {
-	m := NewMonitor(nil, nil, 100)
-	for _, c := range []struct {
-		sorted []time.Duration
-		again  bool
-	}{{[]time.Duration{100}, false}, {[]time.Duration{101}, true}, {[]time.Duration{0, 101}, true}, {[]time.Duration{0, 0, 101}, false}} {
-		if m.isInDoubt(samples{3: c.sorted}) != c.again {
-			t.Error(c.sorted)
-		}
-	}
+func TestOnlyADelayThatHasJustExceededItsLimitIsMeasuredAgain(t *testing.T) {
 	for delay, again := range map[time.Duration]bool{50 * ms: false, 150 * ms: true} {
 		f := newFake(12)
 		m := f.monitor(t)
@@ -305,6 +381,10 @@ func TestOnlyADelayAboveItsLimitIsMeasuredAgain(t *testing.T) {
 		began := f.now
 		if f.slow(t, m); f.now.Sub(began) >= confirmFor != again {
 			t.Errorf("at %s, it takes %s", delay, f.now.Sub(began))
+		}
+		began = f.now
+		if f.slow(t, m); f.now.Sub(began) >= confirmFor {
+			t.Errorf("at %s, the next one takes %s", delay, f.now.Sub(began))
 		}
 	}
 }

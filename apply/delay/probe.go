@@ -5,10 +5,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -25,35 +25,35 @@ type Clock interface {
 	Sleep(ctx context.Context, d time.Duration) error
 }
 
-// probe measures the write delay of some partitions once. All leaders are asked in step, so that
-// only one goroutine lets simulated time pass.
+// probe measures the write delay of some partitions once.
 type probe struct {
-	cluster Cluster
-	clock   Clock
-	longest time.Duration // it waits no longer, and reports that as the delay
+	cluster  Cluster
+	clock    Clock
+	realTime bool          // several goroutines can sleep on the clock at once
+	longest  time.Duration // it waits no longer, and reports that as the delay
 }
 
 // leaderProbe is the part of a probe that asks one leader.
 type leaderProbe struct {
-	leader  state.BrokerID
-	asked   []state.TopicPartition
-	began   time.Time                      // when the log ends arrived
-	ends    map[state.TopicPartition]int64 // of all partitions that the leader has reported
-	waiting map[state.TopicPartition]int64 // those of them that the high watermark has not reached
-	delays  map[state.TopicPartition]time.Duration
-	err     error
+	leader    state.BrokerID
+	asked     []state.TopicPartition
+	roundTrip time.Duration                  // of the request for the log ends
+	began     time.Time                      // when the log ends arrived
+	ends      map[state.TopicPartition]int64 // of all partitions that the leader has reported
+	waiting   map[state.TopicPartition]int64 // those of them that the high watermark has not reached
+	delays    map[state.TopicPartition]time.Duration
+	err       error
 }
 
 // measurement is the result of a probe. Partitions that could not be read are missing.
 type measurement struct {
-	ends   map[state.TopicPartition]int64
-	delays map[state.TopicPartition]time.Duration
+	ends       map[state.TopicPartition]int64
+	delays     map[state.TopicPartition]time.Duration
+	roundTrips map[state.BrokerID]time.Duration // of the leaders that have answered
 }
 
-const (
-	shortestPoll    = 10 * time.Millisecond
-	parallelLeaders = 64
-)
+// shortestPoll is the first pause between two readings of a high watermark.
+const shortestPoll = 10 * time.Millisecond
 
 // run measures partitions, by leader. It returns an error if it could measure none.
 func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition) (measurement, error) {
@@ -61,54 +61,72 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 	for _, id := range slices.Sorted(maps.Keys(partitions)) {
 		all = append(all, &leaderProbe{leader: id, asked: partitions[id], delays: map[state.TopicPartition]time.Duration{}})
 	}
-	began := p.clock.Now()
-	open := p.askAll(ctx, all, p.readEnds)
-	for len(open) > 0 {
-		// The pauses grow with the delay, which is then at most a quarter too high.
-		if err := p.clock.Sleep(ctx, shortestPoll+p.clock.Now().Sub(began)/4); err != nil {
-			return measurement{}, err
-		}
-		open = p.askAll(ctx, open, p.readWatermarks)
+	if p.realTime {
+		inParallel(all, func(l *leaderProbe) { p.follow(ctx, l) })
+	} else {
+		p.follow(ctx, all...) // only one goroutine can let simulated time pass, and requests take none of it
 	}
-	m := measurement{ends: map[state.TopicPartition]int64{}, delays: map[state.TopicPartition]time.Duration{}}
+	if err := ctx.Err(); err != nil {
+		return measurement{}, err
+	}
+	m := measurement{
+		ends:       map[state.TopicPartition]int64{},
+		delays:     map[state.TopicPartition]time.Duration{},
+		roundTrips: map[state.BrokerID]time.Duration{},
+	}
 	var err error
 	for _, l := range all {
 		maps.Copy(m.ends, l.ends)
 		maps.Copy(m.delays, l.delays)
+		if len(l.ends) > 0 {
+			m.roundTrips[l.leader] = l.roundTrip
+		}
 		err = cmp.Or(err, l.err)
 	}
 	if len(m.delays) > 0 {
-		return m, ctx.Err()
+		return m, nil
 	}
 	return m, err
 }
 
+// follow reads the log ends of some leaders, and then their high watermarks until these have caught up.
+// The leaders wait for each other's answers.
+func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
+	began := p.clock.Now()
+	leaders = p.askAll(ctx, leaders, p.readEnds)
+	// The pauses grow with the delay, which is then at most a quarter too high.
+	for len(leaders) > 0 && p.clock.Sleep(ctx, shortestPoll+p.clock.Now().Sub(began)/4) == nil {
+		leaders = p.askAll(ctx, leaders, p.readWatermarks)
+	}
+}
+
 // askAll asks leaders in parallel, and returns those with partitions that still wait.
 func (p probe) askAll(ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe)) []*leaderProbe {
-	var group errgroup.Group
-	group.SetLimit(parallelLeaders)
+	limited, cancel := context.WithTimeout(ctx, 2*p.longest)
+	defer cancel()
+	inParallel(leaders, func(l *leaderProbe) { ask(limited, l) })
+	return lists.Filter(leaders, func(l *leaderProbe) bool { return len(l.waiting) > 0 })
+}
+
+func inParallel(leaders []*leaderProbe, do func(*leaderProbe)) {
+	var group sync.WaitGroup
 	for _, l := range leaders {
-		group.Go(func() error {
-			limited, cancel := context.WithTimeout(ctx, 2*p.longest)
-			defer cancel()
-			ask(limited, l)
-			return nil
-		})
+		group.Go(func() { do(l) })
 	}
-	_ = group.Wait() // each leader keeps its own error
-	return slices.DeleteFunc(slices.Clone(leaders), func(l *leaderProbe) bool { return len(l.waiting) == 0 })
+	group.Wait()
 }
 
 func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 	asked := p.clock.Now()
 	l.ends, l.err = p.cluster.LogEnds(ctx, l.leader, l.asked)
 	l.began = p.clock.Now()
+	l.roundTrip = l.began.Sub(asked)
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
 		p.compare(ctx, l, 0)
 		return
 	}
-	if isSilent := l.began.Sub(asked) >= p.longest; isSilent { // its producers get no answer either
+	if isSilent := l.roundTrip >= p.longest; isSilent { // its producers get no answer either
 		for _, tp := range l.asked {
 			l.delays[tp] = p.longest
 		}

@@ -59,7 +59,7 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 	} {
 		f := newFake(6)
 		f.delays[0] = delay
-		m, err := probe{f, f, time.Second}.run(t.Context(), twoLeaders)
+		m, err := probe{f, f, false, time.Second}.run(t.Context(), twoLeaders)
 		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
 			t.Errorf("at %s: %v, %v", delay, m, err)
 		}
@@ -78,7 +78,7 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 		"the watermarks hang":       {failing{marks: errDenied, hangs: time.Second}, time.Second, nil},
 	} {
 		c.cluster.fake = newFake(6)
-		m, err := probe{c.cluster, c.cluster, time.Second}.run(t.Context(), firstOnly)
+		m, err := probe{c.cluster, c.cluster, false, time.Second}.run(t.Context(), firstOnly)
 		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %v, %v", name, m.delays, err)
 		}
@@ -87,7 +87,7 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 
 func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 	f := newFake(6)
-	m, err := probe{failing{fake: f, marks: errDenied}, f, time.Second}.run(t.Context(), twoLeaders)
+	m, err := probe{failing{fake: f, marks: errDenied}, f, false, time.Second}.run(t.Context(), twoLeaders)
 	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
 		t.Errorf("%v, %v", m.delays, err)
 	}
@@ -96,7 +96,7 @@ func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 	f := newFake(6)
 	l := &leaderProbe{began: f.now, waiting: map[state.TopicPartition]int64{orders(0): 0}, delays: map[state.TopicPartition]time.Duration{}}
-	if (probe{failing{fake: f, marks: errDenied}, f, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
+	if (probe{failing{fake: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
 		t.Error(l.delays)
 	}
 }
@@ -110,11 +110,7 @@ func TestAnInterruptedProbeFails(t *testing.T) {
 	f := newFake(6)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (probe{f, f, time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
+	if _, err := (probe{f, f, false, time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
 		t.Errorf("during its requests: %v", err)
-	}
-	f.delays[0] = time.Hour
-	if _, err := (probe{f, stopped{f}, time.Second}).run(t.Context(), firstOnly); !errors.Is(err, context.Canceled) {
-		t.Errorf("between them: %v", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -82,33 +83,35 @@ func (s *sampler) note(now time.Time, m measurement) {
 	}
 }
 
-// byBroker returns the longest delay among the partitions of each broker. A write waits for all
-// replicas in sync, so one slow broker shows in the partitions of many. A partition that is slower
-// than usual plus allowed therefore counts fully only for those of its brokers with the most such
-// partitions, or nearly as many. For the others it counts as half of allowed: they are not slowed, but hardly speed up.
-func byBroker(
-	m measurement, partitions map[state.TopicPartition]*state.Partition, usual, allowed time.Duration,
+// attribution decides which brokers cause the delays of partitions. A write waits for all replicas in sync,
+// so one slow broker shows in the partitions of many.
+//
+// It has for each broker the sum of its partitions' delays beyond the harmless one. That is a moving sum,
+// since one probe sees too few writes.
+type attribution map[state.BrokerID]time.Duration
+
+// byBroker adds a probe, and returns the longest delay among the partitions of each broker. A delay above
+// harmless counts only for those of the partition's brokers with the highest sum, or nearly as much.
+func (excess attribution) byBroker(
+	delays map[state.TopicPartition]time.Duration, partitions map[state.TopicPartition]*state.Partition, harmless time.Duration,
 ) map[state.BrokerID]time.Duration {
-	threshold := usual + allowed
-	slow := map[state.BrokerID]int{}
-	for tp, delay := range m.delays {
+	for id := range excess {
+		excess[id] -= excess[id] / 5
+	}
+	for tp, delay := range delays {
 		for _, id := range partitions[tp].ISR {
-			if delay > threshold {
-				slow[id]++
-			}
+			excess[id] += max(delay-harmless, 0)
 		}
 	}
 	longest := map[state.BrokerID]time.Duration{}
-	for tp, delay := range m.delays {
-		most := 0
-		for _, id := range partitions[tp].ISR {
-			most = max(most, slow[id])
-		}
-		for _, id := range partitions[tp].ISR {
-			if delay <= threshold || 4*slow[id] > 3*most {
+	for tp, delay := range delays {
+		isr := partitions[tp].ISR
+		most := slices.Max(lists.Map(isr, func(id state.BrokerID) time.Duration { return excess[id] }))
+		for _, id := range isr {
+			if isCause := 4*excess[id] > 3*most; isCause {
 				longest[id] = max(longest[id], delay)
 			} else {
-				longest[id] = max(longest[id], allowed/2)
+				longest[id] = max(longest[id], min(delay, harmless))
 			}
 		}
 	}

@@ -81,44 +81,12 @@ func TestAHigherLogEndOrADelayShowsAWrite(t *testing.T) {
 		"a delay":           {[]int64{7}, 1, true},
 	} {
 		f := newFake(1)
-		s := NewMonitor(f, f, 100*ms).sampler
+		s := NewMonitor(f, f, false, 100*ms).sampler
 		for _, end := range c.ends {
-			s.note(f.now, measurement{map[state.TopicPartition]int64{orders(0): end}, map[state.TopicPartition]time.Duration{orders(0): c.delay}})
+			s.note(f.now, measurement{ends: map[state.TopicPartition]int64{orders(0): end}, delays: map[state.TopicPartition]time.Duration{orders(0): c.delay}})
 		}
 		if s.written[orders(0)].Equal(f.now) != c.written || s.lastWrite.Equal(f.now) != c.written {
 			t.Error(name)
-		}
-	}
-}
-
-func TestASlowPartitionCountsFullyForTheBrokersWithMostOfThem(t *testing.T) {
-	const usual, allowed = 20, 100
-	type partition struct {
-		leader, follower state.BrokerID
-		delay            time.Duration
-	}
-	for name, c := range map[string]struct {
-		partitions []partition
-		want       []time.Duration // by broker
-	}{
-		"none is slow":        {[]partition{{0, 1, 120}, {0, 2, 110}}, []time.Duration{120, 120, 110}},
-		"one is slow":         {[]partition{{0, 1, 121}, {0, 2, 120}}, []time.Duration{121, 121, 120}},
-		"one broker has most": {[]partition{{0, 1, 121}, {2, 0, 300}, {1, 2, 60}}, []time.Duration{300, 60, 60}},
-		"a near one beside":   {append(slices.Repeat([]partition{{0, 1, 200}}, 40), partition{0, 2, 200}, partition{1, 2, 110}), []time.Duration{200, 200, 110}},
-		"a quick one beside":  {[]partition{{0, 1, 200}, {0, 1, 200}, {0, 2, 10}}, []time.Duration{200, 200, 10}},
-		"three of four":       {append(slices.Repeat([]partition{{0, 1, 200}}, 3), partition{0, 2, 200}), []time.Duration{200, allowed / 2, allowed / 2}},
-		"four of five":        {append(slices.Repeat([]partition{{0, 1, 200}}, 4), partition{0, 2, 200}), []time.Duration{200, 200, allowed / 2}},
-	} {
-		m := measurement{delays: map[state.TopicPartition]time.Duration{}}
-		partitions := map[state.TopicPartition]*state.Partition{}
-		for i, p := range c.partitions {
-			m.delays[orders(int32(i))] = p.delay
-			partitions[orders(int32(i))] = &state.Partition{ISR: []state.BrokerID{p.leader, p.follower}}
-		}
-		for range 20 { // in any order of the maps
-			if got := byBroker(m, partitions, usual, allowed); !slices.Equal([]time.Duration{got[0], got[1], got[2]}, c.want) {
-				t.Fatalf("%s: %v", name, got)
-			}
 		}
 	}
 }

@@ -5,6 +5,7 @@
 //	window.go     which moves start now
 //	throttles.go  their throttles, as package throttle chooses them
 //	pacer.go      lets the rates follow the write delay; traffic.go measures producers
+//	progress.go   reports how far the moves of both kinds are
 //	handover.go   elects the planned leader at the start of a copy
 //	writes.go     keeps their partitions writable
 //	space.go      keeps them from filling a disk

@@ -34,17 +34,16 @@ type MoveLogDir struct {
 	disks    *disks.Disks
 	settings *settings.Settings
 
-	reassign *Reassign // has the throttle's limit, which signals change
+	reassign *Reassign // has the rates, the pacer and the progress of both kinds
 	moves    []*dirMove
 	byTask   map[*step.Task]*dirMove
 	brokers  map[state.BrokerID]*dirBroker
 	measured time.Time
-	progress progressReporter
 }
 
 var _ step.Copier = (*MoveLogDir)(nil)
 
-// NewMoveLogDir returns the kind for one run. It shares the throttle of reassign.
+// NewMoveLogDir returns the kind for one run. It shares the rates of reassign, whose tasks must be made first.
 func NewMoveLogDir(
 	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, reassign *Reassign,
 ) *MoveLogDir {
@@ -56,6 +55,7 @@ type dirMove struct {
 	*step.Task
 	replica   disks.Replica
 	size      int64       // of the replica, as last read
+	arrived   int64       // bytes in the target log dir
 	source    sample      // its size at the start of the present trafficWindow
 	writeRate int64       // bytes per second. Retention stops during the move, so the size shows it
 	leastLeft int64       // the least that was left to copy so far
@@ -69,7 +69,8 @@ type dirBroker struct {
 	advanced  time.Time   // when one of the moves last started or got closer to its end
 	stalled   *event.Hold // of a move in flight, for which the next ones wait
 	throttled bool        // a move has started, or is about to
-	produced  int64       // the part of the throttle that producers use up
+	rate      string      // the throttle that the last round has asked for
+	copied    int64       // bytes that its moves have copied in this run
 }
 
 func (*MoveLogDir) Info() step.Info {
@@ -108,6 +109,8 @@ func (k *MoveLogDir) Tasks(steps []*plans.Step) []*step.Task {
 			k.add(&step.Task{DirMove: &m, Status: step.Submitted, Accepted: true})
 		}
 	}
+	k.reassign.pacer.dirMoves = k.moves
+	k.reassign.progress.dirMoves = k.moves
 	return lists.Map(k.moves, func(m *dirMove) *step.Task { return m.Task })
 }
 
@@ -154,7 +157,22 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 			k.measure(k.byTask[t])
 		}
 	}
+	k.noteCopied()
 	return k.session.StopReason()
+}
+
+// noteCopied reports to the gate how much each broker has copied, up to the last reading.
+func (k *MoveLogDir) noteCopied() {
+	copied := map[temporary.Key]int64{}
+	for id, b := range k.brokers {
+		copied[temporary.LogDirRateKey(id)] = -1
+		if b.answered {
+			copied[temporary.LogDirRateKey(id)] = b.copied
+		}
+	}
+	if rates := k.reassign.throttles.rates; rates != nil {
+		rates.NoteCopied(k.measured, copied)
+	}
 }
 
 // measure updates a move by the last reading.
@@ -163,6 +181,12 @@ func (k *MoveLogDir) measure(m *dirMove) {
 	if log.Dir != nil {
 		m.size = log.Bytes
 	}
+	arrived := log.FutureBytes
+	if log.Dir != nil && log.Dir.Path == m.DirMove.To {
+		arrived = m.size
+	}
+	k.brokers[m.replica.Broker].copied += max(arrived-m.arrived, 0)
+	m.arrived = arrived
 	k.disks.Claim(m.replica, log.Future, m.size)
 	if log.Future == nil {
 		return
@@ -241,23 +265,10 @@ func (k *MoveLogDir) Ended(tasks []*step.Task) error {
 			ended[t.Status] = append(ended[t.Status], *t.DirMove)
 		}
 	}
-	k.reportProgress()
 	if err := recordLogDirMoves(k.session, journal.KindEnded, ended[step.Succeeded]); err != nil {
 		return err
 	}
 	return recordLogDirMoves(k.session, journal.KindLost, ended[step.Failed])
-}
-
-// reportProgress takes over the progress bar once no move between brokers has it.
-func (k *MoveLogDir) reportProgress() {
-	if len(k.moves) == 0 || slices.ContainsFunc(k.reassign.moves, func(m *move) bool { return m.Active() }) {
-		return
-	}
-	var p event.Progress
-	for _, m := range k.moves {
-		addProgress(&p, m.Status, m.size, k.disks.Logs[m.replica].FutureBytes)
-	}
-	k.progress.report(k.session, p)
 }
 
 func (k *MoveLogDir) Gate(t *step.Task) *event.Hold {
@@ -281,7 +292,6 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Hold {
 // Admit starts one move per broker, or several small ones. Retention stops for each replica
 // that moves, so none should wait for its turn in Kafka.
 func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
-	k.addProducers()
 	inFlight := lists.Filter(k.moves, func(m *dirMove) bool { return m.Status == step.Submitted })
 	queued := map[state.BrokerID]time.Duration{}
 	for _, m := range inFlight {
@@ -296,8 +306,11 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		if t.TooLong || isBusy || !k.disks.Fits(to, m.size) {
 			continue
 		}
+		if rates := k.reassign.throttles.rates; rates != nil {
+			rates.Inherit(nil)
+		}
 		k.brokers[id].throttled = true
-		if k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.rateOf(id), id) {
+		if k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.brokers[id].rate, id) {
 			continue
 		}
 		queued[id] += k.timeToCopy(m)
@@ -333,7 +346,7 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	}
 	// After a cancel, retention can take five minutes to run (log.retention.check.interval.ms).
 	const horizon = 2 * 5 * 60 // seconds
-	seconds := min(horizon, (m.size-log.FutureBytes)/cmp.Or(k.limit(), schedule.Unthrottled))
+	seconds := min(horizon, (m.size-log.FutureBytes)/cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled))
 	if growth := m.writeRate * seconds; log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
 			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
@@ -378,39 +391,39 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 // limit returns the throttle in bytes per second, or 0 if there is none.
 func (k *MoveLogDir) limit() int64 { return k.reassign.throttles.ceiling() }
 
-func (k *MoveLogDir) rateOf(id state.BrokerID) string {
-	return strconv.FormatInt(k.limit()+k.brokers[id].produced, 10)
+// rateOf returns the bytes per second at which the gate lets a broker copy, or 0 if there is no throttle.
+func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
+	if k.limit() == 0 {
+		return 0
+	}
+	return k.reassign.throttles.rates.Of(id)
 }
 
-// addProducers raises each throttle by what producers write to the moving replicas, since the
-// copy has to read that, too.
-func (k *MoveLogDir) addProducers() {
-	produced := map[state.BrokerID]int64{}
-	for _, m := range k.moves {
-		if m.Status == step.Submitted {
-			produced[m.replica.Broker] += m.writeRate
-		}
-	}
-	for id, b := range k.brokers {
-		noise := k.limit() / 10 // not worth a write
-		if change := produced[id] - b.produced; change > noise || change < -noise {
-			b.produced = produced[id]
-		}
-	}
-}
-
+// Temporary asks for the throttle of each broker that moves replicas, or is about to. What producers
+// write to them comes on top, since the copy has to read that, too.
 func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
+	writeRates := map[state.BrokerID]int64{}
+	awaited := map[state.BrokerID]bool{}
 	for _, m := range k.moves {
 		id := m.replica.Broker
 		inFlight := m.Status == step.Submitted && k.startedByUs(m)
 		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
-		raisedForProducers := k.brokers[id].produced > 0 && k.limit() > 0
-		hasNewRate := k.job.ThrottleGiven || k.brokers[id].throttled || raisedForProducers
 		switch {
-		case inFlight && !hasNewRate:
+		case k.limit() > 0 && (inFlight || next):
+			writeRates[id] += m.writeRate
+			awaited[id] = awaited[id] || next
+		case inFlight && !k.job.ThrottleGiven:
 			wanted.Keep(temporary.LogDirRateKey(id)) // the rate of the earlier run that started it
-		case (inFlight || next) && k.limit() > 0:
-			wanted[temporary.LogDirRateKey(id)] = temporary.Want{Value: k.rateOf(id), Steered: k.brokers[id].produced > 0}
+		}
+	}
+	if k.limit() > 0 {
+		for key, rate := range k.reassign.throttles.rates.LogDirThrottles(k.session.View.At, writeRates) {
+			id, _ := key.Broker()
+			b := k.brokers[id]
+			if !awaited[id] || !k.reassign.throttles.isOnItsWay(key, b.rate, id) {
+				b.rate = strconv.FormatInt(rate, 10)
+			}
+			wanted[key] = temporary.Want{Value: b.rate, Steered: k.reassign.throttles.isSteered(b.rate)}
 		}
 	}
 	for _, m := range k.moves {

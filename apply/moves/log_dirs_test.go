@@ -33,13 +33,17 @@ func dirMoveOf(partition int32) plans.LogDirMove {
 	return plans.LogDirMove{TopicPartition: tp, Broker: 1, From: "/a", To: "/b", Bytes: new(int64(100)), Cause: "broker.1"}
 }
 
+func newMoveLogDir(f *Fixture) *MoveLogDir {
+	reassign := newReassign(f)
+	reassign.Tasks(nil)
+	return NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, reassign)
+}
+
 func newDirFixture(t *testing.T) *dirFixture {
 	f := &dirFixture{Fixture: NewFixture(t, "1", "1")}
 	f.Limits.Throttle.BytesPerSecond = 10
 	f.from, f.to = f.AddLogDir(1)
-	reassign := newReassign(f.Fixture)
-	reassign.Tasks(nil)
-	f.kind = NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, reassign)
+	f.kind = newMoveLogDir(f.Fixture)
 	TasksOf(f.kind, &plans.Step{Kind: plans.MoveLogDir, LogDirMoves: []plans.LogDirMove{dirMoveOf(0), dirMoveOf(1)}})
 	f.first = f.kind.moves[0]
 	f.second = f.kind.moves[1]
@@ -114,13 +118,12 @@ func TestTheLogDirThrottleFollowsTheProducers(t *testing.T) {
 	for _, c := range []struct {
 		produced int64
 		want     string
-	}{{1, "10"}, {10, "20"}, {9, "20"}, {3, "13"}} {
+	}{{0, "10"}, {10, "20"}, {9, "20"}, {3, "13"}} {
 		f.copiedAfter(time.Second, 0, size)
 		size += c.produced * int64(trafficWindow/time.Second)
 		f.copiedAfter(trafficWindow-time.Second, 0, size)
-		f.Admitted(f.kind)
 		Expect(t, "write rate", f.first.writeRate, c.produced)
-		Expect(t, "throttle", f.kind.rateOf(1), c.want)
+		Expect(t, "throttle", WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
 	}
 }
 
@@ -128,7 +131,7 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 	for name, c := range map[string]struct {
 		status                                       step.Status
 		foreign, admitted, flag, unlimited, stopping bool
-		produced                                     int64
+		produced, earlier                            int64
 		stuck                                        *event.Hold
 		want                                         string
 	}{
@@ -137,7 +140,7 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		"pending at a stop":   {admitted: true, stopping: true, want: "restore"},
 		"in flight":           {status: step.Submitted, admitted: true, want: "10"},
 		"of another tool":     {status: step.Submitted, admitted: true, foreign: true, want: "restore"},
-		"of an earlier run":   {status: step.Submitted, want: "keep"},
+		"of an earlier run":   {status: step.Submitted, earlier: 4, want: "4"},
 		"with -throttle":      {status: step.Submitted, flag: true, want: "10"},
 		"with -throttle none": {status: step.Submitted, flag: true, unlimited: true, want: "restore"},
 		"with producers":      {status: step.Submitted, produced: 5, want: "15"},
@@ -152,11 +155,14 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		if c.unlimited {
 			f.setThrottle(0)
 		}
+		if c.earlier > 0 {
+			f.kind.reassign.throttles.rates.Inherit(map[temporary.Key]int64{temporary.LogDirRateKey(1): c.earlier})
+		}
 		f.second.Status = step.Succeeded
 		f.first.Status = c.status
 		f.first.stuck = c.stuck
 		f.broker.throttled = c.admitted
-		f.broker.produced = c.produced
+		f.first.writeRate = c.produced
 		f.ThrottleGiven = c.flag
 		f.Stopping = c.stopping
 		Expect(t, name, WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
@@ -260,14 +266,14 @@ func TestWhichBrokersAreAskedForTheirLogDirs(t *testing.T) {
 func TestLogDirMovesAreTakenOverUntilTheyEnd(t *testing.T) {
 	f := newDirFixture(t)
 	f.start()
-	watched := NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, nil).Tasks(nil)[0]
+	watched := newMoveLogDir(f.Fixture).Tasks(nil)[0]
 	Expect(t, "by another plan", watched.Status, step.Submitted)
 	Expect(t, "address", watched.Address, "broker.1")
 	Expect(t, "topic", watched.Topic, "orders")
 
 	s := &plans.Step{LogDirMoves: []plans.LogDirMove{dirMoveOf(0), dirMoveOf(1)}}
 	s.LogDirMoves[1].InFlight = true
-	tasks := (NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, nil)).Tasks([]*plans.Step{s})
+	tasks := newMoveLogDir(f.Fixture).Tasks([]*plans.Step{s})
 	Expect(t, "tasks of a plan that has it", len(tasks), 2)
 	Expect(t, "in the journal", tasks[0].Status, step.Submitted)
 	Expect(t, "in flight in the plan", tasks[1].Status, step.Submitted)
@@ -278,6 +284,7 @@ func TestLogDirMovesAreTakenOverUntilTheyEnd(t *testing.T) {
 	Expect(t, "recorded ends", len(f.Recorded.Last.LogDirMoves), 1)
 	Expect(t, "left in the journal", len(f.Recorded.LogDirMoves), 0)
 	Expect(t, "claims", len(f.to.Claims), 0)
+	f.Must(f.kind.reassign.Ended(nil))
 	ExpectText(t, "progress", f.Said(event.Progressed), "2 of 2")
 }
 
@@ -310,7 +317,7 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 	} {
 		f := NewFixture(t, "1")
 		f.Disks.Store(nil, state.BrokerLogDirs{Broker: 1, Dirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}})
-		k := NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, nil)
+		k := newMoveLogDir(f)
 		m := TaskOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{{TopicPartition: Orders0, Broker: 1, From: "/a", To: "/b"}}})
 		k.byTask[m].size = 100
 		s := &scene{f, k.brokers[1], f.Disks.Dir(1, "/b"), disks.ReplicaLog{Dir: f.Disks.Dir(1, "/a")}}

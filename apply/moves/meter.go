@@ -2,7 +2,6 @@ package moves
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/session"
 	"ballast/apply/step"
-	"ballast/apply/throttle"
+	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/schedule"
@@ -34,7 +33,6 @@ type meter struct {
 	sized        time.Time                      // when the leaders were last asked
 
 	received, sent map[state.BrokerID]int64 // bytes of this run's copies
-	progress       progressReporter
 }
 
 // copyProgress is how far the copies of a move are.
@@ -118,6 +116,9 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 		if p := job.Initial.Partition(mv.Partition()); p != nil && p.Skipped > 0 {
 			mv.untiered = p.CopySize()
 		}
+		if p := s.View.Partition(mv.Partition()); p != nil && mv.Finished() {
+			m.updateCopies(mv, p) // progress also counts the bytes of earlier runs
+		}
 	}
 	m.updateMoves()
 	return m
@@ -173,8 +174,9 @@ func (m *meter) measure(often bool) bool {
 	return true
 }
 
-// copied returns the bytes that each broker has received and sent, up to the last reading.
-func (m *meter) copied() throttle.Copied {
+// copied returns the bytes that each broker has received and sent up to the last reading, by its
+// throttle. They are -1 for both ends of a copy whose receiver has not answered.
+func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.moves {
 		for _, id := range mv.receivers {
@@ -192,7 +194,16 @@ func (m *meter) copied() throttle.Copied {
 			mv.counted[id] = bytes
 		}
 	}
-	return throttle.Copied{At: m.measured, Received: maps.Clone(m.received), Sent: maps.Clone(m.sent), Unknown: unknown}
+	bytes := map[temporary.Key]int64{}
+	for _, id := range m.brokers {
+		received, sent := m.received[id], m.sent[id]
+		if slices.Contains(unknown, id) {
+			received, sent = -1, -1
+		}
+		bytes[temporary.BrokerKey(id, state.FollowerRate)] = received
+		bytes[temporary.BrokerKey(id, state.LeaderRate)] = sent
+	}
+	return bytes
 }
 
 func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
@@ -394,15 +405,4 @@ func (m *meter) warnOfBacklogs() {
 	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
 	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). Check the network and the disks of their brokers",
 		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
-}
-
-// reportProgress reports how far the moves are. It returns the pace with their rate.
-func (m *meter) reportProgress(pace throttle.Pace) throttle.Pace {
-	p := event.Progress{Pace: pace}
-	for _, mv := range m.moves {
-		addProgress(&p, mv.Status, mv.total(), mv.arrived)
-	}
-	m.progress.report(m.session, p)
-	pace.Rate = m.progress.rate
-	return pace
 }

@@ -3,6 +3,7 @@ package moves
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,13 +17,14 @@ import (
 	"ballast/state"
 )
 
-// pacer measures the write delay of the brokers that copy, and lets their rates follow it.
+// pacer measures the write delay of the brokers that copy, also between their log dirs, and lets their rates follow it.
 // It also knows what limits the run.
 type pacer struct {
 	session *session.Session
 	job     *step.Job
 
 	moves     []*move
+	dirMoves  []*dirMove
 	throttles *throttles
 	monitor   *delay.Monitor // nil if the run uses the fixed throttle
 	began     bool           // the baseline was measured, or that has failed
@@ -30,13 +32,16 @@ type pacer struct {
 	writeDelay *throttle.Report // nil until producers were measured during a copy
 	delay      *float64         // seconds, of the slowest broker
 	measured   time.Time
-	unmeasured bool      // the run has warned that measurements fail
-	recorded   time.Time // when the journal last got the pace
+	unmeasured bool             // the run has warned that measurements fail
+	atLowest   []state.BrokerID // the run has warned that these are at the lowest rate
+	recorded   time.Time        // when the journal last got the pace
 }
 
 const (
 	// unmeasuredAfter is how long measurements can fail before the run says so.
 	unmeasuredAfter = 30 * time.Second
+	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
+	lowestRateFor = 5 * time.Minute
 	// paceEvery is how often the journal gets the pace, for `ballast status`.
 	paceEvery = 15 * time.Second
 )
@@ -55,13 +60,16 @@ func (p *pacer) measure() {
 }
 
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
-	planned := lists.Filter(p.moves, func(m *move) bool { return m.Step != nil && !m.Finished() && len(m.receivers) > 0 })
+	isPlanned := func(t *step.Task) bool { return t.Step != nil && !t.Finished() }
+	planned := p.brokersOf(
+		lists.Filter(p.moves, func(m *move) bool { return isPlanned(m.Task) && len(m.receivers) > 0 }),
+		lists.Filter(p.dirMoves, func(m *dirMove) bool { return isPlanned(m.Task) }))
 	p.began = true
 	if len(planned) == 0 {
 		return
 	}
-	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.job.Limits.MaxWriteDelay.Duration())
-	switch err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, p.brokersOf(planned)); {
+	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), p.job.Limits.MaxWriteDelay.Duration())
+	switch err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned); {
 	case p.session.StopReason() != nil:
 	case errors.Is(err, delay.ErrNoFollowers):
 		p.session.Emit(event.Event{
@@ -80,12 +88,15 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 }
 
 func (p *pacer) steer(rates *throttle.Rates) {
-	copying := lists.Filter(p.moves, func(m *move) bool { return p.throttles.listed[m] != nil })
+	copying := p.brokersOf(
+		lists.Filter(p.moves, func(m *move) bool { return p.throttles.listed[m] != nil }),
+		lists.Filter(p.dirMoves, func(m *dirMove) bool { return m.Status == step.Submitted }))
 	if len(copying) == 0 {
+		p.atLowest = nil
 		p.measured = p.session.Clock.Now()
 		return
 	}
-	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, p.brokersOf(copying))
+	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, copying)
 	now := p.session.Clock.Now()
 	if err != nil {
 		p.delay = nil
@@ -97,8 +108,24 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	}
 	rates.Steer(now, readings)
 	p.report(readings, now.Sub(p.measured))
+	p.warnOfLowestRate(rates.AtLowestRate(now, lowestRateFor), readings)
 	p.measured = now
 	p.unmeasured = false
+}
+
+// warnOfLowestRate names the brokers that have been at the lowest rate for long, once per such time.
+func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.BrokerID]delay.Reading) {
+	for _, id := range state.Without(brokers, p.atLowest) {
+		p.session.Emit(event.Event{
+			Kind:    event.Warning,
+			Brokers: []state.BrokerID{id},
+			Message: fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, because its write delay stays high: %d ms now, and %d ms "+
+				"before the copies. Check its load, network and disks. To copy faster anyway, stop the run, "+
+				"raise max_write_delay (now %s), and run `ballast apply -resume`",
+				id, lowestRateFor.Minutes(), readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds(), p.job.Limits.MaxWriteDelay.Duration()),
+		})
+	}
+	p.atLowest = brokers
 }
 
 // report adds readings to the run's report, unless the brokers have no producers.
@@ -115,12 +142,15 @@ func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Du
 	if p.writeDelay == nil {
 		p.writeDelay = &throttle.Report{Before: p.monitor.Baseline().Seconds()}
 	}
-	_, slowed := p.throttles.rates.Limit()
+	_, slowed := p.throttles.rates.Limit(p.session.Clock.Now())
 	p.writeDelay.Add(slowest, lasted, slowed)
 }
 
-// brokersOf returns the live brokers that receive some copies, or can send them.
-func (p *pacer) brokersOf(moves []*move) (brokers []state.BrokerID) {
+// brokersOf returns the live brokers that receive some copies, can send them, or move them between their log dirs.
+func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.BrokerID) {
+	for _, m := range dirMoves {
+		brokers = state.Union(brokers, m.replica.Broker)
+	}
 	for _, m := range moves {
 		brokers = state.Union(state.Union(brokers, m.sources...), m.receivers...)
 	}
@@ -129,7 +159,7 @@ func (p *pacer) brokersOf(moves []*move) (brokers []state.BrokerID) {
 
 // pace returns what limits the run now, without its rate.
 func (p *pacer) pace() throttle.Pace {
-	pace := throttle.Pace{WriteDelay: p.delay}
+	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
 	var held *event.Hold
 	anyReady := false
 	for _, m := range p.moves {
@@ -143,7 +173,7 @@ func (p *pacer) pace() throttle.Pace {
 	}
 	slices.SortFunc(pace.Behind, state.TopicPartition.Compare)
 	if p.throttles.rates != nil {
-		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit()
+		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
 	if held != nil && !anyReady && pace.LimitedBy != throttle.ByProducers {
 		pace.LimitedBy = throttle.ByGate
@@ -157,7 +187,8 @@ func (p *pacer) recordPace(pace throttle.Pace) error {
 	if p.recorded.IsZero() {
 		p.recorded = p.session.View.At
 	}
-	if p.session.View.At.Sub(p.recorded) < paceEvery || !slices.ContainsFunc(p.moves, func(m *move) bool { return m.Active() }) {
+	anyLeft := slices.ContainsFunc(p.moves, (*move).Active) || slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
+	if p.session.View.At.Sub(p.recorded) < paceEvery || !anyLeft {
 		return nil
 	}
 	p.recorded = p.session.View.At

@@ -185,7 +185,7 @@ func TestTheLiveBrokersAtBothEndsOfCopiesAreMeasured(t *testing.T) {
 	f := NewFixture(t, "1,2", "1,4")
 	k := planMoves(f, "1,3", "1,5")
 	f.View.Alive[4] = false
-	Expect(t, "brokers", state.SameSet(k.pacer.brokersOf(k.moves), ParseBrokers("1,2,3,5")), true)
+	Expect(t, "brokers", state.SameSet(k.pacer.brokersOf(k.moves, nil), ParseBrokers("1,2,3,5")), true)
 }
 
 func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
@@ -194,10 +194,10 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 		first, second step.Task
 		want          throttle.Limit
 	}{
-		"the first is ready":     {step.Task{}, held, throttle.ByCeiling},
+		"the first is ready":     {step.Task{}, held, ""},
 		"the other is blocked":   {held, step.Task{Blocked: true}, throttle.ByGate},
 		"the other is in flight": {held, step.Task{Status: step.Submitted}, throttle.ByGate},
-		"a stalled copy":         {step.Task{Status: step.Submitted, Hold: held.Hold}, step.Task{Blocked: true}, throttle.ByCeiling},
+		"a stalled copy":         {step.Task{Status: step.Submitted, Hold: held.Hold}, step.Task{Blocked: true}, ""},
 	} {
 		p := planMoves(NewFixture(t, "1,2")).pacer
 		p.moves = []*move{{Task: &c.first}, {Task: &c.second}}

@@ -7,6 +7,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/session"
 	"ballast/apply/step"
+	"ballast/apply/throttle"
 	"ballast/internal/phrase"
 )
 
@@ -25,19 +26,29 @@ func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
 	}
 }
 
-// progressReporter reports how far some moves are, with their rate.
+// progressReporter reports how far the moves of both kinds are, with their rate.
 type progressReporter struct {
+	moves    []*move
+	dirMoves []*dirMove
+
 	reported     time.Time
 	reportedDone int
 	rate         float64  // bytes per second in the last event; 0 while nothing moves
 	samples      []sample // of the last rateWindow
 }
 
-// report sends at most one event per second.
-func (pr *progressReporter) report(s *session.Session, p event.Progress) {
+// report sends at most one event per second. The pace lacks its rate.
+func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	now := s.View.At
-	if p.Moves == 0 || now.Sub(pr.reported) < time.Second {
+	if len(pr.moves)+len(pr.dirMoves) == 0 || now.Sub(pr.reported) < time.Second {
 		return
+	}
+	p := event.Progress{Pace: pace}
+	for _, m := range pr.moves {
+		addProgress(&p, m.Status, m.total(), m.arrived)
+	}
+	for _, m := range pr.dirMoves {
+		addProgress(&p, m.Status, m.size, m.arrived)
 	}
 	pr.reported = now
 	pr.rate = 0

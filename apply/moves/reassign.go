@@ -43,6 +43,7 @@ type Reassign struct {
 	window    *window
 	throttles *throttles
 	pacer     *pacer
+	progress  *progressReporter
 	space     *spaceGuard
 	writes    *writeGuard
 }
@@ -121,6 +122,7 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.moves)
 	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter, rates: k.throttles.rates}
 	k.pacer = &pacer{session: k.session, job: k.job, moves: k.moves, throttles: k.throttles}
+	k.progress = &progressReporter{moves: k.moves}
 	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
 	k.writes = newWriteGuard(k.session, k.job, k.settings)
 	return tasks
@@ -136,7 +138,7 @@ func (k *Reassign) newMove(t *step.Task) *move {
 
 func (k *Reassign) Read([]*step.Task) error {
 	if rates := k.throttles.rates; k.meter.measure(rates != nil && rates.Gated()) && rates != nil {
-		rates.NoteCopied(k.meter.copied())
+		rates.NoteCopied(k.meter.measured, k.meter.copied())
 	}
 	k.pacer.measure()
 	if err := k.session.StopReason(); err != nil {
@@ -175,7 +177,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
 }
 
-// Ended writes down which moves of ours are over, and reports the progress.
+// Ended writes down which moves of ours are over, and reports the progress of both kinds of move.
 func (k *Reassign) Ended(tasks []*step.Task) error {
 	if partitions := step.PartitionsOf(k.adopted); len(partitions) > 0 {
 		k.adopted = nil
@@ -198,7 +200,10 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	}
 	k.space.refresh()
 	k.meter.warnOfBacklogs()
-	if err := k.pacer.recordPace(k.meter.reportProgress(k.pacer.pace())); err != nil {
+	pace := k.pacer.pace()
+	k.progress.report(k.session, pace)
+	pace.Rate = k.progress.rate
+	if err := k.pacer.recordPace(pace); err != nil {
 		return err
 	}
 	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {

@@ -110,6 +110,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 		Receivers:      receivers,
 		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),
 		WriteRate:      m.writeRate,
+		Pending:        m.Status == step.Pending,
 	}
 	if len(c.Receivers) == 0 {
 		return nil
@@ -166,7 +167,7 @@ func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerI
 	}
 }
 
-// InPlace reports whether all live brokers of a move have just confirmed its throttle.
+// inPlace reports whether all live brokers of a move have just confirmed its throttle.
 func (t *throttles) inPlace(m *move) bool {
 	if !t.applies(m) {
 		return true
@@ -205,8 +206,8 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		for key, brokers := range t.settingsOf(m) {
 			isAwaited := m.Status == step.Pending
 			_, isRate := key.Broker()
-			if last := t.asked[key]; isRate && isAwaited && last != "" && !t.settings.InPlace(key, last, brokers...) {
-				values[key] = last // a rate that changed in every round would never show
+			if isRate && isAwaited && t.isOnItsWay(key, t.asked[key], brokers...) {
+				values[key] = t.asked[key]
 			}
 			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
 		}
@@ -214,11 +215,20 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	for key, value := range values {
 		w := wanted[key]
 		w.Value = value
-		w.Steered = key.Type == state.BrokerResource && value != strconv.FormatInt(t.ceiling(), 10)
+		w.Steered = key.Type == state.BrokerResource && t.isSteered(value)
 		wanted[key] = w
 	}
 	t.asked = values
 }
+
+// isOnItsWay reports whether a rate that was asked for does not show yet. It then stays while a move waits
+// for it, since a rate that changed in every round would never show.
+func (t *throttles) isOnItsWay(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
+	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
+}
+
+// isSteered reports whether a rate is another one than the configured throttle.
+func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatInt(t.ceiling(), 10) }
 
 // choose lists as many copies as the lists hold, first those in flight. It returns the lists
 // and the rates.

@@ -16,6 +16,12 @@ type Clock interface {
 // WallClock is the real time.
 type WallClock struct{}
 
+// IsRealTime reports whether the session's time passes by itself, also during requests.
+func (s *Session) IsRealTime() bool {
+	_, isWallClock := s.Clock.(WallClock)
+	return isWallClock
+}
+
 // Now is time.Now.
 func (WallClock) Now() time.Time { return time.Now() }
 

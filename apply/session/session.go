@@ -166,7 +166,7 @@ func (s *Session) TimeLeft() time.Duration {
 func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	s.MaxDuration = maxDuration
 	defer func() { s.MaxDuration = 0 }()
-	if _, realTime := s.Clock.(WallClock); realTime && maxDuration > 0 {
+	if s.IsRealTime() && maxDuration > 0 {
 		defer time.AfterFunc(s.TimeLeft(), s.interrupt).Stop()
 	}
 	return work()

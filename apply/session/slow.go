@@ -13,7 +13,7 @@ const slowAfter = 10 * time.Second
 // reportIfSlow says what the session waits for, if that takes long: a broker that hangs answers
 // nothing until a timeout. Call done right after the request; no event may be sent in between.
 func (s *Session) reportIfSlow(what string) (done func()) {
-	if _, realTime := s.Clock.(WallClock); !realTime {
+	if !s.IsRealTime() {
 		return func() {}
 	}
 	began := time.Now()

@@ -1,13 +1,23 @@
-// Package throttle chooses the replication throttles of copies (KIP-73). It has no I/O and no clock.
+// Package throttle chooses the throttles of copies, between brokers (KIP-73) and between log dirs
+// (KIP-113). It has no I/O and no clock.
+//
+// Each broker has a rate, which the gate steers by its write delay, like delay-based congestion control:
+//
+//  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
+//  2. Congestion avoidance: every 20 s, it rises in proportion to the distance from a target delay, or falls
+//     above it. Below the target is a dead band as wide as the delay's jitter, in which nothing is written.
+//  3. Multiplicative decrease: a delay above the limit cuts the rate at once, by a fifth.
+//  4. If the delay stays there or comes back soon, the copies pause and the rate halves every 2 s.
+//     Slow start then returns to the rate after the first cut, which is the slow start threshold.
+//  5. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the
 // listed replicas that are out of sync, but it charges all replication of a listed partition to the
 // rate. So only copies in flight are listed, and their producers' rate comes on top.
 //
-//	lists.go   a copy, and its entries in the lists; read it first
-//	rates.go   the rate of each broker, from the copies that run
-//	gate.go    pauses and slows a broker while its producers wait too long, and speeds it up again
-//	copied.go  what the copies have really achieved
-//	window.go  changes a rate without a burst, although Kafka averages it
-//	pace.go    what people see of all that
+//	gate.go   the method above; read it first
+//	lists.go  a copy, and its entries in the lists
+//	rates.go  what must pass each throttle, from the brokers' rates and the copies that run
+//	quota.go  the value of one throttle, and when it is worth a write
+//	pace.go   what people see of all that
 package throttle

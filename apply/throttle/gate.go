@@ -1,92 +1,238 @@
 package throttle
 
 import (
-	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"ballast/apply/delay"
 	"ballast/state"
 )
 
-// broker is the gate's state of one broker. When its writes wait too long, its copies pause until
-// the queues have drained. Like congestion control in TCP, the gate also cuts its rate by a factor.
-// The rate then returns quickly to just below the one that was too high, and passes it slowly.
+// broker is the gate's state of one broker. Rates are bytes per second.
 type broker struct {
-	rate       float64   // for its backlog; +Inf if only the ceiling limits it
-	used       float64   // the part of rate that its copies have got
-	paused     bool      // its delay was above the limit, and its queues have not drained yet
-	highAt     time.Time // when it was last above the limit
-	runsSince  time.Time // when its copies began, or went on after a pause
-	tooHigh    float64   // the rate at which the delay last rose above its limit, or 0
-	best       float64   // the highest of those
-	cutAt      time.Time
-	firstCut   time.Time
-	strain     float64 // the part of max_write_delay that its copies have used lately
-	adjustedAt time.Time
-	// waitsForPeer means that the other ends of its copies left most of its rate unused at adjustedAt. Of
-	// the present round, that would change as soon as the next copy is listed, and before it starts.
-	waitsForPeer bool
+	rate      float64 // for its backlog; +Inf if only the ceiling limits it
+	threshold float64 // the rate at which slow start ends
+	isRising  bool    // the last adjustment has raised the rate noticeably
+
+	delayRatio float64 // the moving average of [delay.Reading.Ratio]
+	deviation  float64 // the moving average of its distance from that
+	isHigh     bool    // the last reading was above the limit
+	paused     bool
+
+	share        float64 // the part of rate that the other ends of its copies between brokers can match
+	isBottleneck bool    // its share was about all of its rate, which can have grown since
+	waitsForPeer bool    // it is calm, and its share is less than half of its rate
+	movesLogDir  bool    // it moves replicas between its log dirs
+
+	measuredAt, adjustedAt, cutAt, writtenAt time.Time
+
+	rampUntil    time.Time // until then, its rate and its throttles change every second
+	copyingSince time.Time // when its copies began or continued; zero before the first one
+	lowestSince  time.Time // when it fell to the lowest rate; zero if it is faster
 }
 
+// Rates are bytes per second.
 const (
 	firstRate = 2_000_000
-	// A cut is deep if the last one, within Kafka's quota window, was not enough.
-	cutFactor, deepCutFactor = 0.8, 0.5
-	// cutEvery leaves time for a cut to reach the brokers, and for their queues to drain.
-	cutEvery = 2 * time.Second
-	// longestDrain ends a pause while the delay is within its limit, but stays near it.
-	longestDrain = 6 * time.Second
+	minRate   = 100_000 // unless the ceiling is lower. Live writes come on top, so every copy ends
+)
 
-	// After a cut, a rate grows by approach times its distance from the rate that was too high. That
-	// slows down with each calmEvery since the first cut: a long run knows its limit, and seldom tests it.
-	approach, leastDistance, calmest = 0.5, 0.2, 12
-	calmEvery                        = 2 * time.Minute
-	fastestGrowth                    = 0.6
-	// steadyStrain is the part of max_write_delay at which a rate stays. Above it, the rate falls by
-	// up to easing per second, since the slowest writes wait many times as long as the measured ones.
-	steadyStrain, easing = 0.7, 0.5
-	waryFor              = 30 * time.Second
-	// mostUnused is how many times the achieved rate a rate can grow to without any strain.
-	mostUnused = 8
+const (
+	rampInterval = time.Second      // between two adjustments in the start period, in slow start and after a pause
+	restInterval = 20 * time.Second // between two others. That leaves room for one cut among four writes a minute
+	cutInterval  = 2 * time.Second  // in which a cut reaches the broker, and its queues drain
+	relapseTime  = 30 * time.Second // a second cut within this time pauses the copies
+	startPeriod  = 90 * time.Second // from the first copy. Many runs are no longer
+	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
+)
+
+// Delays are parts of max_write_delay. These are below 1, since the slowest writes wait many times as long as
+// the measured ones. At rest, the dead band reaches down from easingDelay by some mean deviations of the delay.
+const rampTarget, easingDelay, deviations = 0.5, 0.7, 2.5
+
+// The largest change of a rate in one adjustment, and the factors of a cut.
+const (
+	slowStartStep, rampStep, restStep = 0.6, 0.1, 0.25
+	cutFactor, deepCutFactor          = 0.8, 0.5
 )
 
 // StartSlowly makes all brokers start at a low rate, which [Rates.Steer] then raises. Without
 // it they start at the ceiling.
 func (r *Rates) StartSlowly() {
-	r.slowStart = true
+	r.isSlowStart = true
+	r.usual = firstRate
 	r.inherited = nil // the gate can have lowered them
 	clear(r.brokers)
-	clear(r.windows)
+	clear(r.quotas)
 }
 
 // Steer adapts the rate of each broker that copies to its write delay. A broker without a
 // reading has no producers that the gate could see.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
-		d := readings[id]
-		wasPaused := b.paused
-		isHigh := b.noteDelay(now, d)
-		if b.used == 0 || wasPaused || b.runsSince.IsZero() {
-			b.runsSince = now
+		if b.paused || (b.isRamping(b.measuredAt) && b.isRising) {
+			b.ramp(now)
 		}
-		achieved := math.Inf(1)
-		if now.Sub(b.runsSince) >= showsAfter {
-			achieved = r.achieved(id)
+		if b.paused {
+			b.copyingSince = now
 		}
+		wasHigh := b.isHigh
+		b.addReading(now, readings[id].Ratio())
+		b.paused = b.paused && b.isHigh
 		switch {
-		case b.used == 0, now.Sub(b.cutAt) < cutEvery:
-		case !b.paused:
-			r.adjust(now, b, achieved)
-		case now.Sub(b.cutAt) >= quotaWindow: // its copies can be far below their throttle
-			b.noteTooHigh(min(b.used, achieved))
-			r.cut(now, b, cutFactor*b.tooHigh)
-		case wasPaused && isHigh: // the broker itself can have stalled, which says nothing about the rate
-			r.cut(now, b, deepCutFactor*b.rate)
-		default: // the delay is back, or the queues drain slowly
-			b.noteTooHigh(min(b.used, b.rate))
-			r.cut(now, b, deepCutFactor*b.tooHigh)
+		case b.used() == 0, now.Sub(b.cutAt) < cutInterval:
+		case b.isHigh:
+			r.cut(now, id, wasHigh)
+		case now.Sub(b.adjustedAt) >= b.interval(now):
+			r.adjust(now, id)
 		}
+		r.noteLowest(now, b)
+		if throughput, _ := r.throughput(id, quotaWindow); !b.isHigh {
+			r.highest = max(r.highest, min(throughput, r.rateOf(b)))
+		}
+	}
+	if r.isSlowStart {
+		r.updateUsual(now)
+	}
+}
+
+// used returns the part of the broker's rate that its copies can use.
+func (b *broker) used() float64 {
+	if b.movesLogDir {
+		return b.rate
+	}
+	return b.share
+}
+
+func (b *broker) isRamping(now time.Time) bool { return now.Before(b.rampUntil) }
+
+// ramp lets the broker's throttles change every second, until Kafka's average has followed its rate.
+func (b *broker) ramp(now time.Time) {
+	if until := now.Add(quotaWindow + rampInterval); until.After(b.rampUntil) {
+		b.rampUntil = until
+	}
+}
+
+// interval returns the time between two adjustments, and between two writes that are not urgent.
+func (b *broker) interval(now time.Time) time.Duration {
+	if b.isRamping(now) {
+		return rampInterval
+	}
+	return restInterval
+}
+
+// addReading adds to the moving average, which covers about one interval.
+func (b *broker) addReading(now time.Time, ratio float64) {
+	weight := 1 - math.Exp(-now.Sub(b.measuredAt).Seconds()/b.interval(now).Seconds())
+	b.deviation += weight * (math.Abs(min(ratio, 1)-b.delayRatio) - b.deviation)
+	b.delayRatio += weight * (min(ratio, 1) - b.delayRatio)
+	b.isHigh = ratio > 1
+	b.measuredAt = now
+}
+
+// isCalm reports whether the delay is nearer to the baseline than to the target of a ramp.
+func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
+
+// cut lowers the rate of a broker whose delay is above its limit.
+//
+// A single cut at rest needs no pause, and only one write: Kafka stops the copies by itself until their
+// average is below the new throttle.
+func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
+	b := r.brokers[id]
+	sinceCut := now.Sub(b.cutAt)
+	switch {
+	case sinceCut >= quotaWindow:
+		r.lower(b, min(b.used(), r.achieved(now, id)), cutFactor)
+		b.threshold = b.rate
+	case wasHigh: // the broker itself can have stalled, which says nothing about its threshold
+		r.lower(b, b.rate, deepCutFactor)
+	default:
+		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
+		r.lower(b, b.rate, deepCutFactor)
+	}
+	if b.paused = sinceCut < relapseTime || b.isRamping(now); b.paused {
+		b.ramp(now)
+	}
+	b.cutAt = now
+	b.adjustedAt = now
+	b.isRising = false
+}
+
+// lower sets a broker's rate to a part of the one that is really in use.
+func (r *Rates) lower(b *broker, inUse, factor float64) {
+	b.rate = max(factor*min(inUse, r.rateOf(b)), r.floor())
+}
+
+// adjust changes the rate of a broker whose delay is within its limit.
+func (r *Rates) adjust(now time.Time, id state.BrokerID) {
+	b := r.brokers[id]
+	before := b.rate
+	switch {
+	case b.delayRatio > easingDelay:
+		r.lower(b, r.achieved(now, id), 1-restStep*(b.delayRatio-easingDelay)/(1-easingDelay))
+		if !b.isRamping(now) { // on a ramp, the average is too short to say much
+			b.threshold = b.rate
+		}
+	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling):
+		// A broker that is calm well above its threshold, but far below what brokers have copied, is past an incident.
+		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest/2 {
+			b.threshold = cutFactor * r.highest
+			b.ramp(now)
+		}
+		// A rate far beyond the achieved one would prove nothing, and arrive all at once later. The
+		// square root allows for a queue that grows faster than its load.
+		const mostUnused = 8
+		usable := r.achieved(now, id) * min(math.Sqrt(rampTarget/b.delayRatio), mostUnused)
+		b.rate = max(b.rate, min(r.raised(now, b), usable))
+	}
+	b.adjustedAt = now
+	b.isRising = b.rate > (1+leastChange)*before
+	if b.rate >= float64(r.ceiling) {
+		b.rate = math.Inf(1)
+	}
+}
+
+// raised returns the next rate of a broker, in proportion to its distance from the target delay.
+func (r *Rates) raised(now time.Time, b *broker) float64 {
+	headroom := max(1-b.delayRatio/rampTarget, 0)
+	switch {
+	case !b.isRamping(now):
+		// Bursts cause cuts, so a delay that varies counts as higher. A broker far below the fastest
+		// one takes larger steps, or those that share its producers would leave it no room.
+		headroom = max(1-(b.delayRatio+deviations*b.deviation)/easingDelay, 0)
+		step := restStep * math.Sqrt(b.rate*max(b.rate, r.highest))
+		return b.rate + step*headroom*min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1)
+	case b.rate < b.threshold:
+		return min(b.rate*(1+slowStartStep*headroom*headroom), b.threshold)
+	case now.Sub(r.began) < startPeriod:
+		return b.rate * (1 + rampStep*headroom)
+	}
+	return b.rate // the ramp ends
+}
+
+// noteLowest follows for how long a broker has been at the lowest rate. Short rises do not count.
+func (r *Rates) noteLowest(now time.Time, b *broker) {
+	const shortRise = 4 * minRate
+	switch {
+	case b.used() == 0, b.rate > shortRise:
+		b.lowestSince = time.Time{}
+	case b.rate <= r.floor() && b.lowestSince.IsZero():
+		b.lowestSince = now
+	}
+}
+
+// updateUsual finds the rate for brokers that begin to copy later. It is the median of the others' rates, each
+// at most twice the achieved one. If each broker had its own slow start, a long run would never come to rest.
+func (r *Rates) updateUsual(now time.Time) {
+	var rates []float64
+	for id, b := range r.brokers {
+		if b.used() > 0 {
+			rates = append(rates, min(b.rate, 2*r.achieved(now, id)))
+		}
+	}
+	if slices.Sort(rates); len(rates) > 0 {
+		r.usual = max(rates[(len(rates)-1)/2], firstRate)
 	}
 }
 
@@ -94,87 +240,12 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 // direction, and otherwise 0. That is while the gate limits it, and a second one would not make it faster.
 // Each copy adds its live writes, and a piece to every fetch that producers wait for.
 func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
-	b := r.broker(id)
-	if b.rate >= float64(r.ceiling) || b.waitsForPeer {
+	b := r.brokers[id]
+	if r.Of(id) >= r.ceiling || (b != nil && b.waitsForPeer) {
 		return 0
 	}
-	return int64(min(b.rate, r.achieved(id)))
-}
-
-// isStarting reports whether no write delay has held the broker's rate back yet.
-func (b *broker) isStarting() bool { return b.cutAt.IsZero() && b.isCalm() }
-
-func (b *broker) isCalm() bool { return b.strain < steadyStrain/2 }
-
-// noteDelay adds a reading to the moving average of the strain, and begins or ends a pause. It reports
-// whether the delay is above its limit.
-func (b *broker) noteDelay(now time.Time, d delay.Reading) bool {
-	const weight = 0.4
-	strain := 0.0
-	if d.Delay > d.Before {
-		strain = min(float64(d.Delay-d.Before)/float64(d.Limit-d.Before), 1)
+	if b == nil {
+		return r.Of(id)
 	}
-	b.strain += weight * (strain - b.strain)
-	isHigh := d.Delay > d.Limit
-	if isHigh {
-		b.highAt = now
-	}
-	b.paused = isHigh || (b.paused && strain > steadyStrain && now.Sub(b.highAt) < longestDrain)
-	return isHigh
-}
-
-func (b *broker) noteTooHigh(rate float64) {
-	b.tooHigh = rate
-	b.best = max(b.best, rate)
-}
-
-func (r *Rates) cut(now time.Time, b *broker, rate float64) {
-	b.rate = max(rate, r.floor())
-	b.firstCut = cmp.Or(b.firstCut, now)
-	b.cutAt = now
-	b.waitsForPeer = false
-	r.hasCut = true
-}
-
-// adjust changes the rate of a broker whose delay is within its limit. A rate never grows far beyond
-// what is in use. It would prove nothing, and arrive all at once later.
-func (r *Rates) adjust(now time.Time, b *broker, achieved float64) {
-	b.adjustedAt = cmp.Or(b.adjustedAt, now)
-	passed := min(now.Sub(b.adjustedAt), 2*changeEvery)
-	if passed < changeEvery {
-		return
-	}
-	b.adjustedAt = now
-	isUnused := b.used < b.rate/2
-	b.waitsForPeer = isUnused && b.isCalm()
-	switch spare := 1 - b.strain/b.steadyStrain(now); {
-	case spare < 0:
-		b.rate = max(min(r.rateOf(b), achieved)*math.Exp(easing*max(spare, -0.5)*passed.Seconds()), r.floor())
-	case !isUnused:
-		highest := achieved * min(1/math.Sqrt(1-spare), mostUnused) // a queue grows faster than its load
-		b.rate = max(b.rate, min(b.rate*(1+b.growth(now, spare, passed)), highest))
-	}
-	if b.rate >= float64(r.ceiling) {
-		b.rate = math.Inf(1)
-	}
-}
-
-// steadyStrain returns the strain at which the rate stays. For a while after a cut it is up to half as
-// high, if the broker cannot spare what it once could. Its clients then fill its links, and their writes
-// queue up behind each other for many times the measured delay.
-func (b *broker) steadyStrain(now time.Time) float64 {
-	if now.Sub(b.cutAt) >= waryFor {
-		return steadyStrain
-	}
-	return steadyStrain * min(max(max(b.rate, b.tooHigh)/b.best, 0.5), 1)
-}
-
-// growth returns the part by which the rate can grow. Spare is 1 without any strain, and 0 at the steady one.
-func (b *broker) growth(now time.Time, spare float64, passed time.Duration) float64 {
-	if b.tooHigh == 0 {
-		return fastestGrowth * spare * spare
-	}
-	distance := max(math.Abs(b.rate/b.tooHigh-1), leastDistance)
-	calm := min(1+float64(now.Sub(b.firstCut)/calmEvery), calmest)
-	return min(approach*distance/calm*passed.Seconds(), fastestGrowth) * spare
+	return int64(min(float64(r.Of(id)), r.achieved(b.measuredAt, id)))
 }

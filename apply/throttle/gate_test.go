@@ -1,204 +1,355 @@
 package throttle
 
 import (
+	"fmt"
+	"maps"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
 	"ballast/apply/delay"
+	"ballast/apply/temporary"
 	"ballast/state"
 )
 
-// ago returns a time before the start.
-func ago(d time.Duration) time.Time { return start.Add(-d) }
+// link is a model of broker 2, which receives a copy from broker 1 under a quota as Kafka has it. Its
+// producers wait longer as the copy takes more of the spare bandwidth, and queue up beyond it.
+type link struct {
+	*Rates
+	spare  float64       // bytes per second
+	speed  float64       // of the copy without a throttle, in bytes per second
+	added  time.Duration // a delay that has nothing to do with the copy
+	noise  float64       // the delay varies by up to this part
+	logDir bool          // the copy is between the broker's log dirs instead
 
-func TestAPauseLastsUntilTheQueuesHaveDrained(t *testing.T) {
+	random *rand.Rand
+	second int
+	queued float64   // seconds of writes that wait
+	window []float64 // the bytes of the last seconds
+	total  int64
+	value  int64 // of the throttle
+}
+
+// newLink returns a link on which a copy could take twice the spare bandwidth.
+func newLink(spare float64) *link {
+	l := &link{Rates: NewRates(500*mb, true), spare: spare, speed: 2 * spare, random: rand.New(rand.NewPCG(1, 1))}
+	l.StartSlowly()
+	return l
+}
+
+// outcome is what happened on a link in some time.
+type outcome struct {
+	rate       float64 // the mean, in bytes per second
+	slow       int     // seconds in which producers waited too long
+	mostWrites int     // of the throttle, within any minute
+}
+
+func (l *link) run(seconds int) (o outcome) {
+	var written []int
+	for range seconds {
+		before, total := l.value, l.total
+		if l.step().Ratio() > 1 {
+			o.slow++
+		}
+		if l.value != before {
+			written = append(slices.DeleteFunc(written, func(second int) bool { return l.second-second >= 60 }), l.second)
+			o.mostWrites = max(o.mostWrites, len(written))
+		}
+		o.rate += float64(l.total-total) / float64(seconds)
+	}
+	return o
+}
+
+// step lets one second pass, and returns the reading at its end.
+func (l *link) step() delay.Reading {
+	if l.logDir {
+		l.value = l.LogDirThrottles(at(l.second), map[state.BrokerID]int64{2: 0})[temporary.LogDirRateKey(2)]
+	} else {
+		l.value = l.Throttles(at(l.second), []*Copy{copyOf(0, 1, 2)})[receiving(2)]
+	}
+	l.window = l.window[max(len(l.window)-10, 0):]
+	allowed := float64(l.value) * float64(len(l.window)+1)
+	for _, bytes := range l.window {
+		allowed -= bytes
+	}
+	bytes := min(max(allowed, 0), l.speed)
+	l.window = append(l.window, bytes)
+	l.total += int64(bytes)
+	l.second++
+	if l.logDir {
+		l.NoteCopied(at(l.second), map[temporary.Key]int64{temporary.LogDirRateKey(2): l.total})
+	} else {
+		l.NoteCopied(at(l.second), map[temporary.Key]int64{receiving(2): l.total, sending(2): 0, receiving(1): 0, sending(1): l.total})
+	}
+
+	load, queued := min(bytes/l.spare, 1), l.queued
+	l.queued = min(max(queued+bytes/l.spare-1, 0), 1)
+	milliseconds := 70*load*load*(1+l.noise*(2*l.random.Float64()-1)) + 500*min(queued, l.queued) // the probe repeats a high reading
+	reading := delayOf(10 + int(milliseconds))
+	reading.Delay += l.added
+	l.Steer(at(l.second), map[state.BrokerID]delay.Reading{2: reading})
+	return reading
+}
+
+func (l *link) limit() string {
+	limit, slowed := l.Limit(at(l.second))
+	return fmt.Sprint(limit, slowed)
+}
+
+// secondsUntil returns how long it takes until the copy has had a rate for a quota window.
+func (l *link) secondsUntil(rate float64) int {
+	began := l.second
+	for l.run(11).rate < rate && l.second-began < 3600 {
+	}
+	return l.second - began
+}
+
+func TestTheGateFindsWhatALinkCanSpareAndComesToRest(t *testing.T) {
+	for _, spare := range []float64{5 * mb, 30 * mb, 200 * mb} {
+		for _, logDir := range []bool{false, true} {
+			l := newLink(spare)
+			l.noise, l.logDir = 0.3, logDir
+			l.run(120)
+			// A minute only has more writes if a burst comes back after its cut.
+			count, used := 0, 0.0
+			for range 100 {
+				o := l.run(60)
+				if used += o.rate / spare / 100; o.mostWrites > 4 {
+					count++
+				}
+			}
+			if count > 5 || used < 0.6 || l.limit() != "producers[2]" {
+				t.Errorf("with %.0f MB/s, between log dirs: %t: %d restless minutes, %.2f used, limited by %s", spare/mb, logDir, count, used, l.limit())
+			}
+		}
+	}
+}
+
+func TestTheRateFollowsALoadThatRisesAndFalls(t *testing.T) {
+	l := newLink(30 * mb)
+	l.noise = 0.3
+	l.run(120)
+	const minutes = 12 * 60
+	writes, used := 0, 0.0
+	for range minutes {
+		l.spare = (30 + 15*math.Sin(float64(l.second)*math.Pi/7200)) * mb
+		o := l.run(60)
+		writes += o.mostWrites
+		used += o.rate / l.spare / minutes
+	}
+	if writes > 3*minutes || used < 0.55 {
+		t.Errorf("%d writes, and %.2f of the spare bandwidth", writes, used)
+	}
+}
+
+func TestACutIsImmediateAlsoRightAfterAWrite(t *testing.T) {
+	for _, seconds := range []int{20, 300} {
+		l := newLink(30 * mb)
+		l.run(seconds)
+		l.spare *= 2
+		for before := l.value; l.value == before; {
+			l.step()
+		}
+		before := l.value
+		l.added = time.Second
+		if l.run(2); l.value > before*85/100 {
+			t.Errorf("after %d s, the throttle goes from %d to %d", seconds, before, l.value)
+		}
+		if l.run(3); l.value != minRate {
+			t.Errorf("after %d s, a lasting delay leaves %d", seconds, l.value)
+		}
+	}
+}
+
+func TestOneHighReadingAtRestCostsOneWrite(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(600)
+	l.added = time.Second
+	l.run(1)
+	l.added = 0
+	if o := l.run(120); o.mostWrites > 4 || o.rate < 0.5*l.spare {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestProducersSoonRecoverIfTheyNeedMore(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(600)
+	l.spare /= 3
+	l.run(20)
+	if o := l.run(120); o.slow > 6 || o.rate < 0.3*l.spare {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestRecoveryIsAsFastInTheTenthHourAsInTheFirst(t *testing.T) {
 	for name, c := range map[string]struct {
-		before       broker
-		delay        int
-		high, paused bool
+		incident func(*link)
+		most     int // seconds
 	}{
-		"at the limit":       {broker{highAt: start}, 110, false, false},
-		"above it":           {broker{}, 111, true, true},
-		"still near it":      {broker{paused: true, highAt: ago(longestDrain - 1)}, 81, false, true},
-		"near it for long":   {broker{paused: true, highAt: ago(longestDrain)}, 81, false, false},
-		"at the steady part": {broker{paused: true, highAt: start}, 10 + 100*steadyStrain, false, false},
+		"a broker stalls":                      {func(l *link) { l.added = time.Second; l.run(60) }, 60},
+		"the load doubles":                     {func(l *link) { l.spare /= 2; l.run(300) }, 100},
+		"no room is left":                      {func(l *link) { l.spare /= 100; l.run(300) }, 120},
+		"the delay stays just below its limit": {func(l *link) { l.added = 95 * time.Millisecond; l.run(900) }, 120},
 	} {
-		if high := c.before.noteDelay(start, delayOf(c.delay)); high != c.high || c.before.paused != c.paused {
-			t.Errorf("%s: high %t, paused %t", name, high, c.before.paused)
+		l := newLink(30 * mb)
+		var took []int
+		for hour := range 10 {
+			l.run(max(600, 3600*hour-l.second))
+			usual := l.run(110).rate
+			c.incident(l)
+			l.spare, l.added = 30*mb, 0
+			took = append(took, l.secondsUntil(0.75*usual))
+		}
+		if slices.Max(took) > c.most || took[9] > took[0]+22 {
+			t.Errorf("after %s, it takes %v s", name, took)
 		}
 	}
 }
 
-func TestTheStrainApproachesTheUsedPartOfTheAllowedDelay(t *testing.T) {
-	for reading, want := range map[delay.Reading]float64{{}: 0, delayOf(5): 0, delayOf(35): 0.25, delayOf(900): 1} {
-		b := broker{strain: 0.5}
-		b.noteDelay(start, reading)
-		if off := math.Abs(b.strain - want); off == 0 || off >= math.Abs(0.5-want) {
-			t.Errorf("after one %v: %v", reading, b.strain)
-		}
-		for range 50 {
-			b.noteDelay(start, reading)
-		}
-		expectNear(t, "in the end", 1+b.strain, 1+want)
+func TestASlowStartReachesTheCeilingInSeconds(t *testing.T) {
+	l := newLink(5000 * mb)
+	if l.run(2); l.limit() != "slow_start[]" || l.value > 4*mb {
+		t.Errorf("at first: %d, limited by %s", l.value, l.limit())
+	}
+	l.run(14)
+	if o := l.run(10); o.rate < 450*mb || o.rate > 550*mb || l.limit() != "ceiling[]" {
+		t.Errorf("%+v, limited by %s", o, l.limit())
 	}
 }
 
-func TestHowDeepACutIs(t *testing.T) {
-	const rate, used, achieved = 40 * mb, 20 * mb, achievedMargin * 10 * mb
-	for name, c := range map[string]struct {
-		change        func(*broker)
-		delay         int
-		tooHigh, rate float64
-	}{
-		"the first one":           {func(*broker) {}, 200, achieved, cutFactor * achieved},
-		"of a burst":              {func(b *broker) { b.used = mb }, 200, mb, cutFactor * mb},
-		"before the rate shows":   {func(b *broker) { b.runsSince = ago(showsAfter - 1) }, 200, used, cutFactor * used},
-		"in the first round":      {func(b *broker) { b.runsSince = time.Time{} }, 200, used, cutFactor * used},
-		"during a pause":          {func(b *broker) { b.paused = true }, 200, used, cutFactor * used},
-		"without copies":          {func(b *broker) { b.used = 0 }, 200, 0, rate},
-		"right after a cut":       {func(b *broker) { b.cutAt = ago(cutEvery - 1) }, 200, 0, rate},
-		"the delay is back":       {func(b *broker) { b.cutAt = ago(cutEvery) }, 200, used, deepCutFactor * used},
-		"before the copies react": {func(b *broker) { b.cutAt, b.rate = ago(cutEvery), mb }, 200, mb, deepCutFactor * mb},
-		"a window after a cut":    {func(b *broker) { b.cutAt = ago(quotaWindow) }, 200, achieved, cutFactor * achieved},
-		"a stall":                 {func(b *broker) { b.cutAt, b.paused = ago(cutEvery), true }, 200, 0, deepCutFactor * rate},
-		"queues drain slowly":     {func(b *broker) { b.cutAt, b.paused = ago(cutEvery), true }, 100, used, deepCutFactor * used},
-	} {
-		r := ratesAfter(10, 10)
-		b := r.broker(2)
-		*b = broker{rate: rate, used: used, runsSince: ago(showsAfter), highAt: start}
-		c.change(b)
-		r.Steer(start, map[state.BrokerID]delay.Reading{2: delayOf(c.delay)})
-		expectNear(t, name+", too high", b.tooHigh, c.tooHigh)
-		expectNear(t, name+", rate", b.rate, c.rate)
+func TestOnlyARunAtTheCeilingIsLimitedByIt(t *testing.T) {
+	for _, speed := range []float64{mb, 30 * mb, 300 * mb} {
+		for _, slowStart := range []bool{false, true} {
+			l := newLink(5000 * mb)
+			if l.speed = speed; !slowStart {
+				l.Rates = NewRates(500*mb, true)
+			}
+			for range 200 {
+				if l.step(); l.limit() == "ceiling[]" {
+					t.Fatalf("at %.0f MB/s, after %d s", speed/mb, l.second)
+				}
+			}
+			if l.limit() != "[]" {
+				t.Errorf("at %.0f MB/s, it is limited by %s", speed/mb, l.limit())
+			}
+		}
 	}
 }
 
-func TestAnIdleTimeDoesNotCountAsASlowCopy(t *testing.T) {
-	r := ratesAfter(0, 0)
-	r.broker(2).runsSince = ago(time.Hour)
-	r.Steer(start, nil)
-	r.Throttles(at(1), []*Copy{copyOf(0, 1, 2)})
-	r.Steer(at(1), map[state.BrokerID]delay.Reading{2: delayOf(200)})
-	expectNear(t, "rate", float64(r.Of(2)), cutFactor*500*mb)
+func TestProducersThatAlwaysWaitLeaveTheLowestRate(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(300)
+	l.added = time.Second
+	l.run(30)
+	if o := l.run(220); o.rate < 0.9*minRate || o.rate > 1.1*minRate || o.mostWrites > 0 {
+		t.Errorf("%+v", o)
+	}
+	lowest := func() string { return fmt.Sprint(l.AtLowestRate(at(l.second), 5*time.Minute)) }
+	if lowest() != "[]" {
+		t.Errorf("after four minutes: %s", lowest())
+	}
+	if l.run(90); lowest() != "[2]" {
+		t.Errorf("after more than five: %s", lowest())
+	}
+	l.added = 0
+	if l.run(20); lowest() != "[]" {
+		t.Errorf("afterwards: %s", lowest())
+	}
 }
 
-func TestABrokerRemembersItsCuts(t *testing.T) {
+func TestASlowCopyDoesNotRaiseItsRateFarBeyondWhatItAchieves(t *testing.T) {
+	l := newLink(1000 * mb)
+	l.speed, l.added = 10*mb, 20*time.Millisecond
+	if l.run(600); l.value > 20*mb || l.SingleCopyRate(2) == 0 {
+		t.Errorf("the throttle is %d", l.value)
+	}
+}
+
+func TestACutStartsFromWhatTheCopiesAchieve(t *testing.T) {
+	l := newLink(1000 * mb)
+	l.Rates, l.speed = NewRates(500*mb, true), 10*mb
+	l.run(60)
+	l.added = time.Second
+	if l.run(2); l.value > 10*mb || l.value < 5*mb {
+		t.Errorf("the throttle is %d", l.value)
+	}
+}
+
+// steer lets some seconds pass in which each broker has a delay in milliseconds, and no copy can be measured.
+func steer(r *Rates, from, to int, delays map[state.BrokerID]int, copies ...*Copy) map[temporary.Key]int64 {
+	readings := map[state.BrokerID]delay.Reading{}
+	for id, ms := range delays {
+		readings[id] = delayOf(ms)
+	}
+	for second := from; second < to; second++ {
+		r.Throttles(at(second), copies)
+		r.Steer(at(second+1), readings)
+	}
+	return r.Throttles(at(to), copies)
+}
+
+func TestASlowBrokerHoldsBackOnlyItsOwnCopies(t *testing.T) {
+	for _, bothSides := range []bool{true, false} {
+		r := NewRates(50*mb, bothSides)
+		r.StartSlowly()
+		copies := []*Copy{copyOf(0, 1, 2), copyOf(1, 3, 4), copyOf(2, 2, 5)}
+		copies[0].WriteRate = mb
+		values := steer(r, 0, 30, map[state.BrokerID]int{2: 900}, copies...)
+		// A paused throttle still lets the copy end, in case the run is killed.
+		sentBy2 := values[receiving(5)]
+		if bothSides {
+			sentBy2 = values[sending(2)]
+		}
+		_, slowed := r.Limit(at(30))
+		if values[receiving(2)] != minRate+mb || sentBy2 != minRate || values[receiving(4)] < 48*mb || fmt.Sprint(slowed) != "[2]" {
+			t.Errorf("%v, slowed for %v", values, slowed)
+		}
+	}
+}
+
+func TestAReceiverFollowsTheCutOfASenderWithoutAThrottle(t *testing.T) {
+	r := NewRates(50*mb, false)
+	steer(r, 0, 1, nil, copyOf(0, 1, 2))
+	if values := steer(r, 1, 2, map[state.BrokerID]int{1: 900}, copyOf(0, 1, 2)); values[receiving(2)] != 40*mb {
+		t.Error(values)
+	}
+}
+
+func TestABrokerThatBeginsLateStartsAtTheRateOfTheOthers(t *testing.T) {
+	r := NewRates(50*mb, true)
+	r.StartSlowly()
+	first := copyOf(0, 1, 2)
+	first.Sources = append(first.Sources, 3)
+	steer(r, 0, 300, nil, first)
+	late := steer(r, 300, 301, nil, copyOf(1, 3, 4))
+	if later := steer(r, 301, 360, nil, copyOf(1, 3, 4)); late[sending(3)] != 50*mb || late[receiving(4)] != 50*mb || !maps.Equal(late, later) {
+		t.Errorf("%v, and then %v", late, later)
+	}
+}
+
+func TestASlowStartContinuesIfRoundsAreFarApart(t *testing.T) {
+	r := NewRates(50*mb, true)
+	r.StartSlowly()
+	for round := range 8 {
+		r.Throttles(at(300*round), []*Copy{copyOf(0, 1, 2)})
+		r.Steer(at(300*round+300), nil)
+	}
+	if r.Of(2) != 50*mb {
+		t.Error(r.Of(2))
+	}
+}
+
+func TestABrokerThatWaitsForItsPeerGetsAnotherCopyButNoHigherRate(t *testing.T) {
 	r := NewRates(500*mb, true)
-	b := broker{waitsForPeer: true}
-	for i, rate := range []float64{9 * mb, 1} {
-		b.noteTooHigh(rate)
-		r.cut(at(i), &b, rate)
+	r.StartSlowly()
+	steer(r, 0, 30, map[state.BrokerID]int{2: 70}, copyOf(0, 1, 2))
+	if sender, receiver, idle := r.SingleCopyRate(1), r.SingleCopyRate(2), r.SingleCopyRate(3); sender > 0 || receiver == 0 || idle == 0 {
+		t.Errorf("the sender: %d; the slow receiver: %d; an idle broker: %d", sender, receiver, idle)
 	}
-	if want := (broker{rate: minRate, tooHigh: 1, best: 9 * mb, firstCut: at(0), cutAt: at(1)}); b != want {
-		t.Errorf("%+v", b)
-	}
-}
-
-func TestARateFollowsADelayWithinItsLimit(t *testing.T) {
-	const rate, grown, strained = 10 * mb, 10 * mb * (1 + fastestGrowth), 1.25 * steadyStrain
-	eased := math.Exp(-easing / 4) // per second
-	for name, c := range map[string]struct {
-		change                 func(*broker)
-		strain, achieved, want float64
-	}{
-		"no strain":                   {nil, 0, unlimited, grown},
-		"half of the steady strain":   {nil, steadyStrain / 2, unlimited, rate * (1 + fastestGrowth/4)},
-		"the steady strain":           {nil, steadyStrain, mb, rate},
-		"not far beyond the achieved": {nil, 0, 1.2 * rate / mostUnused, 1.2 * rate},
-		"less far under strain":       {nil, steadyStrain / 4, 6 * mb, 12 * mb},
-		"a slow copy lowers nothing":  {nil, 0, minRate, rate},
-		"half of it is in use":        {func(b *broker) { b.used = rate / 2 }, 0, unlimited, grown},
-		"less is in use":              {func(b *broker) { b.used = rate/2 - 1 }, 0, unlimited, rate},
-		"the first reading":           {func(b *broker) { b.adjustedAt = time.Time{} }, 0, unlimited, rate},
-		"it has just changed":         {func(b *broker) { b.adjustedAt = ago(changeEvery - 1) }, 0, unlimited, rate},
-		"it reaches the ceiling":      {func(b *broker) { b.rate, b.used = 500*mb, 500*mb }, steadyStrain, unlimited, unlimited},
-		"too much strain":             {nil, strained, unlimited, rate * eased},
-		"it falls from the achieved":  {nil, strained, mb, mb * eased},
-		"it falls from the ceiling":   {func(b *broker) { b.rate = unlimited }, strained, unlimited, 500 * mb * eased},
-		"it falls to the lowest rate": {nil, strained, minRate, minRate},
-		"a gap counts as two seconds": {func(b *broker) { b.adjustedAt = ago(time.Hour) }, strained, unlimited, rate * eased * eased},
-		"it never falls abruptly":     {func(b *broker) { b.cutAt, b.best = start, 9*rate }, 1, unlimited, rate * eased * eased},
-	} {
-		b := &broker{rate: rate, used: rate, strain: c.strain, adjustedAt: ago(changeEvery)}
-		if c.change != nil {
-			c.change(b)
-		}
-		r := NewRates(500*mb, true)
-		r.adjust(start, b, c.achieved)
-		expectNear(t, name, b.rate, c.want)
-		r.adjust(start, b, c.achieved)
-		expectNear(t, name+", again at once", b.rate, c.want)
-	}
-}
-
-func TestOnlyACalmBrokerWithAnUnusedRateWaitsForItsPeer(t *testing.T) {
-	for before, want := range map[broker]bool{
-		{used: mb}:                           true,
-		{used: 9 * mb}:                       false,
-		{used: mb, strain: steadyStrain / 2}: false,
-		{used: mb, strain: steadyStrain / 3}: true,
-	} {
-		r := NewRates(500*mb, true)
-		b := r.broker(2)
-		*b = before
-		b.rate, b.adjustedAt = 10*mb, ago(changeEvery)
-		r.adjust(start, b, unlimited)
-		if r.Throttles(start, []*Copy{copyOf(0, 1, 2)}); b.waitsForPeer != want {
-			t.Errorf("with %v in use and a strain of %v: %t", before.used, before.strain, !want)
-		}
-		if r.Throttles(start, nil); b.waitsForPeer {
-			t.Error("it waits without a copy")
-		}
-	}
-}
-
-func TestTheSteadyStrainIsLowerWhileABrokerSparesLessThanItCould(t *testing.T) {
-	for name, c := range map[string]struct {
-		broker
-		part float64
-	}{
-		"as much as ever":  {broker{rate: 8, tooHigh: 10, cutAt: start}, 1},
-		"less":             {broker{rate: 4, tooHigh: 8, cutAt: start}, 0.8},
-		"it has recovered": {broker{rate: 9, tooHigh: 6, cutAt: start}, 0.9},
-		"more than ever":   {broker{rate: 20, tooHigh: 10, cutAt: start}, 1},
-		"far less":         {broker{rate: 1, tooHigh: 2, cutAt: start}, 0.5},
-		"long after a cut": {broker{rate: 1, tooHigh: 2, cutAt: ago(waryFor)}, 1},
-	} {
-		c.best = 10
-		expectNear(t, name, c.steadyStrain(start), c.part*steadyStrain)
-	}
-}
-
-func TestARateGrowsSlowestNearTheOneThatWasTooHigh(t *testing.T) {
-	for name, c := range map[string]struct {
-		rate, spare      float64
-		sinceCut, passed time.Duration
-		want             float64
-	}{
-		"far below":         {5, 1, 0, time.Second, approach / 2},
-		"at it":             {10, 1, 0, time.Second, approach * leastDistance},
-		"above":             {15, 1, 0, time.Second, approach / 2},
-		"far above":         {900, 1, 0, time.Second, fastestGrowth},
-		"under strain":      {5, 0.5, 0, time.Second, approach / 4},
-		"in two seconds":    {5, 1, 0, 2 * time.Second, approach},
-		"later in the run":  {5, 1, calmEvery, time.Second, approach / 4},
-		"in a run of weeks": {5, 1, 999 * time.Hour, time.Second, approach / 2 / calmest},
-	} {
-		b := broker{rate: c.rate, tooHigh: 10, firstCut: ago(c.sinceCut)}
-		expectNear(t, name, b.growth(start, c.spare, c.passed), c.want)
-	}
-}
-
-func TestOnlyABrokerThatTheGateLimitsGetsASingleCopy(t *testing.T) {
-	for b, want := range map[broker]float64{
-		{rate: 5 * mb}:                     5 * mb,
-		{rate: 50 * mb}:                    achievedMargin * 10 * mb,
-		{rate: 500 * mb}:                   0,
-		{rate: 5 * mb, waitsForPeer: true}: 0,
-	} {
-		r := ratesAfter(10)
-		r.brokers[2] = &b
-		expectNear(t, "rate", float64(r.SingleCopyRate(2)), want)
+	if receiver, sender := r.Of(2), r.Of(1); receiver > 2*firstRate || sender > 4*receiver {
+		t.Errorf("the receiver has %d, and the sender %d", receiver, sender)
 	}
 }

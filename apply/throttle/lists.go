@@ -18,6 +18,7 @@ type Copy struct {
 	Stalled   []state.BrokerID // those of them that are down or make no progress
 	Followers int              // that are up, without the receivers; one that has restarted needs the live writes, too
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
+	Pending   bool             // it has not started yet
 }
 
 // Side is the throttle of one end of a copy.

@@ -1,8 +1,11 @@
 package throttle
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ballast/internal/phrase"
@@ -14,7 +17,7 @@ type Limit string
 
 // The limits.
 const (
-	ByCeiling   Limit = "ceiling"    // the throttle of the configuration
+	ByCeiling   Limit = "ceiling"    // the throttle of the configuration, which some broker has reached
 	BySlowStart Limit = "slow_start" // the rate is still rising
 	ByProducers Limit = "producers"  // the write delay of some brokers
 	ByGate      Limit = "gate"       // all other moves wait for a gate
@@ -24,42 +27,84 @@ const (
 type Pace struct {
 	Rate       float64                `json:"rate"`                          // bytes per second over the last seconds
 	WriteDelay *float64               `json:"write_delay_seconds,omitempty"` // of the slowest broker; nil if it is not measured
-	LimitedBy  Limit                  `json:"limited_by,omitempty"`          // "" without a throttle
+	LimitedBy  Limit                  `json:"limited_by,omitempty"`          // "" if it is none of the limits
 	Slowed     []state.BrokerID       `json:"slowed_brokers,omitempty"`      // of ByProducers
 	Gate       string                 `json:"gate,omitempty"`                // of ByGate: its name
 	Behind     []state.TopicPartition `json:"falling_behind,omitempty"`      // copies that do not catch up with their leader
+
+	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // for five minutes or more
 }
 
 // String returns words such as "42 MB/s, write delay 31ms, limited by the throttle".
 func (p Pace) String() string {
-	s := phrase.Bytes(int64(p.Rate)) + "/s"
-	if p.WriteDelay != nil {
-		s += ", write delay " + milliseconds(*p.WriteDelay)
-	}
-	switch p.LimitedBy {
-	case ByCeiling:
-		s += ", limited by the throttle"
-	case BySlowStart:
-		s += ", speeding up"
-	case ByProducers:
-		s += ", slowed for the producers of " + phrase.Brokers(p.Slowed)
-	case ByGate:
-		s += ", other moves wait for the gate " + p.Gate
-	}
-	return s
+	parts := []string{phrase.Bytes(int64(p.Rate)) + "/s", p.Delay(), p.Reason()}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
 }
 
-// Limit returns what limits the copies that run now. With [ByProducers], it also returns the brokers.
-func (r *Rates) Limit() (Limit, []state.BrokerID) {
-	slowed := r.slowed()
-	if len(slowed) == 0 {
-		return ByCeiling, nil
+// Delay returns words such as "write delay 31 ms", or "" if it is not measured.
+func (p Pace) Delay() string {
+	if p.WriteDelay == nil {
+		return ""
 	}
-	slowed = slices.DeleteFunc(slowed, func(id state.BrokerID) bool { return r.brokers[id].isStarting() })
-	if len(slowed) == 0 {
-		return BySlowStart, nil
+	return "write delay " + milliseconds(*p.WriteDelay)
+}
+
+// Reason returns words such as "limited by the throttle", or "" if no limit is known.
+func (p Pace) Reason() string {
+	switch p.LimitedBy {
+	case ByCeiling:
+		return "limited by the throttle"
+	case BySlowStart:
+		return "speeding up"
+	case ByProducers:
+		return "slowed for the producers of " + phrase.Brokers(p.Slowed)
+	case ByGate:
+		return "other moves wait for the gate " + p.Gate
 	}
-	return ByProducers, slowed
+	return ""
+}
+
+// Limit returns what limits the copies that run now. With [ByProducers], it also returns the brokers. It
+// returns "" if neither the gate nor the ceiling does, as when links or disks are slower than both.
+func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
+	const delivered = 0.7 // Kafka delivers about three quarters of a throttle or more
+	for id, b := range r.brokers {
+		throughput, _ := r.throughput(id, quotaWindow)
+		switch {
+		case b.used() == 0:
+		case r.isGated(b) && (!b.isCalm() || (now.Sub(b.cutAt) < relapseTime && !b.isRising)):
+			slowed = append(slowed, id)
+		case r.isGated(b) && b.isRising:
+			limit = BySlowStart
+		case r.Of(id) == r.ceiling && throughput >= delivered*float64(r.ceiling):
+			limit = cmp.Or(limit, ByCeiling)
+		}
+	}
+	if slices.Sort(slowed); len(slowed) > 0 {
+		return ByProducers, slowed
+	}
+	return limit, nil
+}
+
+// Gated reports whether the gate keeps some copy below the ceiling.
+func (r *Rates) Gated() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isGated)
+}
+
+// isGated reports whether a broker's rate is below the ceiling, and its copies would use a higher one.
+func (r *Rates) isGated(b *broker) bool {
+	return b.rate < float64(r.ceiling) && (b.isBottleneck || b.movesLogDir)
+}
+
+// AtLowestRate returns the brokers whose write delay has kept their copies at the lowest rate for some time.
+func (r *Rates) AtLowestRate(now time.Time, atLeast time.Duration) (ids []state.BrokerID) {
+	for id, b := range r.brokers {
+		if !b.lowestSince.IsZero() && now.Sub(b.lowestSince) >= atLeast {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // Report is how the write delay of the slowest broker behaved during the copies of a run.
@@ -85,9 +130,10 @@ func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 	}
 }
 
-// String returns one or two sentences.
+// String returns two or three sentences.
 func (r *Report) String() string {
-	s := fmt.Sprintf("Write delay: %s before the copies, %s on average during them, and %s at worst.",
+	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s. "+
+		"The slowest writes of producers wait longer, often ten times as long.",
 		milliseconds(r.Before), milliseconds(r.Mean), milliseconds(r.Highest))
 	if len(r.Slowed) > 0 {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",

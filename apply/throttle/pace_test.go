@@ -2,6 +2,7 @@ package throttle
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,12 +27,24 @@ func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 func TestTheReportKeepsTheWorstDelayAndEachSlowedBroker(t *testing.T) {
 	var r Report
 	r.Add(900*time.Millisecond, 0, nil)
-	if want := "Write delay: 0 ms before the copies, 0 ms on average during them, and 900 ms at worst."; r.String() != want {
+	if want := "0 ms on average during them, and up to 900 ms."; !strings.Contains(r.String(), want) {
 		t.Error(r.String())
 	}
 	r.Add(0, time.Second, []state.BrokerID{4, 5})
 	r.Add(0, time.Second, []state.BrokerID{2, 4})
 	if r.Highest != 0.9 || r.SlowedSeconds != 2 || fmt.Sprint(r.Slowed) != "[2 4 5]" {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
+	r := Report{Before: 0.01}
+	r.Add(20*time.Millisecond, 30*time.Second, nil)
+	r.Add(420*time.Millisecond, 10*time.Second, []state.BrokerID{4})
+	want := "Measured write delay: 10 ms before the copies, 120 ms on average during them, and up to 420 ms. " +
+		"The slowest writes of producers wait longer, often ten times as long. " +
+		"Copies were slowed for the producers of broker 4, 25 % of the time."
+	if r.String() != want {
+		t.Error(r.String())
 	}
 }

@@ -1,9 +1,7 @@
 package throttle
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"ballast/apply/temporary"
@@ -13,32 +11,30 @@ import (
 
 // Rates chooses the rates of throttles. All rates are bytes per second.
 //
-// Each broker has a rate for its backlog, in each direction: the ceiling, or less if the gate has
-// lowered it. The copies that run share these rates. A receiver's throttle is the sum of its shares,
-// and a sender's is its whole rate. The live writes of the copied partitions come on top of both.
+// Each broker has one rate for its backlog: the ceiling, or less if the gate has lowered it. Each of its
+// throttles is that rate, with the live writes of the copied partitions on top. So the start or the end
+// of a copy seldom changes a throttle. If senders have no throttle, their receivers share their rate instead.
 type Rates struct {
-	ceiling   int64
-	bothSides bool
-	slowStart bool
-	hasCut    bool // the gate has cut some rate
-	brokers   map[state.BrokerID]*broker
-	windows   map[temporary.Key]*window
-	inherited map[temporary.Key]int64
-	slowedAt  time.Time // when a broker last copied as fast as the gate allows, below the ceiling
-	copied    history
+	ceiling     int64
+	bothSides   bool
+	isSlowStart bool
+	usual       float64   // the rate of a broker that has not copied yet
+	highest     float64   // the highest rate at which any broker has copied within its limit
+	began       time.Time // when the first copy was about to start
+	brokers     map[state.BrokerID]*broker
+	quotas      map[temporary.Key]*quota
+	inherited   map[temporary.Key]int64
 }
-
-// minRate is the lowest rate at which a broker copies its backlog, unless the ceiling is lower.
-// Live writes come on top, so every copy ends.
-const minRate = 100_000
-
-// receiverSlack raises a receiver's share while its sender's throttle holds the ceiling. It can
-// then use what another receiver leaves.
-const receiverSlack = 1.25
 
 // NewRates returns rates up to a ceiling, which is above 0. Without bothSides, senders get no throttle.
 func NewRates(ceiling int64, bothSides bool) *Rates {
-	return &Rates{ceiling: ceiling, bothSides: bothSides, brokers: map[state.BrokerID]*broker{}, windows: map[temporary.Key]*window{}}
+	return &Rates{
+		ceiling:   ceiling,
+		bothSides: bothSides,
+		usual:     math.Inf(1),
+		brokers:   map[state.BrokerID]*broker{},
+		quotas:    map[temporary.Key]*quota{},
+	}
 }
 
 // Ceiling returns the highest rate at which a broker copies its backlog.
@@ -48,7 +44,7 @@ func (r *Rates) Ceiling() int64 { return r.ceiling }
 func (r *Rates) SetCeiling(ceiling int64) {
 	r.ceiling = ceiling
 	r.inherited = nil
-	clear(r.windows)
+	clear(r.quotas)
 }
 
 // Inherit keeps the rates for the backlog at or below the throttles that an earlier run has set.
@@ -56,136 +52,264 @@ func (r *Rates) SetCeiling(ceiling int64) {
 func (r *Rates) Inherit(throttles map[temporary.Key]int64) { r.inherited = throttles }
 
 // Of returns the rate at which a broker can copy its backlog now.
-func (r *Rates) Of(id state.BrokerID) int64 { return int64(r.rateOf(r.broker(id))) }
+func (r *Rates) Of(id state.BrokerID) int64 {
+	if b := r.brokers[id]; b != nil && !b.copyingSince.IsZero() {
+		return int64(r.rateOf(b))
+	}
+	return int64(min(r.usual, float64(r.ceiling)))
+}
 
 func (r *Rates) rateOf(b *broker) float64 { return min(b.rate, float64(r.ceiling)) }
 
 func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 
-// Throttles returns the value of each broker's throttle for the copies that run now, or that are
-// about to start. A value only changes if that matters, since each change is a write.
+// Throttles returns the value of each broker's replication throttles, for the copies that run now or that
+// are about to start.
 func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64 {
-	received := r.share(copies)
-	if r.Gated() {
-		r.slowedAt = now
-	}
-	isGated := now.Sub(r.slowedAt) < quotaWindow
-	values := map[temporary.Key]int64{}
-	for key, live := range r.liveWrites(copies) {
-		id, _ := key.Broker()
-		want := demand{backlog: r.rateOf(r.broker(id)), live: live, paused: r.broker(id).paused}
-		isReceiver := key.Name == state.FollowerRate
-		if isReceiver {
-			share := received[id]
-			if r.bothSides && !isGated {
-				share *= receiverSlack
+	flows := r.share(now, copies)
+	demands := map[temporary.Key]demand{}
+	for _, c := range copies {
+		for _, s := range c.Sides(r.bothSides) {
+			for _, id := range s.Brokers {
+				key := temporary.BrokerKey(id, s.Rate)
+				want, known := demands[key]
+				if !known {
+					want = r.demandOf(now, id)
+					want.standby = true
+				}
+				// A receiver fetches each new record once. A leader sends it to all followers, also those in sync.
+				if s.Rate == state.FollowerRate {
+					want.live += float64(c.WriteRate)
+					want.standby = false
+				} else if id == c.Leader {
+					want.live += float64(c.WriteRate) * float64(c.Followers+len(c.Receivers))
+					want.standby = false
+				}
+				demands[key] = want
 			}
-			want.backlog = min(want.backlog, max(share, r.floor()))
-			want.paused = share == 0
 		}
+	}
+	if !r.bothSides {
+		r.limitToSenders(now, demands, flows)
+	}
+	return r.choose(now, demands)
+}
+
+// LogDirThrottles returns the throttle of each broker that moves replicas between its log dirs, or is
+// about to. WriteRates has these brokers, with what producers write to the moving replicas.
+func (r *Rates) LogDirThrottles(now time.Time, writeRates map[state.BrokerID]int64) map[temporary.Key]int64 {
+	demands := map[temporary.Key]demand{}
+	for id, writeRate := range writeRates {
+		r.noteCopying(now, id)
+		want := r.demandOf(now, id)
+		want.live = float64(writeRate)
+		demands[temporary.LogDirRateKey(id)] = want
+	}
+	for id, b := range r.brokers {
+		_, b.movesLogDir = writeRates[id]
+	}
+	return r.choose(now, demands)
+}
+
+// demandOf returns the demand on a throttle of a broker, without live writes.
+func (r *Rates) demandOf(now time.Time, id state.BrokerID) demand {
+	b := r.broker(id)
+	return demand{backlog: r.rateOf(b), paused: b.paused, ramping: b.isRamping(now), cutAt: b.cutAt}
+}
+
+// choose returns a value for each demand. Kafka logs a broker's whole config at each write, so its
+// throttles change together, and only once per interval unless that is urgent.
+func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]int64 {
+	next := map[temporary.Key]float64{}
+	for key, want := range demands {
 		if earlier := r.inherited[key]; earlier > 0 {
 			want.backlog = min(want.backlog, float64(earlier))
 		}
-		if r.windows[key] == nil {
-			r.windows[key] = &window{}
+		q := r.quota(key)
+		if want.standby && q.value > 0 {
+			continue
 		}
-		if isGated && isReceiver {
-			values[key] = r.windows[key].steadyThrottle(now, want, r.highestThrottle(now, id, want))
-		} else {
-			values[key] = r.windows[key].throttle(now, want, isGated)
+		next[key] = q.next(now, want)
+		id, _ := key.Broker()
+		b := r.brokers[id]
+		isDue := now.Sub(b.writtenAt) >= b.interval(now) && q.isOff(next[key], want)
+		if isDue || q.isUrgent(next[key], want) {
+			b.writtenAt = now
 		}
 	}
-	for key, w := range r.windows {
-		if _, used := values[key]; !used {
-			w.rest(now)
+	values := map[temporary.Key]int64{}
+	for key := range demands {
+		id, _ := key.Broker()
+		q := r.quotas[key]
+		if value, changes := next[key]; changes && r.brokers[id].writtenAt.Equal(now) {
+			q.value, q.writtenAt = value, now
 		}
+		values[key] = int64(math.Round(q.value))
 	}
 	return values
 }
 
-// share divides the brokers' rates among the pairs of brokers that copy, and notes how much each
-// broker uses. It returns what each one receives, without the copies that pause.
-func (r *Rates) share(copies []*Copy) map[state.BrokerID]float64 {
+// flow is the copies from one broker to another, with their part of both rates.
+type flow struct {
+	from, to state.BrokerID
+	rate     float64
+}
+
+// share divides the brokers' rates among the pairs of brokers that copy, and notes each broker's share.
+func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 	var ids []state.BrokerID
 	var rates []float64
 	indexes := map[state.BrokerID]int32{}
 	indexOf := func(id state.BrokerID) int32 {
 		if _, known := indexes[id]; !known {
+			r.noteCopying(now, id)
 			indexes[id] = int32(len(ids))
 			ids = append(ids, id)
-			rates = append(rates, r.rateOf(r.broker(id)))
+			rates = append(rates, r.rateOf(r.brokers[id]))
 		}
 		return indexes[id]
 	}
-	var flows []*schedule.Flow
+	var pairs []*schedule.Flow
+	isStarting := map[state.BrokerID]bool{}
 	isKnown := map[schedule.Flow]bool{}
 	for _, c := range copies {
 		if c.Leader == state.NoLeader {
 			continue
 		}
 		for _, to := range state.Without(c.Receivers, c.Stalled) {
-			if flow := (schedule.Flow{From: indexOf(c.Leader), To: indexOf(to)}); !isKnown[flow] {
-				isKnown[flow] = true
-				flows = append(flows, &flow)
+			if c.Pending {
+				isStarting[c.Leader], isStarting[to] = true, true
+			}
+			if pair := (schedule.Flow{From: indexOf(c.Leader), To: indexOf(to)}); !isKnown[pair] {
+				isKnown[pair] = true
+				pairs = append(pairs, &pair)
 			}
 		}
 	}
-	schedule.ShareBandwidth(flows, rates, rates)
+	schedule.ShareBandwidth(pairs, rates, rates)
 	sent := map[state.BrokerID]float64{}
 	received := map[state.BrokerID]float64{}
-	running := map[state.BrokerID]float64{}
-	for _, f := range flows {
-		from, to := ids[f.From], ids[f.To]
-		sent[from] += f.Rate
-		received[to] += f.Rate
-		if !r.brokers[from].paused && !r.brokers[to].paused {
-			running[to] += f.Rate
-		}
+	for _, pair := range pairs {
+		f := flow{from: ids[pair.From], to: ids[pair.To], rate: pair.Rate}
+		flows = append(flows, f)
+		sent[f.from] += f.rate
+		received[f.to] += f.rate
 	}
 	for id, b := range r.brokers {
-		b.used = max(sent[id], received[id])
-		b.waitsForPeer = b.waitsForPeer && b.used > 0
-	}
-	return running
-}
-
-// liveWrites returns for each throttle of some copies what Kafka charges to it beside the backlog.
-// A receiver fetches each new record once. A leader sends it to all followers, also those in sync.
-func (r *Rates) liveWrites(copies []*Copy) map[temporary.Key]float64 {
-	live := map[temporary.Key]float64{}
-	for _, c := range copies {
-		for _, s := range c.Sides(r.bothSides) {
-			for _, id := range s.Brokers {
-				times := 0
-				if s.Rate == state.FollowerRate {
-					times = 1
-				} else if id == c.Leader {
-					times = c.Followers + len(c.Receivers)
-				}
-				live[temporary.BrokerKey(id, s.Rate)] += float64(c.WriteRate) * float64(times)
-			}
+		b.share = max(sent[id], received[id])
+		b.isBottleneck = b.share >= 0.9*b.rate
+		if !isStarting[id] { // otherwise a copy would lose its turn as soon as it is listed
+			b.waitsForPeer = b.share > 0 && b.share < b.rate/2 && b.isCalm()
 		}
 	}
-	return live
+	return flows
 }
 
-// Gated reports whether the gate keeps some copy below the ceiling.
-func (r *Rates) Gated() bool { return len(r.slowed()) > 0 }
+// limitToSenders lowers the demands of receivers to their shares, for senders that have no throttle. The
+// receivers then also follow the cuts, pauses and ramps of their senders.
+func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, flows []flow) {
+	for key, want := range demands {
+		id, _ := key.Broker()
+		var share, running float64
+		for _, f := range flows {
+			if f.to != id {
+				continue
+			}
+			sender := r.demandOf(now, f.from)
+			share += f.rate
+			if !sender.paused {
+				running += f.rate
+			}
+			want.ramping = want.ramping || sender.ramping
+			if sender.cutAt.After(want.cutAt) {
+				want.cutAt = sender.cutAt
+			}
+		}
+		want.backlog = min(want.backlog, max(running, r.floor()))
+		want.paused = want.paused || (share > 0 && running == 0)
+		demands[key] = want
+	}
+}
 
-// slowed returns the brokers that copy as fast as the gate allows, and below the ceiling.
-func (r *Rates) slowed() []state.BrokerID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.brokers)), func(id state.BrokerID) bool {
-		b := r.brokers[id]
-		return b.rate >= float64(r.ceiling) || b.used < 0.9*b.rate
-	})
+// NoteCopied adds how many bytes have passed some throttles in this run, up to a moment. That includes
+// the live writes of the copied partitions, less what retention has deleted. A negative number is unknown.
+func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
+	for key, total := range bytes {
+		if q := r.quota(key); total < 0 {
+			q.copied = nil
+		} else {
+			q.copied.add(sample{at, float64(total)})
+		}
+	}
+}
+
+// throughput returns the bytes per second that a broker has copied in a span that ends with the last
+// measurement, in the direction in which it was fastest. It returns false if that is unknown.
+func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float64, known bool) {
+	names := []string{state.FollowerRate, state.LeaderRate}
+	if b := r.brokers[id]; b.movesLogDir && b.share == 0 {
+		names = []string{state.LogDirRate}
+	} else if b.movesLogDir {
+		names = append(names, state.LogDirRate)
+	}
+	for _, name := range names {
+		q := r.quotas[temporary.BrokerKey(id, name)]
+		if q == nil || len(q.copied) < 2 {
+			return 0, false
+		}
+		bytes, seconds := q.copied.lastOf(span)
+		fastest = max(fastest, bytes/seconds)
+	}
+	return fastest, true
+}
+
+// achieved returns the most that a broker can have copied per second lately, or +Inf if that is unknown.
+func (r *Rates) achieved(now time.Time, id state.BrokerID) float64 {
+	const (
+		showsAfter = 3 * time.Second // bytes arrive in bursts, so it takes this long to see a rate
+		margin     = 1.1
+	)
+	b := r.brokers[id]
+	inWindow, known := r.throughput(id, min(quotaWindow, now.Sub(b.copyingSince)))
+	if !known || now.Sub(b.copyingSince) < showsAfter {
+		return math.Inf(1)
+	}
+	lately, _ := r.throughput(id, showsAfter)
+	if !b.isRamping(now) {
+		lately = 0
+	}
+	return max(margin*max(inWindow, lately), r.floor())
+}
+
+// noteCopying notes that a broker takes part in a copy. Before its first one, it gets the usual rate.
+func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
+	b := r.broker(id)
+	if r.began.IsZero() {
+		r.began = now
+	}
+	if b.copyingSince.IsZero() {
+		b.rate = r.usual
+		b.adjustedAt = now
+		if r.isSlowStart {
+			b.rampUntil = r.began.Add(startPeriod)
+			b.isRising = b.isRamping(now)
+		}
+	}
+	if b.used() == 0 {
+		b.copyingSince = now
+	}
 }
 
 func (r *Rates) broker(id state.BrokerID) *broker {
 	if r.brokers[id] == nil {
-		r.brokers[id] = &broker{rate: math.Inf(1)}
-		if r.slowStart {
-			r.brokers[id].rate = firstRate
-		}
+		r.brokers[id] = &broker{rate: r.usual, threshold: math.Inf(1)}
 	}
 	return r.brokers[id]
+}
+
+func (r *Rates) quota(key temporary.Key) *quota {
+	if r.quotas[key] == nil {
+		r.quotas[key] = &quota{}
+	}
+	return r.quotas[key]
 }

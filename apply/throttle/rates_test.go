@@ -1,10 +1,9 @@
 package throttle
 
 import (
-	"fmt"
 	"maps"
+	"math/rand/v2"
 	"testing"
-	"time"
 
 	"ballast/apply/temporary"
 	"ballast/state"
@@ -12,8 +11,6 @@ import (
 
 func TestWhatAThrottleHasRoomFor(t *testing.T) {
 	type values = map[temporary.Key]int64
-	leaderless := copyOf(1, state.NoLeader, 2)
-	leaderless.Sources = nil
 	busy := copyOf(0, 1, 2, 3)
 	busy.WriteRate, busy.Followers = mb, 1
 	for name, c := range map[string]struct {
@@ -23,19 +20,10 @@ func TestWhatAThrottleHasRoomFor(t *testing.T) {
 	}{
 		"a ceiling below the lowest rate": {func(r *Rates) { r.SetCeiling(10) }, []*Copy{copyOf(0, 1, 2, 3)},
 			values{sending(1): 10, receiving(2): 10, receiving(3): 10}},
-		"a copy without a leader has no share": {func(*Rates) {}, []*Copy{leaderless},
-			values{receiving(2): minRate}},
 		"senders share a receiver": {func(*Rates) {}, []*Copy{copyOf(0, 1, 3), copyOf(1, 2, 3)},
 			values{sending(1): 40 * mb, sending(2): 40 * mb, receiving(3): 40 * mb}},
-		"no slack while the gate limits": {func(r *Rates) { r.broker(1).rate = 10 * mb }, []*Copy{copyOf(0, 1, 2, 3)},
-			values{sending(1): 10 * mb, receiving(2): 5 * mb, receiving(3): 5 * mb}},
-		"a paused sender leaves the others their share": {func(r *Rates) {
-			r.Throttles(ago(time.Hour), []*Copy{copyOf(0, 1, 4)})
-			r.broker(1).paused = true
-		}, []*Copy{copyOf(0, 1, 3), copyOf(1, 2, 3)},
-			values{sending(1): minRate, sending(2): 40 * mb, receiving(3): receiverSlack * 20 * mb}},
 		"live writes for each follower and partition": {func(*Rates) {}, []*Copy{busy, busy},
-			values{sending(1): 46 * mb, receiving(2): receiverSlack*20*mb + 2*mb, receiving(3): receiverSlack*20*mb + 2*mb}},
+			values{sending(1): 46 * mb, receiving(2): 42 * mb, receiving(3): 42 * mb}},
 		"an earlier run only lowers rates": {func(r *Rates) { r.Inherit(values{sending(1): 90 * mb, receiving(2): mb}) }, []*Copy{copyOf(0, 1, 2)},
 			values{sending(1): 40 * mb, receiving(2): mb}},
 	} {
@@ -64,41 +52,57 @@ func TestANewCeilingAndASlowStartHoldAtOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyAReceiverRisesGraduallyAndOnlyNearALimitOfTheGate(t *testing.T) {
-	for after, gradual := range map[time.Duration]bool{quotaWindow / 2: true, quotaWindow: false} {
-		r := NewRates(40*mb, true)
-		copies := []*Copy{copyOf(0, 1, 2)}
-		r.broker(1).rate = mb
-		r.Throttles(start, copies)
-		r.broker(1).rate = unlimited
-		if got := r.Throttles(start.Add(after), copies); got[sending(1)] != 40*mb || got[receiving(2)] < 40*mb != gradual {
-			t.Errorf("after %s: %v", after, got)
+func TestShortCopiesOfDifferentPartitionsSeldomChangeAThrottle(t *testing.T) {
+	r := NewRates(40*mb, true)
+	random := rand.New(rand.NewPCG(1, 1))
+	last := map[temporary.Key]int64{}
+	written := map[state.BrokerID][]int{}
+	for second := range 600 {
+		var copies []*Copy
+		for p := range 1 + random.Int32N(3) {
+			c := copyOf(p, state.BrokerID(1+random.IntN(2)), state.BrokerID(3+random.IntN(2)))
+			c.Sources, c.Followers, c.WriteRate = []state.BrokerID{1, 2}, 2, random.Int64N(2*mb)
+			copies = append(copies, c)
+		}
+		for key, value := range r.Throttles(at(second), copies) {
+			if id, _ := key.Broker(); value != last[key] {
+				last[key], written[id] = value, append(written[id], second)
+			}
+		}
+	}
+	for id, seconds := range written {
+		for i := range len(seconds) - 4 {
+			if seconds[i+4]-seconds[i] < 60 {
+				t.Fatalf("broker %d was written to at %v", id, seconds[i:i+5])
+			}
 		}
 	}
 }
 
-func TestAThrottleForgetsTheTimeWithoutCopies(t *testing.T) {
-	r := NewRates(40*mb, false)
-	r.Throttles(start, []*Copy{copyOf(0, 1, 2)})
-	r.Throttles(at(1), nil)
-	if got := r.Throttles(at(60), []*Copy{copyOf(1, 1, 2, 3)})[receiving(2)]; got != 20*mb {
-		t.Error(got)
-	}
-}
-
-func TestWhatLimitsTheCopies(t *testing.T) {
-	for b, want := range map[broker]string{
-		{rate: 40 * mb, used: 40 * mb}:                       "ceiling []",
-		{rate: 10 * mb, used: 8 * mb, cutAt: start}:          "ceiling []",
-		{rate: 10 * mb, used: 9 * mb}:                        "slow_start []",
-		{rate: 10 * mb, used: 10 * mb, cutAt: start}:         "producers [2]",
-		{rate: 10 * mb, used: 10 * mb, strain: steadyStrain}: "producers [2]",
+func TestAThrottleChangesEarlyIfItsCopiesWouldRunAtAVeryDifferentRate(t *testing.T) {
+	r := NewRates(40*mb, true)
+	c := copyOf(0, 1, 2)
+	for i, step := range []struct{ second, writeRate, want int }{
+		{0, 0, 40}, {1, 10, 40}, {2, 25, 65}, {3, 90, 130}, {4, 70, 130}, {5, 0, 40}, {6, 10, 40}, {25, 10, 50}, {60, 11, 50}, {80, 9, 50},
 	} {
-		r := NewRates(40*mb, true)
-		r.brokers[2] = &b
-		if limit, slowed := r.Limit(); fmt.Sprintf("%s %v", limit, slowed) != want || r.Gated() != (limit != ByCeiling) {
-			t.Errorf("%s %v, gated %t, want %s", limit, slowed, r.Gated(), want)
+		c.WriteRate = int64(step.writeRate) * mb
+		if got := r.Throttles(at(step.second), []*Copy{c})[receiving(2)]; got != int64(step.want)*mb {
+			t.Errorf("step %d: %d", i, got)
 		}
+	}
+}
+
+func TestAThrottleAlwaysLetsItsCopiesEnd(t *testing.T) {
+	r := NewRates(40*mb, true)
+	c := copyOf(0, 1, 2)
+	steer(r, 0, 10, map[state.BrokerID]int{2: 900}, c)
+	c.WriteRate = 50_000
+	if got := r.Throttles(at(10), []*Copy{c})[receiving(2)]; got != minRate+c.WriteRate {
+		t.Errorf("with more live writes in a pause: %d", got)
+	}
+	r.SetCeiling(80 * mb)
+	if got := r.Throttles(at(10), []*Copy{c})[receiving(2)]; got != minRate+c.WriteRate {
+		t.Errorf("after a signal in a pause: %d", got)
 	}
 }
 
@@ -122,13 +126,5 @@ func TestAFullListDoesNotKeepOtherTopicsOut(t *testing.T) {
 	_, listed := Lists([]*Copy{copyOf(0, 1, 2, 3), other}, false, func(temporary.Key) int { return len("0:2,") })
 	if len(listed) != 1 || listed[0] != other {
 		t.Error(listed)
-	}
-}
-
-func TestAReceiverUsesItsRateWithAllOfItsSenders(t *testing.T) {
-	r := NewRates(40*mb, true)
-	r.broker(3).rate = 10 * mb
-	if r.Throttles(start, []*Copy{copyOf(0, 1, 3), copyOf(1, 2, 3)}); !r.Gated() {
-		t.Errorf("it uses %v", r.broker(3).used)
 	}
 }

@@ -2,7 +2,10 @@ package benchmarks
 
 import (
 	"context"
+	"flag"
 	"maps"
+	"math"
+	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -15,6 +18,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/planner"
+	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 )
@@ -82,15 +86,97 @@ func BenchmarkRehearsal(b *testing.B) {
 	}
 }
 
-// drainOneBroker starts an embedded cluster in virtual time, and plans a drain at 50 MB/s.
+var everyRound = flag.Bool("every-round", false, "let BenchmarkTwelveHours skip no rounds, like a real run; it then takes half an hour")
+
+// BenchmarkTwelveHours rehearses a drain of 6 of 30 brokers behind narrow links, while the load doubles and
+// falls again every four hours. It counts the writes of throttles, and the bytes of the journal.
+func BenchmarkTwelveHours(b *testing.B) {
+	const firstMinutes, period = 5 * time.Minute, 4 * time.Hour
+	const leastHours, mostWrites, mostMB = 12, 4, 5
+	for b.Loop() {
+		snapshot, err := Cluster{Racks: []int{10, 10, 10}, Topics: 40, Partitions: 30, RF: 3, Striped: true}.Snapshot()
+		if err != nil {
+			b.Fatal(err)
+		}
+		for _, p := range snapshot.Partitions {
+			p.WriteRate = state.KnownRate(min(p.Size.Bytes/15_000, 1_000_000))
+			p.Size.Bytes = 11e9 + 5*p.Size.Bytes
+		}
+		box, options := planDrain(b, snapshot, BrokerID(0, 0), BrokerID(0, 1), BrokerID(1, 0), BrokerID(1, 1), BrokerID(2, 0), BrokerID(2, 1))
+		box.SetLink(70_000_000)
+		if !*everyRound {
+			options.Foresee = box.UntilNextEvent
+		}
+		began := options.Clock.Now()
+		writes := &throttleWrites{Cluster: options.Cluster, clock: options.Clock, from: began.Add(firstMinutes), lastMinute: map[string][]time.Time{}}
+		options.Cluster = writes
+		load := 1.0
+		options.Events = func(e event.Event) {
+			next := 1.5 - math.Cos(2*math.Pi*e.At.Sub(began).Seconds()/period.Seconds())/2
+			if math.Abs(next-load) > 0.01 {
+				box.ScaleTraffic(next / load)
+				load = next
+			}
+			box.ForgetRequests()
+		}
+		result, err := apply.Run(b.Context(), options)
+		if err != nil || result.Exit != apply.ExitDone {
+			b.Fatal(result.Reason, err)
+		}
+		file, err := os.Stat(options.Journal.Name())
+		if err != nil {
+			b.Fatal(err)
+		}
+		hours, megabytes := result.Elapsed/3600, float64(file.Size())/1e6
+		b.Logf("%d moves. %s", result.Moves.All, result.WriteDelay)
+		b.ReportMetric(hours, "rehearsed-h")
+		b.ReportMetric(megabytes, "MB-journal")
+		b.ReportMetric(float64(writes.most), "most-writes/min")
+		b.ReportMetric(float64(writes.all)/30/(60*hours), "writes/broker/min")
+		if hours < leastHours || writes.most > mostWrites || megabytes > mostMB {
+			b.Errorf("%.1f hours, up to %d writes in a minute and %.1f MB; it must take %d hours, and the limits are %d and %d",
+				hours, writes.most, megabytes, leastHours, mostWrites, mostMB)
+		}
+	}
+}
+
+// throttleWrites counts the requests that set throttles of a broker, from a moment on.
+type throttleWrites struct {
+	apply.Cluster
+	clock      apply.Clock
+	from       time.Time
+	lastMinute map[string][]time.Time // by broker
+	all, most  int                    // most is the highest number for one broker within any minute
+}
+
+func (w *throttleWrites) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
+	now := w.clock.Now()
+	for _, a := range alters {
+		if a.Resource.Type == state.BrokerResource && now.After(w.from) {
+			recent := slices.DeleteFunc(w.lastMinute[a.Resource.Name], func(at time.Time) bool { return now.Sub(at) >= time.Minute })
+			w.lastMinute[a.Resource.Name] = append(recent, now)
+			w.most = max(w.most, len(recent)+1)
+			w.all++
+		}
+	}
+	return w.Cluster.AlterConfigs(ctx, alters)
+}
+
 func drainOneBroker(b *testing.B, c Cluster) (*sandbox.Sandbox, apply.Options) {
+	snapshot, err := c.Snapshot()
+	if err != nil {
+		b.Fatal(err)
+	}
+	return planDrain(b, snapshot, BrokerID(0, 0))
+}
+
+// planDrain starts an embedded cluster in virtual time, and plans a drain of some brokers at 50 MB/s.
+func planDrain(b *testing.B, snapshot *state.Snapshot, drained ...state.BrokerID) (*sandbox.Sandbox, apply.Options) {
 	must := func(err error) {
 		if err != nil {
 			b.Fatal(err)
 		}
 	}
-	snapshot, err := c.Snapshot()
-	must(err)
 	clock := sandbox.NewVirtual(snapshot.TakenAt)
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot, Clock: clock})
 	must(err)
@@ -104,7 +190,9 @@ func drainOneBroker(b *testing.B, c Cluster) (*sandbox.Sandbox, apply.Options) {
 
 	desired := &config.Desired{Apply: config.DefaultApply(), Journal: config.Journal{Backend: config.LocalJournal}}
 	desired.Apply.Throttle = config.Throttle{BytesPerSecond: 50_000_000}
-	desired.Brokers = []config.Broker{{ID: BrokerID(0, 0), Drain: true, Weight: 1}}
+	for _, id := range drained {
+		desired.Brokers = append(desired.Brokers, config.Broker{ID: id, Drain: true, Weight: 1})
+	}
 	desired.Unmanaged.Replicas = config.UnmanagedDrain
 	return box, apply.Options{
 		Plan: planner.Make(desired, box.Snapshot(), planner.Options{Tool: "benchmark"}),

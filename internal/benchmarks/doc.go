@@ -6,6 +6,7 @@
 //
 // prints the figures of docs/performance.md. Read scenario_test.go for what is measured,
 // cluster_test.go for the clusters, and process_test.go for how a run is measured.
-// apply_test.go measures the load that apply puts on a cluster, and the cost of a rehearsal.
+// apply_test.go measures the load that apply puts on a cluster, the cost of a rehearsal, and what a
+// long run writes.
 // year_test.go measures what commands cost once the journal is old.
 package benchmarks

@@ -1,0 +1,126 @@
+package throttle
+
+import (
+	"time"
+)
+
+// quotaWindow is the time over which Kafka averages the bytes that it compares with a throttle
+// (replication.quota.window.num and alter.log.dirs.replication.quota.window.num).
+const quotaWindow = 11 * time.Second
+
+// leastChange is the part by which a rate must change to be worth a write.
+const leastChange = 0.03
+
+// demand is what should pass a throttle, in bytes per second.
+type demand struct {
+	backlog, live float64
+
+	standby bool      // the broker would only send if it became a leader
+	paused  bool      // nothing should pass for now
+	ramping bool      // the backlog changes every second
+	cutAt   time.Time // when the gate last cut the backlog
+}
+
+func (d demand) total() float64 {
+	if d.paused {
+		return 0
+	}
+	return d.backlog + d.live
+}
+
+// lowest returns the lowest throttle with which the copies end. A run can be killed at any value.
+func (d demand) lowest() float64 { return min(d.backlog, minRate) + d.live }
+
+// quota is one throttle of one broker.
+type quota struct {
+	value     float64 // 0 until it is first chosen
+	demanded  series  // bytes that should have passed
+	rate      float64 // the total of the last demand
+	copied    series  // bytes that have passed, less the live writes that retention has deleted
+	writtenAt time.Time
+}
+
+// next notes a demand, and returns the value that meets it.
+//
+// A throttle that steps up releases eleven seconds of the difference at once. One that steps down
+// stops its copies for seconds, and then lets them run at the old rate. Both patterns come back with
+// every window, so only small steps are harmless. On a ramp, the value is therefore the mean
+// demand of the window, with which the copies run at the demanded rate.
+func (q *quota) next(now time.Time, want demand) float64 {
+	if n := len(q.demanded); n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow {
+		last := q.demanded[n-1]
+		q.demanded.add(sample{now, last.bytes + q.rate*now.Sub(last.at).Seconds()})
+	} else {
+		q.demanded = series{{at: now}} // Kafka forgets the window of a throttle that is not in use, too
+	}
+	q.rate = want.total()
+	value := want.total()
+	if want.ramping && !want.paused {
+		value = q.onRamp(now, want)
+	}
+	return max(value, want.lowest())
+}
+
+// onRamp returns the value that lets one second of a demand pass, beside what the window already has.
+func (q *quota) onRamp(now time.Time, want demand) float64 {
+	const before = quotaWindow - rampInterval
+	bytes, seconds := q.demanded.lastOf(before)
+	// Kafka would let copies make up at once for all that they have left unused. After a cut, they get little of it.
+	const creditSeconds = 0.25
+	if len(q.copied) > 1 && !want.cutAt.IsZero() {
+		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)
+		if copied, _ := q.copied.lastOf(before - unmeasured); copied > 0 { // otherwise Kafka's window begins anew
+			passed := copied + (unmeasured.Seconds()+creditSeconds)*want.backlog + seconds*want.live
+			bytes = min(bytes, max(passed, bytes/2)) // Kafka can have counted live writes that nobody has measured
+		}
+	}
+	return (bytes + want.total()*rampInterval.Seconds()) / (seconds + rampInterval.Seconds())
+}
+
+// isUrgent reports whether a new value cannot wait: the copies would not end, the gate has cut or
+// paused them, or they would run at a very different rate.
+func (q *quota) isUrgent(value float64, want demand) bool {
+	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isOff(value, want)
+	isFarOff := q.value > 1.5*value || q.value-want.live < (value-want.live)/2
+	return q.value < want.lowest() || isCut || (isFarOff && !want.ramping)
+}
+
+// isOff reports whether a new value is worth a write. The rate of live writes is never exact, so the
+// throttle keeps a little of what they no longer need.
+func (q *quota) isOff(value float64, want demand) bool {
+	tolerance := leastChange * want.backlog
+	kept := min(0.1*want.live, max(0.25*want.backlog, firstRate))
+	return value > q.value+tolerance || value < q.value-tolerance-kept
+}
+
+// sample is a running total of bytes at a moment.
+type sample struct {
+	at    time.Time
+	bytes float64
+}
+
+// series has the samples that cover the last quota window, oldest first.
+type series []sample
+
+func (s *series) add(next sample) {
+	*s = append(*s, next)
+	for len(*s) > 2 && next.at.Sub((*s)[1].at) >= quotaWindow {
+		*s = (*s)[1:]
+	}
+}
+
+// lastOf returns the bytes in a span that ends with the last sample, and its seconds. The span is shorter
+// if the series is. The series must not be empty.
+func (s series) lastOf(span time.Duration) (bytes, seconds float64) {
+	last := s[len(s)-1]
+	start := last.at.Add(-span)
+	for i, from := range s[:len(s)-1] {
+		if to := s[i+1]; from.at.Before(start) && to.at.After(start) {
+			part := to.at.Sub(start).Seconds() / to.at.Sub(from.at).Seconds()
+			return last.bytes - to.bytes + part*(to.bytes-from.bytes), span.Seconds()
+		} else if !from.at.Before(start) {
+			return last.bytes - from.bytes, last.at.Sub(from.at).Seconds()
+		}
+	}
+	return 0, 0
+}
