@@ -115,8 +115,11 @@ func watchStatus(c *cli.Context, from status.Source) error {
 		default:
 			if clearsScreen {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")
+				err = render.StatusScreen(c.App.Writer, r, textOptions(c))
+			} else {
+				err = printStatus(c, r)
 			}
-			if err := printStatus(c, r); err != nil {
+			if err != nil {
 				return err
 			}
 			previous = r

@@ -112,7 +112,7 @@ func isRoutine(e event.Event) bool {
 }
 
 // showsThrottle reports whether to write that a throttle was set. Lists change with every move, and
-// rates up to once a second, so a text log shows only the first.
+// rates follow the write delay, so a text log shows only the first.
 func (v *Events) showsThrottle() bool {
 	isFirst := !v.throttled
 	v.throttled = true
@@ -252,6 +252,19 @@ func progressWords(e event.Event) string {
 	return e.Message
 }
 
+// barWords returns what stands beside the bar, the most important first: a narrow terminal cuts off the end.
+func barWords(p *event.Progress) string {
+	var parts []string
+	if p.Left >= 0 && p.MovesDone < p.Moves {
+		parts = append(parts, Seconds(max(int64(p.Left), 1))+" left")
+	}
+	parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s", p.Reason(), fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move")))
+	if p.Bytes > 0 {
+		parts = append(parts, phrase.Bytes(p.BytesDone)+" of "+phrase.Bytes(p.Bytes))
+	}
+	return strings.Join(NonEmpty(append(parts, p.Delay())...), ", ")
+}
+
 func (v *Events) moveBar(e event.Event) {
 	p := e.Progress
 	done := int64(p.MovesDone)
@@ -263,7 +276,7 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
-	barWidth := max(10, min(30, v.LineWidth()-90)) // the words come first
+	barWidth := max(10, min(30, v.LineWidth()-120)) // the words come first
 	if v.bar == nil || v.bar.GetMax64() != total {
 		v.clear()
 		v.bar = progressbar.NewOptions64(total,
@@ -272,12 +285,12 @@ func (v *Events) moveBar(e event.Event) {
 			progressbar.OptionSetPredictTime(false),
 			progressbar.OptionSetElapsedTime(false),
 			progressbar.OptionShowDescriptionAtLineEnd(),
-			progressbar.OptionSetRenderBlankState(true),
+			progressbar.OptionSetRenderBlankState(done == 0),
 			progressbar.OptionUseANSICodes(v.Color),
 		)
 	}
+	_ = v.bar.Set64(min(done, total-1)) // a full bar would end itself
 	// A line that wraps cannot be redrawn, and would scroll.
 	const aroundBar = len(" 100% ||    ")
-	v.bar.Describe(runewidth.Truncate(progressWords(e), v.LineWidth()-barWidth-aroundBar, "…"))
-	_ = v.bar.Set64(min(done, total-1)) // a full bar would end itself
+	v.bar.Describe(runewidth.Truncate(barWords(p), v.LineWidth()-barWidth-aroundBar, "…"))
 }

@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mattn/go-runewidth"
+
 	"ballast/apply/event"
+	"ballast/apply/throttle"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/state"
 )
@@ -83,6 +86,23 @@ func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
 		}
 		if got := strings.Count(out.String(), "Throttle set"); got != want {
 			t.Errorf("with -full %v: %d lines, want %d", full, got, want)
+		}
+	}
+}
+
+func TestTheBarShowsTheTimeLeftAtAnyWidth(t *testing.T) {
+	p := &event.Progress{Moves: 1200, MovesDone: 400, Bytes: 3e12, BytesDone: 1e12, Left: 8 * 3600}
+	p.Pace = throttle.Pace{Rate: 70e6, WriteDelay: new(0.12), LimitedBy: throttle.ByProducers, Slowed: []state.BrokerID{4}}
+	for width, want := range map[int]string{40: "8h left", 80: "8h left, 70 MB/s, slowed for the producers of broker 4", 120: "400 of 1,200 moves"} {
+		var b strings.Builder
+		NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(event.Event{Kind: event.Progressed, Progress: p})
+		for line := range strings.SplitSeq(b.String(), "\r") {
+			if runewidth.StringWidth(line) > width || (strings.Contains(line, "left") && !strings.Contains(line, want)) {
+				t.Errorf("at %d columns: %q", width, line)
+			}
+		}
+		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), " 0%") {
+			t.Errorf("at %d columns: %q", width, &b)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -107,7 +109,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		t.Line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle value stays", "throttle values stay"))
 	}
 	writeHeldMinISR(t, r.HeldMinISR)
-	writeUndone(t, "Not started", r.Left, shown)
+	writeNotStarted(t, r.Left)
 	writeUndone(t, "Postponed", r.Deferred, shown)
 	writeUndone(t, "Failed", r.Failed, shown)
 	writeNextCommands(t, r)
@@ -146,6 +148,38 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 		t.Advice("    ", h.Undo)
 	}
 	t.Folded("  ", len(holds)-n, "topic")
+}
+
+// writeNotStarted writes the parts of a plan that did not get their turn. Nothing is wrong with them, so
+// more than a few are only counted.
+func writeNotStarted(t *layout.Writer, items []apply.Left) {
+	if t.ShownCount(len(items), layout.FoldSimilar) == len(items) {
+		writeUndone(t, "Not started", items, nil)
+		return
+	}
+	var counts []string
+	for _, ofKind := range lists.GroupBy(items, func(l apply.Left) plans.Kind { return l.Kind }) {
+		n := 0
+		for _, l := range ofKind {
+			n += max(len(l.Partitions), 1)
+		}
+		counts = append(counts, phrase.Count(n, cmp.Or(taskNouns[ofKind[0].Kind], "change")))
+	}
+	t.Wrapped("  ", "Not started: "+strings.Join(counts, ", ")+".")
+}
+
+// taskNouns name one part of a kind of step.
+var taskNouns = map[plans.Kind]string{
+	plans.Cordon:        "cordon change",
+	plans.Grant:         "grant",
+	plans.Revoke:        "revocation",
+	plans.CreateTopic:   "new topic",
+	plans.SetConfig:     "config change",
+	plans.MoveLogDir:    "log dir move",
+	plans.Reassign:      "move",
+	plans.AddPartitions: "partition increase",
+	plans.ElectLeaders:  "election",
+	plans.DeleteTopic:   "topic deletion",
 }
 
 // writeUndone writes parts of a plan that were not done, and why, unless that is already shown.

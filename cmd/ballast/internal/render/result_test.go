@@ -43,3 +43,18 @@ func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestManyPartsThatDidNotStartAreCounted(t *testing.T) {
+	r := apply.Result{Exit: apply.ExitStopped, Reason: "interrupted"}
+	for range 40 {
+		r.Left = append(r.Left,
+			apply.Left{Kind: plans.Reassign, Topic: "orders", Partitions: []int32{0, 1, 2}},
+			apply.Left{Kind: plans.ElectLeaders, Topic: "orders", Partitions: []int32{0}})
+	}
+	for full, want := range map[bool]string{false: "  Not started: 120 moves, 40 elections.\n", true: "- elect leaders of orders-0\n"} {
+		var b strings.Builder
+		if err := Result(&b, r, layout.Options{Full: full}); err != nil || !strings.Contains(b.String(), want) {
+			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
+		}
+	}
+}

@@ -15,11 +15,23 @@ import (
 	"ballast/state"
 )
 
-// Status writes the state of a live cluster for a terminal: problems first.
+// Status writes the state of a live cluster for a terminal: the progress of an apply first, then problems.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
+	return writeStatus(w, d, o, false)
+}
+
+// StatusScreen is like Status for a screen that is redrawn. The progress comes last, so it stays in view.
+func StatusScreen(w io.Writer, d *status.Report, o layout.Options) error {
+	return writeStatus(w, d, o, true)
+}
+
+func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast bool) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s at %s", QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
 		t.Blank()
+		if !progressLast {
+			writeProgress(t, d)
+		}
 		for _, n := range statusNotices(d, o) {
 			writeNotice(t, n)
 		}
@@ -30,9 +42,8 @@ func Status(w io.Writer, d *status.Report, o layout.Options) error {
 		t.Tables(statusSiteTable(d))
 		t.Tables(failoverTable(d.Failover))
 		t.Tables(heavyPartitions(d))
-		if words := applyWords(d); words != "" { // last, so that -watch keeps it on the screen
-			t.Wrapped("", words)
-			t.Blank()
+		if progressLast {
+			writeProgress(t, d)
 		}
 		line := "Status:"
 		for _, f := range statusFacts(d) {
@@ -42,11 +53,18 @@ func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	})
 }
 
+func writeProgress(t *layout.Writer, d *status.Report) {
+	if words := applyWords(d); words != "" {
+		t.Wrapped("", words)
+		t.Blank()
+	}
+}
+
 // statusNotices returns what an operator should know first.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	return slices.Concat(
 		findingNotices(d, o),
-		backlogNotices(d.Progress, o),
+		paceNotices(d.Progress, o),
 		journalNotices(d, o),
 		findings.Unread(d.UnexpectedUnread()),
 	)
@@ -56,13 +74,20 @@ func newNotice(severity diag.Severity, summary string, detail ...string) diag.Di
 	return diag.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
 }
 
-// backlogNotices returns a warning for the copies that fall behind.
-func backlogNotices(p *status.Progress, o layout.Options) []diag.Diagnostic {
-	if p == nil || p.Pace == nil || len(p.Pace.Behind) == 0 {
+// paceNotices warns of copies that fall behind, and of brokers that have been at the lowest rate for long.
+func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
+	if p == nil || p.Pace == nil {
 		return nil
 	}
-	summary := phrase.Count(len(p.Pace.Behind), "move") + " not catching up with the leader"
-	return []diag.Diagnostic{newNotice(diag.SeverityWarning, summary, o.List(PartitionNames(p.Pace.Behind)))}
+	if behind := p.Pace.Behind; len(behind) > 0 {
+		summary := phrase.Count(len(behind), "move") + " not catching up with the leader"
+		out = append(out, newNotice(diag.SeverityWarning, summary, o.List(PartitionNames(behind))))
+	}
+	if brokers := p.Pace.AtLowestRate; len(brokers) > 0 {
+		out = append(out, newNotice(diag.SeverityWarning, "The write delay of "+phrase.Brokers(brokers)+" keeps copies at the lowest rate",
+			"Check the load, the network and the disks. To copy faster anyway, raise max_write_delay."))
+	}
+	return out
 }
 
 // findingNotices returns the findings. With Full, those about health name all their partitions.
