@@ -103,7 +103,7 @@ bench:
 
 bench-kafka:
 	$(GO) test -run '^$$' -bench BenchmarkKafka -benchtime 1x -timeout 30m ./apply
-	$(GO) test ./internal/busytest -run '^$$' -bench . -benchtime 1x -timeout 40m -picture '$(abspath $(PICTURE))'
+	$(GO) test ./internal/busytest -run '^$$' -bench . -benchtime 1x -timeout 90m -picture '$(abspath $(PICTURE))'
 
 bench-year:
 	$(GO) test ./internal/benchmarks -run '^$$' -bench BenchmarkYear -benchtime 1x -timeout 90m -v

@@ -1,15 +1,24 @@
 package busytest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
+	"strconv"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/internal/wait"
+	"ballast/state"
 	"ballast/state/clustertest/realkafka"
 )
 
@@ -19,9 +28,8 @@ var (
 )
 
 const (
-	link    = 8 * mb
-	goodput = 0.956 * link // without the headers of TCP, IP and Ethernet
-	load    = 3.2 * mb     // with its replication and its consumer, about a third of each link
+	goodput = 0.956    // the part of a link that is left without the headers of TCP, IP and Ethernet
+	load    = 3.2 * mb // with its replication and its consumer, about a third of a link of 8 MB/s
 
 	calmBefore   = 10 * time.Second
 	doubleAfter  = 20 * time.Second // from the first move
@@ -29,66 +37,183 @@ const (
 	watchDoubled = 45 * time.Second // the links then have too little room to wait for the end
 
 	mostMedian = 150 * time.Millisecond
-	mostP99    = time.Second
-	mostRatio  = 2.3
+
+	gateOff = `max_write_delay = "none"`
 )
 
-// smallFetches are an eighth of Kafka's defaults, which gives the timing of links of 64 MB/s.
-var smallFetches = map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}
-
-// scenario copies a quarter of 32 partitions' replicas, 360 MB, off or onto broker 4.
-type scenario struct {
-	name    string
-	brokers int32 // that have replicas at the start
-	change  string
-	doubles bool // the producers double during the copy
+// network is the links of the brokers, and the fetches on them.
+type network struct {
+	link   int64 // bytes per second
+	config map[string]string
 }
 
-// BenchmarkKafkaBehindLinks prints what producers feel while ballast copies over links that are
+var (
+	// smallFetches are an eighth of Kafka's defaults, which gives the timing of links of 64 MB/s.
+	smallFetches   = network{8 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
+	defaultFetches = network{link: 20 * mb}
+	fastLinks      = network{link: 100 * mb}
+)
+
+// scenario copies a quarter of 32 partitions' replicas off broker 4, or onto it.
+type scenario struct {
+	network
+	partitionBytes int64
+	newBroker      bool   // broker 4 is empty, and gets its share. Otherwise it is drained
+	settings       string // of the apply block
+
+	// during starts something beside the run, which it can kill. It can be nil.
+	during func(c *cluster, clients *clients, kill func()) (stop func())
+}
+
+// outcome is how a scenario went.
+type outcome struct {
+	*clients
+	seconds  float64 // from the first move to the last
+	allowed  float64 // the seconds in which the links could carry the copies
+	p50, p99 time.Duration
+}
+
+// BenchmarkKafkaBehindLinks prints what producers feel while ballast copies 360 MB over links that are
 // much slower than its default throttle. With the gate, it fails if that is beyond the limits.
 //
 //	make bench-kafka PICTURE=docs/images/write-delay.svg
 func BenchmarkKafkaBehindLinks(b *testing.B) {
-	runs := map[string]*clients{}
-	for _, s := range []scenario{
-		{"drain", 4, drain, false},
-		{"new-broker", 3, `balance { by = ["disk", "replicas", "leaders"] }`, false},
-		{"producers-double", 4, drain, true},
-	} {
-		b.Run(s.name+"/gate", func(b *testing.B) { runs[s.name+"/gate"] = s.run(b, true) })
-		b.Run(s.name+"/fixed", func(b *testing.B) { runs[s.name+"/fixed"] = s.run(b, false) })
-	}
+	const mostRatio, mostP99 = 2.3, time.Second
+	drained := scenario{network: smallFetches, partitionBytes: 15 * mb}
+	var gate, fixed outcome
+	b.Run("drain/gate", func(b *testing.B) {
+		gate = drained.run(b)
+		gate.check(b, mostRatio, mostP99)
+	})
+	b.Run("drain/fixed", func(b *testing.B) { fixed = drained.with(gateOff).run(b) })
+	grown := drained
+	grown.newBroker = true
+	b.Run("new-broker/gate", func(b *testing.B) { grown.run(b).check(b, mostRatio, mostP99) })
+	b.Run("new-broker/fixed", func(b *testing.B) { grown.with(gateOff).run(b) })
+	doubled := drained
+	doubled.during = doubleProducers
+	b.Run("producers-double/gate", func(b *testing.B) {
+		if p50 := doubled.run(b).reportDoubled(b); p50 > mostMedian {
+			b.Errorf("the median write took %s; the limit is %s", p50, mostMedian)
+		}
+	})
+	b.Run("producers-double/fixed", func(b *testing.B) { doubled.with(gateOff).run(b).reportDoubled(b) })
 	if *picture == "" {
 		return
 	}
-	if runs["drain/gate"] == nil || runs["drain/fixed"] == nil {
+	if gate.clients == nil || fixed.clients == nil {
 		b.Fatal("the picture needs both runs of the drain")
 	}
-	if err := os.WriteFile(*picture, draw(runs["drain/gate"], runs["drain/fixed"]), 0o644); err != nil {
+	if err := os.WriteFile(*picture, draw(gate.clients, fixed.clients), 0o644); err != nil {
 		b.Fatal(err)
 	}
 }
 
-func (s scenario) run(b *testing.B, gate bool) *clients {
-	c := newCluster(b, realkafka.Options{Links: true, Config: smallFetches})
+// BenchmarkKafkaWithDefaultFetches drains 900 MB three times with the gate, and once with each of three fixed
+// throttles. It prints the median drain beside the fastest throttle that keeps the same limits.
+func BenchmarkKafkaWithDefaultFetches(b *testing.B) {
+	const mostRatio, mostP99 = 4.5, 1200 * time.Millisecond
+	s := scenario{network: defaultFetches, partitionBytes: 37.5 * mb}
+	var drains []outcome
+	for i := range 3 {
+		b.Run(fmt.Sprint("gate-", i+1), func(b *testing.B) {
+			o := s.run(b)
+			o.check(b, mostRatio, mostP99)
+			drains = append(drains, o)
+		})
+	}
+	best := "none keeps the limits"
+	for _, throttle := range []string{"4MB", "5.5MB", "7MB"} {
+		b.Run("fixed-"+throttle, func(b *testing.B) {
+			if o := s.with(gateOff + fmt.Sprintf("\nthrottle = \"%s/s\"", throttle)).run(b); o.p50 <= mostMedian && o.p99 <= mostP99 {
+				best = fmt.Sprintf("%s/s, %s", throttle, o)
+			}
+		})
+	}
+	if slices.SortFunc(drains, func(x, y outcome) int { return cmp.Compare(x.seconds, y.seconds) }); len(drains) > 0 {
+		fmt.Printf("The median drain: %s\nThe best fixed throttle: %s\n", drains[len(drains)/2], best)
+	}
+}
+
+// BenchmarkKafkaBesideAStutteringBroker drains 1 GB twice: with healthy brokers, and while one of the
+// receivers stands still for more than half of the time.
+func BenchmarkKafkaBesideAStutteringBroker(b *testing.B) {
+	const mostRatio = 3
+	s := scenario{network: fastLinks, partitionBytes: 42 * mb}
+	var healthy outcome
+	b.Run("healthy", func(b *testing.B) { healthy = s.run(b) })
+	s.during = stutter
+	b.Run("stuttering", func(b *testing.B) {
+		if o := s.run(b); healthy.seconds > 0 && o.seconds > mostRatio*healthy.seconds {
+			b.Errorf("it took %.1f times as long; the limit is %d", o.seconds/healthy.seconds, mostRatio)
+		}
+	})
+}
+
+// BenchmarkKafkaComesToRest drains for more than ten minutes, and counts how often the throttles of
+// each broker change. It needs 25 GB of disk space.
+func BenchmarkKafkaComesToRest(b *testing.B) {
+	const firstMinutes, leastMinutes, mostWrites = 2, 10, 4
+	var changes map[int32][]time.Time
+	s := scenario{network: smallFetches, partitionBytes: 200 * mb}
+	s.during = func(c *cluster, _ *clients, _ func()) func() {
+		stop := c.watchThrottles()
+		return func() { changes = stop() }
+	}
+	o := s.run(b)
+	o.check(b, 2.3, time.Second)
+	if o.seconds < 60*leastMinutes {
+		b.Errorf("the drain took only %.0f s", o.seconds)
+	}
+	most := 0
+	for _, id := range slices.Sorted(maps.Keys(changes)) {
+		perMinute := make([]int, int(o.seconds/60)+1)
+		for _, at := range changes[id] {
+			perMinute[min(max(int(at.Sub(o.moving().from).Minutes()), 0), len(perMinute)-1)]++
+		}
+		fmt.Printf("Writes to broker %d in each minute: %v\n", id, perMinute)
+		most = max(most, slices.Max(perMinute[min(firstMinutes, len(perMinute)-1):]))
+	}
+	b.ReportMetric(float64(most), "most-writes/min")
+	if most > mostWrites {
+		b.Errorf("%d writes in a minute; the limit is %d", most, mostWrites)
+	}
+}
+
+func (s scenario) with(settings string) scenario {
+	s.settings = settings
+	return s
+}
+
+// run starts a cluster, applies the change, and reports what producers felt during the copies.
+func (s scenario) run(b *testing.B) outcome {
+	c := newCluster(b, realkafka.Options{Links: true, Config: s.config})
 	var sizes []int64
 	for p := range int64(32) {
-		sizes = append(sizes, 15*mb*(70+10*(p%7))/100)
+		sizes = append(sizes, s.partitionBytes*(70+10*(p%7))/100)
 	}
-	c.create(s.brokers, sizes)
-	c.must(c.LimitLinks(link))
-	if gate {
-		c.declare(s.change)
-	} else {
-		c.declare(s.change, `apply { max_write_delay = "none" }`)
+	before, after, change := int32(4), 3.0, drain
+	if s.newBroker {
+		before, after, change = 3, 4, `balance { by = ["disk", "replicas", "leaders"] }`
 	}
-	clients := c.startClients(load, 2)
+	c.create(before, sizes)
+	c.must(c.LimitLinks(s.link))
+	c.declare(change, "apply {", s.settings, "}")
+	o := outcome{clients: c.startClients(load, 2)}
 	time.Sleep(calmBefore)
-	allowed := c.mostReceived() / (goodput - load*replicas/float64(7-s.brokers)) // 4 brokers become 3, or 3 become 4
-	s.apply(c, clients)
-	clients.stop()
-	s.report(b, clients, allowed, gate)
-	return clients
+	o.allowed = c.mostReceived() / (goodput*float64(s.link) - load*replicas/after)
+	s.apply(c, o.clients)
+	o.stop()
+	for _, w := range o.writes {
+		if w.err != nil {
+			b.Fatalf("a write failed: %v", w.err)
+		}
+	}
+	during := o.moving()
+	o.seconds = during.to.Sub(during.from).Seconds()
+	o.p50, o.p99 = o.percentile(during, 50), o.percentile(during, 99)
+	o.report(b)
+	return o
 }
 
 // mostReceived returns the most bytes that the plan copies to one broker.
@@ -108,16 +233,16 @@ func (c *cluster) mostReceived() (most float64) {
 }
 
 func (s scenario) apply(c *cluster, clients *clients) {
-	ctx, kill := context.WithTimeout(c.Context(), 5*time.Minute)
+	limited, cancel := context.WithTimeout(c.Context(), 20*time.Minute)
+	defer cancel()
+	ctx, kill := context.WithCancel(limited)
 	defer kill()
 	apply := c.start(ctx, "apply", "-auto-approve")
-	if s.doubles {
+	if s.during != nil {
 		wait.Until(c, "a partition moves", func() bool { return !clients.moving().from.IsZero() || apply.ended() })
-		defer time.AfterFunc(doubleAfter, clients.double).Stop()
-		defer time.AfterFunc(doubleAfter+watchDoubled, kill).Stop()
+		defer s.during(c, clients, kill)()
 	}
-	err := apply.wait()
-	if watched := s.doubles && ctx.Err() != nil; err != nil && !watched {
+	if err := apply.wait(); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		c.Error(err)
 	}
 	if *verbose {
@@ -125,39 +250,110 @@ func (s scenario) apply(c *cluster, clients *clients) {
 	}
 }
 
-// report reports the writes during the copy, or those from recoveryTime after the producers have
-// doubled. allowed is the seconds in which the links could carry the copy.
-func (s scenario) report(b *testing.B, clients *clients, allowed float64, gate bool) {
-	during := clients.moving()
-	report := func(unit string, value, most float64) {
-		b.ReportMetric(value, unit)
-		if gate && value > most {
-			b.Errorf("%.4g %s; the limit is %g", value, unit, most)
-		}
+// doubleProducers doubles the load during the copies, and kills the run some time later.
+func doubleProducers(_ *cluster, clients *clients, kill func()) (stop func()) {
+	double, end := time.AfterFunc(doubleAfter, clients.double), time.AfterFunc(doubleAfter+watchDoubled, kill)
+	return func() {
+		double.Stop()
+		end.Stop()
 	}
+}
+
+// stutter stops broker 2 for 0.4 s of every 0.7 s, from the fourth second of the copies.
+func stutter(c *cluster, _ *clients, _ func()) (stop func()) {
+	ctx, cancel := context.WithCancel(c.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for time.Sleep(3 * time.Second); ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+			paused := c.Pause(2)
+			time.Sleep(400 * time.Millisecond)
+			if err := errors.Join(paused, c.Resume(2)); err != nil {
+				c.Error(err)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// watchThrottles reads the rates of all brokers four times a second. Stop returns when each broker has
+// shown new ones. Their removal does not count.
+func (c *cluster) watchThrottles() (stop func() map[int32][]time.Time) {
+	ctx, cancel := context.WithCancel(c.Context())
+	client := c.client()
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, id := range c.Brokers() {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeBroker,
+			ResourceName: fmt.Sprint(id),
+			ConfigNames:  []string{state.LeaderRate, state.FollowerRate},
+		})
+	}
+	changes := map[int32][]time.Time{}
+	last := map[[2]string]string{}
+	var running sync.WaitGroup
+	running.Go(func() {
+		for tick := time.Tick(250 * time.Millisecond); ctx.Err() == nil; <-tick {
+			response, err := request.RequestWith(ctx, client)
+			if err != nil {
+				continue
+			}
+			for _, r := range response.Resources {
+				hasChanged := false
+				for _, rate := range r.Configs {
+					if key := [2]string{r.ResourceName, rate.Name}; rate.Source == kmsg.ConfigSourceDynamicBrokerConfig && *rate.Value != last[key] {
+						last[key], hasChanged = *rate.Value, true
+					}
+				}
+				if id, _ := strconv.Atoi(r.ResourceName); hasChanged {
+					changes[int32(id)] = append(changes[int32(id)], time.Now())
+				}
+			}
+		}
+	})
+	return func() map[int32][]time.Time {
+		cancel()
+		running.Wait()
+		return changes
+	}
+}
+
+func (o outcome) String() string {
+	return fmt.Sprintf("%.0f s, %.1f times what the links allow, write p50 %.0f ms, p99 %.0f ms", o.seconds, o.seconds/o.allowed, millis(o.p50), millis(o.p99))
+}
+
+func (o outcome) report(b *testing.B) {
+	began := o.moving().from
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(millis(clients.percentile(span{during.from.Add(-calmBefore), during.from}, 50)), "p50-ms-before")
-	if s.doubles {
-		during.from = during.from.Add(doubleAfter + recoveryTime)
-		if !during.from.Before(during.to) {
-			b.Fatal("the copy ended too early to judge the doubling")
-		}
-		b.ReportMetric(millis(clients.percentile(during, 99)), "p99-ms")
-	} else {
-		seconds := during.to.Sub(during.from).Seconds()
-		b.ReportMetric(seconds, "s")
-		report("times-what-links-allow", seconds/allowed, mostRatio)
-		report("p99-ms", millis(clients.percentile(during, 99)), millis(mostP99))
-	}
-	report("p50-ms", millis(clients.percentile(during, 50)), millis(mostMedian))
+	b.ReportMetric(millis(o.percentile(span{began.Add(-calmBefore), began}, 50)), "p50-ms-before")
+	b.ReportMetric(o.seconds, "s")
+	b.ReportMetric(o.seconds/o.allowed, "times-what-links-allow")
+	b.ReportMetric(millis(o.p50), "p50-ms")
+	b.ReportMetric(millis(o.p99), "p99-ms")
 	if *verbose {
-		fmt.Println("The median of each second, in ms:", clients.medians())
+		fmt.Println("The median of each second, in ms:", o.medians())
 	}
-	for _, w := range clients.writes {
-		if w.err != nil {
-			b.Fatalf("a write failed: %v", w.err)
-		}
+}
+
+// check fails if the copies took more than mostRatio times what the links allow, or if writes were too slow.
+func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
+	if o.seconds > mostRatio*o.allowed || o.p50 > mostMedian || o.p99 > mostP99 {
+		b.Errorf("%s; the limits are %g times, %s and %s", o, mostRatio, mostMedian, mostP99)
 	}
+}
+
+// reportDoubled reports the writes from recoveryTime after the producers have doubled, and returns their median.
+func (o outcome) reportDoubled(b *testing.B) time.Duration {
+	during := o.moving()
+	during.from = during.from.Add(doubleAfter + recoveryTime)
+	if !during.from.Before(during.to) {
+		b.Fatal("the copy ended too early to judge the doubling")
+	}
+	b.ReportMetric(millis(o.percentile(during, 50)), "p50-ms-doubled")
+	b.ReportMetric(millis(o.percentile(during, 99)), "p99-ms-doubled")
+	return o.percentile(during, 50)
 }
 
 // medians returns the median write delay of each second in ms, from calmBefore the copy to its end.
