@@ -20,7 +20,7 @@ import (
 //   - A field keeps its type and its meaning. New fields, kinds of records and kinds of keys are
 //     ignored by older readers, and their checkpoints keep them: see UnknownFields and State.Cursors.
 //   - Raise Version if an older ballast must not continue or clean up a run of the new one.
-//   - Add journals of each new version to cmd/ballast/testdata/journals.
+//   - Before a new version is released, add its journals to cmd/ballast/testdata/journals.
 const Version = 4
 
 // UnknownFields holds the members of a JSON object that this version has no field for. They are

@@ -68,6 +68,12 @@ func BenchmarkYearOnKafka(b *testing.B) {
 		y.merge("0", "drain.hcl", `broker "1" { drain = true }`) // it has a replica of the journal
 		y.mergeInBulk()
 		y.leavePending(8)
+		wait.Until(b, "compaction has removed the large plan", func() bool {
+			s, err := y.client.Snapshot(b.Context())
+			must(b, err)
+			size := s.Topic(journalTopic).Partitions[0].Size
+			return size.Known && size.Bytes < maxJournalBytes
+		})
 		y.compareWithFirstDay()
 	}
 }
