@@ -148,7 +148,7 @@ func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
 	if len(got.Forecasts) != 1 {
 		t.Errorf("%+v", got)
 	}
-	if _, out := g.ballast("consumers"); !strings.Contains(out, "did not return its consumer groups") {
+	if _, out := g.ballast("consumers"); !strings.Contains(out, "Cannot read the consumer groups of brokers 1, 2, 3") {
 		t.Errorf("%s", out)
 	}
 }

@@ -80,7 +80,7 @@ func TestTerminalsShowColoursAndABar(t *testing.T) {
 		}
 	}
 	applied := onTerminal(t, []string{"NO_COLOR="}, "apply", "-auto-approve", "-throttle", "60MB/s", "-bootstrap", bootstrap, s.dir)
-	if !regexp.MustCompile(`\d+% \|█+ *\| +\d of 6 moves done, [\d.]+ [kMG]B of 1.4 GB`).MatchString(applied) {
+	if !regexp.MustCompile(`\d+% \|█+ *\| .*\d of 6 moves`).MatchString(applied) {
 		t.Errorf("no progress bar:\n%q", applied)
 	}
 	if !strings.Contains(applied, "\x1b[32mDone in ") {

@@ -342,7 +342,7 @@ func TestDriftFailsOnlyIfItNeedsTheBrokerBehindAFirewall(t *testing.T) {
 		"":                             {exitDone, "No drift in what could be read"},
 		`broker "2" { drain = false }`: {exitError, "Cannot compare the cordon of broker 2 with drain = false"},
 		`broker "2" { drain = true }`:  {exitError, "Cannot compare the cordon of broker 2 with drain = true"},
-		`broker "4" { drain = false }`: {exitDone, "Cannot read the configs and the log dirs of broker 2"},
+		`broker "4" { drain = false }`: {exitDone, "Cannot read the configs, the log dirs and the consumer groups of broker 2"},
 	} {
 		onRemote(t, scene{hcl: hcl}, func(r *remote) {
 			r.fail(sandbox.Dropped, 2)
