@@ -97,14 +97,23 @@ func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 
 var codeBlock = regexp.MustCompile("(?s)```(sh|hcl)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
 
-// runGuide is `guide NAME [OLD NEW]…`. It follows a page of docs/guides, after replacing words such as addresses.
-// Shell commands must succeed. HCL that begins with a comment such as "# kafka/teams.hcl" is written to that
-// file. Other HCL shows a result, so some file must have it.
+// runGuide is `guide NAME[#SECTION] [OLD NEW]…`. It follows a page of docs/guides, or one section of it, after
+// replacing words such as addresses. Shell commands must succeed. HCL that begins with a comment such as
+// "# kafka/teams.hcl" is written to that file. Other HCL shows a result, so some file must have it.
 func runGuide(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args)%2 != 1 {
-		ts.Fatalf("usage: guide NAME [OLD NEW]…")
+		ts.Fatalf("usage: guide NAME[#SECTION] [OLD NEW]…")
 	}
-	page := strings.NewReplacer(args[1:]...).Replace(ts.ReadFile(filepath.Join(ts.Getenv("GUIDES"), args[0]+".md")))
+	name, section, _ := strings.Cut(args[0], "#")
+	page := strings.NewReplacer(args[1:]...).Replace(ts.ReadFile(filepath.Join(ts.Getenv("GUIDES"), name+".md")))
+	if section != "" {
+		sections := strings.Split(page, "\n## ")
+		i := slices.IndexFunc(sections, func(text string) bool { return anchors("## " + text)[0] == section })
+		if i < 0 {
+			ts.Fatalf("%s has no section %s", name, section)
+		}
+		page = sections[i]
+	}
 	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
 		switch language, file, text := m[1], m[2], m[3]; {
 		case language == "sh":
