@@ -11,7 +11,7 @@
 //	move, copy  the reassignment of a partition, and one new replica of it
 //	view        the cluster as one round has read it
 //	gate, Hold  a condition for starting a task, and the reason why it is not met
-//	postponed   held for so long that the run no longer waits for it
+//	postponed   blocked for so long that the run no longer waits for it
 //	ours        started or set by ballast, according to the journal
 //
 // The files:

@@ -17,7 +17,7 @@ import (
 type ElectResult struct {
 	Exit    Exit                   `json:"exit"` // 0, or 3 if some are not led by their preferred leader
 	Elected []state.TopicPartition `json:"elected,omitempty"`
-	Left    []Left                 `json:"left,omitempty"` // and why
+	Left    []Left                 `json:"left,omitempty"` // the partitions that were not elected, with the reasons
 	Reason  string                 `json:"reason,omitempty"`
 }
 

@@ -96,7 +96,7 @@ func TestTheTargetDiesAndComesBack(t *testing.T) {
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
 	res := l.stopped(p)
 	l.held(res, "stall", "broker 5 is down, but should get replicas")
-	if len(res.Holds) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Moves.Done != 1 {
+	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Moves.Done != 1 {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
 	l.must(l.RestartBroker(5))

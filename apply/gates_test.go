@@ -16,12 +16,12 @@ import (
 // held wants a hold of a gate that says why.
 func (l *lab) held(res apply.Result, gate, why string) {
 	l.Helper()
-	for _, h := range res.Holds {
+	for _, h := range res.Blockers {
 		if h.Gate == gate && strings.Contains(h.String(), why) && h.Do != "" {
 			return
 		}
 	}
-	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Holds, l.story())
+	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Blockers, l.story())
 }
 
 // Each gate keeps a move from beginning, says why, and lets it begin once all is well.

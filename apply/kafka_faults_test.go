@@ -53,7 +53,7 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	p := r.plan(d)
 	r.once(copying, func() { r.must(r.cluster.Kill(5)) })
 	res := r.apply(p)
-	if res.Exit != apply.ExitStopped || len(res.Holds) != 1 || res.Holds[0].Broker != 5 || len(res.Throttles) == 0 {
+	if res.Exit != apply.ExitStopped || len(res.Blockers) != 1 || res.Blockers[0].Broker != 5 || len(res.Throttles) == 0 {
 		t.Errorf("%+v\n%s", res, r.story())
 	}
 	r.must(r.cluster.Restart(5))

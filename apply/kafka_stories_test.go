@@ -225,7 +225,7 @@ func TestKafkaOneLostPartition(t *testing.T) {
 	r.await("lost-0 to lose its leader", func(s *state.Snapshot) bool { return s.Topic("lost").Partitions[0].Leader == state.NoLeader })
 	p := r.plan(d)
 	res := r.apply(p)
-	if res.Exit != apply.ExitStopped || res.Moves.Done != 2 || len(res.Holds) != 1 || res.Holds[0].Topic != "lost" {
+	if res.Exit != apply.ExitStopped || res.Moves.Done != 2 || len(res.Blockers) != 1 || res.Blockers[0].Topic != "lost" {
 		t.Errorf("%+v\n%s", res, r.story())
 	}
 	restart()

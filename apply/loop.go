@@ -174,9 +174,9 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		t.SetStatus(step.Submitted)
 		t.Accepted = true
 		t.MismatchSince = time.Time{}
-		t.WaitFor(seen.Hold, now)
+		t.WaitFor(seen.Blocker, now)
 	case step.StageUnknown:
-		t.WaitFor(event.ClusterHold("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
+		t.WaitFor(event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
 	case step.StageAltered, step.StageConflict:
 		if t.MismatchLasts(now) {
 			l.failOutdated(t, seen.Why)
@@ -403,13 +403,13 @@ func (l *loop) downBrokers(t *step.Task) []state.BrokerID {
 func (l *loop) postpone() {
 	var postponed []*step.Task
 	for _, t := range l.tasks {
-		if t.Hold == nil {
+		if t.Blocker == nil {
 			continue
 		}
-		overdue := t.Hold.Lasting || l.session.View.At.Sub(t.HeldSince) >= l.job.Limits.GateTimeout.Duration()
+		overdue := t.Blocker.Lasting || l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
 		// Only the first time counts, or a gate that opens and closes would keep the run going.
-		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Hold.Key()) {
-			t.PostponedBy = append(t.PostponedBy, t.Hold.Key())
+		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
+			t.PostponedBy = append(t.PostponedBy, t.Blocker.Key())
 			postponed = append(postponed, t)
 			l.changed = l.session.View.At
 		}
@@ -431,7 +431,7 @@ func (l *loop) wantedSettings() temporary.Wanted {
 // which nothing happens for long, as with a gate that keeps opening and closing.
 func (l *loop) checkDeadlines() error {
 	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked })
-	mayFinish := func(t *step.Task) bool { return !t.TooLong || t.Hold != nil }
+	mayFinish := func(t *step.Task) bool { return !t.TooLong || t.Blocker != nil }
 	if !slices.ContainsFunc(next, mayFinish) {
 		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
 			describeSome(next), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))

@@ -152,7 +152,7 @@ func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 		"stale twice":         {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
 		"two brief conflicts": {[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
 		"unreadable":          {[]step.Observation{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
-		"held up":             {[]step.Observation{step.InProgress(&event.Hold{Gate: "leader"})}, step.Submitted, "leader"},
+		"held up":             {[]step.Observation{step.InProgress(&event.Blocker{Gate: "leader"})}, step.Submitted, "leader"},
 	} {
 		f := NewFixture(t, "1,2")
 		l := loopOf(f, StepOf(plans.ElectLeaders))
@@ -161,7 +161,7 @@ func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 			f.Advance(session.MetadataGracePeriod)
 		}
 		Expect(t, name, l.tasks[0].Status, c.want)
-		Expect(t, name, GateOf(l.tasks[0].Hold), c.gate)
+		Expect(t, name, GateOf(l.tasks[0].Blocker), c.gate)
 		Expect(t, name+", retries", l.tasks[0].Retries, 0)
 	}
 }
@@ -236,7 +236,7 @@ func TestWhenARunGivesUp(t *testing.T) {
 	}{
 		"too long":              {[]*step.Task{{TooLong: true}, {Blocked: true}, {Status: step.Succeeded}}, 0, "not finish in time"},
 		"another one fits":      {[]*step.Task{{TooLong: true}, {}}, 0, ""},
-		"too long, at a gate":   {[]*step.Task{{TooLong: true, Hold: &event.Hold{}}}, 0, ""},
+		"too long, at a gate":   {[]*step.Task{{TooLong: true, Blocker: &event.Blocker{}}}, 0, ""},
 		"idle":                  {[]*step.Task{{}}, limit, ""},
 		"idle for too long":     {[]*step.Task{{}}, limit + 1, "could not start"},
 		"behind a long copy":    {[]*step.Task{{}, {Status: step.Submitted}}, limit + 1, ""},
@@ -285,7 +285,7 @@ func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	l.tasks[0].Blocked = true
 	f.Must(l.start())
 	Expect(t, "last change after an idle round", l.changed, changed)
-	Expect(t, "the gate of a blocked task", GateOf(l.tasks[0].Hold), "open")
+	Expect(t, "the gate of a blocked task", GateOf(l.tasks[0].Blocker), "open")
 }
 
 func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
@@ -294,7 +294,7 @@ func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
 	flapping := &step.Task{Kind: &moves.Reassign{}}
 	l.tasks = []*step.Task{flapping}
 	for range 3 {
-		flapping.WaitFor(&event.Hold{Lasting: true}, f.View.At)
+		flapping.WaitFor(&event.Blocker{Lasting: true}, f.View.At)
 		l.postpone()
 		flapping.WaitFor(nil, f.View.At)
 		f.Advance(30 * time.Minute)

@@ -20,7 +20,7 @@ type Options struct {
 	LeftOut     []plans.Address // whose keys conflict or stay open, for the history
 	Resume      bool            // continue with the journal's plan
 	Settings    *config.Apply   // with Resume: the limits that hold instead of the plan's; nil: the plan's
-	Principal   string          // for the command that grants a missing right: "User:NAME", quoted for a shell
+	Principal   string          // "User:NAME", quoted for a shell; shown in the command that grants a missing right
 	Rate        <-chan float64  // factors that change the throttle of a run at work; nil: never
 	Throttle    *int64          // bytes per second instead of the plan's; 0: none
 	MaxDuration time.Duration   // the run ends by then, and starts no move that would not; 0: no limit
@@ -50,7 +50,7 @@ type Result struct {
 	Exit    Exit          `json:"exit"`
 	Counts  plans.Summary `json:"counts"`          // what this plan's runs have carried out
 	Already plans.Summary `json:"already"`         // what was as planned before
-	Elapsed float64       `json:"elapsed_seconds"` // that this plan's runs have worked
+	Elapsed float64       `json:"elapsed_seconds"` // the seconds that this plan's runs have worked
 	Earlier float64       `json:"-"`               // the seconds of Elapsed before this run
 	Wrote   bool          `json:"-"`               // this run has sent a write to the cluster
 	Moves   MoveCounts    `json:"moves"`
@@ -62,11 +62,11 @@ type Result struct {
 	Cordoned []state.BrokerID   `json:"cordoned,omitempty"` // brokers whose cordon was set or removed
 
 	Reason      string                      `json:"reason,omitempty"`        // why it stopped
-	Holds       []event.Hold                `json:"holds,omitempty"`         // what could not be waited for any longer
+	Blockers    []event.Blocker             `json:"holds,omitempty"`         // what could not be waited for any longer
 	Left        []Left                      `json:"left,omitempty"`          // parts of the plan that did not begin
 	InFlight    []state.OngoingReassignment `json:"in_flight,omitempty"`     // moves of ours that continue
 	LogDirMoves []plans.LogDirMove          `json:"log_dir_moves,omitempty"` // the same between log dirs
-	Deferred    []Left                      `json:"deferred,omitempty"`      // parts that Holds kept from being done
+	Deferred    []Left                      `json:"deferred,omitempty"`      // parts that Blockers kept from being done
 	Failed      []Left                      `json:"failed,omitempty"`        // parts that cannot be done any more
 	Throttles   []event.ThrottleChange      `json:"throttles,omitempty"`     // ours that stay on, with what was Before
 	HeldMinISR  []HeldMinISR                `json:"held_min_isr,omitempty"`  // holds that stay

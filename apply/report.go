@@ -93,15 +93,15 @@ func doneVerb(info step.Info, t *step.Task) string {
 func reportPostponed(s *session.Session, tasks []*step.Task) {
 	byHold := map[string][]*step.Task{}
 	for _, t := range tasks {
-		byHold[t.Hold.Key()] = append(byHold[t.Hold.Key()], t)
+		byHold[t.Blocker.Key()] = append(byHold[t.Blocker.Key()], t)
 	}
 	for _, key := range slices.Sorted(maps.Keys(byHold)) {
 		alike := byHold[key]
 		s.Emit(event.Event{
 			Kind:       event.Deferred,
-			Holds:      []event.Hold{*alike[0].Hold},
+			Blockers:   []event.Blocker{*alike[0].Blocker},
 			Partitions: step.PartitionsOf(alike),
-			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].Hold.Why),
+			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].Blocker.Why),
 		})
 	}
 }
@@ -112,38 +112,38 @@ const reportWaitsAfter = 3 * time.Second
 // waitReporter reports what tasks wait for, when that changes and every 30 seconds.
 type waitReporter struct {
 	reported time.Time
-	holds    map[string]bool
+	blockers map[string]bool
 }
 
 func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks []*step.Task) {
 	now := s.View.At
-	holds := holdsOf(now, lists.Filter(tasks, func(t *step.Task) bool {
-		return t.Hold != nil && t.Active() && now.Sub(t.HeldSince) >= reportWaitsAfter
+	blockers := blockersOf(now, lists.Filter(tasks, func(t *step.Task) bool {
+		return t.Blocker != nil && t.Active() && now.Sub(t.BlockedSince) >= reportWaitsAfter
 	}))
-	hasNews := slices.ContainsFunc(holds, func(h event.Hold) bool { return !w.holds[h.Key()] })
+	hasNews := slices.ContainsFunc(blockers, func(h event.Blocker) bool { return !w.blockers[h.Key()] })
 	switch {
-	case len(holds) == 0 && len(w.holds) > 0:
+	case len(blockers) == 0 && len(w.blockers) > 0:
 		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
-	case len(holds) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
+	case len(blockers) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
 		w.reported = now
-		longest := slices.Max(lists.Map(holds, func(h event.Hold) float64 { return h.Seconds }))
+		longest := slices.Max(lists.Map(blockers, func(h event.Blocker) float64 { return h.Seconds }))
 		s.Emit(event.Event{
-			Kind:    event.GateWaiting,
-			Holds:   holds,
-			Waited:  longest,
-			Timeout: float64(timeout),
-			Message: "Waiting: " + phrase.List("%s", holds),
+			Kind:     event.GateWaiting,
+			Blockers: blockers,
+			Waited:   longest,
+			Timeout:  float64(timeout),
+			Message:  "Waiting: " + phrase.List("%s", blockers),
 		})
 	}
-	w.holds = lists.Set(lists.Map(holds, event.Hold.Key))
+	w.blockers = lists.Set(lists.Map(blockers, event.Blocker.Key))
 }
 
-// holdsOf returns what tasks wait for, each reason once, with how many wait for it.
-func holdsOf(now time.Time, tasks []*step.Task) []event.Hold {
+// blockersOf returns what tasks wait for, each reason once, with how many wait for it.
+func blockersOf(now time.Time, tasks []*step.Task) []event.Blocker {
 	index := map[string]int{}
-	out := []event.Hold{}
+	out := []event.Blocker{}
 	for _, t := range tasks {
-		for _, h := range append([]*event.Hold{t.Hold}, t.Hold.More...) {
+		for _, h := range append([]*event.Blocker{t.Blocker}, t.Blocker.More...) {
 			i, known := index[h.Key()]
 			if !known {
 				i = len(out)
@@ -151,18 +151,18 @@ func holdsOf(now time.Time, tasks []*step.Task) []event.Hold {
 				out = append(out, *h)
 			}
 			out[i].Partitions++
-			out[i].Seconds = max(out[i].Seconds, now.Sub(t.HeldSince).Seconds())
+			out[i].Seconds = max(out[i].Seconds, now.Sub(t.BlockedSince).Seconds())
 		}
 	}
 	return out
 }
 
 // logGate writes the decision of a task's gates to the debug log, if it has changed.
-func logGate(t *step.Task, h *event.Hold) {
+func logGate(t *step.Task, h *event.Blocker) {
 	switch {
-	case h == nil && t.Hold != nil:
-		slog.Debug("gate opened", "task", t, "gate", t.Hold.Gate)
-	case h != nil && (t.Hold == nil || t.Hold.Gate != h.Gate):
+	case h == nil && t.Blocker != nil:
+		slog.Debug("gate opened", "task", t, "gate", t.Blocker.Gate)
+	case h != nil && (t.Blocker == nil || t.Blocker.Gate != h.Gate):
 		slog.Debug("gate closed", "task", t, "gate", h.Gate, "why", h)
 	}
 }

@@ -67,7 +67,7 @@ func conclude(l *loop, stop error) Result {
 		}
 	}
 	res.JournalLost = l.session.JournalLost
-	l.session.Emit(event.Event{Kind: event.Stopped, Holds: res.Holds, Message: res.Reason})
+	l.session.Emit(event.Event{Kind: event.Stopped, Blockers: res.Blockers, Message: res.Reason})
 	return res
 }
 
@@ -117,8 +117,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 			res.Left = appendLeft(res.Left, t.Left())
 		}
 	}
-	res.Holds = holdsOf(l.session.View.At, lists.Filter(l.tasks, func(t *step.Task) bool {
-		return t.Hold != nil && (stoppedEarly || t.Postponed)
+	res.Blockers = blockersOf(l.session.View.At, lists.Filter(l.tasks, func(t *step.Task) bool {
+		return t.Blocker != nil && (stoppedEarly || t.Postponed)
 	}))
 }
 
@@ -162,7 +162,7 @@ type topicOutcome struct {
 	unfinished bool
 	ours       bool // a run of this plan has changed it
 	grown      bool // its new partitions exist
-	configs    int  // that were changed
+	configs    int  // the number of changed configs
 }
 
 // count fills in what was carried out and what was so already, in the plan's own units. If all

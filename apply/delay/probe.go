@@ -37,9 +37,9 @@ type probe struct {
 type leaderProbe struct {
 	leader    state.BrokerID
 	asked     []state.TopicPartition
-	roundTrip time.Duration                  // of the request for the log ends
+	roundTrip time.Duration                  // how long the request for the log ends took
 	began     time.Time                      // when the log ends arrived
-	ends      map[state.TopicPartition]int64 // of all partitions that the leader has reported
+	ends      map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
 	waiting   map[state.TopicPartition]int64 // those of them that the high watermark has not reached
 	delays    map[state.TopicPartition]time.Duration
 	err       error
@@ -49,7 +49,7 @@ type leaderProbe struct {
 type measurement struct {
 	ends       map[state.TopicPartition]int64
 	delays     map[state.TopicPartition]time.Duration
-	roundTrips map[state.BrokerID]time.Duration // of the leaders that have answered
+	roundTrips map[state.BrokerID]time.Duration // has only the leaders that have answered
 }
 
 // shortestPoll is the first pause between two readings of a high watermark.

@@ -22,7 +22,7 @@ const (
 type sampler struct {
 	ends      map[state.TopicPartition]int64     // the last log end of each partition
 	written   map[state.TopicPartition]time.Time // when it last differed from the one before
-	lastWrite time.Time                          // of any partition
+	lastWrite time.Time                          // when any partition last had a write
 	turn      int
 	turnedAt  time.Time
 }

@@ -213,13 +213,13 @@ func (d *Disks) Fits(dir *LogDir, size int64) bool {
 	return !dir.Usable.Known || max(0, d.Unclaimed(dir)) >= d.withHeadroom(size)
 }
 
-// NoSpaceHold returns the hold of a copy that does not fit.
-func (d *Disks) NoSpaceHold(dir *LogDir, tp state.TopicPartition, size int64) *event.Hold {
+// NoSpace returns the blocker of a copy that does not fit.
+func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event.Blocker {
 	afterRefill := ""
 	if dir.refill > 0 {
 		afterRefill = fmt.Sprintf(" once it has fetched %s for replicas out of sync", phrase.Bytes(dir.refill))
 	}
-	return event.ClusterHold(Gate, dir.Broker, "Free space on it.",
+	return event.ClusterBlocker(Gate, dir.Broker, "Free space on it.",
 		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
 		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
 }

@@ -6,9 +6,9 @@ import (
 	"ballast/state"
 )
 
-func (h *Health) TargetsGate(brokers []state.BrokerID) *event.Hold { return h.targetsGate(brokers) }
+func (h *Health) TargetsGate(brokers []state.BrokerID) *event.Blocker { return h.targetsGate(brokers) }
 
-func (h *Health) EligibleLeadersGate(tp state.TopicPartition) *event.Hold {
+func (h *Health) EligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	return h.eligibleLeadersGate(tp)
 }
 

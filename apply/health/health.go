@@ -19,10 +19,10 @@ import (
 // was unhealthy already.
 type Health struct {
 	session *session.Session
-	View    *session.View // of the last Update
+	View    *session.View // the view that the last Update saw
 	withELR *session.View // a whole snapshot, read if a gate needs eligible leader replicas
 	limits  config.Apply
-	MinISR  map[string]int // of every topic whose configs could be read, without holds
+	MinISR  map[string]int // each readable topic's min ISR, without temporary values
 
 	// Before the first write:
 	WasDead       map[state.BrokerID]bool
@@ -32,8 +32,8 @@ type Health struct {
 
 	UnderReplicated int // partitions with a replica out of sync
 	behindSince     map[state.TopicPartition]time.Time
-	Unhealthy       *event.Hold                    // about all partitions that have become unhealthy, or nil
-	Busy            map[state.BrokerID]*event.Hold // brokers on which a replica catches up
+	Unhealthy       *event.Blocker                    // about all partitions that have become unhealthy, or nil
+	Busy            map[state.BrokerID]*event.Blocker // brokers on which a replica catches up
 }
 
 // New returns the health of a job's cluster. No gate waits for what was unhealthy before.
@@ -49,7 +49,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 		WasUnderMin:   lists.Set(before.UnderMinISR),
 		hadPartitions: map[string]int{},
 		behindSince:   map[state.TopicPartition]time.Time{},
-		Busy:          map[state.BrokerID]*event.Hold{},
+		Busy:          map[state.BrokerID]*event.Blocker{},
 	}
 	for _, t := range v.Topics {
 		h.hadPartitions[t.Name] = len(t.Partitions)
@@ -80,9 +80,9 @@ func Baseline(v *session.View) (b journal.Baseline) {
 func (h *Health) Update(v *session.View) {
 	h.View = v
 	h.UnderReplicated = 0
-	expired := func(hold *event.Hold) bool { return !v.At.Before(hold.Until) }
-	maps.DeleteFunc(h.Busy, func(_ state.BrokerID, hold *event.Hold) bool { return expired(hold) })
-	var trouble []*event.Hold
+	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
+	maps.DeleteFunc(h.Busy, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
+	var trouble []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
 		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic] // it has no leader for a moment
@@ -93,8 +93,8 @@ func (h *Health) Update(v *session.View) {
 		if len(p.OutOfSync()) > 0 {
 			h.UnderReplicated++
 		}
-		if hold := h.newOutage(tp, p); hold != nil {
-			trouble = append(trouble, hold)
+		if blocker := h.newOutage(tp, p); blocker != nil {
+			trouble = append(trouble, blocker)
 		}
 		h.noteCatchingUp(tp, p)
 	}
@@ -107,13 +107,13 @@ func (h *Health) Update(v *session.View) {
 	}
 }
 
-func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Hold {
+func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	switch minISR := h.MinISR[tp.Topic]; {
 	case h.WasOffline[tp]:
 	case p.Leader == state.NoLeader:
-		return event.PartitionHold("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
+		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
 	case p.UnderMinISR(minISR) && !h.WasUnderMin[tp]:
-		return event.PartitionHold("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
+		return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
 			"it has only %s in sync, fewer than min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), minISR)
 	}
 	return nil
@@ -134,7 +134,7 @@ func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 	if now.Sub(h.behindSince[tp]) > h.limits.GateTimeout.Duration() {
 		return
 	}
-	busy := event.PartitionHold("under_replicated", tp, behind[0], event.WaitForReplica,
+	busy := event.PartitionBlocker("under_replicated", tp, behind[0], event.WaitForReplica,
 		"its replica on broker %d is catching up", behind[0])
 	busy.Until = now.Add(h.limits.GateSettle.Duration())
 	for _, id := range append(behind, p.Leader) {

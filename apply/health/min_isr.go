@@ -20,7 +20,7 @@ const minISRChangeGate = "min_isr_change"
 // MinISRGate returns what a change of a topic's min ISR waits for, or nil. A value of 0 is
 // unknown. No change may make a partition refuse writes. Any change also clears the eligible
 // leader replicas (KIP-966), which a partition without a leader needs.
-func (h *Health) MinISRGate(topic string, before, after int) *event.Hold {
+func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	t := h.session.View.Topic(topic)
 	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {
 		return MinISRUnknown(topic)
@@ -37,7 +37,7 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Hold {
 		if h.session.View.Writable(p, before) && !h.session.View.Writable(p, after) {
 			behind := state.Without(p.Replicas, p.ISR)
 			canCatchUp := slices.ContainsFunc(behind, func(b state.BrokerID) bool { return !h.IsLost(p, b) })
-			return event.PartitionHold(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
+			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
 				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
 				LastingIf(!canCatchUp && len(behind) > 0)
 		}
@@ -45,16 +45,16 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Hold {
 	return nil
 }
 
-// MinISRUnknown returns the hold for a topic whose min ISR cannot be read.
-func MinISRUnknown(topic string) *event.Hold {
-	return event.ClusterHold("unknown", event.NoBroker,
+// MinISRUnknown returns the blocker for a topic whose min ISR cannot be read.
+func MinISRUnknown(topic string) *event.Blocker {
+	return event.ClusterBlocker("unknown", event.NoBroker,
 		"Check that the brokers answer, and that ballast has DescribeConfigs on the topic and the cluster.",
 		"%s cannot be read", temporary.MinISRKey(topic))
 }
 
 // MinISRHoldGate is MinISRGate for a hold. A hold must also not let a partition accept
 // writes that it refuses because replicas are out of sync.
-func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Hold {
+func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	if closed := h.MinISRGate(topic, before, held); closed != nil {
 		return closed
 	}
@@ -63,7 +63,7 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Hold {
 		p := &t.Partitions[i]
 		behind := p.OutOfSync()
 		if len(behind) > 0 && !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
-			return event.PartitionHold("min_isr_hold", state.TopicPartition{Topic: topic, Partition: p.ID}, behind[0], event.CheckReplica,
+			return event.PartitionBlocker("min_isr_hold", state.TopicPartition{Topic: topic, Partition: p.ID}, behind[0], event.CheckReplica,
 				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
 		}
 	}
@@ -72,7 +72,7 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Hold {
 
 // eligibleLeadersGate closes if a partition without a leader has eligible leader replicas,
 // or if that is unknown. Only a whole snapshot has them, so it is kept for a while.
-func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Hold {
+func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	if h.session.View.At.Sub(h.withELR.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
 		if err != nil {
@@ -84,10 +84,10 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Hold {
 	_, unread := h.withELR.FindUnread(state.PartELR, tp.Topic)
 	switch {
 	case p == nil, p.Leader != state.NoLeader, unread:
-		return event.PartitionHold(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
+		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
 			"it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:
-		return event.PartitionHold(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",
+		return event.PartitionBlocker(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",
 			"it has no leader. To change min.insync.replicas now would rule out brokers %v as leaders", p.ELR).
 			LastingIf(h.WasOffline[tp])
 	}

@@ -15,7 +15,7 @@ import (
 // Checkpoint is what the records before it added up to. It is the first record of a journal. Its
 // fields are those of State.
 type Checkpoint struct {
-	Version int    `json:"version"` // of this record, and of all that follow it
+	Version int    `json:"version"` // the format of this record, and of all that follow it
 	Cluster string `json:"cluster"` // its id
 
 	Moves       []plans.Move              `json:"moves,omitempty"`
@@ -33,7 +33,7 @@ type Checkpoint struct {
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
 	Complete bool                   `json:"complete,omitempty"`
-	Holder   Holder                 `json:"holder"` // of the last run in the history
+	Holder   Holder                 `json:"holder"` // who ran the last run in the history
 	Since    time.Time              `json:"since"`
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
 	Note     string                 `json:"note,omitempty"`

@@ -17,8 +17,8 @@ import (
 // has the rules. It trusts a cursor only as far as git confirms it.
 type Cursor struct {
 	Cluster     string `json:"cluster,omitempty"`      // the label
-	Dir         string `json:"directory,omitempty"`    // of the configuration in its repository; "" from earlier versions
-	FirstCommit string `json:"first_commit,omitempty"` // of the repository; "" if it is unknown
+	Dir         string `json:"directory,omitempty"`    // the configuration's path in its repository; earlier versions wrote none
+	FirstCommit string `json:"first_commit,omitempty"` // identifies the repository; "" if it is unknown
 
 	Commit  string                `json:"commit"`            // the last one that was read
 	Behind  []state.AppliedCommit `json:"behind,omitempty"`  // stand in for the parts of Commit with errors, the latest first
@@ -42,14 +42,14 @@ func (c Cursor) Applied() []state.AppliedCommit {
 type OpenKey struct {
 	plans.Key
 	Since    string    `json:"since"`                     // the commit that declared the old value
-	SinceDir string    `json:"since_directory,omitempty"` // of the configuration in that commit; "" from earlier versions
+	SinceDir string    `json:"since_directory,omitempty"` // the configuration's path in that commit; earlier versions wrote none
 	Opened   time.Time `json:"opened_at"`
 	Expected []string  `json:"expected,omitempty"` // the live values that can be overwritten; none until one is known
 	Reason   string    `json:"reason,omitempty"`   // why the last run left it open
 
-	TopicID string  `json:"topic_id,omitempty"` // of a deletion: the only topic that it can delete
-	Closed  []int32 `json:"closed,omitempty"`   // of a replication factor: the partitions that are done
-	Copied  int64   `json:"copied,omitempty"`   // of the balance: the bytes of the copies that were started
+	TopicID string  `json:"topic_id,omitempty"` // set for a deletion: the only topic that it can delete
+	Closed  []int32 `json:"closed,omitempty"`   // set for a replication factor: the partitions that are done
+	Copied  int64   `json:"copied,omitempty"`   // set for the balance: the bytes of the copies that were started
 	Copying bool    `json:"copying,omitempty"`  // a plan that has not ended copies replicas for the key
 	Sent    []Sent  `json:"sent,omitempty"`     // the requests for the key whose outcome no run has seen
 
@@ -57,7 +57,7 @@ type OpenKey struct {
 	Started bool      `json:"started,omitempty"` // the plan has the key
 	Partial bool      `json:"partial,omitempty"` // the key stays open after the plan
 	Awaits  []Request `json:"awaits,omitempty"`  // the last of these to succeed closes the key
-	Copies  []Copy    `json:"copies,omitempty"`  // that do not count in Copied yet
+	Copies  []Copy    `json:"copies,omitempty"`  // the copies that Copied does not count yet
 
 	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
 }

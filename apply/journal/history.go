@@ -99,8 +99,8 @@ type historyEntry struct {
 // otherwise push all applies out.
 type history struct {
 	runs   []historyEntry // oldest first
-	plan   *Outline       // of the apply that has not ended, or nil
-	holder Holder         // of the last run
+	plan   *Outline       // the plan of the apply that has not ended, or nil
+	holder Holder         // who ran the last run
 }
 
 func (h *history) add(r Record) {

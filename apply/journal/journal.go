@@ -50,8 +50,8 @@ type Journal struct {
 	locked  bool
 
 	state   *State
-	version int     // of the records in the log; 0 if it has none
-	records summary // of the records that state has
+	version int     // the format of the records in the log; 0 if it has none
+	records summary // sums up the records that state was made from
 	current bool    // the log was read since Lock, and no write has failed since
 	limit   int     // the size of the records at which a checkpoint can be due
 
@@ -288,7 +288,7 @@ type DamagedError struct {
 	Name  string
 	Line  int
 	Why   string
-	Topic string // of a journal in the cluster, whose Line is a record's number
+	Topic string // set for a journal in the cluster; Line is then a record's number
 }
 
 func (e *DamagedError) Error() string {

@@ -61,7 +61,7 @@ type Record struct {
 // Begin is all that another run needs to continue a plan.
 type Begin struct {
 	Plan      json.RawMessage `json:"plan,omitempty"`     // the plan document; none for cancel and elect
-	Outline   *Outline        `json:"outline,omitempty"`  // of Plan
+	Outline   *Outline        `json:"outline,omitempty"`  // sums up Plan
 	Throttle  *int64          `json:"throttle,omitempty"` // as given with -throttle
 	Baseline  Baseline        `json:"baseline"`
 	Suspended []Suspended     `json:"suspended,omitempty"` // oldest first
@@ -82,25 +82,25 @@ type Op string
 
 // The writes that are not steps.
 const (
-	OpCancel   Op = "cancel"    // of moves in flight
+	OpCancel   Op = "cancel"    // cancels moves in flight
 	OpReorder  Op = "reorder"   // puts a list back in its order after a cancel
 	OpHandOver Op = "hand_over" // elects the planned leader at the start of a copy
 	OpSet      Op = "set"       // temporary settings
 	OpRestore  Op = "restore"   // temporary settings, as they were before
 
-	OpChooseLogDir Op = "choose_log_dir" // of new replicas
-	OpCancelLogDir Op = "cancel_log_dir" // of moves between log dirs
+	OpChooseLogDir Op = "choose_log_dir" // chooses the log dirs of new replicas
+	OpCancelLogDir Op = "cancel_log_dir" // cancels moves between log dirs
 )
 
 // Write is a write to the cluster that is about to be sent.
 type Write struct {
 	Op       Op                  `json:"op"`
-	Items    []Item              `json:"items,omitempty"`    // of a step
-	Moves    []plans.Move        `json:"moves,omitempty"`    // of reassign, cancel, reorder and hand_over
-	Settings []temporary.Setting `json:"settings,omitempty"` // of set and restore
+	Items    []Item              `json:"items,omitempty"`    // the parts of a step
+	Moves    []plans.Move        `json:"moves,omitempty"`    // set for reassign, cancel, reorder and hand_over
+	Settings []temporary.Setting `json:"settings,omitempty"` // set for set and restore
 
-	LogDirMoves []plans.LogDirMove  `json:"log_dir_moves,omitempty"` // of move_log_dir
-	LogDirs     []state.AlterLogDir `json:"log_dirs,omitempty"`      // of choose_log_dir and cancel_log_dir
+	LogDirMoves []plans.LogDirMove  `json:"log_dir_moves,omitempty"` // set for move_log_dir
+	LogDirs     []state.AlterLogDir `json:"log_dirs,omitempty"`      // set for choose_log_dir and cancel_log_dir
 }
 
 // Item is a part of a plan that succeeds or fails alone.
@@ -108,14 +108,14 @@ type Item struct {
 	Address plans.Address `json:"address"`
 	N       int32         `json:"n"` // the partition, if it is about one; otherwise the step's id
 
-	Partition string `json:"partition,omitempty"` // of a move between log dirs, whose N is the broker
+	Partition string `json:"partition,omitempty"` // set for a move between log dirs; N is then the broker
 }
 
 // Answer is what the cluster answered to the write whose Seq is Write. The maps have errors
 // by the index of the write's item. Items in neither map were accepted.
 type Answer struct {
 	Write   int64          `json:"write"`
-	Refused map[int]string `json:"refused,omitempty"` // and was not carried out
+	Refused map[int]string `json:"refused,omitempty"` // these were not carried out
 	Unknown map[int]string `json:"unknown,omitempty"` // no answer: it may have been carried out
 }
 
@@ -126,7 +126,7 @@ type Holder struct {
 	PID     int       `json:"pid,omitempty"`
 	Command string    `json:"verb,omitempty"`
 	Since   time.Time `json:"since"`
-	Commit  string    `json:"commit,omitempty"` // of the configuration; ends in "-dirty" if its files differ
+	Commit  string    `json:"commit,omitempty"` // the configuration's commit; ends in "-dirty" if its files differ
 }
 
 func (h Holder) String() string {

@@ -15,9 +15,9 @@ import (
 // writes, so that it knows the same as the next run would read.
 type State struct {
 	// These outlast a plan.
-	Moves       map[state.TopicPartition]plans.Move    // that ballast has started, and that may be in flight
+	Moves       map[state.TopicPartition]plans.Move    // ballast has started these, and they can be in flight
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // likewise
-	Settings    map[temporary.Key]temporary.Setting    // that ballast must restore
+	Settings    map[temporary.Key]temporary.Setting    // ballast must restore these
 	Cordons     map[state.BrokerID]string              // cordoned.log.dirs before the last drain that extended it
 	cursors     map[string]Cursor                      // see Cursors
 	history     history
@@ -28,7 +28,7 @@ type State struct {
 	Begin    *Begin                              // nil if no plan has begun
 	Note     string                              // why the last run stopped
 	Ended    map[state.TopicPartition]bool       // moves of the plan that ended as submitted
-	Cancels  map[state.TopicPartition]plans.Move // that were asked for, and are not known to have ended
+	Cancels  map[state.TopicPartition]plans.Move // these were requested, and are not known to have ended
 	Outcomes map[Request]Outcome                 // what became of each part of the plan; none: it was not asked for
 	Pace     *throttle.Pace                      // the last one of the present run, or nil
 	Spent    time.Duration                       // by the runs before the present one

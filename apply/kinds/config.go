@@ -137,7 +137,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	return result
 }
 
-func (k *SetConfig) Gate(t *step.Task) *event.Hold {
+func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	change := t.Step.Changed(state.MinISRConfig)
 	if change == nil || !k.wasRead(t) {
 		return nil

@@ -82,7 +82,9 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	return awaitLeaders(topic, t.Step)
 }
 
-func (k *CreateTopic) Gate(t *step.Task) *event.Hold { return k.health.NewPartitionsGate(t.Step.Moves) }
+func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
+	return k.health.NewPartitionsGate(t.Step.Moves)
+}
 
 // Admit drops the holds of deleted topics of the same names. Their restore would remove a
 // declared value.
@@ -131,7 +133,7 @@ func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
 	for _, p := range t.Partitions {
 		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
-			return step.InProgress(event.PartitionHold("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet"))
+			return step.InProgress(event.PartitionBlocker("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet"))
 		}
 	}
 	return step.Completed

@@ -61,14 +61,14 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
 }
 
-func (k *ElectLeaders) Gate(t *step.Task) *event.Hold {
+func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
 	if !p.IsOn(t.Move.After) {
 		return health.ForeignMove(t.Partition(), p)
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
-		return event.PartitionHold("in_sync", t.Partition(), preferred, event.CheckReplica,
+		return event.PartitionBlocker("in_sync", t.Partition(), preferred, event.CheckReplica,
 			"its preferred leader, broker %d, is out of sync", preferred).
 			LastingIf(k.health.IsLost(p, preferred))
 	}

@@ -62,7 +62,7 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 // Gate waits for the topic's moves. Kafka takes the number of replicas from the list of
 // partition 0, in which a move in flight has both the adding and the removing ones. A cluster
 // that places replicas itself can move some at any time, and is not waited for.
-func (k *AddPartitions) Gate(t *step.Task) *event.Hold {
+func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	if len(t.Step.Moves) == 0 {
 		return nil
 	}
@@ -76,14 +76,14 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Hold {
 		if _, ours := k.session.Recorded.Moves[tp]; !ours {
 			return health.ForeignMove(tp, p)
 		}
-		return event.PartitionHold("topic_still", tp, event.NoBroker, "Wait, or cancel the move: ballast cancel",
+		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: ballast cancel",
 			"it is moving to %v, and new partitions have to wait for that", p.Target())
 	}
 	has := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); has != planned {
-		return event.PartitionHold("topic_still", state.TopicPartition{Topic: t.Topic}, event.NoBroker, "Check why it was not moved.",
+		return event.PartitionBlocker("topic_still", state.TopicPartition{Topic: t.Topic}, event.NoBroker, "Check why it was not moved.",
 			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
-			LastingIf(t.Hold != nil && k.session.View.At.Sub(t.HeldSince) >= session.MetadataGracePeriod)
+			LastingIf(t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= session.MetadataGracePeriod)
 	}
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }

@@ -58,7 +58,7 @@ type cancellation struct {
 	unordered []state.TopicPartition // cancelled, but not in their old order
 
 	sentAt  map[cancelRequest]time.Time
-	showsBy map[state.TopicPartition]time.Time // for requests that Kafka may have carried out
+	showsBy map[state.TopicPartition]time.Time // when a request that Kafka may have carried out must be visible
 }
 
 type cancelRequest struct {
@@ -179,7 +179,7 @@ const (
 	waitForEnd                       // its end does not show yet
 	undone                           // the replicas are as before
 	tooLate                          // it ended before the cancel came, or its topic was deleted
-	wouldLoseData                    // to cancel it would leave the partition without a live replica
+	wouldLoseData                    // a cancel would leave the partition without a live replica
 )
 
 // stageOfCancel returns the stage of a move. The old list is never submitted for a partition in

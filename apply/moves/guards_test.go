@@ -62,7 +62,7 @@ func TestMovesOfOtherToolsAreNeverCancelled(t *testing.T) {
 	f.Limits.OnFailedGate = config.CancelOnFailedGate
 	k, m := planMove(f, "1,2", "1,2,3")
 	m.Status = step.Submitted
-	m.Hold = &event.Hold{Gate: stallGate}
+	m.Blocker = &event.Blocker{Gate: stallGate}
 	f.Disks.Dirs[3][0].Usable = state.KnownSize(1)
 	k.space.refresh()
 	k.meter.measured = f.View.At

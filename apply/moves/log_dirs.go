@@ -54,23 +54,23 @@ func NewMoveLogDir(
 type dirMove struct {
 	*step.Task
 	replica   disks.Replica
-	size      int64       // of the replica, as last read
-	arrived   int64       // bytes in the target log dir
-	source    sample      // its size at the start of the present trafficWindow
-	writeRate int64       // bytes per second. Retention stops during the move, so the size shows it
-	leastLeft int64       // the least that was left to copy so far
-	stuck     *event.Hold // why it must be cancelled, if Kafka refuses that
+	size      int64          // the replica's bytes, as last read
+	arrived   int64          // bytes in the target log dir
+	source    sample         // its size at the start of the present trafficWindow
+	writeRate int64          // bytes per second. Retention stops during the move, so the size shows it
+	leastLeft int64          // the least that was left to copy so far
+	stuck     *event.Blocker // why it must be cancelled, if Kafka refuses that
 }
 
 // dirBroker is the state of a broker's moves. They share one throttle, and can wait for their turn.
 type dirBroker struct {
-	answered  bool        // in the last reading
-	askAgain  time.Time   // after it gave no answer
-	advanced  time.Time   // when one of the moves last started or got closer to its end
-	stalled   *event.Hold // of a move in flight, for which the next ones wait
-	throttled bool        // a move has started, or is about to
-	rate      string      // the throttle that the last round has asked for
-	copied    int64       // bytes that its moves have copied in this run
+	answered  bool           // in the last reading
+	askAgain  time.Time      // after it gave no answer
+	advanced  time.Time      // when one of the moves last started or got closer to its end
+	stalled   *event.Blocker // set if a move in flight has stalled; the next ones wait for it
+	throttled bool           // a move has started, or is about to
+	rate      string         // the throttle that the last round has asked for
+	copied    int64          // bytes that its moves have copied in this run
 }
 
 func (*MoveLogDir) Info() step.Info {
@@ -217,7 +217,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case t.Blocked:
 		return step.NotStarted // the gate waits for a reading
 	case t.Step == nil && !k.session.View.Alive[id]:
-		down := event.ClusterHold(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
+		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
 	case !k.brokers[id].answered:
 		return step.Unreadable("broker %d does not report its log dirs", id)
@@ -241,14 +241,14 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	return step.NotStarted
 }
 
-// stall returns a hold if none of a broker's moves gets closer to its end.
-func (k *MoveLogDir) stall(m *dirMove) *event.Hold {
+// stall returns a blocker if none of a broker's moves gets closer to its end.
+func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
 	timeout := k.session.Poll.Every(k.job.Limits.StallTimeout.Duration(), 4) + 2*trafficWindow
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
-	return event.PartitionHold(stallGate, m.Partition(), m.replica.Broker,
+	return event.PartitionBlocker(stallGate, m.Partition(), m.replica.Broker,
 		"Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
 		"its move to %q has made no progress for %s", m.DirMove.To, phrase.Round(idle)).LastingIf(true)
 }
@@ -271,19 +271,19 @@ func (k *MoveLogDir) Ended(tasks []*step.Task) error {
 	return recordLogDirMoves(k.session, journal.KindLost, ended[step.Failed])
 }
 
-func (k *MoveLogDir) Gate(t *step.Task) *event.Hold {
+func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	id := m.replica.Broker
 	to := k.disks.Dir(id, t.DirMove.To)
 	switch p := k.session.View.Partition(t.Partition()); {
 	case to == nil || !k.brokers[id].answered:
-		return event.ClusterHold("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
+		return event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
 	case p.InFlight():
 		return health.ForeignMove(t.Partition(), p)
 	case to.Cordoned:
-		return event.ClusterHold(disks.Gate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
+		return event.ClusterBlocker(disks.Gate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
-		return k.disks.NoSpaceHold(to, t.Partition(), m.size)
+		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.Busy[id], k.settings.Gate(throttleGate,
 		temporary.LogDirRateKey(id), id))
@@ -380,7 +380,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 			m.Fail(why + ", so its move was cancelled")
 		}
 		if len(refused) > 0 {
-			m.stuck = event.PartitionHold(disks.Gate, m.Partition(), m.replica.Broker,
+			m.stuck = event.PartitionBlocker(disks.Gate, m.Partition(), m.replica.Broker,
 				"Act now: the move is throttled to a minimum, but not stopped.",
 				"%s, and %s", why, refused[0].Why).LastingIf(true)
 		}

@@ -132,7 +132,7 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		status                                       step.Status
 		foreign, admitted, flag, unlimited, stopping bool
 		produced, earlier                            int64
-		stuck                                        *event.Hold
+		stuck                                        *event.Blocker
 		want                                         string
 	}{
 		"not its turn":        {want: "restore"},
@@ -145,8 +145,8 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		"with -throttle none": {status: step.Submitted, flag: true, unlimited: true, want: "restore"},
 		"with producers":      {status: step.Submitted, produced: 5, want: "15"},
 		"a plan without one":  {status: step.Submitted, produced: 5, unlimited: true, want: "keep"},
-		"cannot be cancelled": {status: step.Submitted, stuck: &event.Hold{}, want: "1"},
-		"ended":               {status: step.Succeeded, admitted: true, stuck: &event.Hold{}, want: "restore"},
+		"cannot be cancelled": {status: step.Submitted, stuck: &event.Blocker{}, want: "1"},
+		"ended":               {status: step.Succeeded, admitted: true, stuck: &event.Blocker{}, want: "restore"},
 	} {
 		f := newDirFixture(t)
 		if !c.foreign {
@@ -173,7 +173,7 @@ func TestAStalledLogDirMoveHoldsBackTheNextOne(t *testing.T) {
 	f := newDirFixture(t)
 	expectStall := func(what string, want bool) {
 		t.Helper()
-		Expect(t, what, f.kind.Check(f.first.Task).Hold != nil, want)
+		Expect(t, what, f.kind.Check(f.first.Task).Blocker != nil, want)
 		Expect(t, what+", the next one", f.kind.Gate(f.second.Task) != nil, want)
 	}
 	f.Advance(time.Hour)
@@ -209,7 +209,7 @@ func TestALogDirMoveIntoAFullDiskIsCancelled(t *testing.T) {
 	}{
 		"full":            {func(*dirFixture) {}, true, false},
 		"Kafka refuses":   {func(f *dirFixture) { f.Stub.Answer = KafkaError(kerr.InvalidReplicaAssignment) }, false, true},
-		"already refused": {func(f *dirFixture) { f.first.stuck = &event.Hold{} }, false, true},
+		"already refused": {func(f *dirFixture) { f.first.stuck = &event.Blocker{} }, false, true},
 		"it just fits":    {func(f *dirFixture) { f.to.Usable.Bytes++ }, false, false},
 		"of another tool": {func(f *dirFixture) { clear(f.Recorded.LogDirMoves) }, false, false},
 		"an old reading":  {func(f *dirFixture) { f.broker.answered = false }, false, false},
@@ -304,7 +304,7 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 		"being reassigned":  {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},
 		"cordoned":          {func(s *scene) { s.to.Cordoned = true }, step.StageNotStarted, "disk"},
 		"full":              {func(s *scene) { s.to.Usable = state.KnownSize(1) }, step.StageNotStarted, "disk"},
-		"unhealthy cluster": {func(s *scene) { s.Health.Unhealthy = &event.Hold{Gate: "offline"} }, step.StageNotStarted, "offline"},
+		"unhealthy cluster": {func(s *scene) { s.Health.Unhealthy = &event.Blocker{Gate: "offline"} }, step.StageNotStarted, "offline"},
 		"no answer":         {func(s *scene) { s.broker.answered = false }, step.StageUnknown, ""},
 		"moving":            {func(s *scene) { s.log.Future = s.to }, step.StageInProgress, ""},
 		"arrived":           {func(s *scene) { s.log.Dir = s.to }, step.StageCompleted, ""},

@@ -27,7 +27,7 @@ type meter struct {
 	brokers []state.BrokerID // by the index that package schedule uses
 	indexOf map[state.BrokerID]int32
 
-	sizes        map[state.TopicPartition]int64 // of the leader's replica
+	sizes        map[state.TopicPartition]int64 // the bytes of each leader's replica
 	unresponsive map[state.BrokerID]time.Time   // brokers that gave no answer, and when to ask them again
 	measured     time.Time                      // when the receivers were last asked
 	sized        time.Time                      // when the leaders were last asked
@@ -52,7 +52,7 @@ type copyProgress struct {
 	backlog      sample    // bytes left to copy, taken once per backlogWindow
 	behindSince  time.Time // since when the backlog has not shrunk; zero if it has
 	leastBacklog int64     // at that time
-	warned       bool      // that it falls behind
+	warned       bool      // the run has warned that it falls behind
 	writeMeter
 }
 
@@ -312,7 +312,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			mv.arrived += max(c.Bytes, 0) + 1 // to join is progress, too
+			mv.arrived += max(c.Bytes, 0) + 1 // joining the ISR counts as progress, too
 		} else {
 			mv.arrived += copied
 		}
@@ -334,10 +334,10 @@ func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool,
 const stallGate = "stall"
 
 // stalled reports whether a move in flight makes no progress.
-func (m *move) stalled() bool { return m.Hold != nil && m.Hold.Gate == stallGate }
+func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
 
 // stall returns why a move in flight will not end, or nil. The run does not wait for such a move.
-func (m *meter) stall(mv *move, p *state.Partition) *event.Hold {
+func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
 	timeout := m.session.Poll.Every(m.job.Limits.StallTimeout.Duration(), 4)
 	if mv.advanced.IsZero() {
@@ -351,15 +351,15 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Hold {
 		return nil
 	}
 	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
-	h := event.PartitionHold(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
+	h := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
 	silent := lists.Filter(p.Adding, m.isUnresponsive)
 	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
 	case len(down) > 0:
-		h = event.ClusterHold(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
+		h = event.ClusterBlocker(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
 	case p.Leader == state.NoLeader:
-		h = event.PartitionHold(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
+		h = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
 	case len(silent) > 0:
-		h = event.ClusterHold(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+		h = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
 	case standsStill:
 		h.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))

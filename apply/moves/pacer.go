@@ -160,12 +160,12 @@ func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.B
 // pace returns what limits the run now, without its rate.
 func (p *pacer) pace() throttle.Pace {
 	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
-	var held *event.Hold
+	var blocker *event.Blocker
 	anyReady := false
 	for _, m := range p.moves {
 		if m.Status == step.Pending {
-			held = cmp.Or(held, m.Hold)
-			anyReady = anyReady || (m.Hold == nil && !m.Blocked)
+			blocker = cmp.Or(blocker, m.Blocker)
+			anyReady = anyReady || (m.Blocker == nil && !m.Blocked)
 		}
 		if m.Status == step.Submitted && m.fallsBehind() {
 			pace.Behind = append(pace.Behind, m.Partition())
@@ -175,9 +175,9 @@ func (p *pacer) pace() throttle.Pace {
 	if p.throttles.rates != nil {
 		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
-	if held != nil && !anyReady && pace.LimitedBy != throttle.ByProducers {
+	if blocker != nil && !anyReady && pace.LimitedBy != throttle.ByProducers {
 		pace.LimitedBy = throttle.ByGate
-		pace.Gate = held.Gate
+		pace.Gate = blocker.Gate
 	}
 	return pace
 }

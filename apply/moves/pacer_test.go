@@ -117,7 +117,7 @@ func TestAHighWriteDelaySlowsTheCopiesAndIsReported(t *testing.T) {
 	Expect(t, "report", fmt.Sprint(report.Before, report.Highest, report.Slowed), "0.01 1 [1]")
 	Expect(t, "measured", time.Duration(report.Seconds*1e9).Round(time.Second), f.Stub.Time.Sub(began).Round(time.Second))
 
-	f.move.Status, f.move.Hold = step.Pending, &event.Hold{Gate: "disk"}
+	f.move.Status, f.move.Blocker = step.Pending, &event.Blocker{Gate: "disk"}
 	Expect(t, "producers come before a gate", f.pacer.pace().LimitedBy, throttle.ByProducers)
 }
 
@@ -189,7 +189,7 @@ func TestTheLiveBrokersAtBothEndsOfCopiesAreMeasured(t *testing.T) {
 }
 
 func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
-	held := step.Task{Hold: &event.Hold{Gate: "disk"}}
+	held := step.Task{Blocker: &event.Blocker{Gate: "disk"}}
 	for name, c := range map[string]struct {
 		first, second step.Task
 		want          throttle.Limit
@@ -197,7 +197,7 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 		"the first is ready":     {step.Task{}, held, ""},
 		"the other is blocked":   {held, step.Task{Blocked: true}, throttle.ByGate},
 		"the other is in flight": {held, step.Task{Status: step.Submitted}, throttle.ByGate},
-		"a stalled copy":         {step.Task{Status: step.Submitted, Hold: held.Hold}, step.Task{Blocked: true}, ""},
+		"a stalled copy":         {step.Task{Status: step.Submitted, Blocker: held.Blocker}, step.Task{Blocked: true}, ""},
 	} {
 		p := planMoves(NewFixture(t, "1,2")).pacer
 		p.moves = []*move{{Task: &c.first}, {Task: &c.second}}

@@ -34,7 +34,7 @@ type progressReporter struct {
 	reported     time.Time
 	reportedDone int
 	rate         float64  // bytes per second in the last event; 0 while nothing moves
-	samples      []sample // of the last rateWindow
+	samples      []sample // covers the last rateWindow
 }
 
 // report sends at most one event per second. The pace lacks its rate.

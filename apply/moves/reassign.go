@@ -161,7 +161,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.InProgress(k.meter.stall(k.byTask[t], p))
 	case p.IsOn(t.Move.After):
 		if behind := k.session.View.CatchingUp(p); len(behind) > 0 && t.Status == step.Submitted {
-			return step.InProgress(event.PartitionHold("in_sync", t.Partition(), behind[0], event.WaitForReplica,
+			return step.InProgress(event.PartitionBlocker("in_sync", t.Partition(), behind[0], event.WaitForReplica,
 				"its replica on broker %d is not in sync yet", behind[0]))
 		}
 		return step.Completed
@@ -213,7 +213,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 }
 
 // Gate returns the first gate that keeps a move from starting.
-func (k *Reassign) Gate(t *step.Task) *event.Hold {
+func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	if h := k.health.MoveGate(*t.Move); h != nil {
 		return h
@@ -222,7 +222,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Hold {
 }
 
 // spaceGate closes if a broker lacks the space for a move, and no move in flight can change that.
-func (k *Reassign) spaceGate(m *move) *event.Hold {
+func (k *Reassign) spaceGate(m *move) *event.Blocker {
 	if h := k.space.gate(m); h != nil && !k.window.changes(h.Broker) {
 		return h
 	}
@@ -308,7 +308,7 @@ func (k *Reassign) cancelStuck() (bool, error) {
 			reasons[m] = fmt.Sprintf("%s has failed", dir)
 			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
 		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
-			reasons[m] = m.Hold.Why
+			reasons[m] = m.Blocker.Why
 		default:
 			continue
 		}

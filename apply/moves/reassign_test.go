@@ -176,9 +176,9 @@ func TestARedirectedCopyMustNotFillItsFirstLogDir(t *testing.T) {
 }
 
 func TestWhichMovesAreCancelled(t *testing.T) {
-	stalled := &event.Hold{Gate: stallGate, Why: "no progress"}
+	stalled := &event.Blocker{Gate: stallGate, Why: "no progress"}
 	for name, c := range map[string]struct {
-		hold                                  *event.Hold
+		hold                                  *event.Blocker
 		full, onFailedGate, postponed, needed bool
 		answer                                error
 		failure, warning                      string
@@ -203,7 +203,7 @@ func TestWhichMovesAreCancelled(t *testing.T) {
 		if c.needed {
 			f.SetPartitions("1,2,3 isr=1,3 adding=3")
 		}
-		f.move.Hold = c.hold
+		f.move.Blocker = c.hold
 		f.move.Postponed = c.postponed
 		f.Stub.Answer = c.answer
 		f.Stub.Effect = func() { f.SetPartitions("1,2") }
@@ -324,7 +324,7 @@ func TestNoMoveStartsInTheRoundOfACancel(t *testing.T) {
 	next.Moves[0].Partition = 1
 	k := newReassign(f)
 	tasks := k.Tasks([]*plans.Step{next})
-	tasks[1].Hold = &event.Hold{Gate: stallGate}
+	tasks[1].Blocker = &event.Blocker{Gate: stallGate}
 	k.space.refresh()
 	f.Stub.Effect = func() { f.SetPartitions("1,2", "1,2") }
 	Expect(t, "in that round", f.Admitted(k, tasks[0]), 0)
@@ -359,9 +359,9 @@ func TestAGateLimitsThePaceOnlyIfNoMoveIsReady(t *testing.T) {
 	second.Moves[0].Partition = 1
 	k := newReassign(f)
 	tasks := TasksOf(k, StepTo("1,2", "1,3"), second)
-	tasks[0].Hold = &event.Hold{Gate: "disk"}
+	tasks[0].Blocker = &event.Blocker{Gate: "disk"}
 	Expect(t, "one move waits", k.pacer.pace().Gate, "")
-	tasks[1].Hold = tasks[0].Hold
+	tasks[1].Blocker = tasks[0].Blocker
 	Expect(t, "both wait", k.pacer.pace().Gate, "disk")
 }
 

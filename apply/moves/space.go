@@ -95,7 +95,7 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 }
 
 // targets returns a log dir for each receiver of a move, or why one may have no room.
-func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Hold) {
+func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
 	var targets []*disks.LogDir
 	size, sized := g.meter.sizes[m.Partition()]
 	planned := g.disks.PlannedDirs(m.Partition())
@@ -103,15 +103,15 @@ func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Hold) {
 		switch dir := g.disks.Choose(id, planned.On(id), size); {
 		case g.plannedUnchecked(m):
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
-			return nil, event.ClusterHold("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
+			return nil, event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
 		case !sized:
-			return nil, event.PartitionHold("unknown", m.Partition(), g.session.View.Leader(m.Partition()), "Check that it answers.",
+			return nil, event.PartitionBlocker("unknown", m.Partition(), g.session.View.Leader(m.Partition()), "Check that it answers.",
 				"its leader does not report its size")
 		case dir == nil:
-			return nil, event.ClusterHold(disks.Gate, id, "Repair it, or plan again.",
+			return nil, event.ClusterBlocker(disks.Gate, id, "Repair it, or plan again.",
 				"all log dirs of broker %d are offline, cordoned or draining", id)
 		case !g.disks.Fits(dir, size):
-			return nil, g.disks.NoSpaceHold(dir, m.Partition(), size)
+			return nil, g.disks.NoSpace(dir, m.Partition(), size)
 		default:
 			targets = append(targets, dir)
 		}
@@ -126,7 +126,7 @@ func (g *spaceGuard) plannedUnchecked(m *move) bool {
 }
 
 // gate returns why a move has no room now, or nil.
-func (g *spaceGuard) gate(m *move) *event.Hold {
+func (g *spaceGuard) gate(m *move) *event.Blocker {
 	_, h := g.targets(m)
 	return h
 }

@@ -126,7 +126,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		if m.Hold != nil && m.Hold.Gate == throttleGate {
+		if m.Blocker != nil && m.Blocker.Gate == throttleGate {
 			next[m] = true
 		}
 	}
@@ -183,7 +183,7 @@ func (t *throttles) inPlace(m *move) bool {
 const throttleGate = "throttle"
 
 // gate closes if the throttle of a move takes long to show.
-func (t *throttles) gate(m *move) (h *event.Hold) {
+func (t *throttles) gate(m *move) (h *event.Blocker) {
 	for key, brokers := range t.settingsOf(m) {
 		h = cmp.Or(h, t.settings.Gate(throttleGate, key, brokers...))
 	}

@@ -114,7 +114,7 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 			f.View.Alive[id] = false
 		}
 		if c.stalled {
-			m.Hold = &event.Hold{Gate: stallGate}
+			m.Blocker = &event.Blocker{Gate: stallGate}
 		}
 		m.writeRate = 7
 		got := k.throttles.copyOf(m)
@@ -150,11 +150,11 @@ func TestTheSideOfAThrottle(t *testing.T) {
 }
 
 func TestOnlyAMoveThatWaitsForItsThrottleKeepsItsTurn(t *testing.T) {
-	for hold, want := range map[*event.Hold]string{nil: "restore", {Gate: "disk"}: "restore", {Gate: throttleGate}: "0:3"} {
+	for hold, want := range map[*event.Blocker]string{nil: "restore", {Gate: "disk"}: "restore", {Gate: throttleGate}: "0:3"} {
 		f := NewFixture(t, "1,2")
 		k := planMoves(f, "1,3")
 		k.throttles.prepare(k.moves)
-		k.moves[0].Hold = hold
+		k.moves[0].Blocker = hold
 		k.throttles.prepare(nil)
 		Expect(t, GateOf(hold), WantedBy(k, followerList), want)
 	}

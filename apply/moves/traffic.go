@@ -12,7 +12,7 @@ type writeMeter struct {
 	writeRate int64 // bytes per second; 0 until it is measured
 
 	log        state.LogReading
-	last       state.Rate // of the last window
+	last       state.Rate // the rate in the last window
 	since      time.Time  // the first reading of the run, or of the copy
 	duringCopy bool       // the last reading was taken
 }

@@ -24,18 +24,18 @@ func sizedFixture(t *testing.T, bytes int64, partitions ...string) *Fixture {
 func TestOnlyAMoveThatAdvancesTakesRoomInTheWindow(t *testing.T) {
 	for name, c := range map[string]struct {
 		status   step.Status
-		hold     *event.Hold
+		hold     *event.Blocker
 		starts   int
 		changing string
 	}{
 		"in flight": {step.Submitted, nil, 0, "[2 3]"},
-		"stalled":   {step.Submitted, &event.Hold{Gate: stallGate}, 1, "[]"},
+		"stalled":   {step.Submitted, &event.Blocker{Gate: stallGate}, 1, "[]"},
 		"ended":     {step.Succeeded, nil, 1, "[]"},
 	} {
 		f := NewFixture(t, "1,2", "1,2")
 		f.Limits.MaxBatchPartitions = 1
 		k := planMoves(f, "1,3", "1,4")
-		k.moves[0].Status, k.moves[0].Hold = c.status, c.hold
+		k.moves[0].Status, k.moves[0].Blocker = c.status, c.hold
 		Expect(t, name+", free space changes", fmt.Sprint(lists.Filter(f.View.LiveBrokers(), k.window.changes)), c.changing)
 		Expect(t, name, len(k.window.choose(k.moves[1:])), c.starts)
 		Expect(t, name+", again in that round", len(k.window.choose(k.moves[1:])), 0)

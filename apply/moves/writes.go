@@ -24,12 +24,12 @@ type writeGuard struct {
 	job      *step.Job
 	settings *settings.Settings
 
-	holding map[string]bool       // topics whose hold has begun
-	unsafe  map[*move]*event.Hold // moves whose leaders have answered with too high a value, or not at all
+	holding map[string]bool          // topics whose hold has begun
+	unsafe  map[*move]*event.Blocker // moves whose leaders have answered with too high a value, or not at all
 }
 
 func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
-	return &writeGuard{session: s, job: job, settings: temp, holding: map[string]bool{}, unsafe: map[*move]*event.Hold{}}
+	return &writeGuard{session: s, job: job, settings: temp, holding: map[string]bool{}, unsafe: map[*move]*event.Blocker{}}
 }
 
 // needsMinISRHold reports whether a move would stop producers without its topic's hold.
@@ -60,7 +60,7 @@ func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	return !g.session.View.Writable(during, minISR) || !g.session.View.Writable(after, minISR)
 }
 
-func (g *writeGuard) gate(m *move) *event.Hold {
+func (g *writeGuard) gate(m *move) *event.Blocker {
 	if !g.needsMinISRHold(m) {
 		return g.unsafe[m]
 	}
@@ -88,7 +88,7 @@ func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
 
 // refresh asks again about the moves that were unsafe.
 func (g *writeGuard) refresh() error {
-	maps.DeleteFunc(g.unsafe, func(m *move, _ *event.Hold) bool { return m.Status != step.Pending })
+	maps.DeleteFunc(g.unsafe, func(m *move, _ *event.Blocker) bool { return m.Status != step.Pending })
 	return g.askLeaders(slices.Collect(maps.Keys(g.unsafe)))
 }
 
@@ -105,7 +105,7 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 		case minISR.Number() == 0, !slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition())):
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
 		case g.stopsWrites(m, minISR.Number()):
-			g.unsafe[m] = event.PartitionHold("writable", m.Partition(), event.NoBroker, "Plan again: the cluster has changed.",
+			g.unsafe[m] = event.PartitionBlocker("writable", m.Partition(), event.NoBroker, "Plan again: the cluster has changed.",
 				"its move would stop writes with acks=all, because min.insync.replicas is %d", minISR.Number())
 		default:
 			delete(g.unsafe, m)

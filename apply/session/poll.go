@@ -12,7 +12,7 @@ import (
 // therefore further apart.
 type Poller struct {
 	Interval        time.Duration // the least mean time between two rounds
-	Cost            time.Duration // of the last read of the metadata
+	Cost            time.Duration // how long the last read of the metadata took
 	budgetUsedUntil time.Time     // until when the past rounds have used up the budget
 
 	// Of a rehearsal:

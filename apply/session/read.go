@@ -92,7 +92,7 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 // Reading is a config as some brokers show it. It is known if all that answer agree.
 type Reading struct {
 	temporary.Observed
-	Brokers []state.BrokerID // that have answered
+	Brokers []state.BrokerID // the brokers that have answered
 }
 
 // Number returns the effective value as a whole number, or 0 if it is unknown.

@@ -33,12 +33,12 @@ type Settings struct {
 	health  *health.Health
 
 	inUse     map[temporary.Key]*setting
-	restoring map[temporary.Key]time.Time   // when to send the prior value again
-	blockers  map[temporary.Key]*event.Hold // gates that keep a min ISR from being restored
-	inherited map[string]int                // by topic: the min ISR that this run saw before its hold
-	ours      temporary.History             // all values that this run has written
-	suffix    string                        // the last digits of the rates that this run steers
-	skipped   map[state.BrokerID]bool       // brokers that were reported to keep their throttle
+	restoring map[temporary.Key]time.Time      // when to send the prior value again
+	blockers  map[temporary.Key]*event.Blocker // gates that keep a min ISR from being restored
+	inherited map[string]int                   // by topic: the min ISR that this run saw before its hold
+	ours      temporary.History                // all values that this run has written
+	suffix    string                           // the last digits of the rates that this run steers
+	skipped   map[state.BrokerID]bool          // brokers that were reported to keep their throttle
 
 	Written  time.Time // when a value was last set
 	verified time.Time // when confirmed values were last read again
@@ -53,19 +53,19 @@ type setting struct {
 	attempt  temporary.Attempt
 	shownBy  []state.BrokerID // brokers that have confirmed the value
 	since    time.Time        // when it was last confirmed or changed
-	resendAt time.Time        // if it does not show by then; zero before the first write
+	resendAt time.Time        // when to write it again if it does not show; zero before the first write
 	accepted time.Time        // when Kafka accepted it, see noteAccepted; zero once a broker has shown it
 	resent   bool             // accepted is the time of a second write
 	missing  time.Time        // when brokers last agreed that it is not set
 	announce bool             // it was written, and no event has said so yet
-	blocker  *event.Hold      // why it cannot be written now
+	blocker  *event.Blocker   // why it cannot be written now
 	lost     bool             // somebody has changed or removed it, and ours does not show again yet
-	warned   bool             // of such a change
+	warned   bool             // the run has warned of such a change
 	yielded  bool             // somebody else has changed it, and it stays theirs
 }
 
 const (
-	verifyEvery    = 5 * time.Second  // for changes by others
+	verifyEvery    = 5 * time.Second  // how often to look for changes by others
 	droppedAfter   = 30 * time.Second // an accepted value that no broker has shown by then is not waited for
 	releaseEvery   = time.Second
 	restoreTimeout = 30 * time.Second // at the end of a run
@@ -90,7 +90,7 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 		health:    h,
 		inUse:     map[temporary.Key]*setting{},
 		restoring: map[temporary.Key]time.Time{},
-		blockers:  map[temporary.Key]*event.Hold{},
+		blockers:  map[temporary.Key]*event.Blocker{},
 		inherited: map[string]int{},
 		skipped:   map[state.BrokerID]bool{},
 	}
@@ -104,7 +104,7 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 
 // Gate returns why a wanted value is not in place on some brokers, once that takes longer
 // than usual. Otherwise it returns nil.
-func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Hold {
+func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
 		return nil
@@ -115,10 +115,10 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 		return v.blocker
 	}
 	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
-		return event.ClusterHold(name, event.NoBroker, plans.HostedAdvice+".",
+		return event.ClusterBlocker(name, event.NoBroker, plans.HostedAdvice+".",
 			"the cluster accepted %s, and has dropped it. No copy starts without it", key).LastingIf(true)
 	}
-	return event.ClusterHold(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
+	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
 }
 
 // Prior returns what a config's own value would be without ballast's temporary one.
@@ -394,7 +394,7 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 // giveUp ends the attempts to hold a min ISR. The moves that need it do not start.
 func (v *setting) giveUp(why string, args ...any) {
 	v.yielded = true
-	v.blocker = event.ClusterHold("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
+	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
 		LastingIf(true)
 }
 

@@ -32,7 +32,7 @@ type Kind interface {
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
 	// Gate returns what a task has to wait for before its request, or nil.
-	Gate(t *Task) *event.Hold
+	Gate(t *Task) *event.Blocker
 	// Admit returns those of the tasks with open gates that start now.
 	Admit(ready []*Task) ([]*Task, error)
 	// Request sends one request for the tasks, and returns an error for each of them.
@@ -129,7 +129,7 @@ func (Basic) Tasks(steps []*plans.Step) []*Task {
 
 func (Basic) Read([]*Task) error                   { return nil }
 func (Basic) Ended([]*Task) error                  { return nil }
-func (Basic) Gate(*Task) *event.Hold               { return nil }
+func (Basic) Gate(*Task) *event.Blocker            { return nil }
 func (Basic) Admit(ready []*Task) ([]*Task, error) { return ready, nil }
 func (Basic) Temporary(temporary.Wanted)           {}
 

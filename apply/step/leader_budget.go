@@ -11,7 +11,7 @@ import (
 type LeaderBudget struct {
 	Limit   config.Elections
 	Used    int                           // in the present interval
-	began   time.Time                     // of the interval
+	began   time.Time                     // when the present interval began
 	counted map[state.TopicPartition]bool // in the present interval
 }
 

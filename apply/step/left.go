@@ -24,7 +24,7 @@ func (t *Task) Left() Left {
 	case t.UnmetNeed != nil:
 		l.Why = "it needs the " + t.UnmetNeed.String()
 	case t.Postponed:
-		l.Why = t.Hold.Why
+		l.Why = t.Blocker.Why
 	}
 	return l
 }

@@ -8,9 +8,9 @@ import (
 
 // Observation is what the cluster shows of a task. The zero value is unknown.
 type Observation struct {
-	Stage Stage
-	Why   string      // of unknown, altered and conflict
-	Hold  *event.Hold // of InProgress: what it waits for, or nil if it advances
+	Stage   Stage
+	Why     string         // set if the state is unknown, altered or conflict
+	Blocker *event.Blocker // set for InProgress: what it waits for, or nil if it advances
 }
 
 // Stage is how far the cluster is with a task.
@@ -33,8 +33,8 @@ var (
 	TopicMissing = Conflict("it no longer exists")
 )
 
-// InProgress returns the observation of a task that waits for a hold, or advances if that is nil.
-func InProgress(h *event.Hold) Observation { return Observation{Stage: StageInProgress, Hold: h} }
+// InProgress returns the observation of a task that waits for a blocker, or advances if that is nil.
+func InProgress(h *event.Blocker) Observation { return Observation{Stage: StageInProgress, Blocker: h} }
 
 // Conflict returns the observation of a task that somebody else has got in the way of. Why is a format.
 func Conflict(why string, args ...any) Observation {

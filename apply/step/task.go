@@ -25,8 +25,8 @@ type Task struct {
 
 	Status    Status
 	Ours      bool   // a run of this plan has sent its request
-	Accepted  bool   // and Kafka has accepted it
-	Effective bool   // and has not answered that it was done already
+	Accepted  bool   // Kafka has accepted that request
+	Effective bool   // Kafka has not answered that it was done already
 	Failure   string // why it failed; "" if it failed with another task
 	Outdated  bool   // it failed because the cluster is no longer as the plan assumes
 
@@ -36,14 +36,14 @@ type Task struct {
 	FirstTry      time.Time
 	NextTry       time.Time
 
-	Blocked     bool        // it waits for another task
-	UnmetNeed   *Task       // a task that it needs, and that has failed or was postponed
-	Hold        *event.Hold // the gate that it waits for
-	HeldSince   time.Time
-	Postponed   bool     // the run no longer waits for the gate. The task still starts if that opens
-	PostponedBy []string // the keys of all holds that have postponed it
-	TooLong     bool     // it would not end within -max-duration
-	Unrelated   bool     // an earlier run began it, and this run has other targets
+	Blocked      bool           // it waits for another task
+	UnmetNeed    *Task          // a task that it needs, and that has failed or was postponed
+	Blocker      *event.Blocker // the gate that it waits for
+	BlockedSince time.Time
+	Postponed    bool     // the run no longer waits for the gate. The task still starts if that opens
+	PostponedBy  []string // the keys of all blockers that have postponed it
+	TooLong      bool     // it would not end within -max-duration
+	Unrelated    bool     // an earlier run began it, and this run has other targets
 }
 
 // Status is the state of a task.
@@ -95,14 +95,14 @@ func (t *Task) Active() bool {
 func (t *Task) WillRun(stopping bool) bool { return t.Status == Submitted || (t.Active() && !stopping) }
 
 // WaitFor notes the gate that the task waits for, or nil.
-func (t *Task) WaitFor(h *event.Hold, now time.Time) {
+func (t *Task) WaitFor(h *event.Blocker, now time.Time) {
 	switch {
 	case h == nil:
 		t.Postponed = false
-	case t.Hold == nil:
-		t.HeldSince = now
+	case t.Blocker == nil:
+		t.BlockedSince = now
 	}
-	t.Hold = h
+	t.Blocker = h
 }
 
 // MismatchLasts notes that the cluster shows something unexpected. It reports whether that

@@ -21,7 +21,7 @@ import (
 type Key struct {
 	Type state.ResourceType `json:"type"`
 	Of   string             `json:"of"`   // the topic, the broker's id, or "" for the default of all brokers
-	Name string             `json:"name"` // of the config
+	Name string             `json:"name"` // the config's name
 }
 
 // BrokerKey names a config of a broker.
@@ -96,7 +96,7 @@ type Setting struct {
 	Prior     *string            `json:"prior"`               // the resource's own value before; nil if it had none
 	Inherited *state.ConfigValue `json:"inherited,omitempty"` // the min ISR that was in effect, if Prior is nil
 	Ours      []string           `json:"ours"`                // the last values that ballast has written, oldest first
-	Suffix    string             `json:"suffix,omitempty"`    // of a steered rate: values that end in these digits are ours, too
+	Suffix    string             `json:"suffix,omitempty"`    // set for a steered rate: values that end in these digits are ours, too
 	Restored  bool               `json:"-"`                   // Kafka has accepted Prior again, but may not show it yet
 }
 

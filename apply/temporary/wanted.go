@@ -10,7 +10,7 @@ type Wanted map[Key]Want
 // Want is the value that a setting should have.
 type Want struct {
 	Value   string           // "" keeps a setting as it is
-	Brokers []state.BrokerID // that have to show the setting of a topic
+	Brokers []state.BrokerID // the brokers that must show a topic's setting
 	Steered bool             // the value is a rate that changes often, and its last digits do not matter
 	Awaited bool             // a task starts once it shows, so it is read again in every round
 }

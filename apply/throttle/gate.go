@@ -11,7 +11,7 @@ import (
 
 // broker is the gate's state of one broker. Rates are bytes per second.
 type broker struct {
-	rate      float64 // for its backlog; +Inf if only the ceiling limits it
+	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
 	isRising  bool    // the last adjustment has raised the rate noticeably
 

@@ -16,7 +16,7 @@ type Copy struct {
 	Sources   []state.BrokerID // the leader, and the replicas that can take its place
 	Receivers []state.BrokerID // new replicas that are not in sync yet
 	Stalled   []state.BrokerID // those of them that are down or make no progress
-	Followers int              // that are up, without the receivers; one that has restarted needs the live writes, too
+	Followers int              // live followers, without the receivers; one that has restarted needs the live writes, too
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
 }

@@ -26,13 +26,13 @@ const (
 // Pace is how fast the copies of a run are at one moment, and why.
 type Pace struct {
 	Rate       float64                `json:"rate"`                          // bytes per second over the last seconds
-	WriteDelay *float64               `json:"write_delay_seconds,omitempty"` // of the slowest broker; nil if it is not measured
+	WriteDelay *float64               `json:"write_delay_seconds,omitempty"` // the slowest broker's delay; nil if it is not measured
 	LimitedBy  Limit                  `json:"limited_by,omitempty"`          // "" if it is none of the limits
-	Slowed     []state.BrokerID       `json:"slowed_brokers,omitempty"`      // of ByProducers
-	Gate       string                 `json:"gate,omitempty"`                // of ByGate: its name
+	Slowed     []state.BrokerID       `json:"slowed_brokers,omitempty"`      // set for ByProducers
+	Gate       string                 `json:"gate,omitempty"`                // set for ByGate: the gate's name
 	Behind     []state.TopicPartition `json:"falling_behind,omitempty"`      // copies that do not catch up with their leader
 
-	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // for five minutes or more
+	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // brokers that have been there for five minutes or more
 }
 
 // String returns words such as "42 MB/s, write delay 31ms, limited by the throttle".
@@ -112,8 +112,8 @@ type Report struct {
 	Before        float64          `json:"before_seconds"`
 	Mean          float64          `json:"mean_seconds"`
 	Highest       float64          `json:"highest_seconds"`
-	Seconds       float64          `json:"measured_seconds"` // for how long it was measured
-	SlowedSeconds float64          `json:"slowed_seconds"`   // for how long it limited the copies
+	Seconds       float64          `json:"measured_seconds"` // how long the delay was measured
+	SlowedSeconds float64          `json:"slowed_seconds"`   // how long it limited the copies
 	Slowed        []state.BrokerID `json:"slowed_brokers,omitempty"`
 }
 

@@ -15,15 +15,15 @@ import (
 // Request asks for a comparison.
 type Request struct {
 	Tool     string
-	Desired  *config.Desired // for brokers, classes and defaults
+	Desired  *config.Desired // gives the brokers, classes and defaults
 	Snapshot *state.Snapshot
 	// Topic has the name, the number of partitions in all, the rules, and the
 	// replication factor if the topic is new.
 	Topic     config.Topic
 	Allocator Allocator
-	Start     *int  // of classic; nil: 0, or the index of partition 0's preferred leader
-	Shift     *int  // of classic; nil: like Start
-	Seed      int64 // of striped
+	Start     *int  // only for classic; nil means 0, or the index of partition 0's preferred leader
+	Shift     *int  // only for classic; nil means the same as Start
+	Seed      int64 // only for striped
 	Draws     int   // number of random placements to sum up
 }
 

@@ -32,12 +32,12 @@ type Document struct {
 	Topic      string `json:"topic"`
 	Existing   int    `json:"partitions_before"` // 0 for a new topic
 	Partitions int    `json:"partitions"`
-	RF         int    `json:"replication_factor"` // of the partitions that are placed
+	RF         int    `json:"replication_factor"` // the replication factor of the new partitions
 
 	Allocator Allocator `json:"allocator"`
-	Start     *int      `json:"start_index,omitempty"` // of classic
-	Shift     *int      `json:"shift,omitempty"`       // of classic
-	Seed      *int64    `json:"seed,omitempty"`        // of striped
+	Start     *int      `json:"start_index,omitempty"` // only for classic
+	Shift     *int      `json:"shift,omitempty"`       // only for classic
+	Seed      *int64    `json:"seed,omitempty"`        // only for striped
 	Refused   string    `json:"kafka_refuses,omitempty"`
 
 	Rows    []Row    `json:"assignments"`
@@ -70,7 +70,7 @@ type Broker struct {
 	Rack     string         `json:"rack,omitempty"`
 	Alive    bool           `json:"alive"`
 	Drain    bool           `json:"drain,omitempty"`
-	Eligible bool           `json:"eligible"` // for the topic, by ballast's rules
+	Eligible bool           `json:"eligible"` // ballast's rules allow the topic on this broker
 	Weight   int            `json:"weight"`
 	Kafka    Load           `json:"kafka"`
 	Ballast  Load           `json:"ballast"`
@@ -99,7 +99,7 @@ type Figures struct {
 // Draws sums up many random placements of Kafka's allocator.
 type Draws struct {
 	Count        int  `json:"count"`
-	MostReplicas Span `json:"most_replicas_per_broker"` // of the broker with most, over the draws
+	MostReplicas Span `json:"most_replicas_per_broker"` // the range of the fullest broker's replicas over all draws
 	MostLeaders  Span `json:"most_leaders_per_broker"`
 	EvenLeaders  int  `json:"even_leaders"` // draws in which no broker leads two more than another
 }

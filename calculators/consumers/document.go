@@ -40,8 +40,8 @@ type Group struct {
 	Assignor     string                 `json:"assignor,omitempty"`
 	Now          *Spread                `json:"now,omitempty"`
 	Members      []state.GroupMember    `json:"members"`
-	Unassigned   []state.TopicPartition `json:"unassigned"`     // of topics that members subscribe to, and that nobody has now
-	Missing      []string               `json:"missing_topics"` // that members subscribe to, and that do not exist now
+	Unassigned   []state.TopicPartition `json:"unassigned"`     // subscribed partitions that no member has now
+	Missing      []string               `json:"missing_topics"` // subscribed topics that do not exist now
 	Forecasts    []Forecast             `json:"forecasts"`
 	Notes        []string               `json:"notes"`  // limits of the forecasts, or why they are missing
 	Advice       []string               `json:"advice"` // what would improve the group

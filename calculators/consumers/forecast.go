@@ -14,9 +14,9 @@ type Forecast struct {
 	// to move partitions.
 	Rebalances int                    `json:"rebalances"`
 	After      Spread                 `json:"after"`
-	Moved      []state.TopicPartition `json:"moved"` // to another member
-	Added      []state.TopicPartition `json:"added"` // that no member has now
-	Gone       []state.TopicPartition `json:"gone"`  // that no member has afterwards
+	Moved      []state.TopicPartition `json:"moved"` // these go to another member
+	Added      []state.TopicPartition `json:"added"` // no member has these now
+	Gone       []state.TopicPartition `json:"gone"`  // no member has these afterwards
 	Members    []Change               `json:"members"`
 }
 
@@ -31,8 +31,8 @@ type Change struct {
 
 // Spread is how evenly partitions are spread over members.
 type Spread struct {
-	Partitions int `json:"partitions"` // that members have
-	Least      int `json:"least"`      // that one member has
+	Partitions int `json:"partitions"` // the partitions of all members together
+	Least      int `json:"least"`      // the fewest that one member has
 	Most       int `json:"most"`
 	Idle       int `json:"idle"` // members that have none
 }

@@ -16,7 +16,7 @@ type Reading struct {
 	Before, After *state.Snapshot
 	Groups        []state.Group
 	Errors        []error    // by group
-	Assignors     []Assignor // to predict; nil: each group's own
+	Assignors     []Assignor // the assignors to predict; nil means each group's own
 	Unread        []state.Unread
 }
 

@@ -12,7 +12,7 @@ type equalShares struct {
 	owners   []int
 	count    []int // by member
 	minQuota int   // an even share, rounded down
-	maxQuota int   // and rounded up
+	maxQuota int   // the same, rounded up
 	extras   int   // how many more members can keep one partition above minQuota
 	belowMin []int // members with less than minQuota
 	atMin    []int // members with minQuota that can get one more

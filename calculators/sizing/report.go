@@ -20,7 +20,7 @@ type Broker struct {
 	Rack     string // "" if it has none
 	Site     string // "" if it has none
 	Weight   int    // relative to other brokers
-	Replicas int    // of other topics
+	Replicas int    // the replicas of other topics
 	Held     int64  // bytes of this topic
 	LogDirs  []state.LogDir
 }
@@ -30,10 +30,10 @@ type Broker struct {
 type Input struct {
 	Tool         string
 	Topic        string
-	Throughput   int64   // that producers write
+	Throughput   int64   // bytes per second that producers write
 	Growth       float64 // factor by which the throughput will grow, at least 1
-	ProducerRate int64   // that one partition accepts
-	ConsumerRate int64   // that one consumer reads from a partition
+	ProducerRate int64   // bytes per second that one partition accepts
+	ConsumerRate int64   // bytes per second that one consumer reads from a partition
 	Groups       int     // consumer groups that read everything
 	Consumers    int     // members of the largest group; 0 if unknown
 	RF           int
@@ -60,7 +60,7 @@ type Report struct {
 	Demand     int64   `json:"throughput_bytes_per_second"` // growth included
 	Growth     float64 `json:"growth"`
 	RF         int     `json:"replication_factor"`
-	Brokers    int     `json:"brokers"` // that can hold the topic
+	Brokers    int     `json:"brokers"` // the number of brokers that can have the topic
 	Racks      int     `json:"racks"`
 	Needs      []Need  `json:"needs"`
 	Needed     int     `json:"partitions_needed"`
@@ -77,7 +77,7 @@ type Report struct {
 // Need is a reason for a number of partitions.
 type Need struct {
 	Code       string `json:"code"`           // producers, consumers, members, existing
-	Rate       int64  `json:"rate,omitempty"` // of one partition, in bytes per second
+	Rate       int64  `json:"rate,omitempty"` // bytes per second of one partition
 	Partitions int    `json:"partitions"`
 }
 

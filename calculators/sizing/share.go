@@ -12,7 +12,7 @@ import (
 type share struct {
 	replicas  int64
 	leaders   int64
-	followers int // of each partition that it leads
+	followers int // the followers of each partition that it leads
 }
 
 // domain is the whole cluster, a site or a rack.

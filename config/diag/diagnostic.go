@@ -53,7 +53,7 @@ type Diagnostic struct {
 
 	At         hcl.Range        `json:"-"` // the part of the line to mark, if known
 	Expression hcl.Expression   `json:"-"` // its variables are shown with their values; can be nil
-	Ctx        *hcl.EvalContext `json:"-"` // of Expression
+	Ctx        *hcl.EvalContext `json:"-"` // the context in which Expression was evaluated
 }
 
 // HasErrors reports whether any of the diagnostics is an error.

@@ -10,8 +10,8 @@ type Kind int
 
 // The kinds of habits.
 const (
-	Name  Kind = iota // of a block or an attribute
-	Value             // of a duration or a size
+	Name  Kind = iota // a block's or an attribute's name
+	Value             // a duration or a size
 	Flag              // without its dashes
 	Command
 )

@@ -16,8 +16,8 @@ import (
 // without limits a small file could exhaust the stack or the memory.
 const (
 	MaxFileBytes = 4 << 20
-	maxDepth     = 1000 // of brackets and operators
-	maxNameBytes = 1000 // of an identifier; hcl compares unknown ones with all names
+	maxDepth     = 1000 // limits nested brackets and operators
+	maxNameBytes = 1000 // limits an identifier, since hcl compares unknown ones with all names
 )
 
 // CheckLimits returns an error if a text is not safe to parse, or nil.

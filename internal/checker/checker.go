@@ -44,14 +44,14 @@ type Checker struct {
 
 	report     func(Violation)
 	reported   map[Promise]bool
-	runs       []*Run                        // that have begun and not ended
+	runs       []*Run                        // the runs that have begun and not ended
 	moving     map[state.TopicPartition]bool // moves in flight that a run submitted
 	unwritable map[state.TopicPartition]bool // before their last move, even with all replicas in sync
 	temporary  temporarySettings
 	copies     copyMeter
 	progress   time.Time // when a copy or a step last got closer to its end
 
-	throttledSince map[replica]time.Time // of partitions that are not moving
+	throttledSince map[replica]time.Time // has only partitions that are not moving
 
 	livenessChanged time.Time // when a broker last stopped or started
 	runStopped      time.Time // when a run last ended partway

@@ -29,7 +29,7 @@ type write struct {
 	kind string
 	state.TopicPartition
 	replicas []state.BrokerID
-	count    int32 // of the topic's partitions, if the cluster chooses their brokers
+	count    int32 // the number of partitions, if the cluster chooses their brokers
 	factor   int16 // the same for the replicas of a new topic
 	acl      state.ACL
 	logDir   string

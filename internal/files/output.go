@@ -21,7 +21,7 @@ import (
 // Output is a kind of document that a command writes to the file of a flag. It
 // never replaces a file of another kind, and replaces files only as a whole.
 type Output struct {
-	flag   string // that names the file
+	flag   string // the flag that names the file
 	kind   string // the kind of document, with its article
 	mode   os.FileMode
 	prefix *regexp.Regexp // matches the beginning of such documents

@@ -18,7 +18,7 @@ type event struct {
 	Action  string
 	Package string
 	Test    string // "" if the event is about the package
-	Key     string // of an attribute
+	Key     string // an attribute's name
 	Output  string
 }
 
@@ -31,7 +31,7 @@ type packageResult struct {
 	raced       bool
 	failures    []string            // tests and subtests
 	onKafka     []string            // tests and subtests that got a real cluster
-	output      map[string][]string // of tests that have not passed
+	output      map[string][]string // has only tests that have not passed
 }
 
 // readResults reads the events of `go test -json`, and prints what plain `go test` prints.

@@ -37,7 +37,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		s.Unread = append(s.Unread, unread)
 	default:
 		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
-		groups, unread, _ := c.ListGroups(ctx) // for the warning about a group's first ACL
+		groups, unread, _ := c.ListGroups(ctx) // the warning about a group's first ACL needs them
 		s.AddUnread(unread...)
 		for _, g := range groups {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
@@ -211,7 +211,7 @@ func encodeACL(acl state.ACL) kmsg.CreateACLsRequestCreation {
 	if acl.Deny {
 		out.PermissionType = kmsg.ACLPermissionTypeDeny
 	}
-	out.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // or else UNKNOWN
+	out.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // an error leaves UNKNOWN
 	out.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
 	return out
 }

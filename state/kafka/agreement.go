@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	agreementTimeout  = 10 * time.Second // for brokers to show the same metadata
-	slowBrokerTimeout = 5 * time.Second  // for one broker, if we can do without its response
+	agreementTimeout  = 10 * time.Second // how long brokers have to show the same metadata
+	slowBrokerTimeout = 5 * time.Second  // how long to wait for a broker whose response is not needed
 )
 
 // agreedTopics reads all topics from two brokers until both show the same. A busy broker shows

@@ -23,7 +23,7 @@ import (
 type Options struct {
 	Bootstrap []string            // HOST:PORT; every one is tried
 	ClusterID string              // refuse any other cluster; "" accepts the one that answers
-	Timeout   time.Duration       // for Dial; a read waits three times as long for a slow broker; 0 is 30 s
+	Timeout   time.Duration       // limits Dial; a read waits three times as long for a slow broker; 0 is 30 s
 	TLS       *tls.Config         // nil: no encryption; without a ServerName, the address's host is used
 	SASL      *connection.SASL    // nil: no authentication
 	Proxy     connection.DialFunc // nil: connect directly
@@ -36,7 +36,7 @@ const DefaultTimeout = 30 * time.Second
 type Client struct {
 	opts      Options
 	clusterID string
-	versions  connection.Versions // of the broker that answered first
+	versions  connection.Versions // the versions of the broker that answered first
 	brokers   *directory
 	addresses []string // the HOST:PORT with which the journal begins
 

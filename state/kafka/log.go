@@ -27,25 +27,25 @@ type Log struct {
 	opts        LogOptions
 	client      *Client
 	topicClient *kafka.Client   // writes the topic
-	knownLeader *state.BrokerID // of the topic; nil before the first fetch, and after an error
+	knownLeader *state.BrokerID // the topic's leader; nil before the first fetch, and after an error
 	batchBytes  int             // how much of a record one request carries
 
 	avoid  []state.BrokerID // see PlaceTopic
 	siteOf func(rack string) string
 	hosted bool
 
-	topicID string // of the topic that runs is from; "" if it is unknown
+	topicID string // the topic that runs was read from; "" if it is unknown
 	runs    runs
 
 	lock       *groupLock // nil while we do not have it
 	member     string     // our id in the group when the lock was last confirmed
-	generation int64      // of the group at that time
+	generation int64      // the group's generation at that time
 	newestRun  int64      // the highest number of a run before Lock, or of our own
 
 	run       runID    // the last one that we have started
 	runIsOpen bool     // the next record can be added to it
 	start     int64    // the offset that our messages name
-	last      recordID // that the next record follows; the zero value if there is none, or it is unknown
+	last      recordID // the record that the next one follows; zero if there is none, or it is unknown
 }
 
 // LogOptions configure a Log.

@@ -36,8 +36,8 @@ type recordID struct {
 // part identifies one message. A record consists of one or more parts.
 type part struct {
 	recordID
-	index int // of the part in its record, from 0
-	count int // of the parts of the record
+	index int // the part's position in its record, from 0
+	count int // the number of parts that the record has
 }
 
 // key returns the message's key. Each is used once, so that compaction deletes only

@@ -20,7 +20,7 @@ const (
 type Trial struct {
 	Topics     []state.NewTopic
 	Partitions []state.NewPartitions
-	Configs    []state.AlterConfigs // of topics
+	Configs    []state.AlterConfigs // changes of topics' configs
 }
 
 // Refusals asks the brokers whether they would accept some changes. It changes nothing

@@ -101,7 +101,7 @@ const (
 
 // batchWriter sends any number of items, such as new topics, in requests that Kafka accepts.
 type batchWriter[Item any, Key comparable] struct {
-	name   string           // of the request
+	name   string           // the request's name
 	mode   requestMode      // a request that only validates is sent like a read
 	key    func(Item) Key   // identifies an item in the response
 	check  func(Item) error // optional; an item with an error is not sent

@@ -16,7 +16,7 @@ type Striped struct {
 	Brokers    []state.Broker // registered ones; those that are not alive are fenced
 	Partitions int
 	RF         int
-	Seed       int64 // of java.util.Random; nobody can read a controller's own
+	Seed       int64 // seeds java.util.Random; nobody can read a controller's own
 }
 
 // Place returns the replica lists of the partitions, leader first. It returns an

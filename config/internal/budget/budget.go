@@ -13,18 +13,18 @@ const (
 	Total           = 8_000_000
 	OfTeam          = 3_000_000 // smaller, because all others wait for it
 	numberCost      = 2         // more than other elements
-	fractionCost    = 200       // of a number that is not a small whole one: cty compares its digits
+	fractionCost    = 200       // per number that is not a small whole one, since cty compares its digits
 	SuggestionCost  = 40        // per byte of an unknown config key
-	maxValueCost    = 2_000_000 // of a single value
-	BytesPerUnit    = 4         // of a string
+	maxValueCost    = 2_000_000 // the limit for a single value
+	BytesPerUnit    = 4         // the bytes of a string that cost one unit
 	ExpressionCost  = 8
 	SetElementCost  = 60
-	ConfigCost      = 8 // of each config of each topic
+	ConfigCost      = 8 // per config of each topic
 	ACLCost         = 20
 	TeamACLCost     = 100 // beside its bytes: every merge plans and records the ACLs that are still open
 	DiagnosticCost  = 400
-	FileCost        = 1000   // of each call of file, beside its bytes
-	InstanceCost    = 40     // of each element of a for_each
+	FileCost        = 1000   // per call of file, in addition to its bytes
+	InstanceCost    = 40     // per element of a for_each
 	sourceAllowance = 4      // added per byte of a file, so that literal values always fit
 	PolicyAllowance = 10_000 // added per evaluation of a policy
 )

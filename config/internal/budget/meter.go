@@ -11,7 +11,7 @@ import (
 type meteredExpr struct {
 	*hclsyntax.ParenthesesExpr
 	budget   *Budget
-	isBranch bool // of a conditional, which finds one type for both
+	isBranch bool // it is a branch of a conditional, which finds one type for both
 }
 
 // Value implements hcl.Expression.

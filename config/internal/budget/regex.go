@@ -27,9 +27,9 @@ var RegexCalls = map[string]RegexCall{
 // Costs of regular expressions, in the unit of the budget.
 const (
 	regexCallCost    = 100
-	instructionCost  = 6       // to compile one
-	unicodeClassCost = 2000    // to parse \pL
-	foldedRangeCost  = 200_000 // to parse a range beyond ASCII whose case is ignored, letter by letter
+	instructionCost  = 6       // per compiled instruction
+	unicodeClassCost = 2000    // per class such as \pL
+	foldedRangeCost  = 200_000 // per range beyond ASCII that ignores case, which is parsed letter by letter
 	stepsPerUnit     = 4       // a step is one instruction for one byte
 )
 

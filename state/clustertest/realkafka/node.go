@@ -26,7 +26,7 @@ type node struct {
 	namespace      namespace
 	host           string
 	port           int
-	securePort     int    // of a broker's second listener
+	securePort     int    // the port of a broker's second listener
 	dir            string // its properties, data and log
 	jars           string
 	propertiesFile string

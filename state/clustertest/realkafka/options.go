@@ -26,7 +26,7 @@ const withZooKeeper = "-zookeeper"
 type Options struct {
 	Brokers    int
 	Racks      int
-	Version    string            // of Kafka, e.g. "4.4.0" or "2.8.2-zookeeper"
+	Version    string            // Kafka's version, such as "4.4.0" or "2.8.2-zookeeper"
 	Config     map[string]string // more server properties, for every node that runs Kafka
 	Disks      []int64           // sizes in bytes of the file systems that each broker gets as log dirs; only with Start
 	Links      bool              // each broker is behind a link that LimitLinks can slow; only with Start, and without Secure

@@ -39,7 +39,7 @@ var ErrClientClosed = errors.New("the connection to the cluster was closed by ba
 // meanwhile. From then on, requests fail at once with that cause, so a command waits for it only
 // once. In the background, Broker keeps connecting until it answers again.
 type Broker struct {
-	ID      state.BrokerID // or state.Bootstrap
+	ID      state.BrokerID // can be state.Bootstrap
 	Address string
 
 	dialer    *Dialer
@@ -53,8 +53,8 @@ type Broker struct {
 	busy         int
 	versions     Versions // nil until it has answered
 	connecting   bool
-	attempts     int       // to connect; counts those that have ended
-	failure      error     // of the last attempt; nil if the broker has answered since
+	attempts     int       // counts the attempts to connect that have ended
+	failure      error     // why the last attempt failed; nil if the broker has answered since
 	failingSince time.Time // when the first of the failed attempts began
 	silent       bool
 	heardAt      time.Time      // when it last sent a part of an answer
@@ -193,7 +193,7 @@ func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeou
 	}
 	defer context.AfterFunc(b.lifetime, c.close)()
 	keepOpen := context.AfterFunc(ctx, c.close)
-	time.Sleep(time.Until(c.idleSince)) // for maxMute at most
+	time.Sleep(time.Until(c.idleSince)) // this takes maxMute at most
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
 	if keepOpen() && err == nil {

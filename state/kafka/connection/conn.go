@@ -50,7 +50,7 @@ type conn struct {
 	stream      net.Conn // the socket, with TLS and the debug log
 	socket      *socket
 	versions    Versions
-	correlation int32     // of the last request
+	correlation int32     // the id of the last request
 	idleSince   time.Time // is in the future while a quota mutes the connection
 }
 

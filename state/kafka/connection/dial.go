@@ -21,7 +21,7 @@ const ClientID = "ballast"
 
 // Dialer says how to open connections to brokers.
 type Dialer struct {
-	Timeout time.Duration // for each step of opening a connection, such as SilenceTimeout
+	Timeout time.Duration // limits each step of opening a connection; usually SilenceTimeout
 	TLS     *tls.Config   // nil: no encryption; without a ServerName, the address's host is used
 	SASL    *SASL         // nil: no authentication
 	Proxy   DialFunc      // nil: connect directly

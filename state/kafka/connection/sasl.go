@@ -33,10 +33,10 @@ type SASL struct {
 	Mechanism  string
 	Username   string
 	Password   string
-	Token      func(ctx context.Context) (string, error) // of OAUTHBEARER; asked for each connection
-	Extensions map[string]string                         // of OAUTHBEARER (KIP-342)
-	Region     string                                    // of AWS_MSK_IAM
-	AWS        AWSIdentity                               // of AWS_MSK_IAM
+	Token      func(ctx context.Context) (string, error) // for OAUTHBEARER; called for each connection
+	Extensions map[string]string                         // for OAUTHBEARER (KIP-342)
+	Region     string                                    // for AWS_MSK_IAM
+	AWS        AWSIdentity                               // for AWS_MSK_IAM
 }
 
 // AWSIdentity says whose credentials sign in to Amazon MSK: those of a profile, or of a role. The

@@ -82,7 +82,7 @@ func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 
 // oauthClient gets tokens with client credentials, and keeps each until it expires.
 type oauthClient struct {
-	setting   string // that names the endpoint
+	setting   string // the setting that names the endpoint
 	config    clientcredentials.Config
 	urlEncode bool
 	transport http.Transport

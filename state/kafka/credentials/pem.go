@@ -99,7 +99,7 @@ func decryptTripleDES(data, parameters []byte, password string) (crypto.PrivateK
 	}
 	plain := make([]byte, len(data))
 	cipher.NewCBCDecrypter(block, d.derive(password, forIV, des.BlockSize)).CryptBlocks(plain, data)
-	return parseKey(plain) // which ignores the padding after the key
+	return parseKey(plain) // it ignores the padding after the key
 }
 
 // derivation has the parameters of RFC 7292's key derivation.

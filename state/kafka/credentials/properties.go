@@ -44,7 +44,7 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 // settings are the properties of a file, or the options of a login module.
 type settings struct {
 	values map[string]string
-	dir    string // of the file
+	dir    string // the file's directory
 }
 
 var (

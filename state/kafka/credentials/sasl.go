@@ -146,7 +146,7 @@ func (p *settings) supportedOptions(mechanism string) map[string][]string {
 		return supportedStrimzi()
 	}
 	supported := map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
-	maps.Copy(supported, supportedTLS) // for the token endpoint
+	maps.Copy(supported, supportedTLS) // the token endpoint needs them
 	return supported
 }
 

@@ -31,7 +31,7 @@ type Input struct {
 	Setting  string // names it in errors
 	File     string
 	Text     string   // used if there is no File
-	Password Password // of a PKCS12 or JKS store
+	Password Password // opens a PKCS12 or JKS store
 }
 
 func (in Input) isSet() bool { return in.File != "" || in.Text != "" }

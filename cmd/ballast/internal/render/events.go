@@ -32,7 +32,7 @@ type Events struct {
 	w            io.Writer
 	bar          *progressbar.ProgressBar
 	lastProgress time.Time // when progress was last written, in the run's own time
-	lastHolds    string    // the reasons to wait that were last written
+	lastBlockers string    // the reasons to wait that were last written
 	restored     int       // throttle values, summed up at the end
 	routine      int       // routine events so far
 	throttled    bool      // the first throttle was shown. Progress sums up its changes
@@ -69,7 +69,7 @@ func (v *Events) Event(e event.Event) {
 		return
 	}
 	message := e.Message
-	holds := ""
+	blockers := ""
 	switch e.Kind {
 	case event.Done, event.Stopped:
 		return // the result says it
@@ -81,11 +81,11 @@ func (v *Events) Event(e event.Event) {
 	case event.Warning:
 		message = "Warning: " + v.CompleteAdvice(message)
 	case event.GateWaiting:
-		message, holds = v.waiting(e)
+		message, blockers = v.waiting(e)
 	default:
 	}
 	v.line(e.At, colour, message)
-	fmt.Fprint(v.w, holds)
+	fmt.Fprint(v.w, blockers)
 }
 
 // line writes a line with its time, above the bar.
@@ -154,39 +154,39 @@ var eventColours = map[event.Kind]layout.Style{
 
 // waiting returns what the run waits for: everything if that is new, otherwise
 // only for how long.
-func (v *Events) waiting(e event.Event) (message, holds string) {
+func (v *Events) waiting(e event.Event) (message, blockers string) {
 	var b strings.Builder
-	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeHolds(t, "            ", e.Holds) })
+	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, "            ", e.Blockers) })
 	message = "Waiting"
-	holds = b.String()
-	if holds == v.lastHolds {
+	blockers = b.String()
+	if blockers == v.lastBlockers {
 		message = "Still waiting"
-		holds = ""
+		blockers = ""
 	} else {
-		v.lastHolds = holds
+		v.lastBlockers = blockers
 	}
-	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), holds
+	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), blockers
 }
 
-// writeHolds writes each reason to wait once, with the partitions that it concerns, and
+// writeBlockers writes each reason to wait once, with the partitions that it concerns, and
 // what to do.
-func writeHolds(t *layout.Writer, indent string, list []event.Hold) {
-	reasons := lists.GroupBy(list, func(h event.Hold) [2]string { return [2]string{h.Why, h.Do} })
+func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
+	reasons := lists.GroupBy(list, func(h event.Blocker) [2]string { return [2]string{h.Why, h.Do} })
 	n := t.ShownCount(len(reasons), layout.FoldItems)
-	for i, holds := range reasons[:n] {
+	for i, blockers := range reasons[:n] {
 		var names []string
-		for _, h := range holds {
+		for _, h := range blockers {
 			if h.Topic != "" {
 				names = append(names, PartitionName(h.Topic, h.Partition))
 			}
 		}
-		line := holds[0].Why
+		line := blockers[0].Why
 		if len(names) > 0 {
 			line = t.List(names) + ": " + line
 		}
 		t.Wrapped(indent, line)
-		if i+1 == n || reasons[i+1][0].Do != holds[0].Do {
-			t.Advice(indent+"  ", holds[0].Do)
+		if i+1 == n || reasons[i+1][0].Do != blockers[0].Do {
+			t.Advice(indent+"  ", blockers[0].Do)
 		}
 	}
 	t.Folded(indent, len(reasons)-n, "reason")

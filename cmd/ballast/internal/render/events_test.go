@@ -15,12 +15,12 @@ import (
 
 // waiting returns an event with two reasons to wait, one of them for twelve partitions.
 func waiting(waited float64) event.Event {
-	var holds []event.Hold
+	var holds []event.Blocker
 	for p := range int32(12) {
-		holds = append(holds, event.Hold{Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
+		holds = append(holds, event.Blocker{Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
 	}
-	holds = append(holds, event.Hold{Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
-	return event.Event{Kind: event.GateWaiting, At: time.Unix(0, 0), Holds: holds, Waited: waited, Timeout: 1800,
+	holds = append(holds, event.Blocker{Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
+	return event.Event{Kind: event.GateWaiting, At: time.Unix(0, 0), Blockers: holds, Waited: waited, Timeout: 1800,
 		Message: "Waiting: " + strings.Repeat("long ", 60)}
 }
 
@@ -49,7 +49,7 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 	v := NewEvents(&b, EventOptions{})
 	v.Event(waiting(0))
 	other := waiting(30)
-	other.Holds = other.Holds[12:]
+	other.Blockers = other.Blockers[12:]
 	v.Event(other)
 	if got := strings.Count(b.String(), "broker 4 is down"); got != 2 {
 		t.Errorf("told %d times:\n%s", got, b.String())

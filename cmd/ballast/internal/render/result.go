@@ -84,16 +84,16 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	}
 	longest := 0.0
 	shown := map[string]bool{}
-	for _, h := range r.Holds {
+	for _, h := range r.Blockers {
 		longest = max(longest, h.Seconds)
 		shown[h.Why] = true
 	}
 	if longest >= 1 {
 		t.Line("  Blocked for %s by:", Seconds(int64(longest)))
-	} else if len(r.Holds) > 0 {
+	} else if len(r.Blockers) > 0 {
 		t.Line("  Blocked by:")
 	}
-	writeHolds(t, "    ", r.Holds)
+	writeBlockers(t, "    ", r.Blockers)
 	if n := t.ShownCount(len(r.InFlight), layout.FoldItems); n > 0 {
 		t.Line("  Moves that continue:")
 		for _, m := range r.InFlight[:n] {
