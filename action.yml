@@ -19,8 +19,8 @@ inputs:
       With apply, the addresses to apply instead of the merged changes, such as "balance" or
       "topic.orders, team.payments". The same holds as for since.
   traffic:
-    description: With drift, how long the snapshot measures traffic for the balance, or none.
-    default: 60s
+    description: With drift, the period of the snapshot's traffic. It is day, a time such as 60s, or none.
+    default: day
   metrics-dir:
     description: With drift, a directory of the runner for Prometheus metrics.
   drift-workflow:

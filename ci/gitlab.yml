@@ -24,8 +24,8 @@ spec:
       description: The tag of the runners that can reach Kafka.
       default: kafka
     traffic:
-      description: How long the snapshot measures traffic for the balance, or none.
-      default: 60s
+      description: The period of the snapshot's traffic. It is day, a time such as 60s, or none.
+      default: day
       regex: ^\w+$
     metrics-dir:
       description: A directory of the runner for Prometheus metrics.

@@ -97,8 +97,13 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 		who = phrase.Count(len(filling), "broker")
 	}
 	basis := "This assumes the measured rates."
+	if period := c.live.TrafficPeriod; period >= state.Day {
+		basis = "This assumes the mean rates of the last day, as far as the logs show it."
+	} else if period > 0 {
+		basis = fmt.Sprintf("This assumes the rates of only %s.", period)
+	}
 	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.isGuess }) {
-		basis = "This is a guess from the present size; -traffic 60s measures the rates."
+		basis = "This is a guess from sizes and their limits, without rates."
 	}
 	cause, bytes := mainCause(topics, first.broker)
 	f := Finding{
@@ -113,6 +118,10 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 	if cause.isChanged {
 		f.Address = plans.TopicAddress(cause.topic.Name)
 		f.Source = c.source(cause.topic.Name, "config."+state.RetentionMs)
+		if c.live.Topic(cause.topic.Name) == nil {
+			f.Source = c.source(cause.topic.Name, "config."+state.RetentionBytes)
+			f.Detail += " retention.bytes limits each partition, not the topic."
+		}
 	}
 	return f
 }

@@ -3,6 +3,7 @@ package findings_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -162,4 +163,66 @@ func TestNoLimitIsNotAVeryHighLimit(t *testing.T) {
 func TestAHugeShortageDoesNotOverflow(t *testing.T) {
 	s := lab(written(topic("a", "retention.ms -1", ids{1}), 1000*gb))
 	expect(t, diagnosed(&config.Desired{}, s, willFill), "lack 4.6 EB")
+}
+
+func TestWhichRatesTheForecastBelieves(t *testing.T) {
+	const forever, week = "retention.ms -1", "retention.ms 604800000"
+	for name, test := range map[string]struct {
+		topic, configs  string
+		bytes, earliest int64
+		period          time.Duration // of a rate of 10 MB/s
+		isApproximate   bool
+		warns           bool
+	}{
+		"a surge of a whole day":       {"a", week, 100 * gb, 5, state.Day, false, true},
+		"a minute of a batch":          {"a", week, 1000 * gb, 5, time.Minute, false, false},
+		"a minute of a growing log":    {"a", week, 100 * gb, 0, time.Minute, false, true},
+		"a young topic":                {"a", week, 36 * gb, 0, time.Hour, true, true},
+		"purged":                       {"a", forever, 50e6, 5, 5 * time.Second, true, false},
+		"purged, period unknown":       {"a", forever, 50e6, 5, 0, false, false},
+		"days of data, period unknown": {"a", forever, 2000 * gb, 5, 0, false, true},
+		"a weekly batch":               {"a", week, 864 * gb, 5, state.Day, true, false},
+		"not yet purged by Streams":    {"app-counts-repartition", forever, 50e6, 0, time.Minute, true, false},
+	} {
+		s := lab(topic(test.topic, test.configs, ids{1}))
+		p := &s.Topics[0].Partitions[0]
+		p.Size, p.Offsets = state.KnownSize(test.bytes), &state.Positions{Offsets: state.Offsets{Earliest: test.earliest, Latest: 9}}
+		p.WriteRate, p.TrafficPeriod = state.Rate{BytesPerSecond: 10e6, Known: true, Approximate: test.isApproximate}, test.period
+		if got := diagnosed(&config.Desired{}, s, willFill); (got != "") != test.warns {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
+	for _, limit := range []string{"retention.ms 10000000", "retention.bytes 100000000000"} {
+		before := lab(written(topic("a", limit, ids{1}), 10e6))
+		p := &before.Topics[0].Partitions[0]
+		p.Offsets, p.TrafficPeriod = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}, 10000*time.Second
+		expect(t, shown(&config.Desired{}, before, lab(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured rates")
+	}
+}
+
+func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
+	const limit = "retention.bytes 300000000000 "
+	created := func(configs string, source state.ConfigSource) *state.Snapshot {
+		t := topic("a", configs, ids{1}, ids{1})
+		t.Config[state.RetentionBytes] = state.ConfigValue{Value: t.Config[state.RetentionBytes].Value, Source: source}
+		for i := range t.Partitions {
+			t.Partitions[i].Size = state.KnownSize(0)
+		}
+		return lab(t)
+	}
+	f := only(t, willFill, planned(&config.Desired{}, lab(), created(limit, state.SourceTopic)))
+	equal(t, f.Address, "topic.a")
+	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
+	only(t, willFill, planned(&config.Desired{}, lab(), created(limit+"retention.ms -1", state.SourceCluster)))
+	for _, s := range []*state.Snapshot{
+		created(limit, state.SourceCluster),
+		created("retention.bytes 200000000000", state.SourceTopic),
+		created("retention.bytes -1 retention.ms -1", state.SourceTopic),
+		created(limit+"cleanup.policy compact", state.SourceTopic),
+	} {
+		equal(t, len(withCode(willFill, planned(&config.Desired{}, lab(), s))), 0)
+	}
 }

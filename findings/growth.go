@@ -2,6 +2,8 @@ package findings
 
 import (
 	"math"
+	"slices"
+	"strings"
 
 	"ballast/plans"
 	"ballast/state"
@@ -39,7 +41,7 @@ func (c *cluster) retentionOf(t *state.Topic) (retention, bool) {
 type growth struct {
 	bytes   float64 // negative if it shrinks
 	rate    float64 // bytes per second; 0 if it shrinks, or if the speed is unknown
-	isGuess bool    // no rate was measured
+	isGuess bool    // it does not rest on a measured rate
 }
 
 // after returns the change after some seconds. One without a rate counts at once.
@@ -51,13 +53,16 @@ func (g growth) after(seconds float64) float64 {
 }
 
 // growthOf forecasts a partition that was measured with one retention, and has another now.
-// Without a measured rate, it assumes that the partition has reached the size that the old one allows.
+// Without a steady rate, it assumes that the partition has reached the size that the old one allows.
 func growthOf(p *state.Partition, was, now retention) growth {
 	if !p.Size.Known {
 		return growth{}
 	}
 	size := float64(p.Size.Bytes)
-	g := growth{rate: float64(p.WriteRate.BytesPerSecond), isGuess: !p.WriteRate.Known}
+	g := growth{isGuess: true}
+	if was.hasSteadyRate(p) {
+		g = growth{rate: float64(p.WriteRate.BytesPerSecond)}
+	}
 	final := size
 	switch {
 	case !g.isGuess:
@@ -83,6 +88,22 @@ func growthOf(p *state.Partition, was, now retention) growth {
 	return g
 }
 
+// hasSteadyRate reports whether a partition's write rate says more about its future than its size does.
+// The mean of a whole day always does. A rate of a short time does not, if the log's start already moves:
+// it is then that of a burst, or the application purges the log long before its retention.
+func (r retention) hasSteadyRate(p *state.Partition) bool {
+	coversDay := p.TrafficPeriod >= state.Day && !p.WriteRate.Approximate
+	startMoves := p.Offsets != nil && p.Offsets.Earliest > 0
+	if !p.WriteRate.Known || coversDay || !startMoves || r.isReachedBy(p) {
+		return p.WriteRate.Known
+	}
+	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond)) // the seconds that the log holds at this rate
+	if p.TrafficPeriod > 0 {
+		covered = min(covered, p.TrafficPeriod.Seconds())
+	}
+	return covered > min(r.seconds/2, state.Day.Seconds())
+}
+
 // isReachedBy reports whether the limit of bytes is what keeps a partition from growing.
 func (r retention) isReachedBy(p *state.Partition) bool { return float64(p.Size.Bytes) >= 0.9*r.bytes }
 
@@ -98,11 +119,21 @@ func growthOfNew(sibling *state.Partition, was, now retention) growth {
 	return growth{bytes: now.bytes, rate: float64(sibling.WriteRate.BytesPerSecond), isGuess: !sibling.WriteRate.Known}
 }
 
+// growthOfNewTopic forecasts each partition of a topic that has no rate yet. It reaches its limit of
+// bytes, unless that is only the cluster's default and records also expire by age.
+func growthOfNewTopic(t *state.Topic, r retention) growth {
+	isOwnLimit := t.Config[state.RetentionBytes].Source == state.SourceTopic || t.Config[state.LocalRetentionBytes].Source == state.SourceTopic
+	if math.IsInf(r.bytes, 1) || (!isOwnLimit && !math.IsInf(r.seconds, 1)) {
+		return growth{}
+	}
+	return growth{bytes: r.bytes, isGuess: true}
+}
+
 // topicGrowth is the forecast of a topic.
 type topicGrowth struct {
 	topic      *state.Topic
 	partitions []growth
-	isChanged  bool // its retention or its number of partitions differs from the live one
+	isChanged  bool // it is new, or its retention or its number of partitions differs from the live one
 }
 
 // forecast returns the topics that change in size.
@@ -111,7 +142,12 @@ func forecast(c *cluster) (all []topicGrowth) {
 		t := &c.snapshot.Topics[i]
 		live := c.live.Topic(t.Name)
 		now, isLimited := c.retentionOf(t)
-		if live == nil || len(live.Partitions) == 0 || !isLimited {
+		if !isLimited || isPurgedByStreams(t) {
+			continue
+		}
+		if live == nil || len(live.Partitions) == 0 {
+			partitions := slices.Repeat([]growth{growthOfNewTopic(t, now)}, len(t.Partitions))
+			all = append(all, topicGrowth{topic: t, partitions: partitions, isChanged: true})
 			continue
 		}
 		was, _ := c.retentionOf(live)
@@ -130,3 +166,7 @@ func forecast(c *cluster) (all []topicGrowth) {
 	}
 	return all
 }
+
+// isPurgedByStreams reports whether a topic has the name of a repartition topic. Kafka Streams deletes
+// their records once it has processed them (KIP-204), also while they are too young to show that.
+func isPurgedByStreams(t *state.Topic) bool { return strings.HasSuffix(t.Name, "-repartition") }

@@ -102,7 +102,7 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.TopicPartition, usable bool, r *diagnostics) {
 	what := "traffic"
 	skipped := string(m.declared)
-	fix := "Measure it with -traffic 60s, also when you take a snapshot."
+	fix := "ballast needs a live leader, and Describe on the topics. Take snapshots without -traffic none."
 	if m.shown == plans.DiskUse {
 		what = "size"
 		fix = "ballast needs a live leader, and Describe on the cluster (DescribeLogDirs)."

@@ -16,6 +16,7 @@ type snapshotDocument[T topicDocument | span] struct {
 	ClusterID       string           `json:"cluster_id"`
 	ClusterName     string           `json:"cluster_name,omitempty"`
 	TakenAt         time.Time        `json:"taken_at,omitzero"`
+	TrafficSeconds  uint32           `json:"traffic_seconds,omitempty"`
 	MinISRCapped    *bool            `json:"min_isr_capped,omitempty"`
 	TopicConfigKeys []string         `json:"topic_config_keys,omitempty"`
 	FixedLogDirs    bool             `json:"fixed_log_dirs,omitempty"`
@@ -72,6 +73,7 @@ type partitionDocument struct {
 	WriteRate   *int64     `json:"write_bytes_per_second,omitempty"`
 	ReadRate    *int64     `json:"read_bytes_per_second,omitempty"`
 	Approximate bool       `json:"traffic_approximate,omitempty"`
+	Seconds     uint32     `json:"traffic_seconds,omitempty"`
 	Offsets     *Positions `json:"offsets,omitempty"`
 
 	Copied  map[BrokerID]int64         `json:"copied_bytes,omitempty"`
@@ -86,6 +88,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		ClusterID:       s.ClusterID,
 		ClusterName:     s.ClusterName,
 		TakenAt:         s.TakenAt.UTC(),
+		TrafficSeconds:  uint32(s.TrafficPeriod.Seconds()),
 		MinISRCapped:    s.MinISRCapped,
 		TopicConfigKeys: s.TopicConfigKeys,
 		FixedLogDirs:    s.FixedLogDirs,
@@ -141,6 +144,7 @@ func (p *Partition) document() partitionDocument {
 		ReadRate:    encodeRate(p.ReadRate),
 		Offsets:     p.Offsets,
 		Approximate: p.WriteRate.Approximate || p.ReadRate.Approximate,
+		Seconds:     uint32(p.TrafficPeriod.Seconds()),
 		Copied:      p.Copied,
 		LogDirs:     p.LogDirs,
 		Future:      p.Future,
@@ -172,6 +176,7 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 		ClusterID:       doc.ClusterID,
 		ClusterName:     doc.ClusterName,
 		TakenAt:         doc.TakenAt.UTC(),
+		TrafficPeriod:   time.Duration(doc.TrafficSeconds) * time.Second,
 		Unread:          doc.Unread,
 		NotOffered:      doc.NotOffered,
 		Access:          doc.Access,
@@ -228,6 +233,7 @@ func (p *partitionDocument) partition() Partition {
 		LogDirs:   p.LogDirs,
 		Future:    p.Future,
 	}
+	out.TrafficPeriod = time.Duration(p.Seconds) * time.Second
 	out.markApproximate(p.Approximate)
 	return out
 }

@@ -77,6 +77,7 @@ func drawPartition(t *rapid.T, brokers []Broker, id int32) Partition {
 	p.ELR = drawSet(t, p.Replicas)
 	if rapid.Bool().Draw(t, "measured") {
 		p.WriteRate = KnownRate(rapid.Int64Range(0, maxRate).Draw(t, "rate"))
+		p.TrafficPeriod = time.Duration(rapid.IntRange(0, 86400).Draw(t, "seconds")) * time.Second
 		p.markApproximate(rapid.Bool().Draw(t, "compacted"))
 		committed := []map[string]int64{nil, {}, {"billing": 7}}
 		p.Offsets = &Positions{Offsets{Earliest: 3, Latest: 9}, rapid.SampledFrom(committed).Draw(t, "committed")}

@@ -11,7 +11,8 @@ type Usage struct {
 	DiskPercent *float64 `json:"disk_percent,omitempty"`
 	NetworkIn   *int64   `json:"network_in_bytes_per_second,omitempty"`  // from producers and leaders
 	NetworkOut  *int64   `json:"network_out_bytes_per_second,omitempty"` // to consumers and followers
-	Approximate bool     `json:"network_approximate,omitempty"`          // a tenth or more is of compacted topics
+	Approximate bool     `json:"network_approximate,omitempty"`          // a tenth or more is of approximate rates
+	Seconds     int64    `json:"traffic_seconds,omitempty"`              // see Snapshot.TrafficPeriod
 }
 
 // Load is what a broker has now, including the replicas that moves add or remove.
@@ -125,6 +126,7 @@ func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
 			NetworkIn:   sum.in.value(),
 			NetworkOut:  sum.out.value(),
 			Approximate: sum.in.isApproximate() || sum.out.isApproximate(),
+			Seconds:     int64(s.TrafficPeriod.Seconds()),
 		}
 	}
 	return usage

@@ -74,6 +74,9 @@ type Snapshot struct {
 
 	NotOffered NotOffered
 
+	// TrafficPeriod is the time before TakenAt whose mean rates were asked for, or 0 if that is unknown.
+	TrafficPeriod time.Duration
+
 	// TopicConfigKeys is the complete list of the topic configs that the brokers have,
 	// sorted; nil if it is unknown.
 	TopicConfigKeys []string
@@ -143,6 +146,8 @@ type Partition struct {
 	Offsets   *Positions // nil if they were not read
 	WriteRate Rate       // what producers write to the leader
 	ReadRate  Rate       // what consumer groups read, without replication
+
+	TrafficPeriod time.Duration // that the rates cover; 0 if unknown
 }
 
 // Size is a number of bytes that may be unknown. The zero value is unknown.

@@ -1,8 +1,7 @@
 package state
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"math"
 	"strings"
 	"time"
@@ -10,6 +9,12 @@ import (
 
 // maxRate is far above the bytes per second of any partition, so that sums cannot overflow.
 const maxRate = 1 << 38
+
+// maxTrafficPeriod is far above the period of any rate.
+const maxTrafficPeriod = 3650 * Day
+
+// TrafficParts are the parts without which rates are unknown.
+var TrafficParts = []Part{PartOffsets, PartGroups, PartGroupOffsets}
 
 // commitDelay is how old the committed offset of a consumer that keeps up can be: Kafka's
 // default auto.commit.interval.ms, and a second for the poll.
@@ -19,7 +24,7 @@ const commitDelay = 6 * time.Second
 type Rate struct {
 	BytesPerSecond int64
 	Known          bool
-	Approximate    bool // the topic is compacted, so the size of its records is a guess
+	Approximate    bool // it covers less than Snapshot.TrafficPeriod, or the size of its records is a guess
 }
 
 // KnownRate returns a rate of n bytes per second.
@@ -32,18 +37,32 @@ type OffsetQuery struct {
 	Tiered bool // see Topic.Tiered: the earliest offset is then the first on the leader's disk
 
 	SkipsTiered bool // see Snapshot.SkipsTiered: with Tiered, also ask for Offsets.CopyFrom
+
+	Since time.Time // only for a lookup by time, see FirstRecord
 }
 
 // OffsetQueries returns the queries for all partitions.
 func (s *Snapshot) OffsetQueries() []OffsetQuery {
-	var queries []OffsetQuery
+	return s.queriesWhere(func(*Topic, *Partition, *OffsetQuery) bool { return true })
+}
+
+// CompactedQueries returns the queries for the partitions that MeasureTraffic needs a sample of.
+func (s *Snapshot) CompactedQueries() []OffsetQuery {
+	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return p.Offsets != nil && t.Compacted() })
+}
+
+// queriesWhere returns the queries that a function keeps, which can also complete them.
+func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool) (queries []OffsetQuery) {
+	var q OffsetQuery
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		tiered := t.Tiered()
 		for id := range t.Partitions {
 			p := &t.Partitions[id]
-			tp := TopicPartition{Topic: t.Name, Partition: p.ID}
-			queries = append(queries, OffsetQuery{TopicPartition: tp, Leader: p.Leader, Tiered: tiered})
+			q = OffsetQuery{TopicPartition: TopicPartition{Topic: t.Name, Partition: p.ID}, Leader: p.Leader, Tiered: tiered}
+			if keep(t, p, &q) {
+				queries = append(queries, q)
+			}
 		}
 	}
 	return queries
@@ -68,28 +87,44 @@ type LogReading struct {
 	Size Size
 }
 
+// logOf returns the log of a partition that has offsets.
+func (s *Snapshot) logOf(p *Partition) LogReading {
+	return LogReading{At: s.TakenAt, Offsets: p.Offsets.Offsets, Size: p.Size}
+}
+
+// meanRecordSize returns the bytes per offset of the whole log, or 0 if that is unknown.
+func (r LogReading) meanRecordSize() float64 {
+	if r.Latest <= r.Earliest {
+		return 0
+	}
+	return float64(r.Size.Bytes) / float64(r.Latest-r.Earliest)
+}
+
 // WriteRate returns what producers wrote between two readings, as stored (compressed): the
 // growth of the latest offset times the size of a record. Unlike the growth of the size, this
 // also holds at the retention limit. The rate is unknown if no time has passed, if the log was
 // truncated or recreated, or if records were written and their size is unknown.
 func WriteRate(before, after LogReading) Rate {
-	return rateOf(after.Latest-before.Latest, before, after)
+	return rateOf(after.Latest-before.Latest, recordSize(before, after), after.At.Sub(before.At))
 }
 
-// rateOf converts a number of records between two readings to bytes per second.
-func rateOf(records int64, before, after LogReading) Rate {
-	seconds := after.At.Sub(before.At).Seconds()
-	if seconds <= 0 || after.Latest < before.Latest {
+// rateOf converts the records of a period to bytes per second. A size of 0 is unknown. The rate is at
+// least 1 if there are records, so that 0 means idle.
+func rateOf(records int64, size float64, period time.Duration) Rate {
+	switch {
+	case period <= 0 || records < 0:
 		return Rate{}
-	}
-	if records == 0 {
+	case records == 0:
 		return KnownRate(0)
-	}
-	size := recordSize(before, after)
-	if size <= 0 {
+	case size <= 0:
 		return Rate{}
 	}
-	return KnownRate(int64(min(maxRate, math.Round(float64(records)*size/seconds))))
+	return KnownRate(int64(max(1, min(maxRate, math.Round(float64(records)*size/period.Seconds())))))
+}
+
+// wholeSeconds rounds a period as documents have it.
+func wholeSeconds(period time.Duration) time.Duration {
+	return max(time.Second, period.Round(time.Second))
 }
 
 // recordSize returns the bytes per offset, or 0 if that is unknown. If the log has only grown,
@@ -101,61 +136,62 @@ func recordSize(before, after LogReading) float64 {
 	if nothingDeleted && written > 0 && growth > 0 {
 		return float64(growth) / float64(written)
 	}
-	for _, log := range []LogReading{after, before} {
-		if log.Size.Bytes > 0 && log.Latest > log.Earliest {
-			return float64(log.Size.Bytes) / float64(log.Latest-log.Earliest)
-		}
-	}
-	return 0
+	return cmp.Or(after.meanRecordSize(), before.meanRecordSize())
 }
 
-// MeasureTraffic sets the rates of all partitions to their mean since an earlier snapshot. The
-// rates of a partition without offsets in both snapshots are unknown. It returns an error,
-// and changes nothing, if the other snapshot is of another cluster or not earlier.
-func (s *Snapshot) MeasureTraffic(earlier *Snapshot) error {
-	if earlier.ClusterID != s.ClusterID {
-		return fmt.Errorf("it is a snapshot of cluster %q, not %q", earlier.ClusterID, s.ClusterID)
-	}
-	if earlier.TakenAt.IsZero() || !earlier.TakenAt.Before(s.TakenAt) {
-		return errors.New("it was not taken before the snapshot that it is compared with")
-	}
-	for i := range s.Topics {
-		topic := &s.Topics[i]
-		was := earlier.Topic(topic.Name)
-		sameTopic := was != nil && (was.ID == topic.ID || was.ID == "" || topic.ID == "")
-		compacted := topic.Compacted()
-		for id := range topic.Partitions {
-			p := &topic.Partitions[id]
-			p.WriteRate = Rate{}
-			p.ReadRate = Rate{}
-			if sameTopic && id < len(was.Partitions) {
-				p.measure(&was.Partitions[id], earlier.TakenAt, s.TakenAt)
+// MeasureTraffic sets the rates of all partitions to their mean since an earlier snapshot of the same
+// cluster. The rates of a partition without offsets in both are unknown. Compaction hides how a log has
+// grown, so the size of such records comes from samples, see CompactedQueries.
+func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
+	period := s.TakenAt.Sub(earlier.TakenAt)
+	s.TrafficPeriod = wholeSeconds(period)
+	for tp, p := range s.Partitions {
+		p.WriteRate, p.ReadRate, p.TrafficPeriod = Rate{}, Rate{}, 0
+		topic, was := s.Topic(tp.Topic), earlier.Partition(tp)
+		if was == nil || !topic.isSameAs(earlier.Topic(tp.Topic)) {
+			continue
+		}
+		if was.Offsets == nil || p.Offsets == nil || p.Offsets.Latest < was.Offsets.Latest {
+			continue
+		}
+		before, after := earlier.logOf(was), s.logOf(p)
+		if was.Leader != p.Leader {
+			before.Size = Size{} // the logs of two brokers differ in size
+		}
+		size := recordSize(before, after)
+		isCompacted := topic.Compacted()
+		if _, growth := samples.of(tp); isCompacted {
+			if growth.records == 0 {
+				growth.add(before, after)
 			}
-			p.markApproximate(compacted)
+			size = growth.recordSize(after)
+		}
+		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
+		if was.Offsets.Committed != nil && p.Offsets.Committed != nil {
+			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), size, period)
+		}
+		p.TrafficPeriod = s.TrafficPeriod
+		p.markApproximate(isCompacted && p.WriteRate.BytesPerSecond+p.ReadRate.BytesPerSecond > 0)
+	}
+}
+
+// CopyTraffic takes the offsets and the rates of another snapshot of the same cluster.
+func (s *Snapshot) CopyTraffic(from *Snapshot) {
+	s.TrafficPeriod = from.TrafficPeriod
+	for tp, p := range s.Partitions {
+		if was := from.Partition(tp); was != nil {
+			p.Offsets, p.WriteRate, p.ReadRate, p.TrafficPeriod = was.Offsets, was.WriteRate, was.ReadRate, was.TrafficPeriod
 		}
 	}
-	return nil
 }
 
-// markApproximate marks the rates above zero. Zero does not depend on the size of a record.
+// isSameAs reports whether a topic of the same name is not known to have been created again.
+func (t *Topic) isSameAs(other *Topic) bool { return t.ID == other.ID || t.ID == "" || other.ID == "" }
+
+// markApproximate marks the rates that are known.
 func (p *Partition) markApproximate(approximate bool) {
-	p.WriteRate.Approximate = approximate && p.WriteRate.BytesPerSecond > 0
-	p.ReadRate.Approximate = approximate && p.ReadRate.BytesPerSecond > 0
-}
-
-func (p *Partition) measure(was *Partition, from, to time.Time) {
-	if was.Offsets == nil || p.Offsets == nil {
-		return
-	}
-	before := LogReading{At: from, Offsets: was.Offsets.Offsets, Size: was.Size}
-	after := LogReading{At: to, Offsets: p.Offsets.Offsets, Size: p.Size}
-	if was.Leader != p.Leader {
-		before.Size = Size{} // the logs of two brokers differ in size
-	}
-	p.WriteRate = WriteRate(before, after)
-	if was.Offsets.Committed != nil && p.Offsets.Committed != nil {
-		p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, to.Sub(from)), before, after)
-	}
+	p.WriteRate.Approximate = approximate && p.WriteRate.Known
+	p.ReadRate.Approximate = approximate && p.ReadRate.Known
 }
 
 // recordsRead returns how many records all consumer groups read between two readings.

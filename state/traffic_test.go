@@ -29,23 +29,33 @@ func TestTrafficFollowsFromOffsets(t *testing.T) {
 		{"groups are unreadable", logAt(60, 0, 1600, 160_000, nil), KnownRate(1000), Rate{}},
 		{"recreated", logAt(60, 0, 10, 1000, commits{}), Rate{}, Rate{}},
 	} {
-		if err := c.now.MeasureTraffic(earlier); err != nil {
-			t.Fatal(err)
-		}
+		c.now.MeasureTraffic(earlier, nil)
 		if p := c.now.Topics[0].Partitions[0]; p.WriteRate != c.write || p.ReadRate != c.read {
 			t.Errorf("%s: got %v and %v, want %v and %v", c.name, p.WriteRate, p.ReadRate, c.write, c.read)
 		}
 	}
 }
 
-func TestTheRateOfACompactedTopicIsApproximate(t *testing.T) {
-	now := logAt(60, 0, 1_000_600, 160_000, nil)
-	now.Topics[0].Config = map[string]ConfigValue{"cleanup.policy": {Value: "compact", Source: SourceTopic}}
-	if err := now.MeasureTraffic(logAt(0, 0, 1_000_000, 100_000, nil)); err != nil {
-		t.Fatal(err)
-	}
-	if got := now.Topics[0].Partitions[0].WriteRate; got != (Rate{1000, true, true}) {
-		t.Errorf("got %v", got)
+func TestTheRateOfACompactedTopicDoesNotDependOnTheCleaner(t *testing.T) {
+	tp := TopicPartition{Topic: "t"}
+	earlier := logAt(0, 0, 1_000_000, 100_000, nil)
+	sampled := earlier.NewSamples(earlier.OffsetQueries())
+	sampled.Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1_000_010}, Size: KnownSize(101_000)}})
+	for name, c := range map[string]struct {
+		bytes   int64
+		samples *Samples
+		want    Rate
+	}{
+		"it has not run":            {160_000, nil, Rate{1000, true, true}},
+		"it has run":                {100_100, sampled, Rate{1000, true, true}},
+		"it has run, and no sample": {90_000, nil, Rate{}},
+	} {
+		now := logAt(60, 0, 1_000_600, c.bytes, nil)
+		now.Topics[0].Config = map[string]ConfigValue{CleanupPolicy: {Value: "compact", Source: SourceTopic}}
+		now.MeasureTraffic(earlier, c.samples)
+		if got := now.Partition(tp).WriteRate; got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
 
@@ -54,9 +64,7 @@ func TestTheRateOfARecreatedTopicIsUnknown(t *testing.T) {
 	earlier.Topics[0].ID = "old"
 	now := logAt(60, 0, 1001, 100_100, nil)
 	now.Topics[0].ID = "new"
-	if err := now.MeasureTraffic(earlier); err != nil {
-		t.Fatal(err)
-	}
+	now.MeasureTraffic(earlier, nil)
 	if got := now.Topics[0].Partitions[0].WriteRate; got.Known {
 		t.Errorf("got %v", got)
 	}

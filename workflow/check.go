@@ -17,7 +17,7 @@ func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Durat
 		return nil, err
 	}
 	o.Config = ws.Declarations()
-	traffic, err := ws.TrafficMeter()
+	traffic, err := ws.TrafficMeter(false)
 	if err != nil {
 		return nil, err
 	}

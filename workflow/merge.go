@@ -21,10 +21,6 @@ import (
 	"ballast/state"
 )
 
-// mergeTrafficWindow is how long a merge measures traffic for the balance. It is short, since the
-// small changes of the same run wait for it.
-const mergeTrafficWindow = 15 * time.Second
-
 // MergeOptions are the options of `apply -changed`.
 type MergeOptions struct {
 	Since string // a commit that replaces the cursor, or ""
@@ -82,7 +78,7 @@ func (m *Merge) observe(ctx context.Context, options planner.Options) (base merg
 		return nil, seen, err
 	}
 	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Open)
-	seen, err = observe(ctx, m.ws, options, extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0, trafficWindow: mergeTrafficWindow})
+	seen, err = observe(ctx, m.ws, options, extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0})
 	return base, seen, err
 }
 
@@ -104,7 +100,7 @@ func (m *Merge) lockCursor(ctx context.Context) error {
 	return err
 }
 
-// balanceScope returns a scope for observe, which measures traffic only for the balance.
+// balanceScope returns a scope for observe, which measures traffic if the scope has the balance.
 func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenKey) plans.Scope {
 	if merge.Balances(base, head, open) {
 		return plans.Only(plans.BalanceAddress)

@@ -27,8 +27,7 @@ type observation struct {
 
 // extraReads says what to read of a live cluster besides what the configuration needs.
 type extraReads struct {
-	acls          bool          // also if the configuration has no principal block
-	trafficWindow time.Duration // replaces the default, if the balance needs traffic and Options.Traffic is empty
+	acls bool // also if the configuration has no principal block
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -70,13 +69,13 @@ func (ws *Workspace) openForPlan(ctx context.Context) error {
 
 // observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
 func observe(ctx context.Context, ws *Workspace, options planner.Options, extra extraReads) (observation, error) {
-	traffic, err := ws.TrafficMeter()
+	traffic, err := ws.TrafficMeter(false)
 	if err != nil {
 		return observation{}, diag.WithCode("traffic_invalid", err)
 	}
 	seen := observation{options: options}
 	if ws.Options.Snapshot != "" {
-		err = seen.readSaved(ws, traffic)
+		err = seen.readSaved(ws)
 	} else {
 		err = seen.readLive(ctx, ws, traffic, extra)
 	}
@@ -88,7 +87,7 @@ func observe(ctx context.Context, ws *Workspace, options planner.Options, extra 
 }
 
 // readSaved checks the snapshot of -snapshot, and takes it.
-func (seen *observation) readSaved(ws *Workspace, t *TrafficMeter) error {
+func (seen *observation) readSaved(ws *Workspace) error {
 	saved := ws.saved
 	if saved.err != nil {
 		return diag.WithCode("snapshot_unreadable", saved.err)
@@ -98,7 +97,7 @@ func (seen *observation) readSaved(ws *Workspace, t *TrafficMeter) error {
 	}
 	seen.snapshot = saved.snapshot
 	seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, saved.warnings...)
-	return diag.WithCode("traffic_invalid", t.measureSaved(saved.snapshot))
+	return nil
 }
 
 // readLive connects to the cluster and reads it. The snapshot does not show a min ISR that an apply
@@ -108,11 +107,7 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 		return err
 	}
 	d := ws.Loaded.Desired
-	if ws.Options.Traffic == "" && needsTraffic(d, seen.options) && ws.Options.Sandbox == "" {
-		t.window = cmp.Or(extra.trafficWindow, defaultTrafficWindow)
-		t.optional = true
-	}
-	snap, err := ws.readCluster(ctx, t)
+	snap, err := ws.readCluster(ctx, t, seen.options)
 	if err == nil {
 		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
 	}
@@ -176,16 +171,20 @@ func declaredNames(d *config.Desired) (names []string) {
 	return names
 }
 
-// readCluster reads the live or embedded cluster of a plan.
-func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter) (*state.Snapshot, error) {
+// readCluster reads the live or embedded cluster of a plan, with its rates if the plan needs them.
+func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter, options planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
-		return readRehearsal(ctx, ws.Client, t, file)
+		return readRehearsal(ctx, ws.Client, file)
 	}
-	return t.read(ctx, ws.Client)
+	snap, err := t.read(ctx, ws.Client)
+	if d := ws.Loaded.Desired; err == nil && ws.Options.Traffic == "" && (balancesTraffic(d, options) || raisesRetention(d, snap)) {
+		err = t.addLastDay(ctx, ws.Client, snap)
+	}
+	return snap, err
 }
 
-// needsTraffic reports whether a plan balances by network.
-func needsTraffic(d *config.Desired, options planner.Options) bool {
+// balancesTraffic reports whether a plan balances by network.
+func balancesTraffic(d *config.Desired, options planner.Options) bool {
 	if !d.Balance.Uses(config.ByNetwork) {
 		return false
 	}
@@ -193,13 +192,24 @@ func needsTraffic(d *config.Desired, options planner.Options) bool {
 	return scope.Has(plans.BalanceAddress)
 }
 
+// raisesRetention reports whether a live topic is declared with a higher limit of retention. The
+// forecast of the disks then needs the rates.
+func raisesRetention(d *config.Desired, snap *state.Snapshot) bool {
+	for i := range d.Topics {
+		live := snap.Topic(d.Topics[i].Name)
+		for _, key := range []string{state.RetentionMs, state.RetentionBytes, state.LocalRetentionMs, state.LocalRetentionBytes} {
+			if value, isDeclared := d.Topics[i].Config[key]; isDeclared && live != nil && plans.Limit(value) > plans.Limit(live.Config[key].Value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // readRehearsal reads an embedded cluster. It has its own clock, so the rates are those of the
 // snapshot that it started from.
-func readRehearsal(ctx context.Context, client *kafka.Client, t *TrafficMeter, file string) (*state.Snapshot, error) {
+func readRehearsal(ctx context.Context, client *kafka.Client, file string) (*state.Snapshot, error) {
 	saved, _, err := files.ReadSnapshot(file)
-	if err == nil {
-		err = t.measureSaved(saved)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -207,12 +217,7 @@ func readRehearsal(ctx context.Context, client *kafka.Client, t *TrafficMeter, f
 	if err != nil {
 		return nil, err
 	}
-	for tp, p := range snap.Partitions {
-		if original := saved.Partition(tp); original != nil {
-			p.WriteRate = original.WriteRate
-			p.ReadRate = original.ReadRate
-		}
-	}
+	snap.CopyTraffic(saved)
 	return snap, nil
 }
 

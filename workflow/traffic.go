@@ -3,82 +3,133 @@ package workflow
 import (
 	"context"
 	"errors"
-	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"ballast/apply"
 	"ballast/config/diag"
 	"ballast/config/units"
-	"ballast/internal/files"
 	"ballast/state"
 	"ballast/state/kafka"
 )
 
+// The values of Options.Traffic besides a duration.
 const (
-	defaultTrafficWindow = time.Minute // used if a plan needs rates and -traffic is not set
-	minTrafficWindow     = time.Second
+	DayTraffic = "day"  // the mean of the last day
+	NoTraffic  = "none" // no rates
 )
 
-// NoTraffic is the value of Options.Traffic that turns measuring off.
-const NoTraffic = "none"
+const (
+	minTrafficWindow = time.Second
+	maxTrafficWindow = time.Hour
 
-// TrafficMeter measures what producers and consumers do, from the offsets in two snapshots. Without
-// a window or a file it measures nothing.
+	// sampleReadings is how often the logs of a sample are read again, if one of them is written.
+	sampleReadings = 4
+	// dayRatesLifetime is how long a command that reads a cluster repeatedly keeps the rates of the day.
+	dayRatesLifetime = 5 * time.Minute
+)
+
+// TrafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
 type TrafficMeter struct {
-	view     View
-	window   time.Duration
-	file     string
-	optional bool // nobody asked for it, so an idle cluster is not waited for
+	view           View
+	isOn           bool
+	window         time.Duration // 0 for the last day
+	sampleInterval time.Duration
 
-	earlier *state.Snapshot // rates are the mean since then
+	earlier *state.Snapshot // it has the rates of the day, or starts the window
 	next    *state.Snapshot // replaces earlier once it is a window old
+	samples *state.Samples  // of the compacted topics, at the start of the first window
 }
 
-// TrafficMeter returns the meter that Options.Traffic asks for.
-func (ws *Workspace) TrafficMeter() (*TrafficMeter, error) {
-	t := &TrafficMeter{view: ws.View}
+// TrafficMeter returns the meter that Options.Traffic asks for. Without that option, it takes the mean
+// of the last day if byDefault is set, and otherwise measures nothing.
+func (ws *Workspace) TrafficMeter(byDefault bool) (*TrafficMeter, error) {
 	text := ws.Options.Traffic
+	t := &TrafficMeter{view: ws.View, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
 	if text == "" || text == NoTraffic {
 		return t, nil
 	}
-	invalid := "Invalid -traffic " + strconv.Quote(text)
-	window, err := units.ParseDuration(text)
-	if err == nil && window < minTrafficWindow {
-		return nil, diag.Fail(invalid, "Use at least %s. For rates within 10%%, use 30s or more.", minTrafficWindow)
+	if text != DayTraffic {
+		var err error
+		if t.window, err = units.ParseDuration(text); err != nil || t.window < minTrafficWindow || t.window > maxTrafficWindow {
+			return nil, diag.Fail("Invalid -traffic "+strconv.Quote(text),
+				"Use day for the mean of the last day, a time from 1s to 1h to measure from now on, or none.")
+		}
 	}
-	if err == nil {
-		t.window = window
-		return t, nil
+	if ws.Options.Snapshot != "" || ws.Options.Sandbox != "" {
+		return nil, diag.Fail("-traffic needs a live cluster", "Leave it out: a snapshot has the rates that were measured when it was taken.")
 	}
-	if _, err := os.Stat(text); errors.Is(err, os.ErrNotExist) {
-		return nil, diag.Fail(invalid, "Use a time such as 60s, or a file that `ballast snapshot -out FILE` has written.")
-	}
-	t.file = text
-	t.earlier, _, err = files.ReadSnapshot(text)
-	return t, err
+	return t, nil
 }
 
-func (t *TrafficMeter) wanted() bool { return t.window > 0 || t.file != "" }
-
-// read reads a cluster, with its rates if they are wanted. With a window, the first call waits
-// for it; later ones compare with a reading that is at least that old.
+// read reads a cluster, with its rates if the meter is on.
 func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
-	if !t.wanted() {
-		return client.Snapshot(ctx)
+	if t.isOn && t.window > 0 {
+		return t.readWindow(ctx, client)
 	}
+	snap, err := client.Snapshot(ctx)
+	if err != nil || !t.isOn {
+		return snap, err
+	}
+	return snap, t.addLastDay(ctx, client, snap)
+}
+
+// addLastDay adds the offsets and the mean rates of the last day to a snapshot. The error is that of ctx.
+func (t *TrafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
+	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < dayRatesLifetime {
+		snap.CopyTraffic(t.earlier)
+		return nil
+	}
+	// The lookup comes first. Otherwise a log that is purged in between would seem to have older records.
+	day := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
+	if err := client.AddOffsets(ctx, snap); err != nil {
+		return err
+	}
+	recent := client.FirstRecords(ctx, snap, snap.RecentQueries(day))
+	snap.MeasureLastDay(day, recent, t.sample(ctx, client, snap, snap.DaySampleQueries(day)))
+	if !snap.IsUnread(state.TrafficParts...) { // else the next reading tries again
+		t.earlier = snap
+	}
+	return ctx.Err()
+}
+
+// sample reads some logs of a snapshot again after an interval, and a few more times if one is written.
+func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
+	if len(queries) == 0 {
+		return nil
+	}
+	samples := snap.NewSamples(queries)
+	due := snap.TakenAt
+	for i := range sampleReadings {
+		due = due.Add(t.sampleInterval)
+		isLate := i > 0 && t.sampleInterval > 0 && time.Now().After(due) // a large cluster is read less often
+		if isLate {
+			continue
+		}
+		if (apply.WallClock{}).Sleep(ctx, time.Until(due)) != nil || !samples.Add(client.ReadLogs(ctx, snap, queries)) {
+			break
+		}
+	}
+	return samples
+}
+
+// readWindow reads a cluster with its rates since an earlier reading. The first call waits for the
+// window. Later ones compare with a reading that is at least that old.
+func (t *TrafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.earlier == nil {
 		first, err := ReadWithOffsets(ctx, client)
 		if err != nil {
 			return nil, err
 		}
-		if t.optional && isIdle(ctx, client, first) {
-			return first, ctx.Err()
-		}
-		t.earlier = first
-		if err := t.view.Wait(ctx, "Measuring traffic", t.window); err != nil {
+		var sampling sync.WaitGroup
+		sampling.Go(func() { t.samples = t.sample(ctx, client, first, first.CompactedQueries()) })
+		err = t.view.Wait(ctx, "Measuring traffic", t.window)
+		sampling.Wait()
+		if err != nil {
 			return nil, err
 		}
+		t.earlier = first
 	}
 	snap, err := ReadWithOffsets(ctx, client)
 	if err != nil {
@@ -87,46 +138,12 @@ func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 	switch {
 	case t.next == nil:
 		t.next = snap
-	case t.window > 0 && snap.TakenAt.Sub(t.next.TakenAt) >= t.window:
+	case snap.TakenAt.Sub(t.next.TakenAt) >= t.window:
 		t.earlier = t.next
 		t.next = snap
 	}
-	return snap, t.measure(snap)
-}
-
-// measure sets the rates of a snapshot.
-func (t *TrafficMeter) measure(snap *state.Snapshot) error {
-	summary := "Cannot measure traffic since " + strconv.Quote(t.file)
-	if t.file != "" && (lacksOffsets(t.earlier) || lacksOffsets(snap)) {
-		return diag.Fail(summary, "One of the snapshots has no offsets. Take it again: ballast snapshot -out FILE")
-	}
-	err := snap.MeasureTraffic(t.earlier)
-	if err != nil && t.file != "" {
-		return diag.Fail(summary, "Use an earlier snapshot of the same cluster: %v.", err)
-	}
-	return err
-}
-
-// measureSaved sets the rates of a snapshot from a file. Without -traffic, it keeps its own.
-func (t *TrafficMeter) measureSaved(snap *state.Snapshot) error {
-	switch {
-	case t.window > 0:
-		return diag.Fail("-traffic with a time needs a live cluster",
-			"Use -traffic with an earlier snapshot, or save the rates: ballast snapshot -traffic 60s -out FILE")
-	case t.file != "":
-		return t.measure(snap)
-	}
-	return nil
-}
-
-// lacksOffsets reports whether a snapshot has partitions, and none has offsets.
-func lacksOffsets(snap *state.Snapshot) bool {
-	for _, p := range snap.Partitions {
-		if p.Offsets != nil {
-			return false
-		}
-	}
-	return len(snap.Topics) > 0
+	snap.MeasureTraffic(t.earlier, t.samples)
+	return snap, nil
 }
 
 // ReadWithOffsets reads a cluster with its offsets.
@@ -138,20 +155,7 @@ func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot
 	return snap, client.AddOffsets(ctx, snap)
 }
 
-// isIdle reports whether nothing is written in the second after a snapshot. That is too short
-// to call the rates zero, so they stay unknown.
-func isIdle(ctx context.Context, client *kafka.Client, snap *state.Snapshot) bool {
-	_ = apply.WallClock{}.Sleep(ctx, minTrafficWindow) // the caller checks ctx
-	offsets, _ := client.PartitionOffsets(ctx, snap.OffsetQueries())
-	for tp, p := range snap.Partitions {
-		if p.Offsets != nil && offsets[tp].Latest > p.Offsets.Latest {
-			return false
-		}
-	}
-	return true
-}
-
-// MeasuredCluster is a cluster whose snapshots have the rates that -traffic asks for.
+// MeasuredCluster is a cluster whose snapshots have the rates of a meter.
 type MeasuredCluster struct {
 	*kafka.Client
 	Traffic *TrafficMeter

@@ -28,7 +28,8 @@ type Options struct {
 	Snapshot       string        // a file that replaces the cluster, or ""
 	MaxSnapshotAge time.Duration // 0 allows any age
 	Sandbox        string        // the snapshot file that a rehearsal starts from, or ""
-	Traffic        string        // "", NoTraffic, a duration or an earlier snapshot file
+	Traffic        string        // "" for the default of the command, DayTraffic, NoTraffic or a duration
+	SampleInterval time.Duration // between two readings of a log whose timestamps do not show its rate
 
 	Targets      []string         // globs of the addresses to plan; none for all
 	Throttle     *config.Throttle // replaces the configured one, unless it is nil
@@ -135,26 +136,20 @@ func (ws *Workspace) readSnapshotFile() (*state.Snapshot, error) {
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
-// ReadWithUsers is ReadState with consumer groups, ACLs, and the traffic that the options ask for.
+// ReadWithUsers is ReadState with consumer groups, ACLs and traffic.
 func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		return ws.TakeSnapshot(ctx)
 	}
-	traffic, err := ws.TrafficMeter()
-	if err != nil {
+	if _, err := ws.TrafficMeter(false); err != nil {
 		return nil, err
 	}
-	snap, err := ws.ReadState(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return snap, traffic.measureSaved(snap)
+	return ws.ReadState(ctx)
 }
 
-// TakeSnapshot connects, and reads the cluster with its ACLs and its offsets. A later measurement of
-// traffic can compare with them.
+// TakeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
 func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
-	traffic, err := ws.TrafficMeter()
+	traffic, err := ws.TrafficMeter(true)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +157,7 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 		return nil, err
 	}
 	snap, err := traffic.read(ctx, ws.Client)
-	if err == nil && !traffic.wanted() {
+	if err == nil && !traffic.isOn {
 		err = ws.Client.AddOffsets(ctx, snap)
 	}
 	if err == nil {

@@ -246,5 +246,5 @@ func localJournalFlag() cli.Flag {
 }
 
 func trafficFlag() cli.Flag {
-	return stringFlag("traffic", "measure traffic over `WINDOW|FILE`: a time such as 60s, since an earlier snapshot, or none")
+	return stringFlag("traffic", "measure traffic over `PERIOD`: day (the last one), a time from now such as 60s, or none")
 }

@@ -159,12 +159,14 @@ func (s *story) isSteady(workloads []*workload) bool {
 	return true
 }
 
-// TestTrafficOnRealKafka measures clients with very different rates, and balances by them.
+// TestTrafficOnRealKafka measures clients with very different rates, and balances by them. Then it
+// reads the last day from back-dated logs.
 func TestTrafficOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Config: map[string]string{
 		"log.retention.check.interval.ms": "1000",
 		"log.initial.task.delay.ms":       "0",
+		"log.cleaner.backoff.ms":          "500",
 	}})
 	workloads := []*workload{
 		{topic: "orders", recordBytes: 1000, groups: []string{"billing", "search", "audit"}},
@@ -178,10 +180,8 @@ func TestTrafficOnRealKafka(t *testing.T) {
 topic "clicks" {}
 topic "metrics" {}
 balance { by = ["network"] }`)
-	start := filepath.Join(t.TempDir(), "start.json")
-	s.ballast(exitDone, "snapshot", "-out", start)
 	s.measures(workloads)
-	s.show("apply", "-auto-approve", "-traffic", start)
+	s.show("apply", "-auto-approve")
 
 	file, snap := s.measures(workloads)
 	s.ballast(exitDone, "plan", "-detailed-exitcode", "-snapshot", file)
@@ -198,4 +198,5 @@ balance { by = ["network"] }`)
 			t.Errorf("%v B/s are not within the tolerance", rates)
 		}
 	}
+	s.readsTheLastDay()
 }

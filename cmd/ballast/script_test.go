@@ -22,6 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	const isBallast = "BALLAST_TEST_IS_MAIN" // processes that tests start are ballast itself
+	sampleInterval = 0
 	isFuzzWorker := slices.Contains(os.Args, "-test.fuzzworker")
 	if os.Getenv(isBallast) != "" && !isFuzzWorker {
 		checkedMain()

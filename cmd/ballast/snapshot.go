@@ -20,7 +20,7 @@ func snapshotCommand() *cli.Command {
 		Description: "Commands such as `plan` and `drift` read it with -snapshot FILE, and `apply` with -sandbox FILE.\n\n" +
 			"Examples:\n" +
 			"  ballast snapshot -out prod.json prod\n" +
-			"  ballast snapshot -traffic 60s -out prod.json prod\twith the traffic of each partition\n" +
+			"  ballast snapshot -traffic 60s -out prod.json prod\twith the traffic of this minute, not of the last day\n" +
 			"  ballast snapshot -bootstrap kafka-1:9092 > prod.json\twithout a configuration",
 		Flags:  clusterFlags(stringFlag("out", "write to `FILE` instead of standard output"), trafficFlag()),
 		Action: runSnapshot,

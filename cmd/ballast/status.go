@@ -61,7 +61,7 @@ func runStatus(c *cli.Context) error {
 	if c.String("snapshot") != "" {
 		return savedStatus(c, ws)
 	}
-	traffic, err := ws.TrafficMeter()
+	traffic, err := ws.TrafficMeter(true)
 	if err != nil {
 		return err
 	}

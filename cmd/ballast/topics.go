@@ -20,7 +20,7 @@ func topicsCommand() *cli.Command {
 			"  ballast topics -topic 'orders.*' prod\twho uses these topics?\n" +
 			"  ballast topics -broker 4 prod\twhat is on this broker?\n" +
 			"  ballast topics -by team prod\twhich team stores most?\n" +
-			"  ballast topics -idle -traffic last-week.json prod\twhat has nobody used since then?",
+			"  ballast topics -idle prod\twhat has nobody written for a day?",
 		Flags: clusterFlags(
 			listFlag("topic", "list only topics that match `GLOB` (repeatable)"),
 			stringFlag("team", "list only the topics of team `NAME`"),
@@ -29,7 +29,7 @@ func topicsCommand() *cli.Command {
 				Usage:   "list only topics with a replica on the broker with `ID` (repeatable)",
 				EnvVars: envVarsOf("broker"),
 			},
-			boolFlag("idle", "list only topics that nobody wrote or read while traffic was measured"),
+			boolFlag("idle", "list only topics that had no traffic in the period of -traffic"),
 			oneOf(stringFlag("by", "sum up the topics of each `team`"), "team"),
 			trafficFlag(),
 			snapshotFlag(),

@@ -143,7 +143,7 @@ func (r *remote) run(line string) outcome {
 	var out, errOut, written bytes.Buffer
 	app := newApp()
 	app.Reader, app.Writer, app.ErrWriter = strings.NewReader(""), &out, &errOut
-	app.Metadata = map[string]any{dialKey: r.network.Dial}
+	app.Metadata = map[string]any{dialKey: r.network.Dial, sampleIntervalKey: time.Second}
 	began := time.Now()
 	o := outcome{code: printError(app, app.RunContext(r.Context(), reorderArgs(app, args)))}
 	o.took = time.Since(began)

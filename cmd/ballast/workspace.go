@@ -25,6 +25,12 @@ const workspaceKey = "workspace"
 // dialKey is the key in the app's metadata of a network in memory, in which tests drive the clock.
 const dialKey = "dial"
 
+// sampleIntervalKey is the key in the app's metadata of a time that replaces sampleInterval.
+const sampleIntervalKey = "sample interval"
+
+// sampleInterval is workflow.Options.SampleInterval. Tests on the wall clock set it to 0.
+var sampleInterval = time.Second
+
 // newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
 func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 	ws := &workflow.Workspace{View: view{c}, Options: workflow.Options{
@@ -42,12 +48,16 @@ func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 		MaxSnapshotAge: c.Duration("max-snapshot-age"),
 		Sandbox:        c.String("sandbox"),
 		Traffic:        c.String("traffic"),
+		SampleInterval: sampleInterval,
 		Targets:        targets(c),
 		Throttle:       throttleOf(c),
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}}
 	ws.Options.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
+	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
+		ws.Options.SampleInterval = interval
+	}
 	c.App.Metadata[workspaceKey] = ws
 	return ws
 }

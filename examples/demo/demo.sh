@@ -44,7 +44,7 @@ say "No. This is the whole configuration that repairs and balances it:"
 cat main.hcl
 
 say "The plan measures traffic without an agent, and shows what the change costs."
-run plan -traffic 5s -out demo.plan
+run plan -out demo.plan
 
 say "Apply copies under a throttle, and keeps invoices writable meanwhile."
 run apply demo.plan
@@ -53,5 +53,5 @@ say "Now the broker can restart, and the journal knows who did what."
 run check -without-broker 1
 run history
 
-say "Measure again: is anything left to do?"
-run plan -traffic 5s
+say "Plan again: is anything left to do?"
+run plan

@@ -16,7 +16,8 @@ type PartitionLoad struct {
 	Bytes       *int64         `json:"bytes,omitempty"` // of one replica
 	WriteRate   *int64         `json:"write_bytes_per_second,omitempty"`
 	ReadRate    *int64         `json:"read_bytes_per_second,omitempty"`
-	Approximate bool           `json:"approximate,omitempty"` // the rates are those of a compacted topic
+	Approximate bool           `json:"approximate,omitempty"`     // see state.Rate
+	Seconds     int64          `json:"traffic_seconds,omitempty"` // the period that the rates cover
 }
 
 // topPartitions is how many of the largest and of the busiest partitions a report names.
@@ -79,6 +80,7 @@ func heaviest(snap *state.Snapshot, weight func(*state.Partition) int64) []Parti
 			WriteRate:      knownRate(p.WriteRate),
 			ReadRate:       knownRate(p.ReadRate),
 			Approximate:    p.WriteRate.Approximate,
+			Seconds:        int64(p.TrafficPeriod.Seconds()),
 		})
 	}
 	return top

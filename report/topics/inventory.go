@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -15,14 +16,16 @@ import (
 
 // Report is the topics document, as in docs/topics.schema.json. A figure that is unknown is nil.
 type Report struct {
-	Format    string    `json:"format"`
-	Version   int       `json:"version"`
-	Tool      string    `json:"tool"`
-	ClusterID string    `json:"cluster_id"`
-	TakenAt   time.Time `json:"taken_at"`
-	Topics    []Topic   `json:"topics"`         // the largest first
-	Teams     []Team    `json:"teams,omitzero"` // the largest first; nil without Options.ByTeam
-	// Unmeasured counts the topics that Options.Idle leaves out because their traffic is unknown.
+	Format         string    `json:"format"`
+	Version        int       `json:"version"`
+	Tool           string    `json:"tool"`
+	ClusterID      string    `json:"cluster_id"`
+	TakenAt        time.Time `json:"taken_at"`
+	TrafficSeconds int64     `json:"traffic_seconds,omitempty"` // see state.Snapshot.TrafficPeriod
+	Topics         []Topic   `json:"topics"`                    // the largest first
+	Teams          []Team    `json:"teams,omitzero"`            // the largest first; nil without Options.ByTeam
+	// Unmeasured counts the topics that Options.Idle leaves out because their traffic is unknown for
+	// some of the period.
 	Unmeasured int `json:"unmeasured,omitempty"`
 }
 
@@ -33,6 +36,7 @@ type Load struct {
 	StoredBytes *int64 `json:"stored_bytes,omitempty"` // of all replicas
 	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
 	Reads       *int64 `json:"read_bytes_per_second,omitempty"`
+	Approximate bool   `json:"traffic_approximate,omitempty"` // see state.Rate
 }
 
 // Topic is one topic. Its lists are nil if they are unknown.
@@ -41,9 +45,10 @@ type Topic struct {
 	Team              string `json:"team,omitempty"`
 	ReplicationFactor int    `json:"replication_factor"`
 	Load
-	Groups  []findings.Group `json:"groups,omitzero"`
-	Writers []string         `json:"writers,omitzero"` // principals that live ACLs allow
-	Readers []string         `json:"readers,omitzero"`
+	TrafficSeconds int64            `json:"traffic_seconds,omitempty"` // the shortest period that the rates of a partition cover
+	Groups         []findings.Group `json:"groups,omitzero"`
+	Writers        []string         `json:"writers,omitzero"` // principals that live ACLs allow
+	Readers        []string         `json:"readers,omitzero"`
 }
 
 // Team is the sum of a team's listed topics. Those of no team have the name "".
@@ -70,6 +75,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		return nil, err
 	}
 	r := &Report{Format: "ballast-topics", Version: 1, Tool: o.Tool, ClusterID: s.ClusterID, TakenAt: s.TakenAt.UTC(), Topics: []Topic{}}
+	r.TrafficSeconds = int64(s.TrafficPeriod.Seconds())
 	var permissions *findings.Permissions
 	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
 		permissions = findings.NewPermissions(a.ACLs)
@@ -82,14 +88,14 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0
 		switch {
 		case o.Idle && isUsed:
-		case o.Idle && (t.Writes == nil || t.Reads == nil):
+		case o.Idle && (t.Writes == nil || t.Reads == nil || t.TrafficSeconds < r.TrafficSeconds):
 			r.Unmeasured++
 		default:
 			r.Topics = append(r.Topics, t)
 		}
 	}
 	if r.Unmeasured > 0 && !hasRates(s) {
-		return nil, errors.New("the traffic is unknown, so no topic is known to be idle\nMeasure it with -traffic")
+		return nil, errors.New("the traffic is unknown, so no topic is known to be idle\nRead the cluster without -traffic none")
 	}
 	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
 	if o.ByTeam {
@@ -132,7 +138,9 @@ func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissio
 	users := findings.UsersOf(t)
 	size := t.Size()
 	var stored int64
+	period := time.Duration(math.MaxInt64)
 	for i := range t.Partitions {
+		period = min(period, t.Partitions[i].TrafficPeriod)
 		stored += t.Partitions[i].Size.Bytes * int64(len(t.Partitions[i].Target()))
 	}
 	row := Topic{
@@ -146,7 +154,11 @@ func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissio
 			StoredBytes: ifKnown(stored, size.Known),
 			Writes:      ifKnown(users.Writes.BytesPerSecond, users.Writes.Known),
 			Reads:       ifKnown(users.Reads.BytesPerSecond, users.Reads.Known),
+			Approximate: users.Writes.Known && users.Writes.Approximate,
 		},
+	}
+	if users.Writes.Known && len(t.Partitions) > 0 {
+		row.TrafficSeconds = int64(period.Seconds())
 	}
 	if permissions != nil {
 		row.Writers = permissions.Allowed(state.OpWrite, t.Name)
@@ -179,6 +191,7 @@ func Sum(topics []Topic) Load {
 			StoredBytes: add(sum.StoredBytes, t.StoredBytes),
 			Writes:      add(sum.Writes, t.Writes),
 			Reads:       add(sum.Reads, t.Reads),
+			Approximate: sum.Approximate || t.Approximate,
 		}
 	}
 	return sum

@@ -35,20 +35,9 @@ func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQue
 
 // partitionOffsets is PartitionOffsets, with the error of each leader that has not returned all.
 func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, map[state.BrokerID]error) {
-	byLeader := map[state.BrokerID][]state.OffsetQuery{}
-	for _, q := range queries {
-		if q.Leader != state.NoLeader {
-			byLeader[q.Leader] = append(byLeader[q.Leader], q)
-		}
-	}
-	leaders := slices.Sorted(maps.Keys(byLeader))
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
-	errs := map[state.BrokerID]error{}
 	var mu sync.Mutex
-	inParallel(len(leaders), func(i int) {
-		ofLeader := byLeader[leaders[i]]
-		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
-		ofLeader = slices.Compact(ofLeader)
+	errs := askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
 		earliest, err := c.listOffsets(ctx, ofLeader, consumerReplica, earliestOffset)
 		var latest map[state.TopicPartition]int64
 		if err == nil {
@@ -64,11 +53,96 @@ func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQue
 				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
-		if missing := len(ofLeader) - min(len(earliest), len(latest)); missing > 0 {
-			errs[leaders[i]] = cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", missing, len(ofLeader)))
-		}
+		return missingOffsets(err, min(len(earliest), len(latest)), len(ofLeader))
 	})
 	return offsets, errs
+}
+
+// askLeaders calls ask with the sorted queries of each leader, for several at the same time. It
+// returns the errors by leader.
+func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error) map[state.BrokerID]error {
+	led := lists.Filter(queries, func(q state.OffsetQuery) bool { return q.Leader != state.NoLeader })
+	byLeader := lists.GroupBy(led, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
+	errs := map[state.BrokerID]error{}
+	var mu sync.Mutex
+	inParallel(len(byLeader), func(i int) {
+		ofLeader := byLeader[i]
+		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
+		if err := ask(slices.Compact(ofLeader)); err != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			errs[ofLeader[0].Leader] = err
+		}
+	})
+	return errs
+}
+
+// missingOffsets returns why a leader has answered for fewer partitions than it was asked for, or nil.
+func missingOffsets(err error, answered, asked int) error {
+	if answered >= asked {
+		return nil
+	}
+	return cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", asked-answered, asked))
+}
+
+// addUnreadOffsets lists the leaders that have not returned all offsets.
+func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
+	for _, leader := range slices.Sorted(maps.Keys(errs)) {
+		s.AddUnread(state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
+	}
+}
+
+// FirstRecords looks up the first record since the time of each query, with one request per leader.
+// Leaders that do not answer for all are listed in the snapshot's Unread.
+func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) state.FirstRecords {
+	found := make(state.FirstRecords, len(queries))
+	var mu sync.Mutex
+	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
+		answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 { return q.Since.UnixMilli() })
+		mu.Lock()
+		defer mu.Unlock()
+		for tp, a := range answers {
+			switch {
+			case a.Offset < 0:
+				found[tp] = state.FirstRecord{}
+			case a.Timestamp > 0:
+				found[tp] = state.FirstRecord{Offset: a.Offset, At: time.UnixMilli(a.Timestamp)}
+			default: // some clusters that are not Apache Kafka return no timestamp
+				delete(answers, tp)
+			}
+		}
+		return missingOffsets(err, len(answers), len(ofLeader))
+	}))
+	return found
+}
+
+// ReadLogs reads the latest offsets and the sizes of some partitions from their leaders. Leaders that do not
+// return all offsets are listed in the snapshot's Unread. Sizes that cannot be read are unknown.
+func (c *Client) ReadLogs(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) map[state.TopicPartition]state.LogReading {
+	logs := make(map[state.TopicPartition]state.LogReading, len(queries))
+	var mu sync.Mutex
+	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
+		leader := ofLeader[0].Leader
+		latest, err := c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
+		at := time.Now()
+		var dirs state.BrokerLogDirs
+		if b := s.Broker(leader); err == nil && b != nil && b.LogDirs != nil {
+			dirs, _ = c.logDirsOf(ctx, leader, slices.Collect(maps.Keys(latest))...)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for tp, end := range latest {
+			logs[tp] = state.LogReading{At: at, Offsets: state.Offsets{Latest: end}}
+		}
+		for _, r := range dirs.Replicas {
+			if log, isRead := logs[r.TopicPartition]; isRead && !r.Future {
+				log.Size = sizeOf(r.Bytes)
+				logs[r.TopicPartition] = log
+			}
+		}
+		return missingOffsets(err, len(latest), len(ofLeader))
+	}))
+	return logs
 }
 
 // The replica ids with which ListOffsets asks. A consumer only sees committed records.
@@ -102,6 +176,29 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 	if len(queries) == 0 {
 		return map[state.TopicPartition]int64{}, nil
 	}
+	answers, err := c.requestOffsets(ctx, queries, replica, func(q state.OffsetQuery) int64 {
+		if q.Tiered && timestamp == earliestOffset {
+			return earliestLocalOffset
+		}
+		return timestamp
+	})
+	offsets := make(map[state.TopicPartition]int64, len(answers))
+	for tp, a := range answers {
+		if a.Offset >= 0 {
+			offsets[tp] = a.Offset
+		}
+	}
+	if len(offsets) == 0 {
+		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", queries[0].Leader))
+	}
+	return offsets, nil
+}
+
+// offsetAnswers are the answers to a ListOffsets request that have no error.
+type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
+
+// requestOffsets sends one ListOffsets request. It returns the answers, and the first error of the others.
+func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64) (offsetAnswers, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = replica
 	for i, q := range queries {
@@ -110,10 +207,7 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition = q.Partition
-		p.Timestamp = timestamp
-		if q.Tiered && timestamp == earliestOffset {
-			p.Timestamp = earliestLocalOffset
-		}
+		p.Timestamp = timestamp(q)
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
@@ -121,19 +215,16 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 	if err != nil {
 		return nil, err
 	}
-	offsets := make(map[state.TopicPartition]int64, len(queries))
+	answers := make(offsetAnswers, len(queries))
 	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
+		for i, p := range t.Partitions {
 			err = cmp.Or(err, kafkaError(p.ErrorCode, nil))
-			if p.ErrorCode == 0 && p.Offset >= 0 {
-				offsets[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+			if p.ErrorCode == 0 {
+				answers[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = &t.Partitions[i]
 			}
 		}
 	}
-	if len(offsets) == 0 {
-		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", queries[0].Leader))
-	}
-	return offsets, nil
+	return answers, err
 }
 
 // addSkipped finds out how much of each tiered partition a new replica does not copy.
@@ -163,9 +254,7 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	reading.Wait()
 	s.TakenAt = start.Add(time.Since(start) / 2).UTC().Truncate(time.Millisecond)
-	for _, leader := range slices.Sorted(maps.Keys(errs)) {
-		s.Unread = append(s.Unread, state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
-	}
+	addUnreadOffsets(s, errs)
 	committed, unread := c.committedOffsets(ctx)
 	s.AddUnread(unread...)
 	noGroups := map[string]int64{}

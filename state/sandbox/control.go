@@ -96,7 +96,9 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 		return fmt.Errorf("no partition %s-%d", topic, id)
 	}
 	c.growing = slices.DeleteFunc(c.growing, func(x *partition) bool { return x == p })
+	p.turnOver(c.now)
 	p.traffic = float64(bytesPerSecond)
+	p.startSpan(c.now)
 	if bytesPerSecond > 0 {
 		c.growing = append(c.growing, p)
 	}
@@ -112,6 +114,7 @@ func (s *Sandbox) ScaleTraffic(factor float64) {
 		p.turnOver(c.now)
 		p.traffic *= factor
 		p.turnover *= factor
+		p.startSpan(c.now)
 	}
 	c.ratesStale = true
 }

@@ -238,9 +238,7 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 		c.loadLog(p, from, id)
 	}
 	if from.WriteRate.BytesPerSecond > 0 {
-		p.turnover = float64(from.WriteRate.BytesPerSecond)
-		p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
-		p.turnedAt = c.now
+		p.startTurnover(from, c.now)
 		c.steady = append(c.steady, p)
 	}
 	if p.inFlight() {

@@ -20,6 +20,7 @@ const (
 	atEpoch     = 12
 	atMagic     = 16
 	atLastDelta = 23
+	atFirstTime = 27
 	atMaxTime   = 35
 	atProducer  = 43
 	atRecords   = 57 // after the batch's first sequence number
@@ -168,7 +169,7 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			case p.Timestamp == pendingUploadOffset:
 				item.Offset = part.firstUntiered()
 			case p.Timestamp != latestOffset:
-				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp)
+				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
 			case req.ReplicaID == debuggingReplica:
 				item.Offset = c.logEnd(part)
 			default:
@@ -235,7 +236,8 @@ const recordBytes = 1000
 type log struct {
 	start, end int64
 	batches    []batch
-	remainder  int64 // bytes of fill that did not make a record yet
+	remainder  int64  // bytes of fill that did not make a record yet
+	spans      []span // when the records of simulated producers were written, oldest first
 }
 
 // batch is a record batch as it was produced, with its offset set.
@@ -282,16 +284,32 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 	return 0, false
 }
 
-// offsetAt returns the offset of a timestamp in milliseconds, or of one of Kafka's
-// special ones: -2 earliest, -4 earliest on the local disk.
-func (l *log) offsetAt(timestamp int64) (offset, time int64) {
+// offsetAt returns the first record at or after a timestamp in milliseconds, or that of one of Kafka's
+// special timestamps: -2 earliest, -4 earliest on the local disk. Without such a record, it returns -1.
+func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	if timestamp == -2 || timestamp == -4 {
 		return l.start, -1
 	}
+	offset, recordTime = l.simulatedOffsetAt(timestamp, now)
 	for _, b := range l.batches {
-		if t := int64(binary.BigEndian.Uint64(b.data[atMaxTime:])); t >= timestamp {
-			return b.first, t
+		if at, t := b.offsetAt(timestamp, l.start); at >= 0 && (offset < 0 || at < offset) {
+			return at, t
 		}
 	}
-	return -1, -1
+	return offset, recordTime
+}
+
+// offsetAt is log.offsetAt for the records of a batch from an offset on. It does not decode them, and takes
+// their times as evenly spread between the first and the highest.
+func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {
+	first, highest := int64(binary.BigEndian.Uint64(b.data[atFirstTime:])), int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
+	timeOf := func(offset int64) int64 {
+		return highest - int64(float64(highest-first)*float64(b.last-offset)/float64(max(1, b.last-b.first)))
+	}
+	start = max(start, b.first)
+	offset = start + int64(sort.Search(int(b.last-start+1), func(i int) bool { return timeOf(start+int64(i)) >= timestamp }))
+	if offset > b.last {
+		return -1, -1
+	}
+	return offset, timeOf(offset)
 }

@@ -45,6 +45,56 @@ func (p *partition) turnOver(now time.Time) {
 	p.log.end += records
 }
 
+// span is a time in which simulated producers wrote at one rate. Records outside of all spans, such as
+// those of a snapshot without rates, have no timestamp that a lookup finds.
+type span struct {
+	first, end int64     // offsets; end is set with to
+	from, to   time.Time // to is zero while the span lasts
+}
+
+// startSpan notes that the rate of a partition's producers has just changed.
+func (p *partition) startSpan(now time.Time) {
+	l := &p.log
+	if last := len(l.spans) - 1; last >= 0 && l.spans[last].to.IsZero() {
+		l.spans[last].end, l.spans[last].to = l.end, now
+	}
+	if p.writeRate() > 0 {
+		l.spans = append(l.spans, span{first: l.end, from: now})
+	}
+}
+
+// startTurnover gives a partition of a snapshot its rates, as if all its records were written at that speed.
+func (p *partition) startTurnover(from *state.Partition, now time.Time) {
+	const maxAge = 100 * 365 * state.Day
+	p.turnover = float64(from.WriteRate.BytesPerSecond)
+	p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
+	p.turnedAt = now
+	records := min(float64(p.log.end-p.log.start), maxAge.Seconds()*p.turnover/recordBytes)
+	age := time.Duration(records * recordBytes / p.turnover * float64(time.Second))
+	p.log.spans = []span{{first: p.log.end - int64(records), from: now.Add(-age)}}
+}
+
+// simulatedOffsetAt is offsetAt for the records of simulated producers. Clients have the wall clock, so a
+// record has the same age on that as on the cluster's clock.
+func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
+	ahead := now.Sub(time.Now().Round(0))
+	since := time.UnixMilli(timestamp).Add(ahead)
+	for _, s := range l.spans {
+		if s.to.IsZero() {
+			s.end, s.to = l.end, now
+		}
+		if s.end <= s.first || !s.to.After(s.from) || s.to.Before(since) {
+			continue
+		}
+		interval := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
+		offset = max(l.start, s.first+int64(math.Ceil(float64(max(0, since.Sub(s.from)))/interval)))
+		if offset < min(s.end, l.end) {
+			return offset, s.from.Add(time.Duration(float64(offset-s.first)*interval) - ahead).UnixMilli()
+		}
+	}
+	return -1, -1
+}
+
 // addReaders creates consumer groups that keep up with the producers. A partition that is read
 // three times as fast as it is written has three of them.
 func (s *Sandbox) addReaders() {

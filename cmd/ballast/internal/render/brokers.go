@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/report/status"
@@ -46,6 +47,7 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	if len(shown) < len(list) {
 		writeHighestUsage(t, p.Brokers)
 	}
+	writeUsageNote(t, planUsages(list))
 	t.Blank()
 }
 
@@ -217,9 +219,45 @@ func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
 	t.Table("  ", statusBrokerTable(shown))
 	writeFoldedBrokers(t, len(all)-len(shown), "closer to the average")
 	if !slices.ContainsFunc(all, func(b status.Broker) bool { return b.NetworkIn != nil }) {
-		t.Line("  %s", t.Paint(layout.Dim, "traffic is unknown; -traffic 60s measures it"))
+		t.Line("  %s", t.Paint(layout.Dim, "traffic is unknown"))
 	}
+	writeUsageNote(t, statusUsages(all))
 	t.Blank()
+}
+
+func statusUsages(list []status.Broker) []state.Usage {
+	return lists.Map(list, func(b status.Broker) state.Usage { return b.Usage })
+}
+
+func planUsages(list []plans.Broker) []state.Usage {
+	return lists.Map(list, func(b plans.Broker) state.Usage { return b.Before.Usage })
+}
+
+func writeUsageNote(t *layout.Writer, usages []state.Usage) {
+	if note := usageNote(usages); note != "" {
+		t.Wrapped("  ", note)
+	}
+}
+
+// usageNote returns the trafficNote of a table of brokers, or "" if it shows no traffic.
+func usageNote(usages []state.Usage) string {
+	known := slices.IndexFunc(usages, func(u state.Usage) bool { return u.NetworkIn != nil })
+	if known < 0 {
+		return ""
+	}
+	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, func(u state.Usage) bool { return u.Approximate }))
+}
+
+// trafficNote says which period rates cover. It returns "" if that is unknown.
+func trafficNote(seconds int64, hasApproximate bool) string {
+	if seconds == 0 {
+		return ""
+	}
+	note := "Traffic is the mean of the last " + Seconds(seconds) + "."
+	if hasApproximate {
+		note += " ~ marks an estimate, which can cover less time."
+	}
+	return note
 }
 
 // loadFigures returns the figures by which a broker can stand out.

@@ -46,9 +46,9 @@ func failoverWords(t *plans.Takeover) string {
 	return "The busiest broker sends " + strings.Join(cases, ", ")
 }
 
-// failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown.
+// failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown or 0.
 func failoverTable(f *state.Failover) []layout.TitledTable {
-	if f == nil {
+	if f == nil || f.Broker.NetworkOut == 0 {
 		return nil
 	}
 	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))

@@ -39,20 +39,22 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 // writes what matters most. The script draws the cluster and the topics, as many
 // as fit on a screen.
 type page struct {
-	Cluster  string
-	Taken    string // when the cluster was read
-	Verdict  string
-	Tone     string // the CSS class of the verdict
-	Summary  string
-	Heading  string        // of the picture
-	Tiles    []layout.Fact // at the top
-	Facts    []layout.Fact // at the end
-	Footer   string
-	Notices  []diag.Diagnostic
-	Access   layout.Table // changed ACLs
-	Brokers  layout.Table // without rows, the page has no picture
-	Tables   []layout.TitledTable
-	Progress *status.Progress
+	Cluster string
+	Taken   string // when the cluster was read
+	Verdict string
+	Tone    string // the CSS class of the verdict
+	Summary string
+	Heading string        // of the picture
+	Tiles   []layout.Fact // at the top
+	Facts   []layout.Fact // at the end
+	Footer  string
+
+	BrokersNote string // stands below the table of brokers
+	Notices     []diag.Diagnostic
+	Access      layout.Table // changed ACLs
+	Brokers     layout.Table // without rows, the page has no picture
+	Tables      []layout.TitledTable
+	Progress    *status.Progress
 
 	Style        template.CSS
 	Script, Data template.JS

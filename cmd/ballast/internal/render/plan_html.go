@@ -32,6 +32,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	v.Tables = slices.Concat(keyTable(p), planLogDirs(p), planSiteTable(p))
 	if movesSomething(p) {
 		v.Brokers = brokerTable(p.Brokers)
+		v.BrokersNote = usageNote(planUsages(p.Brokers))
 	}
 	v.Tiles = planTiles(p)
 	return v.write(w, planData(p))

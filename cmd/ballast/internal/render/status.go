@@ -167,17 +167,11 @@ func heavyPartitions(d *status.Report) (out []layout.TitledTable) {
 
 func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	type row = status.PartitionLoad
-	rateWords := func(p row, rate *int64) string {
-		if rate == nil {
-			return "unknown"
-		}
-		return approximately(p.Approximate) + PerSecond(*rate)
-	}
 	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return PartitionName(p.Topic, p.Partition) })
 	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
-		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateWords(p, p.WriteRate) })
-		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateWords(p, p.ReadRate) })
+		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateOrUnknown(p.WriteRate, p.Approximate) })
+		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateOrUnknown(p.ReadRate, p.Approximate) })
 	}
 	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return LeaderName(p.Leader) })
 	return t

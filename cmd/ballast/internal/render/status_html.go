@@ -30,6 +30,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), statusSiteTable(d), failoverTable(d.Failover), heavyPartitions(d)),
 		Footer:   tool + ", cluster " + QuoteIfNeeded(d.ClusterID),
 	}
+	v.BrokersNote = usageNote(statusUsages(d.Brokers))
 	if len(d.Moves) > 0 {
 		v.Heading = "The cluster now, and after its moves"
 	}

@@ -27,9 +27,11 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		sum := topics.Sum(r.Topics)
 		if len(r.Topics) > 0 && !slices.ContainsFunc(r.Topics, func(t topics.Topic) bool { return t.Writes != nil }) {
-			notes = append(notes, "Traffic is unknown; -traffic measures it.")
+			notes = append(notes, "Traffic is unknown.")
+		} else if len(r.Topics) > 0 {
+			notes = append(notes, NonEmpty(trafficNote(r.TrafficSeconds, sum.Approximate))...)
 		}
-		for _, note := range append(notes, NonEmpty(CountIfAny("Left out: %s whose traffic is unknown.", r.Unmeasured, "topic"))...) {
+		for _, note := range append(notes, NonEmpty(CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic"))...) {
 			t.Wrapped("", note)
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
@@ -54,8 +56,8 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
-	add(layout.Right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes) })
-	add(layout.Right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads) })
+	add(layout.Right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
+	add(layout.Right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
 	add(layout.Left("groups").Optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
 		return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name })
 	})
@@ -94,11 +96,11 @@ func cellOf[T any](o layout.Options, list []T, name func(T) string) string {
 	return cmp.Or(phrase.Fold(list, o.ShownCount(len(list), 1), name), "-")
 }
 
-func rateOrUnknown(bytes *int64) string {
+func rateOrUnknown(bytes *int64, isApproximate bool) string {
 	if bytes == nil {
 		return "unknown"
 	}
-	return PerSecond(*bytes)
+	return approximately(isApproximate) + PerSecond(*bytes)
 }
 
 func teamTable(list []topics.Team) (t layout.Table) {
@@ -109,8 +111,8 @@ func teamTable(list []topics.Team) (t layout.Table) {
 	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })
 	layout.AddColumn(&t, list, layout.Right("with replicas").Optional(2), func(r row) any { return sizeWords(r.StoredBytes) })
 	if slices.ContainsFunc(list, func(r row) bool { return r.Writes != nil }) {
-		layout.AddColumn(&t, list, layout.Right("writes"), func(r row) any { return rateOrUnknown(r.Writes) })
-		layout.AddColumn(&t, list, layout.Right("reads"), func(r row) any { return rateOrUnknown(r.Reads) })
+		layout.AddColumn(&t, list, layout.Right("writes"), func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
+		layout.AddColumn(&t, list, layout.Right("reads"), func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
 	}
 	return t
 }

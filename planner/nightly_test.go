@@ -1,0 +1,126 @@
+package planner_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"ballast/config"
+	"ballast/findings"
+	"ballast/state"
+)
+
+// dailyLoad is the producer of a partition. Its records have 1000 bytes.
+type dailyLoad struct {
+	mean    float64 // records per second
+	peakAt  float64 // the hour of the day with most records, or at which the batch starts
+	isBatch bool    // it writes the records of a day within an hour
+}
+
+// written returns the number of records up to an hour. Days differ by a few percent.
+func (l dailyLoad) written(hour float64) int64 {
+	days := (hour - l.peakAt) / 24
+	if l.isBatch {
+		days = math.Floor(days) + min(1, (days-math.Floor(days))*24)
+	} else {
+		days += 0.8 * math.Sin(2*math.Pi*days) / (2 * math.Pi)
+	}
+	return int64(l.mean * 86400 * (days + 0.03*math.Sin(days+l.peakAt)))
+}
+
+// dailyCluster is 60 brokers whose topics keep a week of records. A fifth of them are written in batches.
+type dailyCluster struct {
+	*state.Snapshot
+	loads map[state.TopicPartition]dailyLoad
+}
+
+func newDailyCluster() (*dailyCluster, *config.Desired) {
+	random := rand.New(rand.NewPCG(1, 2))
+	c := &dailyCluster{Snapshot: cluster(60, 3), loads: map[state.TopicPartition]dailyLoad{}}
+	d := balanced(desired(), config.ByDisk, config.ByNetwork)
+	for i := range 150 {
+		name := fmt.Sprintf("t%03d", i)
+		load := dailyLoad{mean: 100 * math.Exp(random.NormFloat64()), peakAt: 24 * random.Float64(), isBatch: i%5 == 0}
+		var lists [][]state.BrokerID
+		for p := range int32(20) {
+			inRack := func(rack int32) state.BrokerID { return state.BrokerID(3*random.Int32N(20) + (p+rack)%3 + 1) }
+			lists = append(lists, on(inRack(0), inRack(1), inRack(2)))
+			c.loads[state.TopicPartition{Topic: name, Partition: p}] = load
+		}
+		c.Topics = append(c.Topics, topic(name, lists...))
+		d.Topics = append(d.Topics, want(name, 20, 3))
+	}
+	return c, d
+}
+
+// at returns the cluster at an hour, without rates. The mean disk is 60 % full.
+func (c *dailyCluster) at(hour float64) *state.Snapshot {
+	s := *c.Snapshot
+	s.TakenAt = time.Unix(int64(hour*3600), 0)
+	s.Brokers, s.Topics = slices.Clone(s.Brokers), slices.Clone(s.Topics)
+	for i := range s.Topics {
+		s.Topics[i].Partitions = slices.Clone(s.Topics[i].Partitions)
+	}
+	var weekBytes float64
+	for tp, p := range s.Partitions {
+		load := c.loads[tp]
+		ends := state.Offsets{Earliest: load.written(hour - 7*24), Latest: load.written(hour)}
+		p.Offsets = &state.Positions{Offsets: ends, Committed: map[string]int64{"live": ends.Latest}}
+		p.Size = state.KnownSize(1000 * (ends.Latest - ends.Earliest))
+		weekBytes += 1000 * load.mean * 7 * 86400
+	}
+	capacity := int64(3 * weekBytes / 60 / 0.6)
+	loads := s.Loads()
+	for i, b := range s.Brokers {
+		s.Brokers[i].LogDirs = []state.LogDir{{Path: "/data", Total: state.KnownSize(capacity), Usable: state.KnownSize(capacity - loads[b.ID].Bytes)}}
+	}
+	return &s
+}
+
+func (c *dailyCluster) byDay(hour float64) *state.Snapshot {
+	s := c.at(hour)
+	day := state.FirstRecords{}
+	for _, q := range s.DayQueries(s.TakenAt) {
+		day[q.TopicPartition] = state.FirstRecord{Offset: c.loads[q.TopicPartition].written(float64(q.Since.Unix()) / 3600), At: q.Since}
+	}
+	s.MeasureLastDay(day, nil, nil)
+	return s
+}
+
+func (c *dailyCluster) byMinute(hour float64) *state.Snapshot {
+	s := c.at(hour)
+	s.MeasureTraffic(c.at(hour-1.0/60), nil)
+	return s
+}
+
+func TestOnlyTheFirstNightlyPlanMovesSomething(t *testing.T) {
+	t.Parallel()
+	const firstNight = 30*24 + 1.5
+	c, d := newDailyCluster()
+	first := planOf(d, c.byDay(firstNight))
+	if noErrors(t, first); first.Summary.ReplicasAdded == 0 {
+		t.Fatal("the cluster is even from the start")
+	}
+	c.Snapshot = after(first, c.byDay(firstNight))
+
+	for _, hours := range []float64{12, 24, 48, 72, 96, 120, 144, 155} { // six nights, and twice by day
+		if p := planOf(d, c.byDay(firstNight+hours)); len(p.Changes) > 0 || p.Errored {
+			t.Errorf("after %g hours, the plan has %+v", hours, p.Summary)
+		}
+	}
+	if p := planOf(d, c.byMinute(firstNight+24)); len(p.Changes) == 0 {
+		t.Error("the load is too even to tell the day's mean from that of a minute")
+	}
+	for hour := firstNight; hour < firstNight+24; hour += 2 {
+		for _, s := range []*state.Snapshot{c.byDay(hour), c.byMinute(hour)} {
+			for _, f := range findings.Diagnose(d, s) {
+				if f.Code == "disk_will_fill" {
+					t.Errorf("at hour %g, with the rates of %s: %s", hour, s.TrafficPeriod, f.Summary)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package state
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// dayScene is a partition, and what its leader answers. Records have 100 bytes.
+type dayScene struct {
+	config                  string // keys and values
+	earliest, latest, bytes int64
+	first                   int64         // the offset of the day's first record
+	age                     time.Duration // of that record; 0 if there is none
+	hasEnded                bool
+	seconds                 [][2]int64 // the records and bytes that the log gains in each second of a sample
+	silentAt                string     // the request without an answer: "day", "recent" or "sample"
+	committed               commits
+}
+
+// measure returns the partition with its rates, and the requests that it took.
+func (c dayScene) measure() (*Partition, string) {
+	const now = 1e9
+	s := logAt(now, c.earliest, c.latest, c.bytes, c.committed)
+	if c.config != "unreadable" {
+		s.Topics[0].Config = map[string]ConfigValue{}
+	}
+	for words := strings.Fields(c.config); len(words) > 1; words = words[2:] {
+		s.Topics[0].Config[words[0]] = ConfigValue{Value: words[1]}
+	}
+	tp := TopicPartition{Topic: "t"}
+	var asked []string
+	answers := func(request string, queries []OffsetQuery) bool {
+		if len(queries) > 0 {
+			asked = append(asked, request)
+		}
+		return len(queries) > 0 && request != c.silentAt
+	}
+	lookUp := func(request string, queries []OffsetQuery, isFound bool) FirstRecords {
+		switch {
+		case !answers(request, queries):
+			return nil
+		case !isFound:
+			return FirstRecords{tp: {}}
+		}
+		return FirstRecords{tp: {Offset: c.first, At: s.TakenAt.Add(-c.age)}}
+	}
+	day := lookUp("day", s.DayQueries(s.TakenAt), c.age != 0)
+	recent := lookUp("recent", s.RecentQueries(day), !c.hasEnded)
+	samples := s.NewSamples(s.DaySampleQueries(day))
+	if answers("sample", s.DaySampleQueries(day)) {
+		log := s.logOf(s.Partition(tp))
+		if c.seconds == nil {
+			c.seconds = [][2]int64{{0, 0}}
+		}
+		for _, gain := range c.seconds {
+			log.At, log.Latest, log.Size.Bytes = log.At.Add(time.Second), log.Latest+gain[0], log.Size.Bytes+gain[1]
+			samples.Add(map[TopicPartition]LogReading{tp: log})
+		}
+	}
+	s.MeasureLastDay(day, recent, samples)
+	return s.Partition(tp), strings.Join(asked, " ")
+}
+
+func TestTheLastDayOfEachKindOfLog(t *testing.T) {
+	const (
+		hour      = 36_000 // records at 1000 bytes per second
+		day       = 24 * hour
+		compacted = "cleanup.policy compact"
+		sixHours  = "retention.ms 21600000"
+		tiered    = "remote.storage.enable true local.retention.ms 3600000 segment.bytes 100000"
+	)
+	about := func(n int64) Rate { return Rate{BytesPerSecond: n, Known: true, Approximate: true} }
+	steady := [][2]int64{{10, 1000}, {10, 1000}}
+	cleaned := [][2]int64{{10, 1000}, {10, -4000}, {10, 1000}}
+	for name, test := range map[string]struct {
+		dayScene
+		want   Rate
+		period time.Duration
+		asked  string
+	}{
+		"smooth":              {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: Day}, KnownRate(1000), Day, "day"},
+		"a batch an hour ago": {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: time.Hour}, KnownRate(1000), Day, "day"},
+		"a fast clock":        {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: -time.Minute}, KnownRate(1000), Day, "day"},
+		"one record":          {dayScene{latest: 10, bytes: 1000, first: 9, age: time.Hour}, KnownRate(1), Day, "day"},
+		"never written":       {dayScene{}, KnownRate(0), Day, "day"},
+		"idle":                {dayScene{latest: day, bytes: 100 * day}, KnownRate(0), Day, "day sample"},
+		"expired":             {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
+		"expired early":       {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
+		"just purged":         {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
+		"old timestamps":      {dayScene{latest: day, bytes: 100 * day, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
+		"from the future":     {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
+		"future, and quiet":   {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour}, Rate{}, 0, "day sample"},
+
+		"short retention": {
+			dayScene{config: sixHours, earliest: day, latest: day + 6*hour, bytes: 600 * hour, first: day, age: 6 * time.Hour},
+			about(1000), 6 * time.Hour, "day recent",
+		},
+		"short retention, after a batch": {
+			dayScene{config: sixHours, earliest: day, latest: 2 * day, bytes: 100 * day, first: day, age: 4 * time.Hour, hasEnded: true},
+			about(1000), Day, "day recent",
+		},
+		"at its limit of bytes": {
+			dayScene{config: "retention.bytes 3600000", earliest: day, latest: day + hour, bytes: 100 * hour, first: day, age: time.Hour},
+			about(1000), time.Hour, "day recent",
+		},
+		"young":               {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour}, about(1000), time.Hour, "day recent"},
+		"young, and filled":   {dayScene{latest: day, bytes: 100 * day, age: time.Hour, hasEnded: true}, about(1000), Day, "day recent"},
+		"seconds old":         {dayScene{latest: 500, bytes: 50_000, age: time.Second, seconds: steady}, about(1000), 2 * time.Second, "day recent sample"},
+		"seconds old, filled": {dayScene{latest: day, bytes: 100 * day, age: time.Second}, about(1000), Day, "day recent sample"},
+		"purged": {
+			dayScene{earliest: day, latest: day + 1200, bytes: 50e6, first: day, age: 2 * time.Minute, seconds: steady},
+			about(1000), 2 * time.Minute, "day recent sample",
+		},
+		"purged, and quiet": {
+			dayScene{earliest: day, latest: day + 1, bytes: 86_400, first: day, age: 2 * time.Minute},
+			about(1), Day, "day recent sample",
+		},
+		"compacted": {
+			dayScene{config: compacted, latest: day, bytes: 5000, first: day - 3*hour, age: 3 * time.Hour, seconds: cleaned},
+			about(1000), 3 * time.Hour, "day recent sample",
+		},
+		"compacted, and only cleaned": {
+			dayScene{config: compacted, latest: day, bytes: 5000, first: hour, age: 3 * time.Hour, seconds: cleaned[1:2]},
+			Rate{}, 0, "day recent sample",
+		},
+
+		"tiered":             {dayScene{config: tiered, earliest: day, latest: day + hour, bytes: 100 * hour}, about(1000), time.Hour, "sample"},
+		"tiered, and small":  {dayScene{config: tiered, earliest: day, latest: day + 50, bytes: 5000, seconds: steady}, about(1000), 2 * time.Second, "sample"},
+		"tiered, and young":  {dayScene{config: tiered, latest: hour, bytes: 100 * hour}, about(0), time.Second, "sample"},
+		"unreadable configs": {dayScene{config: "unreadable", latest: hour, bytes: 100 * hour, seconds: steady}, about(1000), 2 * time.Second, "sample"},
+
+		"no answer":           {dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, Rate{}, 0, "day"},
+		"no second answer":    {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"}, Rate{}, 0, "day recent"},
+		"no sample":           {dayScene{latest: day, bytes: 100 * day, silentAt: "sample"}, Rate{}, 0, "day sample"},
+		"no size of a record": {dayScene{config: compacted, latest: day, bytes: 5000, age: time.Hour, silentAt: "sample"}, Rate{}, 0, "day recent sample"},
+		"truncated":           {dayScene{latest: hour, bytes: 100 * hour, first: day, age: time.Hour}, Rate{}, 0, "day"},
+	} {
+		if p, asked := test.measure(); p.WriteRate != test.want || p.TrafficPeriod != test.period || asked != test.asked {
+			t.Errorf("%s: got %v for %s from %q, want %v for %s from %q", name, p.WriteRate, p.TrafficPeriod, asked, test.want, test.period, test.asked)
+		}
+	}
+}
+
+func TestGroupsThatKeepUpReadWhatIsWritten(t *testing.T) {
+	const day = 864_000
+	for name, test := range map[string]struct {
+		committed commits
+		want      Rate
+	}{
+		"unknown":            {nil, Rate{}},
+		"none":               {commits{}, KnownRate(0)},
+		"live and nightly":   {commits{"live": 3 * day, "nightly": 2*day + 1}, KnownRate(2000)},
+		"more than a day":    {commits{"stopped": 2*day - 1}, KnownRate(0)},
+		"it has not started": {commits{"new": 0}, KnownRate(0)},
+	} {
+		p, _ := dayScene{latest: 3 * day, bytes: 300 * day, first: 2 * day, age: Day, committed: test.committed}.measure()
+		if p.ReadRate != test.want {
+			t.Errorf("%s: got %v, want %v", name, p.ReadRate, test.want)
+		}
+	}
+}

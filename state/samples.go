@@ -1,0 +1,78 @@
+package state
+
+// Samples are readings of some logs, about a second apart. They show whether a log is written, and how
+// large its new records are. The zero value and nil have no readings.
+type Samples struct {
+	logs   map[TopicPartition]sample
+	topics map[string]logGrowth
+}
+
+// sample is the first and the last reading of a log. The zero value has none.
+type sample struct{ first, last LogReading }
+
+// isTaken reports whether a log was read twice, and not truncated in between.
+func (s sample) isTaken() bool { return s.last.At.After(s.first.At) && s.records() >= 0 }
+
+func (s sample) records() int64 { return s.last.Latest - s.first.Latest }
+
+// logGrowth is what the logs of a topic have gained between readings in which they have not shrunk.
+type logGrowth struct {
+	bytes, records int64
+	hasShrunk      bool // a log has shrunk while it was written
+}
+
+// recordSize returns the bytes of a new record, or else the mean of a log. It returns 0 if records were
+// written, and a cleaning has hidden their size.
+func (g logGrowth) recordSize(log LogReading) float64 {
+	switch {
+	case g.bytes > 0 && g.records > 0:
+		return float64(g.bytes) / float64(g.records)
+	case g.hasShrunk:
+		return 0
+	}
+	return log.meanRecordSize()
+}
+
+// NewSamples starts with the offsets and sizes that a snapshot has of some partitions.
+func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
+	samples := &Samples{logs: map[TopicPartition]sample{}, topics: map[string]logGrowth{}}
+	for _, q := range queries {
+		if p := s.Partition(q.TopicPartition); p != nil && p.Offsets != nil {
+			samples.logs[q.TopicPartition] = sample{first: s.logOf(p), last: s.logOf(p)}
+		}
+	}
+	return samples
+}
+
+// Add adds the next readings from the same leaders, and reports whether any log was written since the first.
+func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
+	for tp, log := range s.logs {
+		if now, isRead := readings[tp]; isRead {
+			growth := s.topics[tp.Topic]
+			growth.add(log.last, now)
+			log.last = now
+			s.logs[tp], s.topics[tp.Topic] = log, growth
+		}
+		isWritten = isWritten || log.records() > 0
+	}
+	return isWritten
+}
+
+func (g *logGrowth) add(before, after LogReading) {
+	bytes, records := after.Size.Bytes-before.Size.Bytes, after.Latest-before.Latest
+	switch {
+	case !before.Size.Known || !after.Size.Known || records < 0:
+	case bytes < 0:
+		g.hasShrunk = g.hasShrunk || records > 0
+	default:
+		g.bytes += bytes
+		g.records += records
+	}
+}
+
+func (s *Samples) of(tp TopicPartition) (sample, logGrowth) {
+	if s == nil {
+		return sample{}, logGrowth{}
+	}
+	return s.logs[tp], s.topics[tp.Topic]
+}
