@@ -33,13 +33,14 @@ type Desired struct {
 	Unmanaged  Unmanaged
 	Balance    *ClusterBalance // nil without a balance block
 	Policies   []Policy        // sorted by name
-	Builtin    BuiltinPolicies
-	Defaults   Topic     // the defaults block as a topic without a name
-	Patterns   []Pattern // the defaults blocks with a name, sorted by name
-	Teams      []Team    // sorted by name
-	Broken     []string  // names of topics with errors, which plans must not change
-	Files      []string  // relative to the directory, with slashes; those of teams come last
-	Digest     string    // "sha256:…" over the declared values, but not their files and lines
+	Defaults   Topic           // the defaults block as a topic without a name
+	Patterns   []Pattern       // the defaults blocks with a name, sorted by name
+	Teams      []Team          // sorted by name
+	Broken     []string        // names of topics with errors, which plans must not change
+	Files      []string        // relative to the directory, with slashes; those of teams come last
+	Digest     string          // "sha256:…" over the declared values, but not their files and lines
+
+	IgnoredWarnings IgnoredWarnings `json:",omitempty"`
 }
 
 // Topic returns the declared topic with a name, or nil.
@@ -66,6 +67,13 @@ func (d *Desired) Declares(name string) bool {
 // of a neighbor's, or it is in unmanaged.expected.
 func (d *Desired) Expects(t *state.Topic) bool {
 	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || d.Neighbors.Topics[t.Name] || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
+}
+
+// IsFromDefaults reports whether a topic has an attribute, such as "config.retention.ms", from a defaults block.
+func (d *Desired) IsFromDefaults(t *Topic, attribute string) bool {
+	at, isDeclared := t.Lines[attribute]
+	inPattern := func(p Pattern) bool { return p.Settings.Lines[attribute] == at }
+	return isDeclared && (d.Defaults.Lines[attribute] == at || slices.ContainsFunc(d.Patterns, inPattern))
 }
 
 // Cluster says how to reach the cluster. Planning from a snapshot does not need it.

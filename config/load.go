@@ -216,7 +216,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Balance = l.readBalance()
 	l.checkHosted(d)
 	d.Policies = l.readPolicies()
-	d.Builtin = l.readBuiltinPolicies()
+	d.IgnoredWarnings = l.readIgnoredWarnings()
 	d.Teams = l.readTeams(d.Journal)
 	l.readDefaults(d)
 	d.Principals = l.readPrincipals(nil)

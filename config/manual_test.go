@@ -140,7 +140,7 @@ func TestManualHasEveryCode(t *testing.T) {
 			found[m[1]] = true
 		}
 	}
-	for _, b := range []string{"broker", "broker_class", "cluster", "defaults", "policy", "site", "team"} {
+	for _, b := range []string{"broker", "broker_class", "cluster", "defaults", "ignore_warning", "policy", "site", "team"} {
 		found["duplicate_"+b] = true
 	}
 	delete(found, "duplicate_")

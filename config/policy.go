@@ -112,23 +112,3 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 func uses(e hclsyntax.Expression, names ...string) bool {
 	return slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool { return slices.Contains(names, t.RootName()) })
 }
-
-// BuiltinPolicies are the switches of the policies that come with ballast.
-type BuiltinPolicies struct {
-	FewReplicas     bool // fewer than three replicas
-	NoSpareReplica  bool // min.insync.replicas is all of the replicas
-	BrokerLoad      bool // too many partitions on a broker
-	UncleanElection bool // an out-of-sync replica can become leader
-}
-
-// readBuiltinPolicies reads the builtin_policies block. All are on unless it
-// switches them off.
-func (l *loader) readBuiltinPolicies() BuiltinPolicies {
-	on := BuiltinPolicies{FewReplicas: true, NoSpareReplica: true, BrokerLoad: true, UncleanElection: true}
-	b := l.single("builtin_policies")
-	read(b, "few_replicas", &on.FewReplicas, asBool)
-	read(b, "no_spare_replica", &on.NoSpareReplica, asBool)
-	read(b, "broker_load", &on.BrokerLoad, asBool)
-	read(b, "unclean_election", &on.UncleanElection, asBool)
-	return on
-}

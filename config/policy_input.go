@@ -58,6 +58,8 @@ type PolicyPlan struct {
 	CordonsChanged  int   `cty:"cordons_changed"`
 	LogDirMoves     int   `cty:"log_dir_moves"`
 
+	Risks []string `cty:"risks"` // the codes of all its warnings, also of those that are turned off
+
 	Edits *PolicyEdits // plan.edits; nil for none
 }
 

@@ -89,18 +89,36 @@ policy "misspelt" {
 	}
 }
 
-func TestBuiltinPoliciesAreOnUntilSwitchedOff(t *testing.T) {
-	if on := load(t, "").Desired.Builtin; on != (BuiltinPolicies{true, true, true, true}) {
-		t.Errorf("%+v", on)
-	}
-	l := load(t, `builtin_policies {
-  few_replicas     = false
-  no_spare_replica = 1 > 2
-  broker_load      = null
-}
+func TestWarningsAreTurnedOffByCodeAndTopic(t *testing.T) {
+	l := load(t, `ignore_warning "broker_load" {}
+ignore_warning "few_replicas" { topics = ["tmp-*"] }
+ignore_warning "keys_remapped" { topics = "*" }
 `)
-	if want := (BuiltinPolicies{BrokerLoad: true, UncleanElection: true}); l.Desired.Builtin != want || len(l.Diagnostics) > 0 {
-		t.Errorf("%+v %s", l.Desired.Builtin, printed(t, l))
+	if len(l.Diagnostics) > 0 {
+		t.Fatal(printed(t, l))
+	}
+	for warning, want := range map[[2]string]bool{
+		{"broker_load", ""}: true, {"few_replicas", "tmp-a"}: true, {"few_replicas", "orders"}: false,
+		{"keys_remapped", "orders"}: true, {"keys_remapped", ""}: false, {"new_partitions", "tmp-a"}: false,
+	} {
+		if l.Desired.IgnoredWarnings.Has(warning[0], warning[1]) != want {
+			t.Errorf("%q: want %t", warning, want)
+		}
+	}
+}
+
+func TestSomeWarningsCannotBeTurnedOff(t *testing.T) {
+	for block, want := range map[string]string{
+		`ignore_warning "few_replica" {}`:               `Did you mean "few_replicas"?`,
+		`ignore_warning "retention_lowered" {}`:         "cannot be turned off",
+		`ignore_warning "unread_records_deleted" {}`:    "cannot be turned off",
+		`ignore_warning "unread" {}`:                    "cannot be turned off",
+		`ignore_warning "broker_load" { topics = "a" }`: "not about one topic",
+	} {
+		l := load(t, block)
+		if got := printed(t, l); !strings.Contains(got, want) || (l.Desired != nil && len(l.Desired.IgnoredWarnings) > 0) {
+			t.Errorf("%s: %s", block, got)
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // This file finds the edits of a pull request that change no topic, but that a reviewer must see.
 
 // reviewedBlocks decide where and how changes are applied, or which ones are allowed.
-var reviewedBlocks = []string{"cluster", "journal", "apply", "policy", "builtin_policies", "team", "unmanaged", "balance", "site"}
+var reviewedBlocks = []string{"cluster", "journal", "apply", "policy", "ignore_warning", "team", "unmanaged", "balance", "site"}
 
 // BlockChange is a block before and after a pull request, as HCL with evaluated values and
 // without secrets.

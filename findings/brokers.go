@@ -167,9 +167,6 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 		maxLeaders  = 2000
 		maxReplicas = 4000
 	)
-	if !c.config.Builtin.BrokerLoad {
-		return nil
-	}
 	loads := c.assigned()
 	var overloaded []state.BrokerID
 	most := 0

@@ -126,15 +126,15 @@ func spread(n int, lists ...ids) *state.Snapshot {
 }
 
 func TestTooManyPartitionsPerBroker(t *testing.T) {
-	d := &config.Desired{Builtin: config.BuiltinPolicies{BrokerLoad: true}}
+	d := &config.Desired{}
 	atTheLimits := spread(2000, ids{1, 2}, ids{3, 2})
 	expect(t, diagnosed(d, atTheLimits, "broker_load"))
 
 	leaders := spread(2001, ids{1, 2})
-	expect(t, diagnosed(&config.Desired{}, leaders, "broker_load"))
+	expect(t, diagnosed(&config.Desired{IgnoredWarnings: config.IgnoredWarnings{"broker_load": nil}}, leaders, "broker_load"))
 	f := only(t, "broker_load", findings.Diagnose(d, leaders))
 	points(t, f, findings.Risky, "", diag.Source{})
-	expect(t, f.Summary+f.Detail, "up to 2001", "replicas: 1. ", "broker_load = false")
+	expect(t, f.Summary+f.Detail, "up to 2001", "replicas: 1. ", `ignore_warning "broker_load" {}`)
 
 	both := lab(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
 	f = only(t, "broker_load", planned(d, leaders, both))

@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -18,13 +19,17 @@ type cluster struct {
 
 	inheritance *state.Inheritance
 	alive       state.ByBroker[bool]
+	racks       state.ByBroker[string]
+	usage       func() *Usage // the clients of the live state, with the ACLs of snapshot
 }
 
 func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
 	c := &cluster{config: d, snapshot: s, live: live, inheritance: state.NewInheritance(live)}
 	for _, b := range s.Brokers {
 		c.alive.Set(b.ID, b.Alive)
+		c.racks.Set(b.ID, c.rack(&b))
 	}
+	c.usage = sync.OnceValue(func() *Usage { return newUsage(d, live, s.ACLs()) })
 	return c
 }
 

@@ -102,12 +102,12 @@ func TestAPlanNamesOnlyTheTopicsThatItExposes(t *testing.T) {
 func TestNewPartitionsAreExposedOnlyToRacks(t *testing.T) {
 	before := lab(topic("a", "", ids{1}))
 	expect(t, shown(&config.Desired{}, before, lab(topic("a", "", ids{1}, ids{1}))))
-	expect(t, shown(&config.Desired{}, lab(), before))
+	expect(t, each(besidesWeakTopics(planned(&config.Desired{}, lab(), before)), summary))
 	expect(t, shown(&config.Desired{}, lab(), lab(topic("a", "", ids{1, 4}))), `The worst is rack "a"`, "Spread their replicas")
 }
 
 func TestEachEffectOfAFailureIsComparedWithItself(t *testing.T) {
 	const two = "min.insync.replicas 2"
 	before, after := lab(topic("a", two, ids{1, 2}, ids{1, 2}, ids{2, 3, 4})), lab(topic("a", two, ids{1, 2}, ids{1, 2}, ids{3}))
-	equal(t, each(planned(&config.Desired{}, before, after), summary), "If a broker fails, up to 1 partition goes offline (0 without this plan)")
+	equal(t, each(besidesWeakTopics(planned(&config.Desired{}, before, after)), summary), "If a broker fails, up to 1 partition goes offline (0 without this plan)")
 }

@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// rules are all rules. Findings of the same Kind keep this order.
+// rules judge a cluster, and changeRules what a plan does to a topic. Findings of the same Kind keep this order.
 var rules = []func(c *cluster) []Finding{
 	brokersDown,
 	failedLogDirs,
@@ -19,9 +19,12 @@ var rules = []func(c *cluster) []Finding{
 	unhealthyPartitions,
 	fillingDisks,
 	nearlyFullLogDirs,
-	topicsInUse,
 	removedDenials,
 	ineffectiveGrants,
+	readersWithoutGroup,
+	configsWithoutEffect,
+	configsOfKafka3,
+	smallSegments,
 	placedByBallast(brokersWithoutSite),
 	placedByBallast(emptySites),
 	placedByBallast(failures),
@@ -53,6 +56,7 @@ type Finding struct {
 	// that another one explains, they are not listed.
 	Partitions []state.TopicPartition
 
+	topic   string // that it is about, if Address is not the topic's
 	subject string // tells apart findings with the same code
 	figure  figure
 	// detailOf is set if the finding counts only with partitions to list, and in a plan only with
@@ -70,6 +74,7 @@ const (
 	Degraded                    // partitions work, but not as they are assigned
 	Ineffective                 // a declaration cannot work
 	Risky                       // all works now, but not after a failure or in the future
+	Consequence                 // what a change itself does to its topic; a plan has it only among the change's risks
 )
 
 // figure measures a finding. The zero figure is that of a finding that cannot get worse.
@@ -79,13 +84,15 @@ type figure struct {
 	none  string // the words for a cluster without the finding; "" if there are none
 }
 
-// Diagnose returns the findings of a normalized snapshot, the most serious first.
+// Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
+// that the configuration turns off.
 func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
-	return slices.DeleteFunc(diagnose(d, s, s), func(f Finding) bool { return f.detailOf != nil && len(f.Partitions) == 0 })
+	return slices.DeleteFunc(diagnose(newCluster(d, s, s)), func(f Finding) bool {
+		return (f.detailOf != nil && len(f.Partitions) == 0) || d.IgnoredWarnings.Has(f.Code, f.Topic())
+	})
 }
 
-func diagnose(d *config.Desired, live, s *state.Snapshot) (found []Finding) {
-	c := newCluster(d, live, s)
+func diagnose(c *cluster) (found []Finding) {
 	for _, rule := range rules {
 		found = append(found, rule(c)...)
 	}
@@ -99,20 +106,24 @@ type Change struct {
 	Without *state.Snapshot // once the moves in flight have ended
 	With    *state.Snapshot // once the plan is applied, too
 	InScope func(plans.Address) bool
+	Plan    *plans.Plan // its changes of topics and ACLs are read; nil for none
 }
 
-// Compare returns the findings that a plan shows. These are the new and the worse ones, with both
-// figures in their summaries, and those in its scope that are Broken or Ineffective.
+// Compare returns the findings of a plan: those about its changes, the new and the worse ones with
+// both figures in their summaries, and those in its scope that are Broken or Ineffective. It includes
+// those that the configuration turns off, since policies see them.
 func Compare(d *config.Desired, c Change) (shown []Finding) {
 	type key struct{ code, subject string }
 	before := map[key]*Finding{}
 	var diagnosing sync.WaitGroup
 	diagnosing.Go(func() {
-		for _, f := range diagnose(d, c.Live, c.Without) {
+		for _, f := range diagnose(newCluster(d, c.Live, c.Without)) {
 			before[key{f.Code, f.subject}] = &f
 		}
 	})
-	after := diagnose(d, c.Live, c.With)
+	with := newCluster(d, c.Live, c.With)
+	shown = diagnoseChanges(with, cmp.Or(c.Plan, &plans.Plan{}))
+	after := diagnose(with)
 	diagnosing.Wait()
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
@@ -155,21 +166,31 @@ func (f *Finding) Concerns(inScope func(plans.Address) bool) bool {
 		slices.ContainsFunc(f.Partitions, func(tp state.TopicPartition) bool { return inScope(plans.TopicAddress(tp.Topic)) })
 }
 
+// Topic returns the name of the topic that the finding is about, or "".
+func (f *Finding) Topic() string {
+	if name, isTopic := f.Address.Topic(); isTopic {
+		return name
+	}
+	return f.topic
+}
+
 // Warning returns the finding as a diagnostic.
 func (f *Finding) Warning() diag.Diagnostic {
-	d := diag.Diagnostic{
+	return diag.Diagnostic{
 		Severity: diag.SeverityWarning,
 		Code:     f.Code,
 		Summary:  f.Summary,
 		Detail:   f.Detail,
+		Topic:    f.Topic(),
 		Address:  string(f.Address),
 		File:     f.Source.File,
 		Line:     f.Source.Line,
 	}
-	if name, isTopic := f.Address.Topic(); isTopic {
-		d.Topic = name
-	}
-	return d
+}
+
+// Risk returns the finding as a risk of its topic's change.
+func (f *Finding) Risk() plans.Risk {
+	return plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: joinSentences(f.Summary+".", f.Detail)}
 }
 
 // Diagnostics returns findings for a report on a live cluster, in which a failure is an error. The

@@ -77,6 +77,11 @@ func planned(d *config.Desired, before, after *state.Snapshot) []findings.Findin
 	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has})
 }
 
+// besidesWeakTopics leaves out the findings about few replicas, which most topics of these tests have.
+func besidesWeakTopics(found []findings.Finding) []findings.Finding {
+	return slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Code == "few_replicas" || f.Code == "min_isr_equals_rf" })
+}
+
 func withCode(code string, found []findings.Finding) []findings.Finding {
 	return slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Code != code })
 }
@@ -197,7 +202,7 @@ func TestAFailureThatGetsWorseHasBothFigures(t *testing.T) {
 }
 
 func TestMovingAWeakTopicIsNoFinding(t *testing.T) {
-	d := &config.Desired{Builtin: config.BuiltinPolicies{FewReplicas: true}}
+	d := &config.Desired{}
 	expect(t, shown(d, lab(topic("a", "", ids{1}, ids{2})), lab(topic("a", "", ids{1}, ids{1}))))
 	expect(t, shown(d, lab(topic("a", "", ids{1, 2})), lab(topic("a", "", ids{1}))), "only 1 (2 without this plan)", "1 partition goes offline (0 without")
 }
@@ -206,8 +211,10 @@ func TestUsersOfADeletedTopic(t *testing.T) {
 	fares := written(topic("fares", "", ids{1, 2, 3}), 2000)
 	fares.Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 10, Latest: 90}, Committed: map[string]int64{"audit": 90, "billing": 0}}
 	d := &config.Desired{Principals: []config.Principal{{Name: "User:meter", ACLs: []state.ACL{acl("User:meter", state.OpWrite, "fa*")}}}}
-	expect(t, shown(d, lab(fares), lab()), "2.0 kB/s", `"billing" (80 records behind), "audit"`, `Declared writers: "User:meter"`)
-	expect(t, shown(&config.Desired{}, lab(written(topic("idle", "", ids{1, 2, 3}), 0)), lab()))
+	deletion := plans.Change{Topic: "fares", Action: plans.Delete, MaxBytes: new(int64)}
+	f := only(t, "deleted_topic_in_use", changed(d, lab(fares), lab(), deletion))
+	expect(t, f.Detail, "2.0 kB/s", `"billing" (80 records behind), "audit"`, `Allowed to write: "User:meter"`)
+	equal(t, each(changed(&config.Desired{}, lab(written(topic("fares", "", ids{1, 2, 3}), 0)), lab(), deletion), code), "topic_deleted")
 }
 
 func acl(principal string, op state.Operation, name string) state.ACL {
@@ -302,7 +309,7 @@ func TestANewReplicaDoesNotPutItsPartitionAtTheMinISR(t *testing.T) {
 }
 
 func TestThreeReplicasAreExpectedFromThreeBrokersOn(t *testing.T) {
-	d := &config.Desired{Builtin: config.BuiltinPolicies{FewReplicas: true}}
+	d := &config.Desired{}
 	s := lab(topic("a", "", ids{1, 2}))
 	s.Brokers = s.Brokers[:3]
 	expect(t, diagnosed(d, s, "few_replicas"), "fewer than three replicas")
@@ -314,7 +321,7 @@ func TestTheMostSeriousFindingsComeFirst(t *testing.T) {
 	s := down(lab(holding("min.insync.replicas 3", state.Partition{Replicas: ids{1, 4}, ISR: ids{1}, Leader: 1})), 4)
 	s.MinISRCapped = new(false)
 	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
-	found := findings.Diagnose(&config.Desired{}, s)
+	found := besidesWeakTopics(findings.Diagnose(&config.Desired{}, s))
 	equal(t, each(found, code), "broker_down; under_min_isr; under_replicated; rf_below_min_isr; log_dir_nearly_full; broker_failure")
 	equal(t, each(planned(&config.Desired{}, s, s), code), "broker_down; rf_below_min_isr")
 
@@ -346,7 +353,7 @@ func TestAPlanIsComparedWithTheEndOfMovesInFlight(t *testing.T) {
 	change := findings.Change{Live: live, Without: weak, With: weak, InScope: plans.Scope{}.Has}
 	equal(t, each(findings.Compare(&config.Desired{}, change), code), "")
 	change.Live, change.Without = weak, live
-	equal(t, each(findings.Compare(&config.Desired{}, change), code), "broker_failure")
+	equal(t, each(findings.Compare(&config.Desired{}, change), code), "broker_failure; few_replicas")
 }
 
 func TestOutsideItsScopeAPlanShowsOnlyWhatItBreaks(t *testing.T) {
@@ -358,10 +365,10 @@ func TestOutsideItsScopeAPlanShowsOnlyWhatItBreaks(t *testing.T) {
 func TestAHostedClusterGetsNoAdviceAboutPlacement(t *testing.T) {
 	s := lab(topic("a", "min.insync.replicas 2", slices.Repeat([]ids{{1, 2}}, 2001)...))
 	s.Topics[0].Partitions[0].Leader = 2
-	d := &config.Desired{Builtin: config.BuiltinPolicies{BrokerLoad: true, FewReplicas: true}}
-	equal(t, each(findings.Diagnose(d, s), code), "leader_not_preferred; broker_failure; few_replicas; broker_load; leaders_away")
+	d := &config.Desired{}
+	equal(t, each(findings.Diagnose(d, s), code), "leader_not_preferred; broker_failure; few_replicas; min_isr_equals_rf; broker_load; leaders_away")
 	d.Cluster.Hosted = true
-	equal(t, each(findings.Diagnose(d, s), code), "few_replicas")
+	equal(t, each(findings.Diagnose(d, s), code), "few_replicas; min_isr_equals_rf")
 }
 
 func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {

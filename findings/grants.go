@@ -11,6 +11,9 @@ import (
 	"ballast/state"
 )
 
+// GrantWithoutTopic is the code of the finding about an ACL on a topic that does not exist.
+const GrantWithoutTopic = "grant_without_topic"
+
 // ineffectiveGrants names the declared ACLs that cannot give a client access.
 func ineffectiveGrants(c *cluster) (found []Finding) {
 	if len(c.config.Principals) == 0 {
@@ -21,37 +24,69 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	seen := map[[2]string]bool{}
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		add := func(code, subject string, g config.Grantee, summary, detail string) {
+		add := func(code, subject string, g config.Grantee, topic, summary, detail string) {
 			if key := [2]string{code, subject}; !seen[key] {
 				seen[key] = true
 				found = append(found, Finding{Code: code, Kind: Ineffective, Address: plans.AccessAddress(g), Source: block.Source,
-					Summary: summary, Detail: detail, subject: subject})
+					Summary: summary, Detail: detail, subject: subject, topic: topic})
 			}
 		}
 		meant := usualSpelling(block.Name, others)
 		for _, acl := range block.ACLs {
 			g := c.config.GranteeOf(acl)
 			if meant != block.Name {
-				add("principal_misspelt", block.Name, g, fmt.Sprintf("Principal %q probably matches no client", block.Name),
+				add("principal_misspelt", block.Name, g, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
 					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
 			}
 			if acl.Deny {
 				continue
 			}
 			if c.lacksTopicOf(acl) {
-				why := "does not exist and is not declared"
+				why, advice := "does not exist and is not declared", ""
 				if c.live.Topic(acl.Name) != nil {
-					why = "will be deleted"
+					why, advice = "will be deleted", "The access would apply to any later topic of that name. Remove it from the block."
 				}
-				add("grant_without_topic", acl.Principal+" "+acl.Name, g,
-					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why),
-					"The access would apply to any later topic of that name. Correct the name, or remove it from the block.")
+				add(GrantWithoutTopic, acl.Principal+" "+acl.Name, g, acl.Name,
+					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
 			}
 			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return denies(deny, acl) }); j >= 0 {
-				add("grant_denied", acl.Principal+" "+acl.String(), g, fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
+				add("grant_denied", acl.Principal+" "+acl.String(), g, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
 					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
 			}
 		}
+	}
+	return found
+}
+
+// readersWithoutGroup names the declared principals that can read a topic, but cannot join any group.
+// Only a consumer that assigns itself partitions and commits no offsets works like that.
+func readersWithoutGroup(c *cluster) (found []Finding) {
+	hasGroup := map[string]bool{}
+	reads := map[string]state.ACL{}
+	for _, acl := range slices.Backward(c.snapshot.ACLs()) {
+		switch {
+		case acl.Kind == state.OnGroup && acl.Allows(state.OpRead, acl.Resource):
+			hasGroup[acl.Principal] = true
+		case acl.Kind == state.OnTopic && acl.Operation == state.OpRead && !acl.Deny:
+			reads[acl.Principal] = acl
+		}
+	}
+	for i := range c.config.Principals {
+		block := &c.config.Principals[i]
+		read, isReader := reads[block.Name]
+		if !isReader || hasGroup[block.Name] || hasGroup[state.AnyUser] || block.Name == state.AnyUser {
+			continue
+		}
+		delete(reads, block.Name) // a principal can have several blocks
+		found = append(found, Finding{
+			Code:    "reader_without_group",
+			Kind:    Risky,
+			Address: plans.AccessAddress(c.config.GranteeOf(read)),
+			Source:  block.Source,
+			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
+			Detail:  "A consumer fails when it joins a group or commits offsets. Add its group to groups.",
+			subject: block.Name,
+		})
 	}
 	return found
 }

@@ -134,7 +134,7 @@ func TestMisspeltPrincipals(t *testing.T) {
 			// The plan gives the declared principals their ACLs.
 			found := planned(granting(config.Desired{}, reading(test.declared)...), guarded(reading(test.live)...), guarded(reading(test.declared)...))
 			if test.meant == "" {
-				expect(t, each(found, summary))
+				expect(t, each(withCode("principal_misspelt", found), summary))
 				return
 			}
 			expect(t, only(t, "principal_misspelt", found).Detail, `Did you mean "`+test.meant+`"?`)

@@ -46,7 +46,7 @@ func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Fi
 }
 
 func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
-	if !c.config.Builtin.FewReplicas || factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
+	if factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
 		return nil
 	}
 	problem := "has fewer than three replicas"
@@ -65,10 +65,10 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const attribute = "config." + state.MinISRConfig
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
 	minISR := c.minISR(t)
-	if minISR == factor && factor > 1 && c.config.Builtin.NoSpareReplica {
+	if minISR == factor && factor > 1 {
 		return c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
 			fmt.Sprintf("has min.insync.replicas as high as the replication factor (%d)", factor),
-			ifOneIsDown+howToTurnOff("no_spare_replica"))
+			ifOneIsDown+howToTurnOff("min_isr_equals_rf"))
 	}
 	if minISR <= factor {
 		return nil
@@ -89,15 +89,15 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 }
 
 func uncleanElection(c *cluster, t *state.Topic) *Finding {
-	if !c.config.Builtin.UncleanElection || !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
+	if !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
 		return nil
 	}
 	return c.aboutTopic("unclean_leader_election", t.Name, "config."+state.UncleanElection, "has "+state.UncleanElection+" = true",
-		"After a failure, a replica that lacks records can become leader. Those records are then lost."+howToTurnOff("unclean_election"))
+		"After a failure, a replica that lacks records can become leader. Those records are then lost."+howToTurnOff("unclean_leader_election"))
 }
 
-func howToTurnOff(policy string) string {
-	return fmt.Sprintf("\nTo turn off this check: builtin_policies { %s = false }", policy)
+func howToTurnOff(code string) string {
+	return fmt.Sprintf("\nTo turn off this warning: ignore_warning %q {}", code)
 }
 
 // isTestTopic reports whether a topic's name has test among its words.

@@ -1,6 +1,7 @@
 package findings_test
 
 import (
+	"slices"
 	"testing"
 
 	"ballast/config"
@@ -8,8 +9,6 @@ import (
 	"ballast/findings"
 	"ballast/state"
 )
-
-var allChecks = config.BuiltinPolicies{FewReplicas: true, NoSpareReplica: true, UncleanElection: true}
 
 // weaknesses returns the findings about a new topic.
 func weaknesses(d *config.Desired, s *state.Snapshot) []findings.Finding { return planned(d, lab(), s) }
@@ -32,8 +31,10 @@ func TestWeakTopics(t *testing.T) {
 		"test inside a word": {topic("latest", "", ids{1}), "few_replicas", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, each(weaknesses(&config.Desired{Builtin: allChecks}, lab(test.topic)), code), test.on)
-			equal(t, each(weaknesses(&config.Desired{}, lab(test.topic)), code), test.whenOff)
+			equal(t, each(weaknesses(&config.Desired{}, lab(test.topic)), code), test.on)
+			off := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{"few_replicas": nil, "min_isr_equals_rf": {"a"}, "unclean_leader_election": nil}}
+			left := slices.DeleteFunc(findings.Diagnose(off, lab(test.topic)), func(f findings.Finding) bool { return f.Topic() == "" })
+			equal(t, each(left, code), test.whenOff)
 		})
 	}
 }
@@ -41,24 +42,16 @@ func TestWeakTopics(t *testing.T) {
 func TestAWeaknessPointsToItsAttributeAndItsSwitch(t *testing.T) {
 	lines := map[string]diag.Source{"replication_factor": line(2), "config.min.insync.replicas": line(3), "config.unclean.leader.election.enable": line(4)}
 	s := lab(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1, 2}))
-	for code, test := range map[string]struct {
-		check  config.BuiltinPolicies
-		line   int
-		detail string
-	}{
-		"few_replicas":            {config.BuiltinPolicies{FewReplicas: true}, 2, "leaves a single copy.\nTo turn off this check: builtin_policies { few_replicas = false }"},
-		"min_isr_equals_rf":       {config.BuiltinPolicies{NoSpareReplica: true}, 3, "no_spare_replica = false"},
-		"unclean_leader_election": {config.BuiltinPolicies{UncleanElection: true}, 4, "unclean_election = false"},
-	} {
-		d := &config.Desired{Builtin: test.check, Topics: []config.Topic{{Name: "a", Source: line(1), Lines: lines}}}
+	d := &config.Desired{Topics: []config.Topic{{Name: "a", Source: line(1), Lines: lines}}}
+	for code, at := range map[string]int{"few_replicas": 2, "min_isr_equals_rf": 3, "unclean_leader_election": 4} {
 		f := only(t, code, weaknesses(d, s))
-		points(t, f, findings.Risky, "topic.a", line(test.line))
-		expect(t, f.Detail, test.detail)
+		points(t, f, findings.Risky, "topic.a", line(at))
+		expect(t, f.Detail, "\nTo turn off this warning: ignore_warning \""+code+"\" {}")
 	}
 }
 
 func TestAPlanShowsOnlyTheTopicsThatGetWeaker(t *testing.T) {
-	d := &config.Desired{Builtin: allChecks}
+	d := &config.Desired{}
 	one, two := topic("a", "", ids{1}), topic("a", "", ids{1, 2})
 	expect(t, shown(d, lab(one), lab(two)))
 	f := only(t, "few_replicas", planned(d, lab(one), lab(one, topic("b", "", ids{2}))))
@@ -69,7 +62,7 @@ func TestAPlanShowsOnlyTheTopicsThatGetWeaker(t *testing.T) {
 
 func TestTopicsOfOthersAreWeakOnlyIfTheyAreDeclared(t *testing.T) {
 	s := lab(topic("expected", "", ids{1}), topic("journal", "", ids{1}), topic("stray", "", ids{1}))
-	d := &config.Desired{Builtin: allChecks, Journal: config.Journal{Topic: "journal"}, Unmanaged: config.Unmanaged{Expected: []string{"exp*"}}}
+	d := &config.Desired{Journal: config.Journal{Topic: "journal"}, Unmanaged: config.Unmanaged{Expected: []string{"exp*"}}}
 	equal(t, each(weaknesses(d, s), address), "topic.stray")
 	d.Topics = []config.Topic{{Name: "expected"}, {Name: "journal"}}
 	equal(t, each(weaknesses(d, s), address), "topic.expected; topic.journal; topic.stray")
@@ -78,7 +71,7 @@ func TestTopicsOfOthersAreWeakOnlyIfTheyAreDeclared(t *testing.T) {
 func TestUnknownReplicasAreNotTooFew(t *testing.T) {
 	s := lab(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1}))
 	s.NotOffered.Replicas = true
-	equal(t, each(weaknesses(&config.Desired{Builtin: allChecks}, s), code), "unclean_leader_election")
+	equal(t, each(weaknesses(&config.Desired{}, s), code), "unclean_leader_election")
 }
 
 func TestFewerReplicasThanTheMinISRStopWritesOnlyOnOldKafka(t *testing.T) {
@@ -105,5 +98,5 @@ func TestANewTopicInheritsFromTheLiveClusterUnlessItsConfigsAreUnknown(t *testin
 	after := lab(topic("b", "", ids{1}))
 	expect(t, shown(&config.Desired{}, lab(old), after), "min.insync.replicas is 2")
 	after.Topics[0].Config = nil
-	expect(t, shown(&config.Desired{}, lab(old), after))
+	expect(t, each(besidesWeakTopics(planned(&config.Desired{}, lab(old), after)), summary))
 }

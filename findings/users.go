@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -18,6 +18,10 @@ type Users struct {
 	// Groups are the consumer groups with committed offsets, the furthest behind first. It is nil
 	// if none is listed and some are unknown.
 	Groups []Group
+
+	// Usage.Of sets the other fields.
+	Writers, Readers []string             // principals whose ACLs name the topic or a prefix of it, sorted
+	Streams          []StreamsApplication // those that have the topic as an input
 }
 
 // Group is a consumer group of a topic.
@@ -40,7 +44,7 @@ func UsersOf(t *state.Topic) Users {
 			continue
 		}
 		for group, at := range p.Offsets.Committed {
-			lags[group] += max(0, p.Offsets.Latest-max(at, p.Offsets.Earliest))
+			lags[group] += p.Offsets.Lag(at)
 		}
 	}
 	if groupsKnown {
@@ -61,99 +65,101 @@ func sumOf(a, b state.Rate) state.Rate {
 	}
 }
 
-// Permissions answers who can use a topic.
+// mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown.
+func (u Users) mayBeWritten(t *state.Topic) bool {
+	hasRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
+	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (!u.Writes.Known && hasRecords)
+}
+
+// signs returns a sentence for each sign that a topic is used, or "".
+func (u Users) signs() string { return joinSentences(u.producerSigns(), u.consumerSigns()) }
+
+func (u Users) producerSigns() string {
+	return joinSentences(
+		sentenceIf(u.Writes.BytesPerSecond > 0, "Producers write %s/s.", phrase.Bytes(u.Writes.BytesPerSecond)),
+		sentenceIf(len(u.Writers) > 0, "Allowed to write: %s.", phrase.List("%q", u.Writers)))
+}
+
+func (u Users) consumerSigns() string {
+	streams := lists.Map(u.Streams, func(app StreamsApplication) string { return app.ID })
+	var connectors []string
+	for _, g := range u.Groups {
+		if name, isSink := strings.CutPrefix(g.Name, "connect-"); isSink {
+			connectors = append(connectors, name)
+		}
+	}
+	return joinSentences(
+		sentenceIf(u.Reads.BytesPerSecond > 0, "Consumers read %s/s.", phrase.Bytes(u.Reads.BytesPerSecond)),
+		groupSentence(u.Groups),
+		sentenceIf(len(streams) > 0, "Kafka Streams applications, guessed from names: %s.", phrase.List("%q", streams)),
+		sentenceIf(len(connectors) > 0, "Sink connectors, guessed from names: %s.", phrase.List("%q", connectors)),
+		sentenceIf(len(u.Readers) > 0, "Allowed to read: %s.", phrase.List("%q", u.Readers)))
+}
+
+// groupSentence names the first groups with their lags. It returns "" if there are none.
+func groupSentence(groups []Group) string {
+	return sentenceIf(len(groups) > 0, "Consumer groups: %s.", phrase.Fold(groups, 5, func(g Group) string {
+		return fmt.Sprintf("%q (%s behind)", g.Name, phrase.Count(int(g.Lag), "record"))
+	}))
+}
+
+// Permissions answers who can use a topic or a group. Super users need no ACL, so it does not know them.
 type Permissions struct {
-	byName map[string][]state.ACL // rules for one topic
-	broad  []state.ACL            // rules with a prefix or a wildcard
+	byResource map[state.Resource][]state.ACL
 }
 
 // NewPermissions indexes ACLs in any order.
 func NewPermissions(acls []state.ACL) *Permissions {
-	p := &Permissions{byName: map[string][]state.ACL{}}
+	p := &Permissions{byResource: map[state.Resource][]state.ACL{}}
 	for _, acl := range acls {
-		switch _, isPrefix := acl.Prefix(); {
-		case acl.Kind != state.OnTopic:
-		case isPrefix:
-			p.broad = append(p.broad, acl)
-		default:
-			p.byName[acl.Name] = append(p.byName[acl.Name], acl)
-		}
+		p.byResource[acl.Resource] = append(p.byResource[acl.Resource], acl)
 	}
 	return p
 }
 
 // Allowed returns the principals that ACLs allow an operation on a topic from some host, sorted.
-// Super users need no ACL, so they are missing.
 func (p *Permissions) Allowed(op state.Operation, topic string) []string {
-	resource := state.Resource{Kind: state.OnTopic, Name: topic}
-	acls := slices.Clone(p.byName[topic])
-	for _, acl := range p.broad {
-		if acl.Covers(resource) {
-			acls = append(acls, acl)
-		}
-	}
-	principals := []string{}
-	for _, acl := range acls {
-		use := state.ACL{Principal: acl.Principal, Resource: resource, Operation: op, Host: acl.Host}
-		if acl.Allows(op, resource) && !slices.ContainsFunc(acls, func(other state.ACL) bool { return denies(other, use) }) {
-			principals = append(principals, acl.Principal)
-		}
-	}
-	slices.Sort(principals)
-	return slices.Compact(principals)
+	return state.NotNil(slices.Sorted(maps.Keys(p.named(op, state.Resource{Kind: state.OnTopic, Name: topic}))))
 }
 
-// DeclaredACLs returns the ACLs of all principal blocks.
-func DeclaredACLs(d *config.Desired) (acls []state.ACL) {
-	for i := range d.Principals {
-		acls = append(acls, d.Principals[i].ACLs...)
+// rulesOn returns the ACLs that apply to one resource.
+func (p *Permissions) rulesOn(r state.Resource) []state.ACL {
+	acls := slices.Concat(p.byResource[r], p.byResource[state.Resource{Kind: r.Kind, Name: state.Wildcard}])
+	for end := range len(r.Name) {
+		acls = append(acls, p.byResource[state.Resource{Kind: r.Kind, Name: r.Name[:end+1], Prefixed: true}]...)
 	}
 	return acls
 }
 
-// topicsInUse names the users of each topic that is deleted or gets more partitions.
-func topicsInUse(c *cluster) (found []Finding) {
-	var declared *Permissions
-	for i := range c.live.Topics {
-		was := &c.live.Topics[i]
-		now := c.snapshot.Topic(was.Name)
-		if now != nil && len(now.Partitions) == len(was.Partitions) {
-			continue
-		}
-		if declared == nil {
-			declared = NewPermissions(DeclaredACLs(c.config))
-		}
-		uses := usesOf(was, declared)
-		switch {
-		case len(uses) == 0:
-		case now == nil:
-			found = append(found, *c.aboutTopic("deleted_topic_in_use", was.Name, "", "will be deleted, but is in use",
-				strings.Join(uses, " ")+" Stop or move these clients first."))
-		default:
-			found = append(found, *c.aboutTopic("grown_topic_in_use", was.Name, "partitions", "gets more partitions while it is in use",
-				strings.Join(uses, " ")))
+// named has an entry for each principal that is allowed an operation on a resource. It is false if only
+// the wildcard allows it, which is no sign that the principal uses the resource.
+func (p *Permissions) named(op state.Operation, r state.Resource) map[string]bool {
+	acls := p.rulesOn(r)
+	principals := map[string]bool{}
+	for _, acl := range acls {
+		if takesEffect(acl, acl.Principal, op, r, acls) {
+			principals[acl.Principal] = principals[acl.Principal] || acl.Name != state.Wildcard
 		}
 	}
-	return found
+	return principals
 }
 
-// usesOf returns a sentence for each sign that a topic is used.
-func usesOf(t *state.Topic, declared *Permissions) (sentences []string) {
-	add := func(shown bool, format string, args ...any) {
-		if shown {
-			sentences = append(sentences, fmt.Sprintf(format, args...))
-		}
-	}
-	u := UsersOf(t)
-	groups := phrase.Fold(u.Groups, 5, func(g Group) string {
-		return fmt.Sprintf("%q (%s behind)", g.Name, phrase.Count(int(g.Lag), "record"))
+// namedPrincipals returns the principals that more than the wildcard allows an operation on a resource, sorted.
+func (p *Permissions) namedPrincipals(op state.Operation, r state.Resource) []string {
+	named := p.named(op, r)
+	return lists.Filter(slices.Sorted(maps.Keys(named)), func(principal string) bool { return named[principal] })
+}
+
+// allows reports whether a principal is allowed an operation on a resource, by its own ACLs or those of all users.
+func (p *Permissions) allows(principal string, op state.Operation, r state.Resource) bool {
+	acls := p.rulesOn(r)
+	return slices.ContainsFunc(acls, func(acl state.ACL) bool {
+		return (acl.Principal == principal || acl.Principal == state.AnyUser) && takesEffect(acl, principal, op, r, acls)
 	})
-	writers := declared.Allowed(state.OpWrite, t.Name)
-	readers := declared.Allowed(state.OpRead, t.Name)
-	add(u.Writes.BytesPerSecond > 0, "Producers write %s/s.", phrase.Bytes(u.Writes.BytesPerSecond))
-	add(u.Reads.BytesPerSecond > 0, "Consumers read %s/s.", phrase.Bytes(u.Reads.BytesPerSecond))
-	add(len(u.Groups) > 0, "Consumer groups: %s.", groups)
-	add(len(writers) > 0, "Declared writers: %s.", phrase.List("%q", writers))
-	add(len(readers) > 0, "Declared readers: %s.", phrase.List("%q", readers))
-	return sentences
+}
+
+// takesEffect reports whether a rule allows an operation on a resource, and no other one denies it to a principal.
+func takesEffect(rule state.ACL, principal string, op state.Operation, r state.Resource, others []state.ACL) bool {
+	use := state.ACL{Principal: principal, Resource: r, Operation: op, Host: rule.Host}
+	return rule.Allows(op, r) && !slices.ContainsFunc(others, func(other state.ACL) bool { return denies(other, use) })
 }

@@ -88,12 +88,12 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 		{p: state.Partition{ReadRate: state.KnownRate(1)}, want: "Consumers read 1 B/s."},
 		{p: committed(0, 1, map[string]int64{"g": 1}), want: `Consumer groups: "g"` + behind + "."},
 		{p: committed(0, 1, six), want: `Consumer groups: "e" (1 record behind), "a"` + behind + `, "b"` + behind + `, "c"` + behind + `, "d"` + behind + " and 1 more."},
-		{acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Declared writers: "User:w".`},
-		{acls: []state.ACL{acl("User:r", state.OpRead, "a")}, want: `Declared readers: "User:r".`},
-		{acls: []state.ACL{acl("User:r", state.OpRead, "a"), acl("User:s", state.OpRead, "a")}, want: `Declared readers: "User:r", "User:s".`},
+		{acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Allowed to write: "User:w".`},
+		{acls: []state.ACL{acl("User:r", state.OpRead, "a")}, want: `Allowed to read: "User:r".`},
+		{acls: []state.ACL{acl("User:r", state.OpRead, "a"), acl("User:s", state.OpRead, "a")}, want: `Allowed to read: "User:r", "User:s".`},
 	} {
 		d := granting(config.Desired{Absent: []config.AbsentTopic{{Name: "a", Source: line(7)}, {Name: "b", Source: line(8)}}}, test.acls...)
-		f := only(t, "deleted_topic_in_use", planned(d, lab(holding("", test.p)), lab()))
+		f := only(t, "deleted_topic_in_use", changed(d, lab(holding("", test.p)), lab(), deletion))
 		points(t, f, findings.Risky, "topic.a", line(7))
 		equal(t, f.Detail, test.want+" Stop or move these clients first.")
 	}
@@ -104,7 +104,7 @@ func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
 	before := lab(written(topic("a", "", list), 5), topic("b", "", list), written(topic("c", "", list), 7))
 	after := lab(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
 	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
-	f := only(t, "grown_topic_in_use", planned(d, before, after))
+	f := only(t, "grown_topic_in_use", changed(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
 	points(t, f, findings.Risky, "topic.c", line(2))
 	equal(t, f.Detail, "Producers write 7 B/s.")
 }

@@ -2,12 +2,9 @@ package planner
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"ballast/config"
-	"ballast/config/diag"
-	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -42,46 +39,6 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 	}
 	for _, lockout := range plans.Lockouts(p, s) {
 		r.fail("locks_out_ballast", "", lockout.Change.Source, "This plan would lock ballast out", lockout.Why+". "+plans.LockoutAdvice)
-	}
-	warnOfFirstACLs(p.Access, s, r)
-	warnOfRemainingAccess(p.Access, s, r)
-}
-
-// warnOfFirstACLs names the existing resources that get their first ACL.
-func warnOfFirstACLs(changes []plans.AccessChange, s *state.Snapshot, r *diagnostics) {
-	unprotected := plans.FindUnprotected(s)
-	grants, _ := plans.ChangedACLs(changes)
-	names := map[string]bool{}
-	for _, acl := range grants {
-		for _, resource := range unprotected.Within(acl.Resource) {
-			names[resource.Words()] = true
-		}
-	}
-	if len(names) > 0 {
-		r.warn("first_acl", "", diag.Source{},
-			"This plan adds the first ACL to "+phrase.List("%s", slices.Sorted(maps.Keys(names))),
-			"If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, "+
-				"also ballast. Declare every principal that needs access.")
-	}
-}
-
-// warnOfRemainingAccess names revocations without effect, because another ACL allows the same.
-func warnOfRemainingAccess(changes []plans.AccessChange, s *state.Snapshot, r *diagnostics) {
-	_, revocations := plans.ChangedACLs(changes)
-	staying := map[string][]state.ACL{}
-	for _, acl := range state.ACLsWithout(s.ACLs(), revocations) {
-		staying[acl.Principal] = append(staying[acl.Principal], acl)
-	}
-	for _, c := range changes {
-		others := slices.Concat(staying[c.Principal], staying[state.AnyUser])
-		for _, revoked := range c.Revocations {
-			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
-			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
-				r.warnAbout(plans.AccessAddress(c.Grantee), "access_remains", c.Source,
-					fmt.Sprintf("Principal %q keeps %s through another ACL", c.Principal, revoked),
-					fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]))
-			}
-		}
 	}
 }
 

@@ -62,7 +62,8 @@ func want(name string, partitions, rf int, pairs ...string) config.Topic {
 }
 
 func desired(topics ...config.Topic) *config.Desired {
-	return &config.Desired{Apply: config.DefaultApply(), Topics: topics, Files: []string{"main.hcl"}}
+	weakTopics := config.IgnoredWarnings{"few_replicas": nil, "min_isr_equals_rf": nil, "unclean_leader_election": nil, "broker_load": nil}
+	return &config.Desired{Apply: config.DefaultApply(), Topics: topics, Files: []string{"main.hcl"}, IgnoredWarnings: weakTopics}
 }
 
 func drain(d *config.Desired, ids ...state.BrokerID) *config.Desired {
@@ -126,7 +127,9 @@ func unchanged(t *testing.T, p *plans.Plan, name string) {
 func riskCodes(c plans.Change) string {
 	var out []string
 	for _, r := range c.Risks {
-		out = append(out, r.Code)
+		if !r.Ignored {
+			out = append(out, r.Code)
+		}
 	}
 	return strings.Join(out, " ")
 }

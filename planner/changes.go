@@ -41,7 +41,6 @@ func changes(c *clusterModel, topics []*topicModel) []plans.Change {
 		if t.want != nil {
 			t.change.Rules = placementRules(c.config, t.want)
 		}
-		t.change.Risks = risksOf(c, t)
 	}
 	return out
 }
@@ -147,8 +146,7 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 	return out
 }
 
-// minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies,
-// and adds that to the risks of their changes.
+// minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies.
 func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.MinISRHold) {
 	for _, t := range topics {
 		if t.change == nil || t.live == nil {
@@ -156,7 +154,6 @@ func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.MinISRHol
 		}
 		if h := plans.MinISRHoldFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
 			holds = append(holds, *h)
-			t.change.Risks = append(t.change.Risks, h.Risk())
 		}
 	}
 	return holds

@@ -171,7 +171,7 @@ func TestRisks(t *testing.T) {
 		{"compacted", with(topic("t", on(1)), "cleanup.policy", "compact"), want("t", 2, 1, "cleanup.policy", "compact"), "keys_remapped"},
 		{"retention", topic("t", on(1)), want("t", 1, 1, "retention.ms", "5"), "retention_lowered"},
 		{"retention raised", topic("t", on(1)), want("t", 1, 1, "retention.ms", "-1"), ""},
-		{"compaction", topic("t", on(1)), want("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact"},
+		{"compaction", topic("t", on(1)), want("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact keyless_records_refused"},
 		{"deletion", with(topic("t", on(1)), "cleanup.policy", "compact"), want("t", 1, 1, "cleanup.policy", "delete"), "cleanup_policy_delete"},
 		{"unclean", topic("t", on(1)), want("t", 1, 1, "unclean.leader.election.enable", "true"), "unclean_leader_election"},
 		{"min ISR is RF", topic("t", on(1, 2)), want("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf"},
@@ -181,8 +181,8 @@ func TestRisks(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			d := withBuiltinPolicies(desired(test.want))
-			d.Builtin.FewReplicas = false
+			d := withAllWarnings(desired(test.want))
+			d.IgnoredWarnings = config.IgnoredWarnings{"few_replicas": nil}
 			p := planOf(d, cluster(3, 0, test.live))
 			noErrors(t, p)
 			if got := riskCodes(change(t, p, "t")); got != test.risk {

@@ -1,14 +1,18 @@
 package planner
 
 import (
+	"slices"
+
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// addFindings warns of what the plan makes worse, and of what is broken in its scope. A finding about
-// a topic that changes is one of its risks, too, so that policies see it.
+// addFindings warns of what the plan does and makes worse, and of what is broken in its scope. A finding
+// about a topic that changes is one of its risks, so that policies see it.
 func addFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	changes := map[plans.Address]*plans.Change{}
 	for i := range p.Changes {
@@ -20,16 +24,50 @@ func addFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot, r *diagn
 		Live:    c.snapshot,
 		Without: newReplay(c.snapshot, c.topology).snapshot(),
 		With:    withAccess(after, p.Access),
+		Plan:    p,
 		InScope: func(a plans.Address) bool {
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
 	}
 	for _, f := range findings.Compare(c.declared, effect) {
-		r.list = append(r.list, f.Warning())
-		if change := changes[f.Address]; change != nil {
-			change.Risks = append(change.Risks, plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: f.Summary + ". " + f.Detail})
+		if f.Kind != findings.Consequence {
+			r.list = append(r.list, f.Warning())
+		}
+		if change := changes[plans.TopicAddress(f.Topic())]; change != nil {
+			change.Risks = append(change.Risks, f.Risk())
 		}
 	}
+}
+
+// ignoreWarnings hides the warnings that the configuration turns off. Their codes stay in the plan, for policies.
+func ignoreWarnings(ignored config.IgnoredWarnings, p *plans.Plan, r *diagnostics) {
+	r.list = slices.DeleteFunc(r.list, func(d diag.Diagnostic) bool {
+		isIgnored := d.Severity == diag.SeverityWarning && ignored.Has(d.Code, d.Topic)
+		if isIgnored {
+			p.IgnoredWarnings = append(p.IgnoredWarnings, d.Code)
+		}
+		return isIgnored
+	})
+	p.IgnoredWarnings = lists.SortedUnique(p.IgnoredWarnings)
+	for _, change := range p.Changes {
+		for i := range change.Risks {
+			change.Risks[i].Ignored = ignored.Has(change.Risks[i].Code, change.Topic)
+		}
+	}
+}
+
+// riskCodesOf returns the codes of all warnings of a plan about the cluster or its changes, sorted.
+func riskCodesOf(p *plans.Plan, diagnostics []diag.Diagnostic) []string {
+	codes := lists.Set(p.IgnoredWarnings)
+	for i := range diagnostics {
+		codes[diagnostics[i].Code] = true
+	}
+	for i := range p.Changes {
+		for _, risk := range p.Changes[i].Risks {
+			codes[risk.Code] = true
+		}
+	}
+	return lists.Filter(diag.WarningCodes(), func(code string) bool { return codes[code] })
 }
 
 // withAccess returns a snapshot with some changes of its ACLs. If it has none, they stay unknown.

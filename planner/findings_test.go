@@ -15,8 +15,8 @@ import (
 	"ballast/state"
 )
 
-func withBuiltinPolicies(d *config.Desired) *config.Desired {
-	d.Builtin = config.BuiltinPolicies{FewReplicas: true, NoSpareReplica: true, UncleanElection: true, BrokerLoad: true}
+func withAllWarnings(d *config.Desired) *config.Desired {
+	d.IgnoredWarnings = nil
 	return d
 }
 
@@ -29,7 +29,7 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 			p.Adding, p.Removing = nil, nil // plans are compared with the state after these moves
 			p.WriteRate = state.KnownRate(rapid.Int64Range(0, 1).Draw(t, "rate"))
 		}
-		d := withBuiltinPolicies(drawDesired(t, s))
+		d := withAllWarnings(drawDesired(t, s))
 		p := planOf(d, s)
 		for _, f := range findings.Diagnose(d, s) {
 			if f.Kind == findings.Broken || f.Kind == findings.Ineffective {

@@ -20,7 +20,7 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 		p.Summary = summarize(p, topics)
 		p.Bound = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
-		addHostedWarnings(c, topics, p, r)
+		warnUnread(c, topics, p, r)
 		addFindings(c, p, after, r)
 		judge(c, topics, p, after, o, r)
 	}

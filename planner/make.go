@@ -206,6 +206,9 @@ func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
+	if desired != nil {
+		ignoreWarnings(desired.IgnoredWarnings, p, r)
+	}
 	slices.SortStableFunc(r.list, func(a, b diag.Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
 	})

@@ -27,5 +27,5 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 			topics = append(topics, &topicModel{name: change.Topic, live: s.Topic(change.Topic), want: want, change: change})
 		}
 	}
-	return evaluatePolicies(c, topics, p, replayed.snapshot())
+	return evaluatePolicies(c, topics, p, p.Diagnostics, replayed.snapshot())
 }

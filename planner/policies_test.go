@@ -145,7 +145,7 @@ policy "every second" {
 	}
 }
 
-func TestBuiltinPoliciesWarnAndCanBeSwitchedOff(t *testing.T) {
+func TestWarningsAboutWeakTopicsCanBeTurnedOff(t *testing.T) {
 	const topics = `
 defaults {
   partitions         = 1
@@ -163,7 +163,7 @@ topic "a-test" {}
 		noErrors(t, p)
 		var out []string
 		for _, x := range p.Diagnostics {
-			if strings.Contains(x.Detail, "builtin_policies") {
+			if strings.Contains(x.Detail, "ignore_warning") {
 				out = append(out, x.Topic+": "+x.Summary)
 			}
 		}
@@ -173,7 +173,11 @@ topic "a-test" {}
 	if got := said(topics); got != want {
 		t.Errorf("%s", got)
 	}
-	if got := said(topics + "builtin_policies {\n few_replicas = false\n no_spare_replica = false\n unclean_election = false\n}"); got != "" {
+	if got := said(topics + `
+ignore_warning "few_replicas" {}
+ignore_warning "min_isr_equals_rf" { topics = "b" }
+ignore_warning "unclean_leader_election" {}
+`); got != "" {
 		t.Errorf("%s", got)
 	}
 	s.Brokers = s.Brokers[:2]

@@ -19,7 +19,6 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
 		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
 	})
-	r.list = append(r.list, evaluatePolicies(c, topics, p, after)...)
 	warnUnusedPolicies(c.config, r)
 	for _, t := range topics {
 		losesData := t.change != nil && t.change.LosesData()
@@ -29,11 +28,14 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 				"Remove the line. Otherwise a later change can delete records without new consent.")
 		}
 	}
+	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
 }
 
 // evaluatePolicies returns the diagnostics of all policies for a plan and some of its topics.
-func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot) (out []diag.Diagnostic) {
+// warnings are the plan's diagnostics so far.
+func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
+	totals.Risks = riskCodesOf(p, warnings)
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
 			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)

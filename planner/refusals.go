@@ -68,6 +68,16 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
 			conflict.Advice)
 	}
+	// Only the complete list of keys shows the release. Without it, the brokers have the last word.
+	keys := c.snapshot.TopicConfigKeys
+	for _, k := range changes {
+		info, exists := topicconfig.KnownKey(k.Name)
+		if value, isSet := t.want.Config[k.Name]; exists && isSet && topicconfig.NeedsKafka3(k.Name, value) &&
+			keys != nil && !slices.ContainsFunc(keys, topicconfig.IsRemovedKey) {
+			t.reject("invalid_config_value", t.source("config."+k.Name), fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
+				fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
+		}
+	}
 	lacksTiering := func(b state.Broker) bool { return b.Config[state.TieredStorageConfig].Value == "false" }
 	if configs.After.Is(state.RemoteStorage, true) && slices.ContainsFunc(c.snapshot.Brokers, lacksTiering) {
 		t.reject("config_conflict", t.source("config."+state.RemoteStorage),

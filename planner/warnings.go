@@ -6,7 +6,6 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/findings"
 	"ballast/internal/lists"
@@ -19,7 +18,6 @@ import (
 // fulfil. To add one, write a function and add it to the list.
 var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics){
 	warnNewPartitionFactor,
-	warnSinglePartition,
 	warnIncompleteDrains,
 	warnStayingPartitions,
 	warnLeaderPlaces,
@@ -42,12 +40,6 @@ func addWarnings(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	}
 }
 
-// addHostedWarnings is All for a cluster that places replicas itself.
-func addHostedWarnings(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
-	warnSinglePartition(c, topics, p, r)
-	warnUnread(c, topics, p, r)
-}
-
 // warnNewPartitionFactor warns if new partitions get another replication factor than most
 // existing ones.
 func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
@@ -66,9 +58,12 @@ func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan
 
 // warnUnread warns of the parts of the snapshot that could not be read and can matter to the plan.
 func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics) {
-	needsOffsets := c.config.Balance.Uses(config.ByNetwork) || slices.ContainsFunc(p.Changes, func(change plans.Change) bool {
-		return change.Action == plans.Delete || (change.Action == plans.Update && change.Partitions != nil)
+	revokes := slices.ContainsFunc(p.Access, func(a plans.AccessChange) bool {
+		_, denials := plans.SplitDenials(a.Grants)
+		return len(a.Revocations)+len(denials) > 0
 	})
+	needsOffsets := c.config.Balance.Uses(config.ByNetwork) || revokes ||
+		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return findings.NeedsGroups(&change) })
 	unread := lists.Filter(c.snapshot.UnexpectedUnread(), func(u state.Unread) bool {
 		switch u.What {
 		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas, state.PartACLs:
@@ -185,21 +180,6 @@ func warnExistingThrottles(c *clusterModel, _ []*topicModel, p *plans.Plan, r *d
 				"Afterwards it removes those that an earlier apply has left, and restores the others. "+
 				"With throttle = \"none\" they stay, and the estimate counts with them. "+
 				"`ballast throttle clear` removes what is left over.")
-	}
-}
-
-// warnSinglePartition points to the line that gives a topic more than the one partition
-// that its owner needs. That line is often in defaults.
-func warnSinglePartition(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
-	for _, t := range topics {
-		if t.change == nil || t.change.Partitions == nil || t.change.Partitions.After <= 1 {
-			continue
-		}
-		if kind, _ := specialtopics.Of(t.name); kind != nil && kind.SinglePartition {
-			r.warn("single_partition", t.name, t.source("partitions"),
-				fmt.Sprintf("Topic %q needs exactly one partition if it belongs to %s", t.name, kind.Owner),
-				"Declare partitions = 1 in its block.")
-		}
 	}
 }
 

@@ -114,6 +114,7 @@ type Risk struct {
 	Code     string        `json:"code"`
 	Severity diag.Severity `json:"severity"`
 	Message  string        `json:"message"`
+	Ignored  bool          `json:"ignored,omitempty"` // the configuration turns it off, so only policies see it
 }
 
 // Changed returns the change of a config by name, or nil.

@@ -1,11 +1,7 @@
 package plans
 
 import (
-	"fmt"
-
-	"ballast/config/diag"
 	"ballast/config/topicconfig"
-	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -51,19 +47,4 @@ func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
 		}
 	}
 	return &hold
-}
-
-// Risk returns what a reviewer should know about the hold.
-func (h MinISRHold) Risk() Risk {
-	risk := Risk{
-		Code:     "min_isr_held",
-		Severity: diag.SeverityWarning,
-		Message: fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies. "+
-			"Otherwise Kafka would refuse writes with acks=all until they end.", h.Value, h.Before),
-	}
-	if h.Weakened > 0 {
-		risk.Message += fmt.Sprintf(" This weakens %s with more replicas: meanwhile, writes need only %s in sync.",
-			phrase.Count(h.Weakened, "other partition"), phrase.Count(h.Value, "replica"))
-	}
-	return risk
 }

@@ -48,8 +48,10 @@ type Plan struct {
 	Apply       config.Apply      `json:"apply"`
 	Journal     config.Journal    `json:"journal"`
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
-	Bound       Bound             `json:"bound"`    // what the plan read, for staleness
-	Checksum    string            `json:"checksum"` // over the whole document, see codec.go
+	// IgnoredWarnings has the codes of the warnings that the configuration has removed from Diagnostics, sorted.
+	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
+	Bound           Bound    `json:"bound"`    // what the plan read, for staleness
+	Checksum        string   `json:"checksum"` // over the whole document, see codec.go
 }
 
 // Cluster is the cluster that the plan was made from.

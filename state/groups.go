@@ -38,7 +38,7 @@ type Group struct {
 }
 
 // GroupMember is a member of a group. While a classic group rebalances, and for
-// groups other than consumers, only ID, InstanceID, ClientID and Host are known.
+// groups that read no topics, only ID, InstanceID, ClientID and Host are known.
 type GroupMember struct {
 	ID         string           `json:"id"`
 	InstanceID string           `json:"instance_id,omitempty"` // of a static member (KIP-345), else ""

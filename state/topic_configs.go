@@ -30,9 +30,10 @@ type TopicConfig struct {
 
 // ValidValues are the values that Kafka accepts, if not all of the type.
 type ValidValues struct {
-	Words    []string // of a string, or of the items of a list
-	Min, Max float64  // of a number, if they differ; Max can be infinite
-	Also     string   // a number outside of this range
+	Words      []string // of a string, or of the items of a list
+	Min, Max   float64  // of a number, if they differ; Max can be infinite
+	Also       string   // a number outside of this range
+	MinBefore4 float64  // the lower Min of releases before Kafka 4.0 (KIP-1030); 0 if it is the same
 }
 
 func words(valid ...string) ValidValues     { return ValidValues{Words: valid} }
@@ -73,7 +74,7 @@ var TopicConfigs = []TopicConfig{
 	{"remote.storage.enable", TypeBoolean, "false", "", ValidValues{}},
 	{"retention.bytes", TypeLong, "-1", "log.retention.bytes", ValidValues{}},
 	{"retention.ms", TypeLong, "604800000", "log.retention.ms", atLeast(-1)},
-	{"segment.bytes", TypeInt, "1073741824", "log.segment.bytes", atLeast(1048576)},
+	{"segment.bytes", TypeInt, "1073741824", "log.segment.bytes", ValidValues{Min: 1048576, Max: math.Inf(1), MinBefore4: 14}},
 	{"segment.index.bytes", TypeInt, "10485760", "log.index.size.max.bytes", atLeast(4)},
 	{"segment.jitter.ms", TypeLong, "0", "log.roll.jitter.ms", atLeast(0)},
 	{"segment.ms", TypeLong, "604800000", "log.roll.ms", atLeast(1)},

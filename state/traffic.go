@@ -74,6 +74,9 @@ type Positions struct {
 	Committed map[string]int64 `json:"committed,omitzero"` // by consumer group; nil if unknown
 }
 
+// Lag returns how many of the records on the leader's disk come after a committed offset.
+func (p *Positions) Lag(committed int64) int64 { return max(0, p.Latest-max(committed, p.Earliest)) }
+
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.
 func (t *Topic) Compacted() bool { return Compacts(t.Config[CleanupPolicy].Value) }
 

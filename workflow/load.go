@@ -20,7 +20,7 @@ import (
 func (ws *Workspace) Load() {
 	o := ws.Options.Config
 	if o.Blocks != nil { // findings need these blocks, but their errors must not stop it
-		o.Blocks = append([]string{"broker", "builtin_policies"}, o.Blocks...)
+		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
 	ws.Loaded = load(ws.Options.Dir, o)
 	if o.Blocks != nil && diag.HasErrors(ws.Loaded.Diagnostics) {

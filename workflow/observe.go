@@ -10,7 +10,9 @@ import (
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/internal/files"
+	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/plans"
 	"ballast/state"
@@ -140,18 +142,11 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 	return nil
 }
 
-// addGroups reads the consumer groups of the topics that are declared absent or with more partitions,
-// so that the plan can name them. If that fails, they are unread. The error is that of ctx.
+// addGroups reads the consumer groups of the topics whose clients a plan can affect, so that it can
+// name them. If that fails, they are unread. The error is that of ctx.
 func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) error {
-	affected := &state.Snapshot{} // shares its partitions with snap
-	for _, t := range snap.Topics {
-		want := d.Topic(t.Name)
-		grows := want != nil && want.Partitions > len(t.Partitions)
-		isAbsent := slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })
-		if (grows || isAbsent) && len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil {
-			affected.Topics = append(affected.Topics, t)
-		}
-	}
+	lacksOffsets := func(t state.Topic) bool { return len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil }
+	affected := &state.Snapshot{Topics: lists.Filter(findings.TopicsNeedingGroups(d, snap), lacksOffsets)} // shares its partitions with snap
 	if len(affected.Topics) == 0 {
 		return nil
 	}

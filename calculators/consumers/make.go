@@ -63,6 +63,9 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	g.Members = slices.SortedStableFunc(slices.Values(g.Members), CompareMembers)
 	for _, m := range g.Members {
 		m.Topics = state.NotNil(m.Topics)
+		if g.Type == state.StreamsGroup { // a task can have a number that one of its topics lacks
+			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil })
+		}
 		m.Assigned = state.NotNil(m.Assigned)
 		out.Members = append(out.Members, m)
 	}

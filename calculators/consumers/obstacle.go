@@ -11,7 +11,7 @@ import (
 func obstacle(g *state.Group) string {
 	switch {
 	case g.Type == state.ShareGroup:
-		return "This is a share group: all members read all partitions."
+		return "This is a share group: several members can read the same partition."
 	case g.Type == state.StreamsGroup:
 		return "This is a Kafka Streams group whose coordinator assigns tasks. ballast cannot predict them."
 	case g.ProtocolType == "connect":

@@ -21,7 +21,7 @@ var layers = map[string]string{
 	"internal/files":              "config/hclfile plans state",
 	"internal/benchmarks":         "",
 	"config":                      "config/hclfile config/internal config/habits state",
-	"config/importer":             "internal/files planner plans config config/hclfile config/internal state",
+	"config/importer":             "internal/files findings planner plans config config/hclfile config/internal state",
 	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
 	"findings":                    "plans config state",
 	"plans":                       "planner/schedule config state",

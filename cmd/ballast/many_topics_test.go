@@ -35,7 +35,7 @@ func requestsOfEmptyPlan(t *testing.T, n int) int {
 cluster "many" {
   bootstrap = [%q]
 }
-builtin_policies { few_replicas = false }
+ignore_warning "few_replicas" {}
 topic "all" {
   for_each           = toset([for i in range(%d) : format("t%%03d", i)])
   name               = each.value

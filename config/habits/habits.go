@@ -33,7 +33,7 @@ var habits = []struct {
 	{Name, `min_isr`, `Write min_insync_replicas = 2.`},
 	{Name, `retention|configs?|settings`, `Kafka's topic configs go into a map: config = { "retention.ms" = "7d" }`},
 	{Name, `policies`,
-		`Write one block per rule: policy "NAME" { … }. To turn off a built-in policy, use builtin_policies { … }.`},
+		`Write one block per rule: policy "NAME" { … }. To turn off a warning, use ignore_warning "CODE" {}.`},
 	{Name, `lifecycle|prevent_destroy`, `Remove it. ballast deletes a topic only if an absent_topic block names it.`},
 	{Name, `users?|kafka_user\w*|passwords?|scram\w*|credentials?`,
 		`ballast does not manage users and passwords, because Kafka cannot return them. Create them with kafka-configs. ` +

@@ -113,7 +113,7 @@ func drawCluster(t *rapid.T, label string) *state.Snapshot {
 			"retention.ms":        {"", "86400000", "604800000"},
 			"min.insync.replicas": {"", "1", "2"},
 			"cleanup.policy":      {"", "", "compact"},
-			"segment.bytes":       {"", "", "", "1073741824", "14"}, // Kafka 4 refuses the last one
+			"segment.bytes":       {"", "", "", "100000", "13"}, // Kafka 4 refuses the last two, and every release the last one
 			"confluent.x":         {"", "", "1"},
 		}
 		for _, key := range slices.Sorted(maps.Keys(choices)) {

@@ -74,7 +74,7 @@ func TestOnlyTheReplicationFactorBecomesADefault(t *testing.T) {
 	s := cluster(
 		liveTopic("a", zstd("retention.ms", "604800000", "leader.replication.throttled.replicas", "*"), even, even),
 		liveTopic("b", zstd("cleanup.policy", "compact,delete", "preallocate", "TRUE", "confluent.x", "1"), even, uneven),
-		liveTopic("c", zstd("min.insync.replicas", "5", "segment.bytes", "14"), even),
+		liveTopic("c", zstd("min.insync.replicas", "5", "segment.bytes", "13"), even),
 		liveTopic("d", map[string]string{"vendor.note": "say \"${hi}\""}, []state.BrokerID{1, 3}, even),
 		unread, internal,
 	)

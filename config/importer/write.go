@@ -11,9 +11,8 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/specialtopics"
+	"ballast/findings"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -117,12 +116,12 @@ func (im *importer) warnOfLateTeams() {
 func (im *importer) undeclaredTopics() (topics []*topic, expected []string) {
 	d, s, o := im.desired(), im.snapshot, im.options
 	declarationOf := im.declarer()
-	others := append(mirroredTopics(s), config.DefaultJournalTopic)
+	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		_, glob := specialtopics.Of(t.Name)
-		if i := slices.IndexFunc(others, func(g string) bool { return wildcard.Match(g, t.Name) }); i >= 0 {
-			glob = others[i]
+		glob := usage.ManagerOf(t.Name).Glob
+		if t.Name == config.DefaultJournalTopic {
+			glob = t.Name
 		}
 		switch {
 		case d.Mentions(t.Name) || !im.selects(t.Name):
@@ -138,18 +137,6 @@ func (im *importer) undeclaredTopics() (topics []*topic, expected []string) {
 	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
 	slices.Sort(expected)
 	return topics, slices.Compact(expected)
-}
-
-// mirroredTopics returns globs for the copies that MirrorMaker 2 keeps in line with other
-// clusters. Their names begin with the alias of their source, as its checkpoints do (KIP-382).
-func mirroredTopics(s *state.Snapshot) []string {
-	var globs []string
-	for i := range s.Topics {
-		if alias, ok := strings.CutSuffix(s.Topics[i].Name, ".checkpoints.internal"); ok {
-			globs = append(globs, alias+".*")
-		}
-	}
-	return globs
 }
 
 // hasTopicsOrDefaults reports whether a configuration has a defaults block, or a topic that a new one would change.

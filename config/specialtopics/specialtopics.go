@@ -1,6 +1,10 @@
 package specialtopics
 
-import "ballast/internal/wildcard"
+import (
+	"strings"
+
+	"ballast/internal/wildcard"
+)
 
 // Kind is a kind of topic in which Kafka, or a tool around it, keeps its own state.
 type Kind struct {
@@ -15,8 +19,11 @@ type Kind struct {
 	Compacted       bool // its cleanup.policy must be "compact" alone
 }
 
-// ownerKafka is the Owner of Kafka's internal topics.
-const ownerKafka = "Kafka"
+// The owners that other functions ask for.
+const (
+	ownerKafka   = "Kafka"
+	ownerStreams = "Kafka Streams"
+)
 
 // specialTopics are known by name. Kafka's own names are fixed, so harm to these topics is
 // an error. The others are only conventions, so harm to them is a warning.
@@ -54,11 +61,15 @@ var specialTopics = []Kind{
 		MorePartitions: "Schema Registry does not start if its topic has more than one partition.",
 		LostRecords:    "Schema Registry loses schemas, so consumers cannot decode the records that use them.",
 	}, {
-		Owner: "Kafka Streams", Globs: []string{"*-changelog"},
+		Owner: ownerStreams, Globs: []string{"*-changelog"},
 		MorePartitions: streamsPartitions,
 		LostRecords:    "The Kafka Streams application cannot restore its state store completely.",
 	}, {
-		Owner: "Kafka Streams", Globs: []string{"*-repartition", "*-subscription-registration-topic", "*-subscription-response-topic"},
+		Owner: ownerStreams, Globs: []string{
+			"*-repartition",
+			"*-subscription-registration-topic", "*-subscription-response-topic", // of foreign-key joins with a name
+			"*-SUBSCRIPTION-REGISTRATION-*-topic", "*-SUBSCRIPTION-RESPONSE-*-topic", // and of those without one
+		},
 		MorePartitions: streamsPartitions,
 		LostRecords:    "The Kafka Streams application loses records that it has not processed yet.",
 	},
@@ -100,4 +111,26 @@ func Of(name string) (kind *Kind, glob string) {
 func IsKafkasOwn(name string) bool {
 	kind, _ := Of(name)
 	return kind != nil && kind.Owner == ownerKafka
+}
+
+// IsOfStreams reports whether a topic has the name of an internal topic of Kafka Streams.
+func IsOfStreams(name string) bool {
+	kind, _ := Of(name)
+	return kind != nil && kind.Owner == ownerStreams
+}
+
+// MirrorAlias returns the alias of the source cluster if a topic is one that MirrorMaker 2 keeps in
+// a target cluster. Otherwise it returns "".
+func MirrorAlias(name string) string {
+	if alias, found := strings.CutSuffix(name, ".checkpoints.internal"); found {
+		return alias
+	}
+	if rest, isInternal := strings.CutSuffix(name, ".internal"); isInternal {
+		for _, prefix := range []string{"mm2-configs.", "mm2-offsets.", "mm2-status."} {
+			if alias, found := strings.CutPrefix(rest, prefix); found {
+				return alias
+			}
+		}
+	}
+	return ""
 }

@@ -65,6 +65,7 @@ var smallValues = map[string]struct {
 	"local.retention.ms":    {10_000, millisecondsHint},
 	"retention.bytes":       {1 << 20, bytesHint},
 	"local.retention.bytes": {1 << 20, bytesHint},
+	"segment.bytes":         {4096, "Most batches of records do not fit into a segment of %d bytes. A megabyte is \"1MiB\"."},
 	"max.message.bytes":     {1024, "Most batches of records have more than %d bytes. A megabyte is \"1MB\"."},
 }
 

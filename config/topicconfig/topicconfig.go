@@ -1,6 +1,7 @@
 package topicconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,7 +59,7 @@ func checkValid(key state.TopicConfig, value string) error {
 	}
 	n, err := strconv.ParseFloat(value, 64)
 	hasRange := valid.Min != valid.Max
-	outOfRange := err != nil || n < valid.Min || n > valid.Max
+	outOfRange := err != nil || n < cmp.Or(valid.MinBefore4, valid.Min) || n > valid.Max
 	if !hasRange || !outOfRange || value == valid.Also {
 		return nil
 	}
@@ -80,7 +81,7 @@ func SameValue(key, a, b string) bool {
 	return errA == nil && errB == nil && canonicalA == canonicalB
 }
 
-// CheckValue returns an error if Kafka would refuse the value of a topic config.
+// CheckValue returns an error if every release of Kafka would refuse the value of a topic config.
 // All values of an unknown key pass.
 func CheckValue(key, value string) error {
 	info, ok := kafkaKeys[key]
@@ -163,6 +164,12 @@ var removedKeys = []string{"message.downconversion.enable", "message.format.vers
 
 // IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
+
+// NeedsKafka3 reports whether only releases before Kafka 4.0 accept a valid config with this value.
+func NeedsKafka3(key, value string) bool {
+	valid := kafkaKeys[key].Valid
+	return IsRemovedKey(key) || (valid.MinBefore4 > 0 && float64(IntValue(value)) < valid.Min)
+}
 
 // IsVendorKey reports whether only a vendor's brokers have a config key.
 func IsVendorKey(key string) bool {

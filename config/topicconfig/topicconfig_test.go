@@ -37,7 +37,7 @@ func TestValuesAreAcceptedAsByKafka(t *testing.T) {
 	for _, row := range kafkaValues(t) {
 		key, value, taken := row[0], row[1], row[2] == "taken"
 		keys[key] = true
-		if err := CheckValue(key, value); (err == nil) != taken {
+		if err := CheckValue(key, value); (err == nil && !NeedsKafka3(key, value)) != taken {
 			t.Errorf("%s = %q: Kafka: %s, here: %v", key, value, row[2], err)
 		}
 		if taken && !SameValue(key, value, row[3]) {

@@ -34,7 +34,5 @@ policy "small plans" {
   error_message = "The plan copies ${plan.bytes_to_copy} bytes and deletes ${plan.topics_delete} topics. Use -target to split it."
 }
 
-# The policy "three copies" replaces this one.
-builtin_policies {
-  few_replicas = false
-}
+# The policy "three copies" replaces this warning.
+ignore_warning "few_replicas" {}

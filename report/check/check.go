@@ -61,6 +61,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
 	absent, empty := c.brokerFindings()
+	if d.IgnoredWarnings.Has(string(BrokerEmpty), "") {
+		empty = nil
+	}
 	needed, notNeeded := c.unreadFindings(unread)
 	reasons := slices.Concat(absent, c.quorumFindings(), needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {

@@ -2,14 +2,15 @@ package drift
 
 import (
 	"ballast/config"
+	"ballast/findings"
 	"ballast/internal/lists"
 	"ballast/internal/wildcard"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// UndeclaredTopic is a topic that the configuration neither declares nor expects. It is not
-// drift, since apply would not remove it.
+// UndeclaredTopic is a topic that the configuration neither declares nor expects, and that no
+// application manages. It is not drift, since apply would not remove it.
 type UndeclaredTopic struct {
 	Topic string `json:"topic"`
 	Team  string `json:"team,omitempty"`
@@ -37,9 +38,10 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 	globs, _ := d.ExpandTargets(targets) // the plan has the error
 	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
 	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
+	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		if isTargeted(plans.TopicAddress(t.Name)) && !d.Mentions(t.Name) && !d.Expects(t) {
+		if isTargeted(plans.TopicAddress(t.Name)) && !d.Mentions(t.Name) && !d.Expects(t) && usage.ManagerOf(t.Name).Name == "" {
 			r.Undeclared = append(r.Undeclared, UndeclaredTopic{Topic: t.Name, Team: d.TeamOf(t.Name)})
 		}
 	}

@@ -49,6 +49,8 @@ type Topic struct {
 	Groups         []findings.Group `json:"groups,omitzero"`
 	Writers        []string         `json:"writers,omitzero"` // principals that live ACLs allow
 	Readers        []string         `json:"readers,omitzero"`
+	// ManagedBy is the application that seems to manage the topic, by its name or its ACLs.
+	ManagedBy string `json:"managed_by,omitempty"`
 }
 
 // Team is the sum of a team's listed topics. Those of no team have the name "".
@@ -80,11 +82,13 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
 		permissions = findings.NewPermissions(a.ACLs)
 	}
+	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		if !o.selects(d, &s.Topics[i]) {
 			continue
 		}
 		t := describe(d, &s.Topics[i], permissions)
+		t.ManagedBy = usage.ManagerOf(t.Name).Name
 		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0
 		switch {
 		case o.Idle && isUsed:

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -56,7 +57,7 @@ func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.
 }
 
 // DescribeGroups reads groups and their members from their coordinators. A listing needs only
-// a name. Share and streams groups are returned as they were listed. The error of a group can
+// a name, except that share and streams groups also need their type. The error of a group can
 // be kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last error is that of ctx.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
 	mayExist := c.mayHaveGroups(ctx)
@@ -64,12 +65,9 @@ func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) 
 	errs := make([]error, len(list))
 	inParallel(len(list), func(i int) {
 		listing := list[i]
-		switch {
-		case listing.Type == state.ShareGroup || listing.Type == state.StreamsGroup:
-			out[i].GroupListing = listing
-		case !mayExist:
+		if !mayExist {
 			errs[i] = noSuchGroup(listing.Name)
-		default:
+		} else {
 			errs[i] = c.readFromCoordinator(ctx, listing.Name, func(from requester) (err error) {
 				out[i], err = c.describeGroup(ctx, from, listing)
 				return err
@@ -84,8 +82,14 @@ func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) 
 
 // describeGroup reads a group from its coordinator. One of unknown type is first tried as a classic one.
 func (c *Client) describeGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
-	if listing.Type == state.ConsumerGroup {
+	switch listing.Type {
+	case state.ConsumerGroup:
 		return describeConsumerGroup(ctx, from, listing.Name)
+	case state.ShareGroup:
+		return describeShareGroup(ctx, from, listing)
+	case state.StreamsGroup:
+		return describeStreamsGroup(ctx, from, listing)
+	case state.ClassicGroup:
 	}
 	group, err := readClassicGroup(ctx, from, listing.Name)
 	if err == nil {
@@ -124,6 +128,68 @@ func describeConsumerGroup(ctx context.Context, from requester, name string) (st
 		return state.Group{}, noSuchGroup(name)
 	}
 	return consumerGroup(g), kafkaError(g.ErrorCode, g.ErrorMessage)
+}
+
+// describeShareGroup reads a group whose members can read the same partitions (KIP-932).
+func describeShareGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
+	resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{listing.Name}}).RequestWith(ctx, from)
+	if err != nil || len(resp.Groups) == 0 {
+		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
+	}
+	answer := &resp.Groups[0]
+	g := state.Group{GroupListing: listing, Assignor: answer.Assignor}
+	g.State = answer.GroupState
+	for i := range answer.Members {
+		m := &answer.Members[i]
+		member := state.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Rack: orEmpty(m.RackID), Topics: sortedSet(m.SubscribedTopicNames)}
+		for _, t := range m.Assignment.TopicPartitions {
+			member.Assigned = addPartitions(member.Assigned, t.Topic, t.Partitions)
+		}
+		g.Members = append(g.Members, member)
+	}
+	sortMembers(g.Members)
+	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
+}
+
+// describeStreamsGroup reads a group whose coordinator assigns the tasks of Kafka Streams (KIP-1071). A task
+// reads the partition with its number of each source topic. If one source has fewer partitions than
+// another, Assigned also has partitions that do not exist.
+func describeStreamsGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{listing.Name}}).RequestWith(ctx, from)
+	if err != nil || len(resp.Groups) == 0 {
+		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
+	}
+	answer := &resp.Groups[0]
+	g := state.Group{GroupListing: listing}
+	g.State = answer.State
+	sources := map[string][]string{} // by subtopology
+	var topics []string
+	if answer.Topology != nil {
+		for _, part := range answer.Topology.Subtopologies {
+			repartitioned := lists.Map(part.RepartitionSourceTopics, func(t kmsg.TopicInfo) string { return t.Topic })
+			sources[part.SubtopologyID] = slices.Concat(part.SourceTopics, repartitioned)
+			topics = append(topics, sources[part.SubtopologyID]...)
+		}
+	}
+	for i := range answer.Members {
+		m := &answer.Members[i]
+		member := state.GroupMember{
+			ID:         m.MemberID,
+			InstanceID: orEmpty(m.InstanceID),
+			ClientID:   m.ClientID,
+			Host:       m.ClientHost,
+			Rack:       orEmpty(m.RackID),
+			Topics:     sortedSet(topics),
+		}
+		for _, tasks := range m.Assignment.ActiveTasks {
+			for _, topic := range sources[tasks.SubtopologyID] {
+				member.Assigned = addPartitions(member.Assigned, topic, tasks.Partitions)
+			}
+		}
+		g.Members = append(g.Members, member)
+	}
+	sortMembers(g.Members)
+	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
 }
 
 // mayHaveGroups reports false if the cluster has never had a group. A request for a

@@ -104,10 +104,7 @@ var Language = withCommonAttributes([]BlockSchema{
 		Required: []string{"condition", "error_message"},
 		Optional: []string{"topics", "severity"},
 	},
-	{
-		Name:     "builtin_policies",
-		Optional: []string{"few_replicas", "no_spare_replica", "broker_load", "unclean_election"},
-	},
+	{Name: "ignore_warning", Labels: []string{"code"}, Optional: []string{"topics"}},
 	{
 		Name: "apply",
 		Optional: []string{

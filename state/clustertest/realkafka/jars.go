@@ -11,21 +11,26 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// pom asks Maven for Kafka's brokers and tools, and for a logger.
+// pom asks Maven for some dependencies.
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ballast</groupId><artifactId>kafka-jars</artifactId><version>1</version><packaging>pom</packaging>
-  <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
-    %[2]s
-  </dependencies>
+  <dependencies>%s</dependencies>
   <build><plugins><plugin>
     <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.8.1</version>
   </plugin></plugins></build>
 </project>
 `
+
+// brokerJars are Kafka's brokers and tools of a version, and a logger.
+const brokerJars = `
+  <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
+  <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version></dependency>
+  <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>`
+
+// streamsJar is Kafka Streams of a version. The brokers' jars have what it needs, except for RocksDB.
+const streamsJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>%s</version>
+  <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>`
 
 // tieredStorageJar has LocalTieredStorage, with which Kafka's own tests keep remote segments in a directory.
 const tieredStorageJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-storage</artifactId>
@@ -42,39 +47,44 @@ func cacheDir() (string, error) {
 	return dir, os.MkdirAll(dir, 0o755)
 }
 
-// Jars returns the directory with the jars of a version of Kafka. Maven downloads
-// them if they are not in the cache. A directory in the cache is complete: it is
-// filled under another name first.
+// Jars returns the directory with the jars of a version of Kafka.
 func Jars(ctx context.Context, version string) (string, error) {
+	dependencies := fmt.Sprintf(brokerJars, version)
+	if version == DefaultVersion {
+		dependencies += tieredStorageJar
+	}
+	return cachedJars(ctx, version, dependencies)
+}
+
+// cachedJars returns a directory of the cache. Maven downloads its jars if it does not exist. A
+// directory in the cache is complete: it is filled under another name first.
+func cachedJars(ctx context.Context, name, dependencies string) (string, error) {
 	cache, err := cacheDir()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, version)
-	lock, err := lockFile(ctx, filepath.Join(cache, version+".lock"))
+	dir := filepath.Join(cache, name)
+	lock, err := lockFile(ctx, dir+".lock")
 	if err != nil {
 		return "", err
 	}
 	defer lock.Close()
-	if _, err := os.Stat(filepath.Join(dir, "kafka_2.13-"+version+".jar")); err == nil {
+	if jars, _ := filepath.Glob(filepath.Join(dir, "kafka*.jar")); len(jars) > 0 {
 		return dir, nil
 	}
-	return dir, fetch(ctx, cache, dir, version)
+	return dir, fetch(ctx, cache, name, dependencies)
 }
 
-// fetch lets Maven fill dir.
-func fetch(ctx context.Context, cache, dir, version string) error {
-	tmp, err := os.MkdirTemp(cache, version+".tmp")
+// fetch lets Maven fill a directory of the cache.
+func fetch(ctx context.Context, cache, name, dependencies string) error {
+	dir := filepath.Join(cache, name)
+	tmp, err := os.MkdirTemp(cache, name+".tmp")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(tmp)
 	file := filepath.Join(tmp, "pom.xml")
-	more := ""
-	if version == DefaultVersion {
-		more = tieredStorageJar
-	}
-	if err := os.WriteFile(file, fmt.Appendf(nil, pom, version, more), 0o644); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, pom, dependencies), 0o644); err != nil {
 		return err
 	}
 	out := filepath.Join(tmp, "jars")
@@ -83,7 +93,7 @@ func fetch(ctx context.Context, cache, dir, version string) error {
 	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+out,
 		"-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j") // slf4j-simple is the logger
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", version, err, output)
+		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", name, err, output)
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return err

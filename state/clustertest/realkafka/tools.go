@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -66,4 +69,16 @@ func (ns namespace) runTool(jars, class string, args ...string) (string, error) 
 		err = fmt.Errorf("%s %s: %w", class, strings.Join(args, " "), cmp.Or(ctx.Err(), err))
 	}
 	return string(out), err
+}
+
+// Application returns a command that runs a Java source file with Kafka's clients and Kafka Streams,
+// until ctx ends. Streams must keep its state in memory.
+func (c *Cluster) Application(ctx context.Context, source string, args ...string) (*exec.Cmd, error) {
+	release := c.Options.release()
+	streams, err := cachedJars(ctx, release+"-streams", fmt.Sprintf(streamsJar, release))
+	if err != nil {
+		return nil, err
+	}
+	classPath := filepath.Join(c.jars, "*") + string(filepath.ListSeparator) + filepath.Join(streams, "*")
+	return c.Command(ctx, "java", slices.Concat(toolFlags, []string{"-Xmx256m", "-cp", classPath, source}, args)...), nil
 }

@@ -94,6 +94,9 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
+	if (g.Type == state.ShareGroup || g.Type == state.StreamsGroup) && len(g.Members) > 0 {
+		writePresentMembers(t, g)
+	}
 	if len(g.Forecasts) == 0 && g.Now != nil {
 		writePresentMembers(t, g)
 		t.Line("  Now: %s.", spreadWords(*g.Now))

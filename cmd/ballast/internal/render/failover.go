@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -13,12 +14,13 @@ import (
 
 // This file shows what a failure does: to partitions, and to the load of the busiest broker.
 
-// failoverWords says how a plan changes that load, or returns "" if it does not. Without
+// failoverWords says how a plan changes that load, or returns "" if it hardly does. Without
 // traffic, it counts leaders.
 func failoverWords(t *plans.Takeover) string {
 	before, after := t.TrafficBefore, t.TrafficAfter
 	if before == nil || after == nil {
-		if t.MostLeadersAfter == t.MostLeadersBefore {
+		const noticeable = 0.05 // of the number before
+		if math.Abs(float64(t.MostLeadersAfter-t.MostLeadersBefore)) <= noticeable*float64(t.MostLeadersBefore) {
 			return ""
 		}
 		return fmt.Sprintf("If a broker fails, no other leads more than %s (%d without this plan)",

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/plans"
+	"ballast/state"
 )
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -109,6 +111,26 @@ func TestOnlyOneLineOfACommentDependsOnTheTime(t *testing.T) {
 		}
 		if body != first {
 			t.Errorf("after %s another line differs", after)
+		}
+	}
+}
+
+func TestACommentShowsANewACLOnce(t *testing.T) {
+	read := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "fares"}, Operation: state.OpRead, Host: "*"}
+	grant := plans.AccessChange{Grantee: config.Grantee{Principal: read.Principal}, Grants: []state.ACL{read}}
+	key := plans.Key{Address: plans.AccessAddress(grant.Grantee), Field: plans.FieldACL, Item: read.String()}
+	p := &plans.Plan{Access: []plans.AccessChange{grant}, Review: &plans.Review{Keys: []plans.KeyChange{{Key: key, After: plans.Present}}}}
+	if got := comment(t, p); strings.Count(got, "fares") != 1 {
+		t.Error(got)
+	}
+	p.Review.Keys = nil
+	inOrder(t, comment(t, p), "**Grants to**", "fares")
+}
+
+func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {
+	for after, isShown := range map[int]bool{461: false, 463: false, 400: true, 500: true} {
+		if words := failoverWords(&plans.Takeover{MostLeadersBefore: 462, MostLeadersAfter: after}); (words != "") != isShown {
+			t.Errorf("%d: %q", after, words)
 		}
 	}
 }

@@ -10,26 +10,15 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/internal/lists"
 	"ballast/plans"
 )
 
 // This file orders, merges and writes notices: errors, warnings and losses of data.
 
-// lossCodes are the codes of risks that delete records.
-var lossCodes = []string{
-	"topic_deleted",
-	"retention_lowered",
-	"cleanup_policy_delete",
-	"cleanup_policy_compact",
-	"tiered_storage_deleted",
-	"unclean_election_of_offline",
-}
-
-func isLossCode(code string) bool { return slices.Contains(lossCodes, code) }
-
 // allNotices returns what to read before a plan is applied, the most severe first:
-// errors, what deletes data, risks of single topics, other warnings.
+// errors, what deletes data, what affects clients, risks of single topics, other warnings.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
 	var out []diag.Diagnostic
 	diagnosed := map[[2]string]bool{} // a finding about a topic is also a risk of its change
@@ -39,6 +28,9 @@ func allNotices(p *plans.Plan) []diag.Diagnostic {
 	lowered := map[string]bool{} // these topics need no second warning about their few replicas
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		for _, r := range c.Risks {
+			if r.Ignored {
+				continue
+			}
 			if r.Code == "redundancy_lowered" {
 				lowered[c.Topic] = true
 			}
@@ -76,9 +68,9 @@ func riskNotice(c plans.Change, r plans.Risk) diag.Diagnostic {
 // thousands of them.
 func noticeRank(d diag.Diagnostic) int {
 	if d.Code == "keys_remapped" {
-		return 3
+		return len(noticeWords)
 	}
-	return slices.Index([]string{"error", "loss", "warning"}, tone(d))
+	return slices.Index(noticeWords, noticeWord(d))
 }
 
 // tone returns how severe a notice is. The result is also its CSS class.
@@ -86,14 +78,19 @@ func tone(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
 		return "error"
-	case isLossCode(d.Code):
+	case diag.IsLoss(d.Code):
 		return "loss"
 	}
 	return "warning"
 }
 
-// noticeWord begins a notice in every view.
+// noticeWords begin the notices in every view, the most severe first.
+var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
+
 func noticeWord(d diag.Diagnostic) string {
+	if tone(d) == "warning" && diag.AffectsClients(d.Code) {
+		return "Affects clients"
+	}
 	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[tone(d)]
 }
 
@@ -106,6 +103,11 @@ var digits = regexp.MustCompile(`[0-9]+`)
 // stays and names the other topics.
 func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 	for _, same := range lists.GroupBy(all, mergeKey) {
+		if isOneLiner(same[0]) && len(same) > 1 {
+			same[0].Summary += fmt.Sprintf("; %d more like it", len(same)-1)
+			out = append(out, same[0])
+			continue
+		}
 		first := same[0].Topic
 		var others []string
 		for _, d := range same {
@@ -130,13 +132,21 @@ func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 	return out
 }
 
+// isOneLiner reports whether a warning is about an old grant. Every plan has these, so they share one line.
+func isOneLiner(d diag.Diagnostic) bool {
+	return d.Code == findings.GrantWithoutTopic && d.Detail == ""
+}
+
 // mergeKey is equal for diagnostics that differ only in their topic and in numbers. For a
-// loss the numbers must be equal, too: they say how much is deleted.
+// loss and for clients, the numbers and details must be equal, too: they say what is at stake.
 func mergeKey(d diag.Diagnostic) string {
+	if isOneLiner(d) {
+		return d.Code
+	}
 	if d.Topic == "" {
 		return d.Summary + d.Detail
 	}
-	if isLossCode(d.Code) {
+	if diag.IsLoss(d.Code) || diag.AffectsClients(d.Code) {
 		return d.Code + strings.Replace(d.Summary, strconv.Quote(d.Topic), "", 1) + d.Detail
 	}
 	message := d.Summary

@@ -1,7 +1,11 @@
 package render
 
 import (
+	"slices"
+	"strings"
+
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -59,9 +63,14 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-func writeGrants(t *layout.Writer, p *plans.Plan) {
-	_, grants := accessLists(p)
-	writeAccess(t, grants, t.Paint(layout.Green, "+"))
+// withoutShownGrants leaves out the lists whose ACLs the comment already shows as changes of the merge.
+func (b *markdown) withoutShownGrants(grants []accessList) []accessList {
+	lines := lists.Set(strings.Split(b.String(), "\n"))
+	return lists.Filter(grants, func(list accessList) bool {
+		return slices.ContainsFunc(list.acls, func(acl state.ACL) bool {
+			return acl.Deny || !lines[keyLine(&plans.KeyChange{Key: plans.ACLKey(acl), After: plans.Present})]
+		})
+	})
 }
 
 // writeAccess never folds: one ACL can open or close the whole cluster.

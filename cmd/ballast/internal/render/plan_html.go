@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -72,7 +73,9 @@ func planData(p *plans.Plan) *pageData {
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
 		for _, r := range c.Risks {
-			t.Notices = append(t.Notices, topicNotice{Loss: isLossCode(r.Code), Text: r.Message})
+			if !r.Ignored {
+				t.Notices = append(t.Notices, topicNotice{Loss: diag.IsLoss(r.Code), Text: r.Message})
+			}
 		}
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {

@@ -41,6 +41,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 			truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), Timestamp(p.Cluster.TakenAt))
 	}
 	revocations, grants := accessLists(p)
+	grants = b.withoutShownGrants(grants)
 	b.access("Revokes from", revocations)
 	list := notices(p)
 	b.notices(list)
@@ -61,7 +62,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		rest.Review = nil
 		rest.Outside = plans.Outside{}
 		var details bytes.Buffer
-		if err := Text(&details, &rest, layout.Options{Width: 120}); err != nil {
+		if err := textWithGrants(&details, &rest, grants, layout.Options{Width: 120}); err != nil {
 			return err
 		}
 		b.WriteString("<details><summary>Details</summary>\n\n")

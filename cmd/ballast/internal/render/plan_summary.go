@@ -57,15 +57,15 @@ func Summary(p *plans.Plan) string {
 	}
 	n := map[string]int{}
 	for _, d := range notices(p) {
-		n[noticeWord(d)]++
+		n[tone(d)]++
 	}
-	if n["Warning"] > 0 && !p.Empty() {
-		line += " Read the " + strings.TrimPrefix(phrase.Count(n["Warning"], "warning"), "1 ") + " first."
+	if n["warning"] > 0 && !p.Empty() {
+		line += " Read the " + strings.TrimPrefix(phrase.Count(n["warning"], "warning"), "1 ") + " first."
 	}
 	if len(p.LeftOut) > 0 {
 		line += " Left out because of errors: " + phrase.List("%s", p.LeftOut) + "."
-	} else if n["Error"] > 0 {
-		line += " " + phrase.Count(n["Error"], "error") + ": this plan cannot be applied."
+	} else if n["error"] > 0 {
+		line += " " + phrase.Count(n["error"], "error") + ": this plan cannot be applied."
 	}
 	return line
 }

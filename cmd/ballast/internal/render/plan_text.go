@@ -17,6 +17,12 @@ import (
 // Text writes a plan for a terminal: what deletes data, warnings, changes to
 // existing topics, new topics, brokers, cost, and the summary.
 func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
+	_, grants := accessLists(p)
+	return textWithGrants(w, p, grants, o)
+}
+
+// textWithGrants is Text with only some of the plan's grants.
+func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		writeReview(t, p)
 		list := p.Changes
@@ -42,7 +48,7 @@ func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 		}
 		writePlanNotices(t, p)
 		if !o.Quiet {
-			writeGrants(t, p)
+			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeChanges(t, list[destructive:])
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)
@@ -68,7 +74,7 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	}
 	for _, d := range list {
 		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
-		if !isLossCode(d.Code) && !printedByCaller {
+		if !diag.IsLoss(d.Code) && !printedByCaller {
 			writeNotice(t, d)
 		}
 	}
@@ -127,7 +133,7 @@ func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
 	}
 	writeHeading(t, place, c)
 	for _, r := range c.Risks {
-		if isLossCode(r.Code) {
+		if diag.IsLoss(r.Code) {
 			first, rest, _ := strings.Cut(r.Message, ". ")
 			t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
 		}

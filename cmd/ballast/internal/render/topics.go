@@ -61,6 +61,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Left("groups").Optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
 		return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name })
 	})
+	add(layout.Left("managed by").Optional(7), func(r row) bool { return r.ManagedBy != "" }, func(r row) any { return r.ManagedBy })
 	addPrincipals := func(c layout.Column, verb string, of func(row) []string) {
 		common := commonPrincipals(list, of)
 		if len(common) > 0 {

@@ -1,0 +1,45 @@
+package config
+
+import (
+	"slices"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+)
+
+// IgnoredWarnings has the globs of topics for each warning that is turned off, by its code. A
+// warning without globs is turned off everywhere.
+type IgnoredWarnings map[string][]string
+
+// Has reports whether a warning is turned off. The topic is "" if the warning is not about one.
+func (ignored IgnoredWarnings) Has(code, topic string) bool {
+	globs, isListed := ignored[code]
+	return isListed && (globs == nil || (topic != "" && wildcard.MatchAny(globs, topic)))
+}
+
+// readIgnoredWarnings reads the ignore_warning blocks.
+func (l *loader) readIgnoredWarnings() IgnoredWarnings {
+	ignored := IgnoredWarnings{}
+	for _, syntax := range l.unique("ignore_warning") {
+		b := l.open(syntax, l.ctx)
+		code := syntax.Labels[0]
+		var topics []string
+		read(b, "topics", &topics, asTopicGlobs)
+		switch {
+		case !slices.Contains(diag.WarningCodes(), code):
+			b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
+				"docs/monitoring.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
+		case !diag.CanIgnore(code):
+			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
+				"ballast always shows lost records, failures, unread facts and incomplete plans. Remove the block.", syntax.LabelRanges[0])
+		case b.has("topics") && !diag.CanIgnoreByTopic(code):
+			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
+				"To turn it off everywhere, remove topics.", syntax.LabelRanges[0])
+		}
+		if matchesNothing := b.has("topics") && len(topics) == 0; !*b.failed && !matchesNothing {
+			ignored[code] = topics
+		}
+	}
+	return ignored
+}

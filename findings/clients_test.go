@@ -1,0 +1,362 @@
+package findings_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/findings"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+type offsets = map[string]int64
+
+// changed returns the findings of a plan with these changes.
+func changed(d *config.Desired, before, after *state.Snapshot, changes ...plans.Change) []findings.Finding {
+	p := &plans.Plan{Changes: changes}
+	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p})
+}
+
+var deletion = plans.Change{Topic: "a", Action: plans.Delete, MaxBytes: new(int64)}
+
+func growth(topic string, before, after int) plans.Change {
+	return plans.Change{Topic: topic, Action: plans.Update, Partitions: &plans.BeforeAfter{Before: before, After: after}}
+}
+
+// consumed gives each partition of a topic the records 0 to 1000, and the offsets of some groups.
+func consumed(t state.Topic, groups offsets) state.Topic {
+	for i := range t.Partitions {
+		t.Partitions[i].Offsets = &state.Positions{Offsets: state.Offsets{Latest: 1000}, Committed: groups}
+	}
+	return t
+}
+
+// wide is a topic with n partitions.
+func wide(name string, n int) state.Topic {
+	return topic(name, "", slices.Repeat([]ids{{1, 2, 3}}, n)...)
+}
+
+// usual is a topic "a" that shows Kafka's defaults, except for some pairs of key and value.
+func usual(configs string) state.Topic {
+	t := topic("a", configs, ids{1, 2, 3})
+	for _, k := range state.TopicConfigs {
+		if _, isSet := t.Config[k.Name]; !isSet {
+			t.Config[k.Name] = state.ConfigValue{Value: k.Default, Source: state.SourceDefault}
+		}
+	}
+	return t
+}
+
+// reconfigured returns the findings about clients if a topic gets a config.
+func reconfigured(block config.Topic, before state.Topic, key, value string) []findings.Finding {
+	after := before
+	after.Config = maps.Clone(before.Config)
+	after.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
+	change := plans.Change{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{
+		{Name: key, Before: new(before.Config[key].Value), After: &value, AfterSource: state.SourceTopic},
+	}}
+	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(lab(before))).Loss(key))
+	block.Name = "a"
+	found := changed(&config.Desired{Topics: []config.Topic{block}}, lab(before), lab(after), change)
+	return lists.Filter(found, func(f findings.Finding) bool { return diag.AffectsClients(f.Code) || f.Code == "segment_below_batch" })
+}
+
+func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
+	type edit struct{ before, value, want string }
+	harmful := map[string]edit{
+		"cleanup.policy":                  {"", "compact", "unread_records_deleted; keyless_records_refused"},
+		"compression.type":                {"", "uncompressed", "batches_uncompressed"},
+		"delete.retention.ms":             {"cleanup.policy compact", "1000", "unread_records_deleted"},
+		"max.decompressed.message.bytes":  {"", "1000", "max_message_bytes_lowered"},
+		"max.message.bytes":               {"", "1000", "max_message_bytes_lowered"},
+		"message.timestamp.after.max.ms":  {"", "1000", "timestamps_refused"},
+		"message.timestamp.before.max.ms": {"", "1000", "timestamps_refused"},
+		"message.timestamp.type":          {"", "LogAppendTime", "timestamps_change"},
+		"min.compaction.lag.ms":           {"cleanup.policy compact min.compaction.lag.ms 86400000", "0", "unread_records_deleted"},
+		"min.insync.replicas":             {"", "3", "writes_refused"},
+		"retention.bytes":                 {"", "1000000", "unread_records_deleted"},
+		"retention.ms":                    {"", "1000", "unread_records_deleted"},
+		"segment.bytes":                   {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
+	}
+	harmless := map[string]string{
+		"it changes only the work of brokers": "compression.gzip.level compression.lz4.level compression.zstd.level file.delete.delay.ms " +
+			"flush.messages flush.ms index.interval.bytes preallocate segment.index.bytes segment.jitter.ms segment.ms " +
+			"follower.replication.throttled.replicas leader.replication.throttled.replicas",
+		"it changes only when allowed compaction runs": "max.compaction.lag.ms min.cleanable.dirty.ratio",
+		"consumers read the records from tiered storage": "local.retention.bytes local.retention.ms remote.copy.lag.bytes remote.copy.lag.ms " +
+			"remote.log.copy.disable remote.log.delete.on.disable",
+		"it has its own test":                     "remote.storage.enable",
+		"the rule about weak topics judges it":    "unclean.leader.election.enable",
+		"it only lets share groups use the topic": "errors.deadletterqueue.group.enable",
+	}
+	excused := strings.Fields(strings.Join(slices.Collect(maps.Values(harmless)), " "))
+	for _, k := range state.TopicConfigs {
+		e, isHarmful := harmful[k.Name]
+		if isHarmful == slices.Contains(excused, k.Name) {
+			t.Errorf("%s must be either harmful or harmless", k.Name)
+		}
+		if isHarmful {
+			busy := consumed(written(usual(e.before), 1000), offsets{"slow": 10})
+			busy.Partitions[0].ISR = ids{1, 2}
+			equal(t, each(reconfigured(config.Topic{}, busy, k.Name, e.value), code), e.want)
+		}
+	}
+}
+
+func TestHarmlessChangesAffectNoClient(t *testing.T) {
+	busy := func(configs string) state.Topic {
+		return consumed(written(usual(configs), 200_000), offsets{"fast": 1000})
+	}
+	for _, test := range []struct {
+		topic      state.Topic
+		block      config.Topic
+		key, value string
+	}{
+		{topic: busy(""), block: config.Topic{Keyed: true}, key: "cleanup.policy", value: "compact"},
+		{topic: busy("cleanup.policy compact"), key: "cleanup.policy", value: "compact,delete"},
+		{topic: written(usual(""), 0), key: "cleanup.policy", value: "compact"},
+		{topic: busy(""), key: "min.insync.replicas", value: "3"},
+		{topic: busy(""), key: "compression.type", value: "zstd"},
+		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
+		{topic: busy(""), key: "segment.bytes", value: "1048576"},
+		{topic: busy(""), key: "retention.ms", value: "1000"},
+		{topic: busy(""), key: "message.timestamp.type", value: "CreateTime"},
+		{topic: busy(""), key: "message.timestamp.after.max.ms", value: "7200000"},
+		{topic: busy("message.timestamp.type LogAppendTime"), key: "message.timestamp.before.max.ms", value: "1000"},
+		{topic: written(usual(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
+	} {
+		if found := reconfigured(test.block, test.topic, test.key, test.value); len(found) > 0 {
+			t.Errorf("%s = %s: %+v", test.key, test.value, found)
+		}
+	}
+}
+
+func TestUnmeasuredProducersCount(t *testing.T) {
+	f := only(t, "keyless_records_refused", reconfigured(config.Topic{}, usual(""), "cleanup.policy", "compact"))
+	expect(t, f.Detail, "Its traffic was not measured")
+}
+
+func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
+	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
+	tiered := consumed(usual("remote.storage.enable true"), offsets{"local": 600, "remote": 100})
+	tiered.Partitions[0].Offsets.Earliest = 500
+	for name, test := range map[string]struct {
+		topic            state.Topic
+		key, value, want string
+	}{
+		"by size":              {consumed(usual(""), groups), "retention.bytes", "60000000000", "far"},
+		"by the old retention": {consumed(usual(""), groups), "retention.ms", day, "far half"},
+		"by the rate":          {consumed(written(usual(""), 1_000_000), groups), "retention.ms", day, "far"},
+		"no longer written":    {consumed(written(usual(""), 0), groups), "retention.ms", day, "far half near"},
+		"without an estimate":  {consumed(usual("retention.ms -1"), groups), "retention.ms", day, "far half near"},
+		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := only(t, "unread_records_deleted", reconfigured(config.Topic{}, test.topic, test.key, test.value))
+			named := lists.Map(regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(f.Detail, -1), func(m []string) string { return m[1] })
+			equal(t, strings.Join(named, " "), test.want)
+		})
+	}
+}
+
+func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
+	for name, test := range map[string]struct {
+		internal      string
+		before, after int // its partitions
+		otherGroup    string
+		stops         bool
+	}{
+		"a changelog":            {"app-sums-changelog", 2, 2, "", true},
+		"a foreign-key join":     {"app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", 2, 2, "", true},
+		"a slightly wider input": {"app-sums-changelog", 3, 3, "", true},
+		"a much wider input":     {"app-sums-changelog", 4, 4, "", false},
+		"of a narrower input":    {"app-sums-changelog", 1, 1, "", false},
+		"it grows, too":          {"app-sums-changelog", 2, 4, "", false},
+		"an ordinary topic":      {"app-sums", 2, 2, "", false},
+		"of another application": {"app-v2-sums-changelog", 2, 2, "app-v2", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := lab(consumed(wide("a", 2), offsets{"app": 1}), wide(test.internal, test.before))
+			before.Access = &state.Access{Groups: []string{test.otherGroup}}
+			found := changed(&config.Desired{}, before, lab(wide("a", 4), wide(test.internal, test.after)), growth("a", 2, 4))
+			equal(t, len(withCode("streams_input_grows", found)) == 1, test.stops)
+		})
+	}
+}
+
+func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
+	s := lab(usual("segment.bytes 2000000 max.message.bytes 9000000"))
+	d := &config.Desired{Topics: []config.Topic{{Name: "a"}}}
+	move := plans.Change{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1, 2, 3}, After: ids{4, 2, 3}, LeaderBefore: 1}}}
+	only(t, "segment_below_batch", changed(d, s, s, move))
+	move.Assignments[0].After = ids{2, 1, 3}
+	equal(t, each(changed(d, s, s, move), code), "")
+}
+
+func TestAWildcardAloneIsNoUse(t *testing.T) {
+	d := granting(config.Desired{}, acl("User:audit", state.OpRead, "*"), acl("User:admin", state.OpAll, "*"))
+	equal(t, each(withCode("deleted_topic_in_use", changed(d, lab(wide("a", 1)), lab(), deletion)), code), "")
+}
+
+func onGroup(principal, name string) state.ACL {
+	a := acl(principal, state.OpRead, name)
+	a.Kind = state.OnGroup
+	return a
+}
+
+func TestWhoseAccessIsInUse(t *testing.T) {
+	type acls = []state.ACL
+	read, group, write := acl("User:a", state.OpRead, "fares"), onGroup("User:a", "g"), acl("User:a", state.OpWrite, "fares")
+	transactions := acl("User:a", state.OpWrite, "a-*")
+	transactions.Kind = state.OnTransactionalID
+	const consumes, writes = `"User:a" can no longer consume`, `"User:a" can no longer write`
+	for name, test := range map[string]struct {
+		stay, revoked, granted acls
+		rate                   state.Rate
+		want                   string
+	}{
+		"the topic":              {stay: acls{group}, revoked: acls{read}, want: consumes},
+		"the group":              {stay: acls{read}, revoked: acls{group}, want: consumes},
+		"a new DENY":             {stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes},
+		"another group":          {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
+		"a prefix replaces it":   {stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")}},
+		"all users keep it":      {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
+		"another one fits too":   {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read}},
+		"another one fits worse": {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes},
+		"a producer":             {stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes},
+		"its transactional id":   {stay: acls{write}, revoked: acls{transactions}, want: "in transactions"},
+		"an idle producer":       {revoked: acls{write}, rate: state.KnownRate(0)},
+		"an unmeasured producer": {revoked: acls{write}, want: "is the last that can write"},
+		"one of two producers":   {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before, after := guarded(slices.Concat(test.stay, test.revoked)...), guarded(slices.Concat(test.stay, test.granted)...)
+			consumed(before.Topics[0], offsets{"g": 1}).Partitions[0].WriteRate = test.rate
+			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked}}}
+			effect := findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p}
+			got := each(withCode("revoked_access_in_use", findings.Compare(&config.Desired{}, effect)), summary)
+			if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
+				t.Errorf("got %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestAReaderNeedsAGroup(t *testing.T) {
+	read := acl("User:a", state.OpRead, "fares")
+	d := granting(config.Desired{}, read)
+	only(t, "reader_without_group", planned(d, guarded(), guarded(read)))
+	for _, after := range []*state.Snapshot{guarded(read, onGroup("User:a", "g")), guarded(read, onGroup("User:*", "*"))} {
+		equal(t, each(withCode("reader_without_group", planned(d, guarded(), after)), code), "")
+	}
+	equal(t, each(withCode("reader_without_group", planned(d, guarded(read), guarded(read))), code), "")
+}
+
+func TestWhichConfigsHaveNoEffect(t *testing.T) {
+	for configs, want := range map[string]string{
+		"cleanup.policy compact retention.ms 5000":        `ignores retention.ms, because cleanup.policy is "compact"`,
+		"cleanup.policy compact retention.ms -1":          "",
+		"cleanup.policy compact,delete retention.ms 5000": "",
+		"min.compaction.lag.ms 5000":                      `ignores min.compaction.lag.ms, because cleanup.policy is "delete"`,
+		"min.compaction.lag.ms 0":                         "",
+		"local.retention.ms 5000":                         `ignores local.retention.ms, because remote.storage.enable is "false"`,
+		"local.retention.ms 5 remote.storage.enable true": "",
+		"compression.zstd.level 9":                        `ignores compression.zstd.level, because compression.type is "producer"`,
+	} {
+		live := usual(configs)
+		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: live.Overrides(), Lines: map[string]diag.Source{}}}}
+		got := each(withCode("config_without_effect", findings.Diagnose(d, lab(live))), summary)
+		equal(t, strings.TrimPrefix(got, `Topic "a" `), want)
+
+		for key := range live.Overrides() {
+			d.Topics[0].Lines["config."+key] = line(3)
+		}
+		d.Defaults.Lines = d.Topics[0].Lines
+		equal(t, each(withCode("config_without_effect", findings.Diagnose(d, lab(live))), summary), "")
+	}
+}
+
+func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
+	for configs, want := range map[string]int{"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0} {
+		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, lab(usual(configs))))), want)
+	}
+}
+
+func TestWhoManagesATopic(t *testing.T) {
+	d := granting(config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}},
+		acl("User:app", state.OpAll, "app-*"), acl("User:lead", state.OpAll, "shop.*"), acl("User:old", state.OpAll, "fares"))
+	s := lab(wide("mm2-offsets.east.internal", 1), wide("west.checkpoints.internal", 1), wide("mm2-offset-syncs.north.internal", 1))
+	s.Access = &state.Access{Reader: []string{"User:deploy"}, ACLs: []state.ACL{acl("User:deploy", state.OpAll, "f*")}}
+	usage := findings.NewUsage(d, s)
+	for name, want := range map[string]string{
+		"east.orders": "MirrorMaker", "west.orders": "MirrorMaker", "north.orders": "", "eastern.orders": "",
+		"x-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000016-topic": "Kafka Streams",
+		"app-cache": `principal "User:app"`, "shop.carts": "", "fares": "",
+	} {
+		equal(t, usage.ManagerOf(name).Name, want)
+	}
+}
+
+func TestAConfigOfAMirrorIsUndone(t *testing.T) {
+	s := lab(wide("east.checkpoints.internal", 1), wide("east.orders", 1))
+	change := plans.Change{Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}}}
+	expect(t, only(t, "mirror_changed", changed(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
+}
+
+func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
+	s := lab(usual("retention.ms 5000"))
+	read := acl("User:a", state.OpRead, "a")
+	s.Access = &state.Access{ACLs: []state.ACL{read}}
+	declare := func(partitions int, configs map[string]string) *config.Desired {
+		return &config.Desired{Topics: []config.Topic{{Name: "a", Partitions: partitions, Config: configs}}}
+	}
+	same := map[string]string{"retention.ms": "5000", "segment.ms": day}
+	for name, test := range map[string]struct {
+		d    *config.Desired
+		want int
+	}{
+		"nothing that matters": {declare(1, same), 0},
+		"more partitions":      {declare(2, same), 1},
+		"another retention":    {declare(1, map[string]string{"retention.ms": "1000"}), 1},
+		"a reset":              {declare(1, nil), 1},
+		"the same access":      {granting(config.Desired{}, read), 0},
+		"a revocation":         {granting(config.Desired{}, onGroup("User:a", "g")), 1},
+	} {
+		t.Run(name, func(t *testing.T) { equal(t, len(findings.TopicsNeedingGroups(test.d, s)), test.want) })
+	}
+}
+
+// A new warning needs its code in config/diag/warnings.go and in docs/monitoring.md.
+func TestEveryCodeIsListedAndDocumented(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	manual := read("../docs/monitoring.md")
+	for _, code := range diag.WarningCodes() {
+		if !strings.Contains(manual, "`"+code+"`") {
+			t.Errorf("docs/monitoring.md does not list %s", code)
+		}
+	}
+	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|aboutTopic)\(|\bwarnAbout\([^"\n]*)"([a-z_]+)",`)
+	ofFindings, _ := filepath.Glob("*.go")
+	ofPlanner, _ := filepath.Glob("../planner/*.go")
+	for _, path := range slices.Concat(ofFindings, ofPlanner) {
+		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
+			if !strings.HasSuffix(path, "_test.go") && !slices.Contains(diag.WarningCodes(), m[1]) {
+				t.Errorf("%s: config/diag/warnings.go does not list %s", path, m[1])
+			}
+		}
+	}
+}

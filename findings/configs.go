@@ -1,0 +1,141 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file names the configs of topics that cannot have their effect.
+
+// conditions say when Kafka uses a config. TestClientsOnRealKafka tries the first. The others were
+// only read in Kafka's documentation.
+var conditions = []struct {
+	keys   []string
+	on     string // the config that decides
+	holds  func(value string) bool
+	advice string
+}{
+	{
+		keys: []string{state.RetentionMs, state.RetentionBytes}, on: state.CleanupPolicy, holds: has("delete"),
+		advice: `Records never expire. To delete old ones, set cleanup.policy to "compact,delete".`,
+	}, {
+		keys: []string{state.TombstoneRetention, state.MaxCompactionLag, "min.cleanable.dirty.ratio", state.MinCompactionLag},
+		on:   state.CleanupPolicy, holds: has("compact"),
+		advice: "Only compaction uses it.",
+	}, {
+		keys: []string{state.LocalRetentionBytes, state.LocalRetentionMs, state.RemoteCopyLagBytes, state.RemoteCopyLagMs},
+		on:   state.RemoteStorage, holds: has("true"),
+		advice: "Without tiered storage, brokers keep all that retention.ms and retention.bytes allow.",
+	}, {
+		keys: []string{maxFutureMs, maxPastMs}, on: timestampType, holds: has("CreateTime"),
+		advice: "Brokers replace the timestamps, and do not check them.",
+	},
+	{keys: []string{"compression.gzip.level"}, on: compression, holds: has("gzip"), advice: onlyForBrokers},
+	{keys: []string{"compression.lz4.level"}, on: compression, holds: has("lz4"), advice: onlyForBrokers},
+	{keys: []string{"compression.zstd.level"}, on: compression, holds: has("zstd"), advice: onlyForBrokers},
+}
+
+const onlyForBrokers = "It applies only if brokers compress with that codec."
+
+func has(word string) func(string) bool {
+	return func(value string) bool { return strings.Contains(strings.ToLower(value), strings.ToLower(word)) }
+}
+
+// configsWithoutEffect names the configs in topic blocks that Kafka ignores because of another config.
+func configsWithoutEffect(c *cluster) (found []Finding) {
+	for i := range c.config.Topics {
+		block := &c.config.Topics[i]
+		t := c.snapshot.Topic(block.Name)
+		if t == nil {
+			continue
+		}
+		for _, condition := range conditions {
+			keys := lists.Filter(condition.keys, func(key string) bool { return c.expectsEffect(block, t, key) })
+			if len(keys) == 0 {
+				continue
+			}
+			if value, known := c.inheritance.Effective(t.Config, condition.on); (known || condition.on == state.RemoteStorage) && !condition.holds(value) {
+				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
+					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), condition.on, c.value(t, condition.on)),
+					condition.advice+" Otherwise remove the line.")
+				f.Kind, f.subject = Ineffective, t.Name+" "+strings.Join(keys, " ")
+				found = append(found, *f)
+			}
+		}
+	}
+	return found
+}
+
+// expectsEffect reports whether a topic has a config from its own block that asks for something.
+// A line in defaults is meant for other topics, too, and a negative limit asks for none.
+func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
+	value, isDeclared := block.Config[key]
+	if !isDeclared || t.Config[key].Source != state.SourceTopic || strings.HasPrefix(value, "-") {
+		return false
+	}
+	info, _ := state.TopicConfigNamed(key)
+	return value != info.Default && !c.config.IsFromDefaults(block, "config."+key)
+}
+
+// smallSegments names the declared topics whose segments cannot hold their largest batch.
+func smallSegments(c *cluster) (found []Finding) {
+	for i := range c.snapshot.Topics {
+		if t := &c.snapshot.Topics[i]; c.config.Topic(t.Name) != nil {
+			if f := smallSegment(c, t); f != nil {
+				found = append(found, *f)
+			}
+		}
+	}
+	return found
+}
+
+// smallSegment returns nil if a topic's segments can hold its largest batch. The leader refuses a larger
+// batch, and so does a follower that copies an older one (UnifiedLog.append). The follower's part was
+// only read in the source.
+func smallSegment(c *cluster, t *state.Topic) *Finding {
+	const batchHeader = 12 // by which Kafka's default for batches exceeds its smallest segment
+	segment, batch := int64(topicconfig.IntValue(c.value(t, segmentBytes))), int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
+	if segment == 0 || segment+batchHeader >= batch {
+		return nil
+	}
+	f := c.aboutTopic("segment_below_batch", t.Name, "config."+segmentBytes,
+		fmt.Sprintf("has %s (%s) below %s (%s)", segmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch)),
+		"Kafka refuses a batch that is larger than a segment. A new replica cannot copy such a batch either, and never gets in sync. "+
+			"Raise segment.bytes.")
+	f.figure = figure{value: batch - segment, words: phrase.Bytes(segment) + " and " + phrase.Bytes(batch)}
+	return f
+}
+
+// configsOfKafka3 names the overrides that Kafka 4 does not accept. A broker of Kafka 4.3 did not
+// start with a segment.bytes that it would refuse. For removed keys, that was only read in the
+// notes on upgrading.
+func configsOfKafka3(c *cluster) (found []Finding) {
+	for i := range c.snapshot.Topics {
+		t := &c.snapshot.Topics[i]
+		problems := map[string]string{}
+		for key, v := range t.Config {
+			if v.Source == state.SourceTopic && topicconfig.NeedsKafka3(key, v.Value) {
+				problems[key] = v.Value
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(problems)) {
+			detail := "Kafka 4.0 has removed this config. Remove it before you upgrade."
+			if info, exists := state.TopicConfigNamed(key); exists {
+				detail = fmt.Sprintf("A broker of Kafka 4 can fail to start with it. Raise it to %.0f or more before you upgrade.", info.Valid.Min)
+			}
+			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key,
+				fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(problems[key])), detail)
+			f.Kind, f.subject = Ineffective, t.Name+" "+key
+			found = append(found, *f)
+		}
+	}
+	return found
+}

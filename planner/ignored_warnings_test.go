@@ -1,0 +1,52 @@
+package planner_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config/diag"
+	"ballast/planner"
+	"ballast/state"
+)
+
+func TestPoliciesSeeWarningsThatAreTurnedOff(t *testing.T) {
+	d := loaded(t, `
+topic "a" { partitions = 2 }
+principal "User:app" { reads = ["gone"] }
+ignore_warning "new_partitions" { topics = "a" }
+ignore_warning "grant_without_topic" {}
+policy "of the topic" {
+  condition     = !contains(change.risks, "new_partitions")
+  error_message = "no"
+}
+policy "of the plan" {
+  condition     = !contains(plan.risks, "grant_without_topic")
+  error_message = "no"
+}
+`)
+	s := cluster(3, 0, topic("a", on(1, 2, 3)))
+	p := planOf(d, s)
+	if risk := change(t, p, "a").Risks[0]; risk.Code != "new_partitions" || !risk.Ignored {
+		t.Errorf("%+v", risk)
+	}
+	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "grant_without_topic" }) {
+		t.Errorf("%+v", p.Diagnostics)
+	}
+	for _, list := range [][]diag.Diagnostic{p.Diagnostics, planner.CheckPolicies(d, p, s)} {
+		if failed := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool { return d.Code != "policy" }); len(failed) != 2 {
+			t.Errorf("%+v", list)
+		}
+	}
+}
+
+func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
+	d := loaded(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
+	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true} {
+		s := cluster(3, 0, topic("a", []state.BrokerID{1, 2, 3}))
+		s.TopicConfigKeys = strings.Fields(keys)
+		if p := planOf(d, s); p.Errored != isRefused {
+			t.Errorf("%s: %+v", keys, p.Diagnostics)
+		}
+	}
+}
