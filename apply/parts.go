@@ -53,6 +53,7 @@ func newKinds(r run, rateFactors <-chan float64) []step.Kind {
 		moves.NewMoveLogDir(r.session, r.job, r.health, r.disks, r.settings, reassign),
 		kinds.NewAddPartitions(r.session, r.health, r.disks),
 		kinds.NewDeleteTopic(r.session, r.job),
+		kinds.NewSetValues(r.session, r.job, r.health),
 		kinds.NewRevoke(r.session, r.job),
 	}
 }

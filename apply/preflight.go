@@ -113,6 +113,12 @@ func CheckPlan(p *plans.Plan) error {
 		}
 		blocks = append(blocks, block)
 	}
+	for _, c := range plans.UnconfirmedValues(p) {
+		for _, v := range lists.Filter(c.Values, func(v plans.ValueEdit) bool { return len(v.Losses) > 0 }) {
+			losses = append(losses, v.Name+" deletes "+v.LossWords())
+		}
+		blocks = append(blocks, fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
+	}
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
 		"Nothing was written. If you agree to the loss, add this line to the block of "+phrase.List("%s", blocks)+
 			" and plan again:\n  allow_data_loss = true")

@@ -254,6 +254,8 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 		sum.ACLsGranted += len(s.ACLs)
 	case plans.Revoke:
 		sum.ACLsRevoked += len(s.ACLs)
+	case plans.SetValues:
+		sum.ValuesChanged += len(s.Config)
 	case plans.Cordon:
 		sum.CordonsChanged++
 	case plans.MoveLogDir:

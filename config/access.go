@@ -31,10 +31,10 @@ func (g Grantee) Address() string {
 	return "team." + g.Team + ".principal." + g.Principal
 }
 
-// GranteeOf returns whom an ACL belongs to. A DENY belongs to no team.
+// GranteeOf returns whom an ACL belongs to. A DENY belongs to no team, and neither does an ACL of an absent principal.
 func (d *Desired) GranteeOf(acl state.ACL) Grantee {
 	for i := range d.Teams {
-		if !acl.Deny && d.Teams[i].owns(acl.Resource) {
+		if !acl.Deny && d.Teams[i].owns(acl.Resource) && d.AbsentPrincipal(acl.Principal) == nil {
 			return Grantee{Principal: acl.Principal, Team: d.Teams[i].Name}
 		}
 	}
@@ -48,13 +48,18 @@ type Access struct {
 	Live     []state.ACL // those that CanDeclare accepts; sorted
 	Block    *Principal  // its first block in the team's folder, or else at the top
 	Broken   bool        // one of its blocks has errors, or its team is Broken
+	IsAbsent bool        // Block stands for an absent_principal block, and Live lacks the undeclared DENY rules
 }
 
 // Access returns what the principal blocks manage, sorted by Grantee. A block at the top
 // manages its principal's ACLs on all resources. A block of a team manages the ALLOW rules on the
-// team's resources.
+// team's resources. An absent_principal block manages all ALLOW rules, even if other blocks have errors.
 func (d *Desired) Access(live []state.ACL) []*Access {
 	all := map[Grantee]*Access{}
+	for _, absent := range d.AbsentPrincipals {
+		g := Grantee{Principal: absent.Name}
+		all[g] = &Access{Grantee: g, Block: &Principal{Name: absent.Name, Source: absent.Source}, IsAbsent: true}
+	}
 	for i := range d.Principals {
 		p := &d.Principals[i]
 		g := Grantee{Principal: p.Name, Team: p.Folder}
@@ -85,6 +90,10 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	for g, a := range all {
 		top := all[Grantee{Principal: g.Principal}]
 		a.Broken = a.Broken || (top != nil && top.Broken) || d.IsBrokenTeam(g.Team)
+		if a.IsAbsent {
+			a.Broken = false
+			a.Live = slices.DeleteFunc(a.Live, func(acl state.ACL) bool { return acl.Deny && !slices.Contains(a.Declared, acl) })
+		}
 		a.Declared = state.SortedACLs(a.Declared)
 		a.Live = state.SortedACLs(a.Live)
 	}

@@ -41,6 +41,9 @@ type Desired struct {
 	Digest     string          // "sha256:…" over the declared values, but not their files and lines
 
 	IgnoredWarnings IgnoredWarnings `json:",omitempty"`
+
+	AbsentPrincipals []AbsentPrincipal `json:",omitempty"` // sorted by name. Principals and Values grant them nothing
+	Values           []ValueBlock      `json:",omitempty"` // sorted by entity
 }
 
 // Topic returns the declared topic with a name, or nil.

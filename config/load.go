@@ -220,7 +220,10 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Teams = l.readTeams(d.Journal)
 	l.readDefaults(d)
 	d.Principals = l.readPrincipals(nil)
+	d.AbsentPrincipals = l.readAbsentPrincipals()
+	d.Values = l.readValues()
 	l.readTopics(d)
+	l.ignoreAbsentPrincipals(d)
 	if l.budget.Err != nil {
 		l.reportBudget(hcl.Range{}) // unless an expression has done so
 	}

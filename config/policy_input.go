@@ -57,6 +57,7 @@ type PolicyPlan struct {
 	ACLsRevoked     int   `cty:"acls_revoked"`
 	CordonsChanged  int   `cty:"cordons_changed"`
 	LogDirMoves     int   `cty:"log_dir_moves"`
+	ValuesChanged   int   `cty:"values_changed"`
 
 	Risks []string `cty:"risks"` // the codes of all its warnings, also of those that are turned off
 

@@ -224,12 +224,14 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, name):
 		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
 	case path == "broker" && (name == "config" || name == "configs"):
-		d.Detail = "ballast does not manage the configs of single brokers. Remove it, and use kafka-configs or the broker's properties file."
+		d.Detail = "ballast does not manage the configs of single brokers. For all brokers, use a broker_defaults block. For one, use kafka-configs."
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
 	case strings.HasPrefix(path, "cluster."): // hcl suggests the right name, such as username for user
 	case hint != "":
 		d.Detail = hint
+	case hasConfig && state.ValueKindOf(path) != nil:
+		d.Detail = `Kafka's configs go into a map: config = { "KEY" = … }`
 	case hasConfig && key != "" && key != state.MinISRConfig:
 		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", key)
 	}

@@ -23,6 +23,7 @@ type Neighbors struct {
 	Labels []string
 	Topics map[string]bool // also those with errors
 	ACLs   map[state.ACL]bool
+	Values map[state.Entity]bool // those that have a block
 }
 
 // readClusterIDs returns the cluster_id that each label states, or "". It counts only if the files alone decide
@@ -66,7 +67,7 @@ func (l *loader) readNeighbors(d *Desired) {
 	if len(labels) == 0 {
 		return
 	}
-	d.Neighbors = Neighbors{Labels: labels, Topics: map[string]bool{}, ACLs: map[state.ACL]bool{}}
+	d.Neighbors = Neighbors{Labels: labels, Topics: map[string]bool{}, ACLs: map[state.ACL]bool{}, Values: map[state.Entity]bool{}}
 	if l.options.Blocks != nil {
 		return
 	}
@@ -82,6 +83,8 @@ func (l *loader) readNeighbors(d *Desired) {
 		maps.Copy(d.Neighbors.ACLs, lists.Set(other.declaredACLs()))
 		l.compareTopics(d, &own, other)
 		l.comparePrincipals(d, &own, other)
+		l.compareValues(d, other)
+		l.compareAbsentPrincipals(d, other)
 	}
 }
 
@@ -158,6 +161,33 @@ func (l *loader) comparePrincipals(d, own, other *Desired) {
 		conflict := differentlyDeclared("principal "+phrase.Quote(ours.Principal), own, other, ours.Block.Source.Range())
 		conflict.Address = ours.Address()
 		l.Set.Add(conflict)
+	}
+}
+
+// compareValues reports the plain values that a neighbor declares differently, or removes with their principal.
+func (l *loader) compareValues(d, other *Desired) {
+	for _, theirs := range other.Values {
+		d.Neighbors.Values[theirs.Entity] = true
+		if absent := d.AbsentPrincipal(theirs.Principal()); absent != nil {
+			l.Set.Add(differentlyDeclared(theirs.Words(), d, other, absent.Source.Range()))
+		}
+	}
+	for _, ours := range d.Values {
+		theirs := other.ValueBlock(ours.Entity)
+		if (theirs != nil && !maps.Equal(ours.Values, theirs.Values)) || other.AbsentPrincipal(ours.Principal()) != nil {
+			l.Set.Add(differentlyDeclared(ours.Words(), d, other, ours.Source.Range()))
+		}
+	}
+}
+
+// compareAbsentPrincipals reports the absent principals to which a neighbor grants access.
+func (l *loader) compareAbsentPrincipals(d, other *Desired) {
+	for _, acl := range other.declaredACLs() {
+		if absent := d.AbsentPrincipal(acl.Principal); absent != nil && !acl.Deny {
+			conflict := differentlyDeclared("principal "+phrase.Quote(absent.Name), d, other, absent.Source.Range())
+			conflict.Address = Grantee{Principal: absent.Name}.Address()
+			l.Set.Add(conflict)
+		}
 	}
 }
 

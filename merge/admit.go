@@ -44,8 +44,8 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		switch topic := topicOf(c.Key); {
 		case topic != "" && live.Topic(topic) == nil:
 			g = group{key: plans.Key{Address: c.Address}}
-		case c.Field == plans.FieldACL, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
-			// A revocation must not go without the grant that replaces it.
+		case c.Field == plans.FieldACL, c.Field == plans.FieldValue, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
+			// A revocation must not go without the grant that replaces it, and values can depend on each other.
 			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
 		}
 		if c.Field == plans.FieldACL {
@@ -99,9 +99,10 @@ func scopeOf(units []*unit) plans.Scope {
 }
 
 // desiredFor returns the configuration to plan from. It also declares what only the open keys
-// know: which drains have been stopped, and how much the balance can still copy.
+// know: which drains have been stopped, which blocks of plain values are removed, and how much the balance can still copy.
 func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	d := *head
+	d.Values = withRemovedBlocks(d.Values, changes)
 	for _, c := range changes {
 		if c.Key == plans.BalanceKey && d.Balance != nil && d.Balance.MaxCopy != nil {
 			d.Balance = new(*d.Balance)
@@ -248,6 +249,9 @@ func (a *admission) objections(p *plans.Plan) map[plans.Address]string {
 		if why := a.objectionToLoss(&p.Changes[i]); why != "" {
 			objections[plans.TopicAddress(p.Changes[i].Topic)] = why
 		}
+	}
+	for _, c := range plans.UnconfirmedValues(p) {
+		objections[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {
 		if d.Severity == diag.SeverityError {

@@ -17,7 +17,7 @@ import (
 
 // value is what a configuration declares for a key. The zero value is undeclared.
 type value struct {
-	text    string         // in the form of a live value; that of a config is quoted, or plans.Absent
+	text    string         // in the form of a live value; that of a config or a plain value is quoted, or plans.Absent
 	context string         // other declarations that decide what the value does
 	sites   config.Sites   // the sites that a placement rule depends on; see regroups
 	acl     *state.ACL     // of an ACL's key
@@ -49,6 +49,7 @@ func declare(versions Versions) *declarations {
 		}
 	}
 	d.addBalance()
+	d.addValues()
 	d.values[plans.ThrottleKey] = value{text: asJSON(d.Apply.Throttle)}
 	return d
 }
@@ -63,7 +64,7 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 	switch {
 	case topicOf(key) != "":
 		return d.versions.ofTopic(topicOf(key))
-	case v.acl != nil:
+	case v.acl != nil && !d.isOfAbsentPrincipal(key):
 		return d.versions.ofGrant(*v.acl, v.block)
 	}
 	return d.versions.latest()
@@ -184,8 +185,11 @@ func asJSON(v any) string {
 }
 
 // value returns what is declared for a key. A topic's block declares all of its configs: those
-// that it does not name are absent.
+// that it does not name are absent. So does the block of plain values.
 func (d *declarations) value(key plans.Key) value {
+	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
+		return value{text: plans.Absent}
+	}
 	if topicOf(key) == "" {
 		return d.values[key]
 	}
@@ -221,7 +225,7 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 		for _, side := range []values{before, after} {
 			for key := range side {
 				// The first test is cheap. Only the second one knows that a config without a value can be absent.
-				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesToNeighbor(key, base) {
+				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesAlone(key, base) {
 					changed[key] = true
 				}
 			}
@@ -234,15 +238,24 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
 }
 
-// leavesToNeighbor reports whether a key is an ACL of the base that only another label on the same Kafka
-// cluster still declares. It must not be revoked, since no diff of that label would grant it again.
-func (d *declarations) leavesToNeighbor(key plans.Key, base *declarations) bool {
-	acl := base.value(key).acl
-	return acl != nil && !d.value(key).isDeclared() && d.Neighbors.ACLs[*acl]
+// leavesAlone reports whether a key of the base stays in the cluster, although it is no longer declared. That is
+// so for the DENY of an absent principal. It is also so for an ACL or a plain value that another label on the
+// same Kafka cluster still declares, since no diff of that label would set it again.
+func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
+	if d.value(key).isDeclared() {
+		return false
+	}
+	if acl := base.value(key).acl; acl != nil {
+		return d.Neighbors.ACLs[*acl] || (acl.Deny && d.isOfAbsentPrincipal(key))
+	}
+	return key.Field == plans.FieldValue && d.Neighbors.Values[entityOf(key)]
 }
 
 // same reports whether two values of a key mean the same.
 func same(key plans.Key, a, b string) bool {
+	if isKnownValue(key) && setting(a) != nil {
+		return config.SameValue(entityOf(key).Kind().Key(key.Item), setting(a), setting(b))
+	}
 	if a == b || key.Field != plans.FieldConfig {
 		return a == b
 	}
@@ -277,7 +290,7 @@ func nameOf(key plans.Key) string {
 // canConflict reports whether a key has a live value. Rules, drains, consent and the balance have none.
 func canConflict(key plans.Key) bool {
 	return slices.Contains([]plans.Field{
-		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL,
+		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL, plans.FieldValue,
 	}, key.Field)
 }
 

@@ -31,7 +31,7 @@ const hasErrors = "its declaration, or the folder of its team, has errors"
 // can also declare it. They count as they were, so that a broken folder does not keep a leaked principal in.
 // But an ACL is not revoked if its block may just have moved into such a folder.
 func (c *change) awaitsRepair(head *declarations) bool {
-	if c.Field != plans.FieldACL {
+	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
 		return false
 	}
 	owner, latest := head.GranteeOf(c.acl()), head.versions[0]

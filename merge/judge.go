@@ -47,6 +47,10 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 	switch {
 	case c.Field == plans.FieldACL:
 		c.judgeACL(head, live.Access)
+	case isKnownValue(c.Key):
+		c.judgeValue(live)
+	case c.Field == plans.FieldAbsent:
+		c.judgeAbsentPrincipal(live)
 	case c.stopsDrain():
 		c.verdict = writes
 	case !c.target.isDeclared(), c.Field == plans.FieldConsent: // the cluster keeps what it has
@@ -234,6 +238,9 @@ func (c *change) wait(reason string) {
 func show(key plans.Key, value string) string {
 	if bytes, err := strconv.ParseInt(value, 10, 64); err == nil && key.Field == plans.FieldConsent {
 		return phrase.Bytes(bytes)
+	}
+	if isKnownValue(key) {
+		return plans.ValueWords(entityOf(key), key.Item, setting(value))
 	}
 	if key.Field != plans.FieldConfig {
 		return value

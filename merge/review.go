@@ -51,6 +51,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
+	r.checkValueConsent()
 	r.checkSites()
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
@@ -72,7 +73,10 @@ func (r *reviewer) planAnyway(c *change) {
 	if c.conflict != "" && c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item) {
 		return
 	}
-	exists := r.live.Topic(topicOf(c.Key)) != nil
+	if c.conflict != "" && c.Field == plans.FieldValue && plans.CanDeleteRecords(entityOf(c.Key).Kind().Key(c.Item).Topic) {
+		return
+	}
+	exists := r.live.Topic(topicOf(c.Key)) != nil || c.Field == plans.FieldValue
 	if (c.verdict == waits && (c.target.isDeclared() || exists)) || (c.conflict != "" && exists && c.Field != plans.FieldExists) {
 		c.verdict = writes
 		c.Closed = nil
@@ -88,6 +92,9 @@ func (r *reviewer) listKeys(changes []*change) {
 	r.losses = map[plans.Address][]string{}
 	for _, c := range changes {
 		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.was), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
+		if c.goesWithBlock() {
+			k.After = show(c.Key, plans.Absent)
+		}
 		if r.isListed(c, whole[c.Address], k.Loss != "") {
 			keys = append(keys, k)
 		}
@@ -130,6 +137,9 @@ func rank(k *plans.KeyChange) int {
 
 // lossOf returns the records that a key deletes, by the snapshot or else by the base, or "".
 func (r *reviewer) lossOf(c *change) string {
+	if _, isEntity := c.Address.Entity(); isEntity {
+		return r.inheritedLoss(c)
+	}
 	name := topicOf(c.Key)
 	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.was.isDeclared() || !r.isNew(c)) {
 		return "all of its records"

@@ -159,7 +159,15 @@ func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (b
 
 // HasPrincipals reports whether any of the versions declares access.
 func (vs Versions) HasPrincipals() bool {
-	return slices.ContainsFunc(vs, func(v *Version) bool { return len(v.Desired.Principals) > 0 })
+	return slices.ContainsFunc(vs, func(v *Version) bool { return v.Desired.HasPrincipals() })
+}
+
+// ValueKinds returns the kinds of plain values that any of the versions needs.
+func (vs Versions) ValueKinds() (kinds []*state.ValueKind) {
+	for _, v := range vs {
+		kinds = append(kinds, v.Desired.ValueKinds()...)
+	}
+	return kinds
 }
 
 // find returns the first version that can read something, or nil if that is unknown.
@@ -262,7 +270,8 @@ func (c *combination) addPrincipals() {
 	for _, v := range c.versions {
 		for _, p := range v.Desired.Principals {
 			block := blockOf(p)
-			p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool { return c.versions.ofGrant(acl, block) == v })
+			isAbsent := c.AbsentPrincipal(p.Name) != nil
+			p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool { return c.versions.ofGrant(acl, block) == v && (acl.Deny || !isAbsent) })
 			switch {
 			case p.Broken && c.use(c.versions.ofBlock(block), block.Team):
 			case p.Broken, v == c.versions[0], len(p.ACLs) > 0 && c.use(v, block.Team):

@@ -53,6 +53,13 @@ func (w *work) addStep(s *plans.Step) {
 		for _, acl := range s.ACLs {
 			w.requests[plans.ACLKey(acl)] = []journal.Request{journal.StepRequest(s)}
 		}
+		w.addAbsent(s.ACLs[0].Principal, s)
+	case plans.SetValues:
+		e, _ := s.Address.Entity()
+		for _, k := range s.Config {
+			w.requests[plans.ValueKey(e, k.Name)] = []journal.Request{journal.StepRequest(s)}
+		}
+		w.addAbsent(e.Principal(), s)
 	case plans.Reassign, plans.ElectLeaders:
 		for _, m := range s.Moves {
 			request := journal.MoveRequest(s.Kind, m.Topic, m.Partition)
@@ -64,6 +71,12 @@ func (w *work) addStep(s *plans.Step) {
 		}
 	case plans.Cordon, plans.MoveLogDir:
 	}
+}
+
+// addAbsent lets the key of an absent principal wait for a step about that principal.
+func (w *work) addAbsent(principal string, s *plans.Step) {
+	key := plans.AbsentKey(principal)
+	w.requests[key] = append(w.requests[key], journal.StepRequest(s))
 }
 
 func (w *work) addBalance(e *plans.Edit) {

@@ -12,6 +12,9 @@ import (
 // planAccess compares the principal blocks with the ACLs of the snapshot, within p.Scope, and sets p.Access.
 func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	compared := inScope(d, s, p.Scope)
+	if s.Access != nil && !s.Access.Authorizer { // an absent principal has no ACLs then, but can have quotas
+		compared = slices.DeleteFunc(compared, func(a *config.Access) bool { return a.IsAbsent && len(a.Declared) == 0 })
+	}
 	if len(compared) == 0 {
 		return
 	}
@@ -30,6 +33,9 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 			r.failAbout(plans.AccessAddress(a.Grantee), "not_allowed_in_team", change.Source,
 				fmt.Sprintf("A team cannot declare principal %q", a.Principal),
 				"It is ballast's own, or can change ACLs as ballast does. Move the block to the top of the configuration.")
+		} else if a.IsAbsent && live != nil && slices.Contains(live.Reader, a.Principal) {
+			r.failAbout(plans.AccessAddress(a.Grantee), "locks_out_ballast", change.Source, fmt.Sprintf("Principal %q is ballast's own", a.Principal),
+				"Give ballast other credentials first, or remove the absent_principal block.")
 		} else if len(change.Grants)+len(change.Revocations) > 0 {
 			p.Access = append(p.Access, change)
 		}

@@ -15,11 +15,14 @@ func inScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.
 	if !scope.ByKeys {
 		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })
 	}
-	isOutside := func(acl state.ACL) bool { return !scope.HasKey(plans.ACLKey(acl)) }
+	isOutside := func(acl state.ACL) bool {
+		goesWithPrincipal := !acl.Deny && scope.HasKey(plans.AbsentKey(acl.Principal)) && config.CanDeclare(acl)
+		return !scope.HasKey(plans.ACLKey(acl)) && !goesWithPrincipal
+	}
 	byGrantee := map[config.Grantee]*config.Access{}
 	for _, a := range all {
-		if declared := slices.DeleteFunc(a.Declared, isOutside); len(declared) > 0 {
-			byGrantee[a.Grantee] = &config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block}
+		if declared := slices.DeleteFunc(a.Declared, isOutside); len(declared) > 0 || (a.IsAbsent && scope.Has(plans.AccessAddress(a.Grantee))) {
+			byGrantee[a.Grantee] = &config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
 		}
 	}
 	// A key can revoke an ACL whose principal has no block any more.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -43,7 +44,7 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
-	return undeclaredAccess(d, p.Access)
+	return cmp.Or(undeclaredAccess(d, p.Access), undeclaredValues(d, p.Values))
 }
 
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.

@@ -14,9 +14,10 @@ import (
 // numbers of partitions and replicas, and nothing about brokers.
 func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.Changes = changes(c, topics)
+	planValues(c.config, c.snapshot, p, o, r)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
-		after := verify(c, topics, p.Steps, r)
+		after := withValues(verify(c, topics, p.Steps, r), p.Values)
 		p.Summary = summarize(p, topics)
 		p.Bound = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)

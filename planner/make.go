@@ -48,6 +48,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.MinISRHolds = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
 	p.Brokers = brokerChanges(c.topology)
+	planValues(d, s, p, o, r)
 	checkOffered(c, p, r)
 	if o.OnlyEdits {
 		addErrorsOf(r, topics)
@@ -60,7 +61,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
 	p.Steps = plans.Order(p)
-	after := verify(c, topics, p.Steps, r)
+	after := withValues(verify(c, topics, p.Steps, r), p.Values)
 
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
@@ -91,6 +92,8 @@ func judge(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Sn
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
+	checkDefaultMinISR(c.config, p, after, r)
+	warnOfUnusedConsent(c.config, p, r)
 	addPolicyFailures(c, topics, p, after, r)
 }
 
@@ -117,6 +120,8 @@ type Options struct {
 	OursInLogDir func(state.AlterLogDir) bool
 	// Refused has, by topic, why the brokers refused its change when they validated it, and what to do.
 	Refused map[string]string
+	// RefusedValues has the same reasons for the changes of plain values, without advice.
+	RefusedValues map[state.Entity]string
 }
 
 // Errored returns the plan of a run that could not even begin: nothing was loaded,

@@ -19,13 +19,21 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 	// nothing but policies.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topicModel
+	isChanged := map[string]bool{}
 	for i := range p.Changes {
 		change := &p.Changes[i]
+		isChanged[change.Topic] = true
 		want := d.Topic(change.Topic)
 		isExempt := isOwnPlan && want == nil && change.Action == plans.Update
 		if !isExempt {
 			topics = append(topics, &topicModel{name: change.Topic, live: s.Topic(change.Topic), want: want, change: change})
 		}
 	}
-	return evaluatePolicies(c, topics, p, p.Diagnostics, replayed.snapshot())
+	for i := range d.Topics {
+		want := &d.Topics[i]
+		if keys, _ := inheritedBy(p, want.Name); len(keys) > 0 && !isChanged[want.Name] && s.Topic(want.Name) != nil {
+			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
+		}
+	}
+	return evaluatePolicies(c, topics, p, p.Diagnostics, withValues(replayed.snapshot(), p.Values))
 }

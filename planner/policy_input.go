@@ -7,6 +7,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -17,6 +18,8 @@ import (
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
 		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
+		inherited, _ := inheritedBy(p, t.name)
+		changes = changes || (len(inherited) > 0 && t.live != nil && c.config.Topic(t.name) != nil)
 		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
 	})
 	warnUnusedPolicies(c.config, r)
@@ -50,6 +53,11 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 			}
 			if input == nil {
 				input = &config.PolicyInput{Topic: policyTopic(c, t, after.Topic(t.name)), Change: policyChange(t), Plan: totals}
+				if keys, losesData := inheritedBy(p, t.name); len(keys) > 0 {
+					change := &input.Change
+					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || losesData
+					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
+				}
 			}
 			failures := policy.Evaluate(*input)
 			if len(failures) > 0 && !p.Scope.Has(plans.TopicAddress(t.name)) && alreadyFails(c, t, policy) {
@@ -93,6 +101,7 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 		ACLsRevoked:     p.Summary.ACLsRevoked,
 		CordonsChanged:  p.Summary.CordonsChanged,
 		LogDirMoves:     p.Summary.LogDirMoves,
+		ValuesChanged:   p.Summary.ValuesChanged,
 		Edits: &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
 			for e := range p.Edits() {
 				if !yield(config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {

@@ -93,7 +93,7 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 				p.Leader = p.Replicas[0]
 			}
 		}
-	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke: // no replica list or config changes
+	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues: // no replica list or config changes
 	}
 	return problem
 }

@@ -38,6 +38,9 @@ func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
 	for _, a := range d.Access(s.ACLs()) {
 		all[plans.AccessAddress(a.Grantee)] = []any{a.Declared, a.Broken, a.Block.Folder}
 	}
+	for _, b := range d.Values {
+		all[plans.EntityAddress(b.Entity)] = b
+	}
 	return all
 }
 
@@ -60,7 +63,7 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 		if len(matching) == 0 {
 			r.fail("target_unknown", "", diag.Source{}, fmt.Sprintf("Nothing matches the target %q", target),
 				suggestTarget(d, declared, target)+"A target is something that the configuration declares: topic.NAME with the "+
-					"topic's Kafka name, broker.ID, balance, principal.NAME or team.NAME. * matches any characters.")
+					"topic's Kafka name, broker.ID, balance, principal.NAME, quota.NAME, broker_defaults or team.NAME. * matches any characters.")
 		}
 		addresses = append(addresses, matching...)
 	}
@@ -87,7 +90,7 @@ func suggestTarget(d *config.Desired, declared map[plans.Address]any, target str
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
-	for _, kind := range []string{"topic.", "team.", "principal.", "broker."} {
+	for _, kind := range []string{"topic.", "team.", "principal.", "broker.", "quota."} {
 		if globs, err := d.ExpandTargets([]string{kind + target}); err == nil && len(addressesMatching(declared, globs)) > 0 {
 			return "Did you mean " + phrase.ShellWord(kind+target) + "? "
 		}

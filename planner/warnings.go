@@ -75,7 +75,7 @@ func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics)
 		case state.PartGroupOffsets, state.PartOffsets:
 			return needsOffsets
 		default:
-			return true
+			return u.What.ValueKind() == nil // the blocks of plain values have their own errors
 		}
 	})
 	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }

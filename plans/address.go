@@ -45,6 +45,9 @@ func (a Address) Words() string {
 		}
 		return words
 	}
+	if e, ok := a.Entity(); ok {
+		return e.Words()
+	}
 	if a.IsBroker() {
 		return strings.Replace(string(a), ".", " ", 1)
 	}

@@ -87,7 +87,7 @@ func decode(r io.Reader) (*Plan, error) {
 // checkSeal refuses an edited document. Anybody can compute a new checksum, so the changes
 // must also be consistent, and the steps and the digest must follow from them.
 func checkSeal(p *Plan) error {
-	if err := checkAccess(p.Access); err != nil {
+	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
 		return err
 	}
 	if err := checkChanges(p.Changes); err != nil {
@@ -175,6 +175,9 @@ func Digest(p *Plan) string {
 	}
 	for _, c := range p.Access {
 		_ = enc.Encode([]any{c.Grantee, c.Grants, c.Revocations})
+	}
+	for _, c := range p.Values {
+		_ = enc.Encode(c.decision())
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }

@@ -31,13 +31,15 @@ const (
 	FieldCordon            Field = "cordon"             // of a broker: Absent or Present
 	FieldLogDir            Field = "log_dir"            // of a broker; the item is a replica such as "orders-0", and the value a path
 	FieldACL               Field = "acl"                // of a principal; the item is the rule, and the value Absent or Present
+	FieldValue             Field = "value"              // of an entity with plain values; the item is the key, and the value Absent if it is not set
 
 	// These are only declared. Edits of other fields carry them out.
 	FieldDrain    Field = "drain"    // of a broker; the item is a log dir, or ""
 	FieldDead     Field = "dead"     // of a broker; the item is a log dir, or ""
 	FieldBalance  Field = "balance"  // see BalanceKey
 	FieldThrottle Field = "throttle" // see ThrottleKey
-	FieldConsent  Field = "consent"  // of a topic; the item is an attribute such as "max_bytes"
+	FieldConsent  Field = "consent"  // of a topic or an entity; the item is an attribute such as "max_bytes"
+	FieldAbsent   Field = "absent"   // see AbsentKey
 )
 
 // The keys of the balance block, and of the throttle in the apply block.
@@ -68,9 +70,9 @@ func (k Key) Words() string {
 	switch {
 	case k == BalanceKey, k == ThrottleKey:
 		return string(k.Field)
-	case k.Field == FieldExists, k.Field == "":
+	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
 		return k.Address.Words()
-	case k.Field == FieldConfig, k.Field == FieldACL, k.Field == FieldConsent:
+	case k.Field == FieldConfig, k.Field == FieldACL, k.Field == FieldConsent, k.Field == FieldValue:
 		return k.Address.Words() + ": " + k.Item
 	case k.Item != "":
 		return k.Address.Words() + ": " + string(k.Field) + " of " + strconv.Quote(k.Item)
@@ -89,12 +91,17 @@ func ACLKey(acl state.ACL) Key {
 func (k Key) IsKnown() bool {
 	_, isTopic := k.Address.Topic()
 	_, isPrincipal := k.Address.Grantee()
+	entity, isEntity := k.Address.Entity()
 	switch k.Field {
-	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders, FieldConsent:
+	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders:
 		return isTopic
+	case FieldConsent:
+		return isTopic || isEntity
+	case FieldValue:
+		return isEntity && entity.Kind().Key(k.Item) != nil
 	case FieldCordon, FieldLogDir, FieldDrain, FieldDead:
 		return k.Address.IsBroker()
-	case FieldACL:
+	case FieldACL, FieldAbsent:
 		return isPrincipal
 	case FieldBalance, FieldThrottle:
 		return k == BalanceKey || k == ThrottleKey
@@ -125,6 +132,8 @@ type Edit struct {
 	LogDirMove *LogDirMove   // for FieldLogDir
 	Access     *AccessChange // for FieldACL
 	ACL        *state.ACL    // for FieldACL
+	Values     *ValueChange  // for FieldValue
+	Value      *ValueEdit    // for FieldValue
 }
 
 // Bytes returns what the edit copies, or 0 if the size is unknown.
@@ -142,7 +151,7 @@ func (e *Edit) Topic() string {
 }
 
 // Edits returns everything that the plan changes: topics in the order of Changes, then moves
-// between log dirs, cordons and ACLs. Reassignments that the plan only waits for are not edits.
+// between log dirs, cordons, ACLs and plain values. Reassignments that the plan only waits for are not edits.
 //
 // Scopes, summaries, policies and drift read edits, so a new kind of change must be added here.
 func (p *Plan) Edits() iter.Seq[Edit] {
@@ -164,6 +173,11 @@ func (p *Plan) Edits() iter.Seq[Edit] {
 		}
 		for i := range p.Access {
 			if !p.Access[i].edits(yield) {
+				return
+			}
+		}
+		for i := range p.Values {
+			if !p.Values[i].edits(yield) {
 				return
 			}
 		}

@@ -40,6 +40,7 @@ func Order(p *Plan) []Step {
 	if !p.Apply.ReclaimFirst {
 		o.deletions(changes)
 	}
+	o.values(p.Values)
 	o.revocations(p.Access)
 	return o.steps
 }

@@ -32,6 +32,7 @@ type Plan struct {
 	Balance     *Balance          `json:"balance,omitempty"` // nil without a balance block in scope
 	Changes     []Change          `json:"changes"`
 	Access      []AccessChange    `json:"access,omitempty"`
+	Values      []ValueChange     `json:"values,omitempty"` // sorted by entity
 	MinISRHolds []MinISRHold      `json:"min_isr_holds,omitempty"`
 	LogDirMoves []LogDirMove      `json:"log_dir_moves,omitempty"` // by broker and partition
 	InFlight    []InFlight        `json:"in_flight"`

@@ -66,7 +66,7 @@ func (s Scope) Covers(e *Edit) bool {
 		return s.HasKey(e.Key) || s.HasKey(Key{Address: e.Address, Field: FieldExists})
 	}
 	return s.HasKey(e.Key) || slices.ContainsFunc(e.Causes, func(cause Address) bool {
-		return slices.ContainsFunc(s.KeysOf(cause), func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL })
+		return slices.ContainsFunc(s.KeysOf(cause), func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue })
 	})
 }
 
@@ -104,8 +104,10 @@ type KeyChange struct {
 	Conflict string `json:"conflict,omitempty"` // how the snapshot differs from the base
 }
 
-// Revokes reports whether the key is an ACL that is no longer declared.
-func (k *KeyChange) Revokes() bool { return k.Field == FieldACL && k.After == "" }
+// Revokes reports whether the key is an ACL that is no longer declared, or a principal that is now declared absent.
+func (k *KeyChange) Revokes() bool {
+	return (k.Field == FieldACL && k.After == "") || (k.Field == FieldAbsent && k.After != "")
+}
 
 // ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.
 func (p *Plan) ReviewedKeys() []KeyChange {

@@ -24,7 +24,18 @@ func Stale(p *Plan, live *state.Snapshot) []string {
 	if s.placesReplicas {
 		s.checkBrokers()
 	}
-	return s.found
+	return append(s.found, StaleValues(p, live)...)
+}
+
+// StaleValues is the part of Stale for plain values. It skips those that the snapshot does not have.
+func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
+	for i := range p.Values {
+		c := &p.Values[i]
+		if values, known := live.ValuesOf(c.Entity); known && c.Conflict(values) != "" {
+			found = append(found, c.Entity.Words()+": "+c.Conflict(values))
+		}
+	}
+	return found
 }
 
 // staleCheck compares what a plan assumes with a cluster.

@@ -21,6 +21,7 @@ const (
 	DeleteTopic   Kind = "delete_topic"
 	Grant         Kind = "grant"
 	Revoke        Kind = "revoke"
+	SetValues     Kind = "set_values"
 )
 
 // Step is one thing that apply does for one address. See Order.
@@ -71,7 +72,7 @@ func (s *Step) Growth() BeforeAfter {
 	return BeforeAfter{Before: int(s.Moves[0].Partition), After: int(s.Moves[len(s.Moves)-1].Partition) + 1}
 }
 
-// StepConfig is an override that a step sets, or deletes if After is nil.
+// StepConfig is an override or a plain value that a step sets, or deletes if After is nil.
 type StepConfig struct {
 	Name   string  `json:"name"`
 	Before *string `json:"before"` // the override before, or nil

@@ -27,6 +27,7 @@ type Summary struct {
 	ACLsRevoked     int   `json:"acls_revoked,omitempty"`
 	CordonsChanged  int   `json:"cordons_changed,omitempty"` // set or removed
 	LogDirMoves     int   `json:"log_dir_moves,omitempty"`   // replicas that move inside their broker
+	ValuesChanged   int   `json:"values_changed,omitempty"`  // plain values, such as those of quotas
 }
 
 // Add counts edits. Those of one topic must follow each other, as they do in a plan.
@@ -69,7 +70,9 @@ func (s *Summary) count(e *Edit) {
 	case FieldACL:
 		s.ACLsGranted += oneIf(e.After == Present)
 		s.ACLsRevoked += oneIf(e.After == Absent)
-	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent: // only declarations have these
+	case FieldValue:
+		s.ValuesChanged++
+	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent, FieldAbsent: // only declarations have these
 	}
 }
 

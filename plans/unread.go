@@ -16,11 +16,12 @@ const (
 	ConfigUnreadable = "config_unreadable"
 	CordonUnknown    = "cordon_unknown"
 	MovesUnknown     = "moves_unknown"
+	ValuesUnknown    = "values_unknown"
 )
 
 // HidesDifferences reports whether a diagnostic says that a declaration could not be compared.
 func HidesDifferences(d diag.Diagnostic) bool {
-	return slices.Contains([]string{ACLsUnknown, ConfigUnreadable, CordonUnknown, MovesUnknown}, d.Code)
+	return slices.Contains([]string{ACLsUnknown, ConfigUnreadable, CordonUnknown, MovesUnknown, ValuesUnknown}, d.Code)
 }
 
 // HasUnread reports whether the plan was made without some part of the cluster.

@@ -11,21 +11,22 @@ import (
 
 // snapshotDocument is written with whole topics, and read with only their places in the text.
 type snapshotDocument[T topicDocument | span] struct {
-	Format          string           `json:"format"`
-	Version         int              `json:"version"`
-	ClusterID       string           `json:"cluster_id"`
-	ClusterName     string           `json:"cluster_name,omitempty"`
-	TakenAt         time.Time        `json:"taken_at,omitzero"`
-	TrafficSeconds  uint32           `json:"traffic_seconds,omitempty"`
-	MinISRCapped    *bool            `json:"min_isr_capped,omitempty"`
-	TopicConfigKeys []string         `json:"topic_config_keys,omitempty"`
-	FixedLogDirs    bool             `json:"fixed_log_dirs,omitempty"`
-	NotOffered      NotOffered       `json:"not_offered,omitzero"`
-	Access          *Access          `json:"access,omitempty"`
-	LastApplied     []AppliedCommit  `json:"last_applied,omitempty"`
-	Brokers         []brokerDocument `json:"brokers"`
-	Topics          []T              `json:"topics"`
-	Unread          []Unread         `json:"unread,omitempty"`
+	Format          string               `json:"format"`
+	Version         int                  `json:"version"`
+	ClusterID       string               `json:"cluster_id"`
+	ClusterName     string               `json:"cluster_name,omitempty"`
+	TakenAt         time.Time            `json:"taken_at,omitzero"`
+	TrafficSeconds  uint32               `json:"traffic_seconds,omitempty"`
+	MinISRCapped    *bool                `json:"min_isr_capped,omitempty"`
+	TopicConfigKeys []string             `json:"topic_config_keys,omitempty"`
+	FixedLogDirs    bool                 `json:"fixed_log_dirs,omitempty"`
+	NotOffered      NotOffered           `json:"not_offered,omitzero"`
+	Access          *Access              `json:"access,omitempty"`
+	Values          map[string]*ValueSet `json:"values,omitempty"`
+	LastApplied     []AppliedCommit      `json:"last_applied,omitempty"`
+	Brokers         []brokerDocument     `json:"brokers"`
+	Topics          []T                  `json:"topics"`
+	Unread          []Unread             `json:"unread,omitempty"`
 }
 
 type brokerDocument struct {
@@ -94,6 +95,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		FixedLogDirs:    s.FixedLogDirs,
 		NotOffered:      s.NotOffered,
 		Access:          s.Access,
+		Values:          s.Values,
 		LastApplied:     s.LastApplied,
 		Brokers:         convertAll(s.Brokers, (*Broker).document),
 		Topics:          convertAll(s.Topics, (*Topic).document),
@@ -180,6 +182,7 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 		Unread:          doc.Unread,
 		NotOffered:      doc.NotOffered,
 		Access:          doc.Access,
+		Values:          doc.Values,
 		LastApplied:     doc.LastApplied,
 		TopicConfigKeys: doc.TopicConfigKeys,
 		FixedLogDirs:    doc.FixedLogDirs,

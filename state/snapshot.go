@@ -68,6 +68,9 @@ type Snapshot struct {
 	Unread      []Unread // what is missing, and why
 	Access      *Access  // nil if nobody asked for the ACLs
 
+	// Values has the plain values by ValueKind.Block. A kind that nobody asked for is missing.
+	Values map[string]*ValueSet
+
 	// LastApplied is how far merges have come, or nil if that is unknown. The first commit is the last one
 	// that a merge has applied. The others stand in for the parts that it cannot read, the latest first.
 	LastApplied []AppliedCommit
@@ -103,7 +106,7 @@ type Broker struct {
 	Port    int
 	Alive   bool                   // registered and not fenced
 	LogDirs []LogDir               // nil if unreadable
-	Config  map[string]ConfigValue // nil if unreadable; only throttles, cordons, min ISR and RetentionDefaults
+	Config  map[string]ConfigValue // nil if unreadable; throttles, cordons, min ISR, RetentionDefaults, and what hides BrokerDefaults
 
 	Cordoned bool // all its log dirs are cordoned (KIP-1066): it must not get new replicas
 	// Unregistered means that only replica lists still name it. Kafka refuses new lists that do.

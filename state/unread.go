@@ -139,12 +139,15 @@ const (
 	PartPlan          Part = "plan"
 )
 
-// parts describes each Part.
-var parts = map[Part]struct {
+// partInfo describes a Part.
+type partInfo struct {
 	noun  string
 	of    string // see Part.Of
 	needs Right  // Wildcard stands for the topic or group of Unread.Name, if it has one
-}{
+}
+
+// parts describes each Part, except those of plain values.
+var parts = map[Part]partInfo{
 	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicConfig:   {"the configs", "topic", Right{Operation: OpDescribeConfigs, Topic: Wildcard}},
@@ -166,11 +169,21 @@ var parts = map[Part]struct {
 	PartPlan:          {"the plan of the unfinished apply", "", Right{}},
 }
 
+func (p Part) info() partInfo {
+	if kind := p.ValueKind(); kind != nil {
+		return partInfo{noun: "the " + kind.Noun, needs: kind.ToRead}
+	}
+	return parts[p]
+}
+
+// ValueKind returns the kind of plain value that the part is, or nil.
+func (p Part) ValueKind() *ValueKind { return ValueKindOf(string(p)) }
+
 // Noun completes "cannot read …". A part from a newer version has its own name.
-func (p Part) Noun() string { return cmp.Or(parts[p].noun, strconv.Quote(string(p))) }
+func (p Part) Noun() string { return cmp.Or(p.info().noun, strconv.Quote(string(p))) }
 
 // Of returns what has the part: "topic", "broker", "group", or "" for the cluster.
-func (p Part) Of() string { return parts[p].of }
+func (p Part) Of() string { return p.info().of }
 
 // Unread is a part of a cluster that could not be read.
 type Unread struct {
@@ -199,7 +212,7 @@ func NewUnread(what Part, name string, err error) Unread {
 
 // MissingRight returns the right for lack of which the part is unread, or false.
 func (u Unread) MissingRight() (Right, bool) {
-	right := parts[u.What].needs
+	right := u.What.info().needs
 	switch u.What.Of() {
 	case "topic":
 		right.Topic = u.Name

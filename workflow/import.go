@@ -138,7 +138,7 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 // declaresSomething reports whether a configuration has blocks that were written for some cluster. Teams,
 // defaults and policies can come before the first import.
 func declaresSomething(d *config.Desired) bool {
-	return len(d.Topics)+len(d.Absent)+len(d.Principals)+len(d.Brokers) > 0
+	return len(d.Topics)+len(d.Absent)+len(d.Principals)+len(d.Brokers)+len(d.Values)+len(d.AbsentPrincipals) > 0
 }
 
 // readForImport reads the snapshot file, or else the cluster with its ACLs. It leaves out topics with names
@@ -171,6 +171,9 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	snap, err := ws.Client.Snapshot(ctx)
 	if err == nil {
 		err = ws.Client.AddAccess(ctx, snap)
+	}
+	if err == nil {
+		err = ws.Client.AddValues(ctx, snap, state.ValueKinds)
 	}
 	if err != nil {
 		return nil, ReadError(ctx, err)
@@ -237,7 +240,7 @@ var importedParts = []state.Part{
 func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
-		return slices.Contains(importedParts, u.What) && !u.Cause.IsDenial() && u.Cause != ""
+		return (slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil) && !u.Cause.IsDenial() && u.Cause != ""
 	})
 	if len(missing) > 0 {
 		first := findings.Unread(missing)[0]
@@ -285,7 +288,7 @@ func (ws *Workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
 
 // checkImportResult returns an error if an import has nothing to write, or must not write it.
 func (ws *Workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
-	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && len(r.Files) == 1
+	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	switch {
 	case diag.HasErrors(r.Diagnostics):
 		return diag.Fail("The configuration would have errors",

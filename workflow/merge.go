@@ -78,7 +78,11 @@ func (m *Merge) observe(ctx context.Context, options planner.Options) (base merg
 		return nil, seen, err
 	}
 	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Open)
-	seen, err = observe(ctx, m.ws, options, extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0})
+	extra := extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0, values: base.ValueKinds()}
+	if len(m.cursor.Open) > 0 {
+		extra.values = state.ValueKinds
+	}
+	seen, err = observe(ctx, m.ws, options, extra)
 	return base, seen, err
 }
 

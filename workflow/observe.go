@@ -29,7 +29,8 @@ type observation struct {
 
 // extraReads says what to read of a live cluster besides what the configuration needs.
 type extraReads struct {
-	acls bool // also if the configuration has no principal block
+	acls   bool               // also if the configuration has no principal block
+	values []*state.ValueKind // also if it has no block of these kinds
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -113,8 +114,11 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 	if err == nil {
 		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
 	}
-	if err == nil && (extra.acls || len(d.Principals) > 0) {
+	if err == nil && (extra.acls || d.HasPrincipals()) {
 		err = ws.Client.AddAccess(ctx, snap)
+	}
+	if kinds := slices.Concat(extra.values, d.ValueKinds()); err == nil {
+		err = ws.Client.AddValues(ctx, snap, lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return slices.Contains(kinds, k) }))
 	}
 	if err == nil {
 		err = addGroups(ctx, ws.Client, d, snap)

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 
 	"ballast/apply"
@@ -83,7 +84,10 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 		p = planner.Make(d, seen.snapshot, options)
 		refused, noAnswer = seen.refusalsOf(ctx, p)
 	}
-	if options.Refused = refused; len(refused) > 0 {
+	var valuesUnanswered error
+	options.RefusedValues, valuesUnanswered = seen.valueRefusalsOf(ctx, p)
+	noAnswer = cmp.Or(noAnswer, valuesUnanswered)
+	if options.Refused = refused; len(refused)+len(options.RefusedValues) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
 	if noAnswer != nil {

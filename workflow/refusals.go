@@ -12,6 +12,7 @@ import (
 
 	"ballast/apply"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -42,6 +43,19 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	reasons := map[string]string{}
 	for topic, err := range refusals {
 		reasons[topic] = phrase.Safe(err.Error()) + "\n" + adviceFor(changeOf(p, topic), withoutBrokers[topic] == nil)
+	}
+	return reasons, noAnswer
+}
+
+// valueRefusalsOf is refusalsOf for plain values.
+func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (_ map[state.Entity]string, noAnswer error) {
+	if seen.client == nil {
+		return nil, nil
+	}
+	refusals, noAnswer := seen.client.ValueRefusals(ctx, lists.Map(p.Values, func(c plans.ValueChange) state.AlterValues { return c.Alteration() }))
+	reasons := map[state.Entity]string{}
+	for e, err := range refusals {
+		reasons[e] = phrase.Safe(err.Error())
 	}
 	return reasons, noAnswer
 }

@@ -74,7 +74,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return Planned{}, err
 	}
 	r.options.Scope = balanceScope(r.request.Base, r.request.Head, nil)
-	seen, err := observe(ctx, r.ws, r.options, extraReads{acls: r.request.Base.HasPrincipals()})
+	seen, err := observe(ctx, r.ws, r.options, extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()})
 	if err != nil {
 		return Planned{Plan: unreadablePlan(r.options, err)}, nil
 	}

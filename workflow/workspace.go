@@ -163,6 +163,9 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err == nil {
 		err = ws.Client.AddAccess(ctx, snap)
 	}
+	if err == nil {
+		err = ws.Client.AddValues(ctx, snap, state.ValueKinds)
+	}
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}

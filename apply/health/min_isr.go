@@ -25,9 +25,37 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {
 		return MinISRUnknown(topic)
 	}
+	return h.partitionsGate(t, before, after)
+}
+
+// DefaultMinISRGate is MinISRGate for the default of the cluster, which every topic without an override
+// inherits. Its change clears the eligible leader replicas of all topics.
+func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
+	whole := h.wholeCluster()
+	if len(whole.Brokers) == 0 || after == 0 {
+		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "the topics that inherit it cannot be read")
+	}
+	for i := range whole.Topics {
+		t := &whole.Topics[i]
+		before, known := t.MinISR()
+		inherited := after
+		if !known {
+			before = 1 // the worst case: the topic inherits it, and accepts writes now
+		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
+			inherited = before
+		}
+		if closed := h.partitionsGate(t, before, inherited); closed != nil {
+			return closed
+		}
+	}
+	return nil
+}
+
+// partitionsGate is MinISRGate for values that are known.
+func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocker {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		tp := state.TopicPartition{Topic: topic, Partition: p.ID}
+		tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 		if p.Leader == state.NoLeader {
 			if closed := h.eligibleLeadersGate(tp); closed != nil {
 				return closed
@@ -70,9 +98,9 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	return nil
 }
 
-// eligibleLeadersGate closes if a partition without a leader has eligible leader replicas,
-// or if that is unknown. Only a whole snapshot has them, so it is kept for a while.
-func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
+// wholeCluster returns a whole snapshot, which is empty if it cannot be read. That takes long, so it is
+// kept for a while.
+func (h *Health) wholeCluster() *session.View {
 	if h.session.View.At.Sub(h.withELR.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
 		if err != nil {
@@ -80,7 +108,13 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 		}
 		h.withELR = session.NewView(snap, h.session.View.At)
 	}
-	p := h.withELR.Partition(tp)
+	return h.withELR
+}
+
+// eligibleLeadersGate closes if a partition without a leader has eligible leader replicas,
+// or if that is unknown. Only a whole snapshot has them.
+func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
+	p := h.wholeCluster().Partition(tp)
 	_, unread := h.withELR.FindUnread(state.PartELR, tp.Topic)
 	switch {
 	case p == nil, p.Leader != state.NoLeader, unread:

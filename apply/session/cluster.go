@@ -42,6 +42,11 @@ type Cluster interface {
 	Access(ctx context.Context) (*state.Access, error)
 	// ACLsFrom reads the ACLs that one broker enforces, sorted.
 	ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.ACL, error)
+	// AddValues reads the plain values of some kinds into a snapshot, or why that is not possible.
+	AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error
+	// ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. They are nil
+	// only with an error.
+	ValuesFrom(ctx context.Context, broker state.BrokerID, kind *state.ValueKind) (map[string]map[string]string, error)
 	// Voters lists the nodes that vote in the KRaft metadata quorum; none without such a
 	// quorum.
 	Voters(ctx context.Context) ([]state.Voter, error)
@@ -52,6 +57,8 @@ type Cluster interface {
 	AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error)
 	// AlterConfigs changes only the named configs (KIP-339).
 	AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error)
+	// AlterValues changes only the named plain values.
+	AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error)
 	// Reassign submits reassignments, and cancels those with nil Replicas.
 	Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error)
 	// AlterLogDirs chooses the log dirs of replicas, and moves those that exist.

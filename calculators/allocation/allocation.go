@@ -111,7 +111,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	desired.Cluster.Hosted = false // the question is how ballast would place it
 	desired.Absent = nil
 	desired.Policies = nil
-	desired.Principals = nil
+	desired.Principals, desired.AbsentPrincipals, desired.Values = nil, nil, nil
 	desired.Broken = nil
 	desired.Balance = nil
 	desired.Unmanaged = config.Unmanaged{}

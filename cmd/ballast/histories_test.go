@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -85,6 +86,10 @@ var (
 	historyTopics = []string{"one.a", "one.b", "two.a", "two.b"}
 	drainKey      = plans.BrokerKey(4, plans.FieldDrain, "")
 	pinKey        = topicKey(pinnedTopic, plans.FieldReplicas)
+	quotaKey      = plans.ValueKey(state.Entity{Block: "quota", Name: "User:app"}, "producer_byte_rate")
+	defaultKey    = plans.ValueKey(state.Entity{Block: "broker_defaults"}, "log.retention.ms")
+	absentKey     = plans.AbsentKey("User:legacy")
+	legacyACL     = readACL("User:legacy", "one.a") // no block declares it
 )
 
 // pinnedTopic is always declared. Only its pin to the broker that drains comes and goes.
@@ -100,7 +105,7 @@ func aclKey(topic string) plans.Key { return plans.ACLKey(readACL("User:app", to
 
 func newHistory(t *testing.T, seed uint64) *history {
 	snap := sandbox.Empty(4, 1)
-	snap.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{readACL("User:app", "one.a"), readACL("User:app", "two.manual")}}
+	snap.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{readACL("User:app", "one.a"), readACL("User:app", "two.manual"), legacyACL}}
 	files := values{}
 	for _, name := range []string{"one.a", pinnedTopic, "two.a"} {
 		list := []state.BrokerID{4, 2}
@@ -127,6 +132,7 @@ func (h *history) play() {
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
 		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain, h.changeWhileBroken,
+		h.editValues, h.editValues, h.editValues, h.setValueByHand,
 	}
 	for range 4 + h.IntN(17) { // a short history is cheaper, and shows its fault more clearly
 		events[h.IntN(len(events))]()
@@ -176,6 +182,39 @@ func (h *history) change(topics ...string) {
 			set(topicKey(topic, plans.FieldConfig, segment), "3600000", "7200000", "")
 		}
 	}
+}
+
+// editValues merges a change of the quota, the default retention or the absent principal.
+func (h *history) editValues() {
+	k := []plans.Key{quotaKey, defaultKey, absentKey}[h.IntN(3)]
+	if h.files[k] = h.pick("7200000", "999000000", ""); h.files[k] == "" {
+		delete(h.files, k)
+	} else if k == absentKey {
+		h.files[k] = "true"
+	}
+	h.consent = h.IntN(3) > 0
+	h.push()
+}
+
+func (h *history) setValueByHand() {
+	k := []plans.Key{quotaKey, defaultKey}[h.IntN(2)]
+	h.letAnHourPass()
+	h.hands++
+	h.Logf("by hand: %s", k.Words())
+	h.branch.setValueByHand(k, strconv.Itoa(50_000_000+h.hands))
+	h.byHand[k] = h.applied[k] != "" || k == defaultKey // a new block expects whatever it finds
+}
+
+// valueBlocks returns the blocks of the plain values and of the absent principal.
+func (h *history) valueBlocks() string {
+	text := fmt.Sprintf("broker_defaults {\nallow_data_loss = %v\nconfig = { %q = %s }\n}\n", h.consent, defaultKey.Item, cmp.Or(h.files[defaultKey], "null"))
+	if rate := h.files[quotaKey]; rate != "" {
+		text += "quota \"User:app\" { producer_byte_rate = " + rate + " }\n"
+	}
+	if h.files[absentKey] != "" {
+		text += "absent_principal \"User:legacy\" {}\n"
+	}
+	return text
 }
 
 // editWhatWasChangedByHand leads to a conflict, which chance alone seldom does.
@@ -296,9 +335,9 @@ func (h *history) commit() {
 		h.pending += "from refs/heads/main^0\n"
 	}
 	h.pending += "deleteall\n" + inlineFile("644", h.path+"/cluster.hcl", h.read("cluster.hcl"))
-	top := ""
+	top := h.valueBlocks()
 	if h.files[drainKey] != "" {
-		top = "broker \"4\" { drain = true }\n"
+		top += "broker \"4\" { drain = true }\n"
 	}
 	for _, team := range historyTeams {
 		top += fmt.Sprintf("team %q { topics = [\"%s.*\"] }\n", team, team)
@@ -380,6 +419,15 @@ func (h *history) live() (values, map[string][]state.BrokerID) {
 	v, replicas := values{}, map[string][]state.BrokerID{}
 	for _, acl := range s.ACLs() {
 		v[plans.ACLKey(acl)] = plans.Present
+	}
+	if v[plans.ACLKey(legacyACL)] == "" {
+		v[absentKey] = "true"
+	}
+	delete(v, plans.ACLKey(legacyACL))
+	for _, k := range []plans.Key{quotaKey, defaultKey} {
+		if value := liveValue(s, k); value != "" {
+			v[k] = value
+		}
 	}
 	for _, t := range s.Topics {
 		v[topicKey(t.Name, plans.FieldExists)] = plans.Present
@@ -659,7 +707,7 @@ func (h *history) openKeys() {
 				h.checkShown(k)
 				h.owed[k] = true
 			}
-			if exists := (plans.Key{Address: k.Address, Field: plans.FieldExists}); base[exists] != plans.Present {
+			if exists := (plans.Key{Address: k.Address, Field: plans.FieldExists}); base[exists] != plans.Present && k != defaultKey && (k != quotaKey || base[k] == "") {
 				delete(h.byHand, k) // a new block expects whatever it finds
 			}
 		}
@@ -694,7 +742,7 @@ func (h *history) target(k plans.Key) (string, bool) {
 	if k.Field == plans.FieldExists && exists == plans.Absent {
 		return "", true
 	}
-	return head[k], exists == plans.Present || k.Field == plans.FieldACL
+	return head[k], exists == plans.Present || k.Field == plans.FieldACL || k.Field == plans.FieldValue || (k == absentKey && head[k] != "")
 }
 
 // checkWrite checks that a job has changed a value only as a merge has asked.

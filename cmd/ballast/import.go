@@ -3,10 +3,13 @@ package main
 import (
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/render"
 	"ballast/config/importer"
 	"ballast/internal/phrase"
+	"ballast/state"
 	"ballast/workflow"
 )
 
@@ -61,10 +64,15 @@ func runImport(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	blocks, files := phrase.Count(r.Topics, "topic"), phrase.Count(len(r.Files), "file")
-	if r.Principals > 0 {
-		blocks += " and " + phrase.Count(r.Principals, "principal")
+	counts := render.NonEmpty(phrase.Count(r.Topics, "topic"), render.CountIfAny("%s", r.Principals, "principal"))
+	for _, kind := range state.ValueKinds {
+		if n := r.Values[kind.Block]; n > 0 && kind.IsSingle {
+			counts = append(counts, "the "+kind.Noun)
+		} else if n > 0 {
+			counts = append(counts, phrase.Count(n, kind.Block))
+		}
 	}
+	blocks, files := english.WordSeries(counts, "and"), phrase.Count(len(r.Files), "file")
 	done := fmt.Sprintf("Imported %s into %s.", blocks, files)
 	if o.Update {
 		done = fmt.Sprintf("Updated %s in %s.", blocks, files)

@@ -62,7 +62,7 @@ var layers = map[string]string{
 
 	// The parts of config do not import it.
 	"config/hclfile":       "config/internal",
-	"config/internal":      "",
+	"config/internal":      "state",
 	"config/habits":        "",
 	"config/topicconfig":   "state",
 	"config/specialtopics": "",

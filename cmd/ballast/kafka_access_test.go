@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -250,7 +251,7 @@ func (s *accessStory) importPlansEmpty() {
 	file := s.properties("JKS")
 	defer func(dir string) { s.dir = dir }(s.dir)
 	s.dir = s.TempDir()
-	if out := s.run(exitDone, "import", "-command-config", file); !strings.Contains(out, "3 topics and 1 principal") {
+	if out := s.run(exitDone, "import", "-command-config", file); !regexp.MustCompile(`3 topics(,| and) 1 principal`).MatchString(out) {
 		s.Error(out)
 	}
 	s.run(exitDone, "plan", "-detailed-exitcode")

@@ -78,6 +78,11 @@ var kindCases = map[plans.Kind]kindCase{
 		key: plans.ACLKey(readACL("User:old", "orders")), shown: "User:old", request: kmsg.DeleteACLs,
 		base: `principal "User:old" { reads = ["orders"] }`, // a merge revokes only what was declared
 	},
+	plans.SetValues: {
+		key: plans.ValueKey(state.Entity{Block: "quota", Name: "User:old"}, "producer_byte_rate"), shown: "5.0 MB/s", request: kmsg.AlterClientQuotas,
+		base:   `quota "User:old" { producer_byte_rate = "1MB/s" }`,
+		byHand: func(s *state.Snapshot) { s.Values["quota"].Entities["User:old"]["producer_byte_rate"] = "7" },
+	},
 }
 
 func keepOnlyTheLeader(s *state.Snapshot) {

@@ -133,6 +133,8 @@ func nextAfterSaving(ws *workflow.Workspace, p *plans.Plan, file string) string 
 		return "To see it again: " + phrase.ShellLine("ballast", "show", file)
 	case len(plans.Unconfirmed(p)) > 0:
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
+	case len(plans.UnconfirmedValues(p)) > 0:
+		return "It deletes records, which apply refuses until the block of the default sets allow_data_loss = true."
 	}
 	return "To apply exactly this plan: " + ws.SuggestApplyOf(file)
 }

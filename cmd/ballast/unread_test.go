@@ -222,6 +222,10 @@ var verdicts = []struct {
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", "retention.ms", "1000") },
 	}},
 	{"an ACL differs", "drift -json", exitChanges, scene{hcl: `principal "User:billing" { writes = ["orders"] }`}},
+	{"a quota differs", "drift -json", exitChanges, scene{hcl: quotaOf("1MB/s")}},
+	{"a default differs", "drift -json", exitChanges, scene{hcl: "broker_defaults {}", after: func(r *remote) {
+		r.setConfig(state.BrokerResource, "", "log.retention.ms", anHour)
+	}}},
 	{"a log dir has failed", "drift -json", exitChanges, scene{after: func(r *remote) { r.ok(r.FailLogDir(3, "")) }}},
 	{"a throttle is left over", "drift -json", exitChanges, scene{
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") },

@@ -22,7 +22,7 @@ var alwaysShown = []string{
 	"partitions_lost", "unread_records_deleted",
 	// A fact could not be read.
 	"acls_unknown", "balance_unknown", "config_unreadable", "cordon_unknown", "disk_unchecked", "journal_unreadable",
-	"moves_unknown", "rack_unknown", "sizes_unknown", "unread",
+	"moves_unknown", "rack_unknown", "sizes_unknown", "unread", "values_unknown",
 	// They are the health of the cluster, which decides exit codes.
 	"at_min_isr", "broker_down", "leader_not_preferred", "log_dir_failed", "offline", "under_min_isr", "under_replicated",
 	// The plan does less than the files declare, or cannot be applied.
@@ -48,6 +48,7 @@ var clusterCodes = []string{
 	"log_dirs_fixed", "log_dirs_may_share", "log_dirs_uneven", "no_room", "pin_outside_scope", "policy_unused",
 	"principal_misspelt", "rack_differs", "rack_failure", "reader_without_group", "site_failure", "site_without_brokers",
 	"small_rack", "small_site", "throttles_present",
+	"default_hidden", "password_stays", "principal_keeps_access", "quota_hidden", "quota_without_user",
 }
 
 // WarningCodes returns the codes of all warnings about a cluster or a change, sorted.

@@ -35,7 +35,7 @@ const (
 // declarations compares what a configuration declares with the imported cluster. A kind of block that
 // import writes must be listed here, and in addBlocks.
 func (im *importer) declarations(d *config.Desired) []declaration {
-	return slices.Concat(im.topicDeclarations(d), im.principalDeclarations(d))
+	return slices.Concat(im.topicDeclarations(d), im.principalDeclarations(d), im.valueDeclarations(d))
 }
 
 // addCluster adds a cluster block. The blocks that act on brokers or delete something stay with the

@@ -127,7 +127,34 @@ func drawCluster(t *rapid.T, label string) *state.Snapshot {
 	if s.Access.Authorizer {
 		s.Access.ACLs = state.SortedACLs(rapid.SliceOfN(rapid.Custom(drawACL), 0, 6).Draw(t, "acls"))
 	}
+	s.Values = map[string]*state.ValueSet{"broker_defaults": {}, "quota": {NotOffered: isRare("no quotas")}}
+	drawValues(t, s)
 	return s
+}
+
+// drawValues replaces the quotas and the broker defaults.
+func drawValues(t *rapid.T, s *state.Snapshot) {
+	for _, set := range s.Values {
+		set.Entities = map[string]map[string]string{}
+	}
+	for _, choice := range []struct{ block, name, key, first, second string }{
+		{"broker_defaults", "", "log.retention.ms", "3600000", "-1"},
+		{"broker_defaults", "", "log.cleaner.io.max.bytes.per.second", "1000000", "1.5"},
+		{"quota", "User:web", "producer_byte_rate", "5000000", "1001"},
+		{"quota", "User:web", "request_percentage", "50", "0.5"},
+		{"quota", "User:*/client_id:a%2Fb", "consumer_byte_rate", "1048576", "1"},
+		{"quota", "ip:*", "connection_creation_rate", "10", "20"},
+	} {
+		set := s.Values[choice.block]
+		value := rapid.SampledFrom([]string{"", choice.first, choice.second}).Draw(t, choice.key)
+		if value == "" || set.NotOffered {
+			continue
+		}
+		if set.Entities[choice.name] == nil {
+			set.Entities[choice.name] = map[string]string{}
+		}
+		set.Entities[choice.name][choice.key] = value
+	}
 }
 
 func drawACL(t *rapid.T) state.ACL {
@@ -190,6 +217,11 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 					t.Fatalf("%s lacks %s\n%s", label, acl, dir.text())
 				}
 			}
+			for _, e := range append(live[label].Entities(state.Quotas), state.Entity{Block: "broker_defaults"}) {
+				if d.ValueBlock(e) == nil {
+					t.Fatalf("%s lacks %s\n%s", label, e.Words(), dir.text())
+				}
+			}
 			if again := dir.importAs(label, live[label], Options{}); len(again.Files) > 0 {
 				t.Fatalf("a second import of %s changes the files to\n%s", label, dir.text())
 			}
@@ -206,6 +238,7 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 
 // changeByHand changes retentions, partitions and ACLs.
 func changeByHand(t *rapid.T, s *state.Snapshot) {
+	drawValues(t, s)
 	for i := range s.Topics {
 		topic := &s.Topics[i]
 		delete(topic.Config, "retention.ms")

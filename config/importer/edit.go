@@ -28,6 +28,8 @@ type edit struct {
 	rules     []state.ACL // instead of a value, for allow and deny blocks
 	inherited bool        // defaults have a value, so null must be written out
 	at        diag.Source // of the declared value
+
+	isPlainValue bool // its block has no attribute min_insync_replicas
 }
 
 // equal reports whether two edits write the same value.
@@ -75,7 +77,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 		return e.applyWithin(text, block, group)
 	}
 	key, isConfig := strings.CutPrefix(e.path, "config.")
-	isMinISR := key == state.MinISRConfig
+	isMinISR := key == state.MinISRConfig && !e.isPlainValue
 	configs := attributes["config"]
 	entry := hclText(cty.StringVal(key)) + " = " + hclText(e.value)
 	switch {

@@ -3,7 +3,7 @@
 //
 // Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
 //
-//	write.go     adds blocks for what is not declared, with topics.go and principals.go
+//	write.go     adds blocks for what is not declared, with topics.go, principals.go and values.go
 //	update.go    gives existing blocks the live values; edit.go changes their text
 //	clusters.go  decides which blocks a cluster shares with the others
 //	rules.go     turns off the rules that a cluster does not follow
@@ -38,9 +38,10 @@ type Options struct {
 
 // Result is what an import writes, and what it leaves to a person.
 type Result struct {
-	Files      []File // in the order in which to write them; none if there is nothing to write
-	Topics     int    // blocks that were added or changed
-	Principals int    // the same
+	Files      []File         // in the order in which to write them; none if there is nothing to write
+	Topics     int            // blocks that were added or changed
+	Principals int            // the same
+	Values     map[string]int // the same, by the kind of plain value
 	// Matches reports whether the next plan has neither changes nor errors.
 	Matches bool
 
@@ -81,6 +82,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		}
 	}
 	im.managedBefore = managedGrantees(im.desired(), s)
+	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, func(b config.ValueBlock) state.Entity { return b.Entity }))
 	if !o.Update {
 		if im.addDefaults(others) {
 			others, _ = im.otherClusters()
@@ -103,9 +105,10 @@ type importer struct {
 	options  Options
 	team     *config.Team // of Options.Team, or nil
 
-	managedBefore map[config.Grantee]bool // by the principal blocks that existed before the import
-	withoutRules  []string                // the topics whose rules for placement were turned off
-	notices       []diag.Diagnostic       // about edits that were made
+	managedBefore  map[config.Grantee]bool // by the principal blocks that existed before the import
+	declaredBefore map[state.Entity]bool   // by the blocks of plain values that existed before it
+	withoutRules   []string                // the topics whose rules for placement were turned off
+	notices        []diag.Diagnostic       // about edits that were made
 }
 
 // runSteps runs the steps of the import until one changes the draft, and reports whether one did. So each
@@ -114,11 +117,11 @@ func (im *importer) runSteps() (changed bool) {
 	steps := []func(){im.addBlocks}
 	switch several := im.hasOtherClusters(); {
 	case several && im.options.Update:
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.addBlocks}
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
 	case several:
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.addBlocks, im.turnOffPlacement, im.turnOffPolicies}
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks, im.turnOffPlacement, im.turnOffPolicies}
 	case im.options.Update:
-		steps = []func(){im.updateTopics, im.updatePrincipals}
+		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
 	}
 	im.warnings = diag.Set{}
 	before := im.loaded
@@ -168,6 +171,10 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 		Principals:  len(im.changed["principal"]),
 		Diagnostics: slices.Concat(im.notices, im.warnings.All),
 		Loaded:      loaded,
+	}
+	r.Values = map[string]int{}
+	for _, kind := range state.ValueKinds {
+		r.Values[kind.Block] = len(im.changed[kind.Block])
 	}
 	if len(r.Files) > 0 && loaded.Desired.Balance == nil { // the balance depends on traffic, which was not measured
 		p := planner.Make(loaded.Desired, im.snapshot, planner.Options{})

@@ -92,7 +92,9 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	}
 	for _, a := range d.Access(s.ACLs()) {
 		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
-		if surplus := a.Surplus(); len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+		if surplus := a.Surplus(); len(surplus) > 0 && a.IsAbsent {
+			im.warn(a.Block.Source, "Left alone: the ACLs of absent principal "+phrase.Quote(a.Principal), "To import them, remove its block.")
+		} else if len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
 			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
 		}
 	}
@@ -156,7 +158,7 @@ func (im *importer) updatePrincipals() {
 	var missing []state.ACL
 	surplus := map[*config.Principal][]state.ACL{}
 	for _, a := range d.Access(im.snapshot.ACLs()) {
-		if im.selectsAccess(a.Team) {
+		if im.selectsAccess(a.Team) && !a.IsAbsent {
 			missing = append(missing, a.Missing()...)
 			a.Declared = state.ACLsWithout(a.Declared, a.Missing()) // these no longer imply others
 			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
@@ -169,7 +171,7 @@ func (im *importer) updatePrincipals() {
 	edits := map[*block][]edit{}
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		if b := im.blockAt(p.Source); !im.isShared(b) {
+		if b := im.blockAt(p.Source); !im.isShared(b) && d.AbsentPrincipal(p.Name) == nil {
 			edits[b] = append(edits[b], editsOf(p, missing, surplus[p])...)
 		}
 	}

@@ -19,13 +19,13 @@ import (
 // This file adds blocks for what the configuration does not declare.
 
 // addBlocks adds the blocks of all kinds. Those of a team go into its folder. An update adds only the
-// principal blocks that the cluster can no longer share with others.
+// blocks that the cluster can no longer share with others.
 func (im *importer) addBlocks() {
 	var added []newBlock
 	if !im.options.Update {
 		added = im.topicBlocks()
 	}
-	im.change(nil, append(added, im.principalBlocks()...))
+	im.change(nil, slices.Concat(added, im.principalBlocks(), im.valueBlocks()))
 }
 
 // ownBlock returns a block that exists only in the imported cluster.

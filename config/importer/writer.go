@@ -105,12 +105,21 @@ func literal(key, value string) cty.Value {
 	case isInteger && n > 0 && n <= longestDurationMs && strings.HasSuffix(key, ".ms"):
 		return withUnit(n, 10_000, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
 	case isInteger && n >= 0 && strings.HasSuffix(key, ".bytes"):
-		return withUnit(n, 1<<20, []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}})
-	case isInteger:
+		return withUnit(n, 1<<20, byteUnits)
+	}
+	return literalOfType(info.Type, value)
+}
+
+var byteUnits = []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}}
+
+// literalOfType returns a value without quotes, if that means the same.
+func literalOfType(t state.ConfigType, value string) cty.Value {
+	switch n, err := strconv.ParseInt(value, 10, 64); {
+	case err == nil && (t == state.TypeInt || t == state.TypeLong):
 		return cty.NumberIntVal(n)
-	case info.Type == state.TypeBoolean && (value == "true" || value == "false"):
+	case t == state.TypeBoolean && (value == "true" || value == "false"):
 		return cty.BoolVal(value == "true")
-	case info.Type == state.TypeDouble:
+	case t == state.TypeDouble:
 		if f, err := strconv.ParseFloat(value, 64); err == nil && strconv.FormatFloat(f, 'f', -1, 64) == value {
 			return cty.MustParseNumberVal(value)
 		}

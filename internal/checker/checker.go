@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,12 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		return func() {}
 	}
 	before := map[string]topicState{}
+	changesDefaults := slices.ContainsFunc(writes, func(w write) bool { return w.address == state.BrokerDefaults.Block })
+	if changesDefaults { // any topic can inherit them
+		for _, name := range v.TopicNames() {
+			before[name] = readTopic(v, name)
+		}
+	}
 	for i, w := range writes {
 		if run.isJournalUpkeep(w) {
 			continue
@@ -117,7 +124,11 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		for name, was := range before {
 			now := readTopic(v, name)
 			c.verify(v, Writable, checkWrite(name, was, now, run.mayLackHold(v, name)))
-			c.verify(v, Consent, checkConsent(was.topic, now.topic, run.plan.change(name)))
+			approved := run.plan.change(name)
+			if changesDefaults {
+				approved.AllowDataLoss = run.plan.allowsInheritedLoss(name)
+			}
+			c.verify(v, Consent, checkConsent(was.topic, now.topic, approved))
 			if !was.equal(now) {
 				c.progress = v.Now()
 			}

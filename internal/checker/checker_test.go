@@ -53,6 +53,14 @@ func (r *rogue) set(key, value string) {
 	r.must(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{{Resource: topic, Changes: []state.ConfigChange{{Name: key, Value: &value}}}}))
 }
 
+// setValue returns an act that sets a plain value.
+func setValue(block, name, key, value string) func(*rogue) {
+	return func(r *rogue) {
+		alter := state.AlterValues{Entity: state.Entity{Block: block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}}}
+		r.must(r.client.AlterValues(r.Context(), []state.AlterValues{alter}))
+	}
+}
+
 func (r *rogue) move() {
 	r.must(r.client.Reassign(r.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{2}}}))
 	r.clock.Advance(time.Minute)
@@ -83,6 +91,8 @@ func TestEachPromiseCanFail(t *testing.T) {
 			{"name": "min.insync.replicas", "after": "2"},
 			{"name": "retention.ms", "after": "1"},
 			{"name": "cleanup.policy", "after": "compact"}]}]`
+	const defaults = `"steps": [{"kind": "set_values", "address": "broker_defaults", "config": [{"name": "log.retention.ms", "after": "1"}]}]`
+	const quota = `"steps": [{"kind": "set_values", "address": "quota.User:a", "config": [{"name": "producer_byte_rate", "after": "1"}]}]`
 	const moved = `"changes": [{"topic": "t", "assignments": [{"after": [2]}]}]`
 	for name, c := range map[string]struct {
 		plan   string
@@ -96,6 +106,10 @@ func TestEachPromiseCanFail(t *testing.T) {
 		"compaction":               {steps, func(r *rogue) { r.set("cleanup.policy", "compact") }, 3, checker.Consent},
 		"a large deletion":         {steps, func(r *rogue) { r.must(r.client.DeleteTopics(r.Context(), []string{"t"})) }, 3, checker.Consent},
 		"a move without a step":    {"", (*rogue).move, 3, checker.Shown},
+		"a shorter default":        {defaults, setValue("broker_defaults", "", "log.retention.ms", "1"), 3, checker.Consent},
+		"a sound quota":            {quota, setValue("quota", "User:a", "producer_byte_rate", "1"), 0, ""},
+		"the quota of another":     {quota, setValue("quota", "User:b", "producer_byte_rate", "1"), 3, checker.Shown},
+		"exit 0 without its quota": {quota, func(*rogue) {}, 0, checker.ExitCode},
 		"another value":            {steps, func(r *rogue) { r.set("retention.ms", "-1") }, 3, checker.Shown},
 		"no throttle":              {steps + `, "apply": {"throttle_bytes_per_second": 100000000}`, (*rogue).move, 3, checker.Throttled},
 		"a copy that overflows":    {steps, func(r *rogue) { r.must(nil, r.box.SetDisk(2, 9e9)); r.move() }, 3, checker.DiskSpace},

@@ -1,12 +1,21 @@
 package checker
 
-import "ballast/state"
+import (
+	"slices"
+
+	"ballast/state"
+)
 
 // plan is the part of docs/plan.schema.json that the checker reads.
 type plan struct {
 	Targets []string
 	Changes []change
 	Steps   []step
+	Values  []struct {
+		state.Entity
+		AllowDataLoss bool `json:"allow_data_loss"`
+		Values        []struct{ Losses []struct{ Topics []string } }
+	}
 	Brokers []struct {
 		ID      state.BrokerID
 		Cordons *bool
@@ -61,11 +70,12 @@ type assignment struct {
 }
 
 type step struct {
-	Kind   string
-	Topic  string
-	Config []struct{ Name, After string } // After is "" for a deletion
-	ACLs   []state.ACL
-	Moves  []assignment
+	Kind    string
+	Address string
+	Topic   string
+	Config  []struct{ Name, After string } // After is "" for a deletion
+	ACLs    []state.ACL
+	Moves   []assignment
 
 	Partitions        *struct{ After int32 } // instead of Moves, if the cluster places replicas
 	ReplicationFactor int16                  `json:"replication_factor"`
@@ -79,4 +89,18 @@ func (p *plan) change(topic string) change {
 		}
 	}
 	return change{}
+}
+
+// allowsInheritedLoss reports whether the plan names a topic among those that lose records to a default, with consent.
+func (p *plan) allowsInheritedLoss(topic string) bool {
+	for _, c := range p.Values {
+		for _, v := range c.Values {
+			for _, lost := range v.Losses {
+				if c.AllowDataLoss && slices.Contains(lost.Topics, topic) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }

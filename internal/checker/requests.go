@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,6 +21,7 @@ const (
 	moveLogDir    = "move_log_dir"
 	grant         = "grant"
 	revoke        = "revoke"
+	setValues     = "set_values"
 	cancelMove    = "cancel"
 	changeRecords = "records"
 )
@@ -33,6 +35,7 @@ type write struct {
 	factor   int16 // the same for the replicas of a new topic
 	acl      state.ACL
 	logDir   string
+	address  string // of a plain value
 
 	setting  setting
 	value    string // "" deletes the override
@@ -50,7 +53,7 @@ func (w write) String() string {
 		return fmt.Sprintf("%s %s of %s", w.kind, w.acl, w.acl.Principal)
 	}
 	if w.setting.key != "" {
-		return fmt.Sprintf("%s = %q on %q", w.setting.key, w.value, w.setting.resource.Name)
+		return fmt.Sprintf("%s = %q on %q", w.setting.key, w.value, cmp.Or(w.address, w.setting.resource.Name))
 	}
 	return fmt.Sprintf("%s %s %v", w.kind, w.TopicPartition, w.replicas)
 }
@@ -70,6 +73,8 @@ func (list *writeList) addConfig(kind string, resource state.ConfigResource, key
 	w := write{kind: kind, setting: setting{resource, key}}
 	if resource.Type == state.TopicResource {
 		w.Topic = resource.Name
+	} else if resource.Name == "" && state.BrokerDefaults.Key(key) != nil {
+		w.kind, w.address = setValues, state.BrokerDefaults.Block
 	}
 	if value != nil {
 		w.value = *value
@@ -131,9 +136,22 @@ func writesOf(request kmsg.Request) writeList {
 			list = append(list, write{kind: revoke, acl: exactACL(filter)})
 		}
 	default:
-		list.add(kmsg.NameForKey(request.Key()), "", 0, nil)
+		list.addOther(request)
 	}
 	return list
+}
+
+// addOther adds the plain values that a request changes, or else the request as a whole.
+func (list *writeList) addOther(request kmsg.Request) {
+	alters := sandbox.ValueWrites(request)
+	if alters == nil {
+		list.add(kmsg.NameForKey(request.Key()), "", 0, nil)
+	}
+	for _, alter := range alters {
+		for _, change := range alter.Changes {
+			*list = append(*list, write{kind: setValues, address: alter.Address(), setting: setting{key: change.Name}, value: *cmp.Or(change.Value, new(""))})
+		}
+	}
 }
 
 func (list *writeList) addCreations(r *kmsg.CreateTopicsRequest) {

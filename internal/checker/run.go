@@ -133,6 +133,12 @@ func (r *Run) checkDone(v sandbox.View) error {
 		}
 	}
 	for _, s := range r.plan.Steps {
+		for _, k := range s.Config {
+			isOwn := s.Kind == setValues && !r.disturbed[""] // another client's write of a value has no topic
+			if value := v.Value(s.Address, k.Name); isOwn && value != k.After {
+				return fmt.Errorf("%s of %s is %q", k.Name, s.Address, value)
+			}
+		}
 		for _, acl := range s.ACLs {
 			if v.HasACL(acl) != (s.Kind == grant) {
 				return fmt.Errorf("it did not %s %s of %s", s.Kind, acl, acl.Principal)

@@ -34,7 +34,9 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 }
 
 func (p *plan) hasStep(w write) bool {
-	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Kind == w.kind && s.Topic == w.Topic && s.has(w) })
+	return slices.ContainsFunc(p.Steps, func(s step) bool {
+		return s.Kind == w.kind && s.Topic == w.Topic && (w.kind != setValues || s.Address == w.address) && s.has(w)
+	})
 }
 
 func (s step) has(w write) bool {

@@ -270,6 +270,9 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 
 // needs reports whether a part can hide a reason to fail. A new part does, until it is listed here.
 func (c checker) needs(u state.Unread) bool {
+	if u.What.ValueKind() != nil {
+		return false
+	}
 	switch u.What {
 	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
 		return false

@@ -15,6 +15,10 @@ import (
 func removedBy(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
 	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
+	valuesUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
+		_, isEntity := plans.Address(d.Address).Entity()
+		return d.Code == plans.ValuesUnknown && isEntity
+	})
 	var moves topicMoves
 	for e := range p.Edits() {
 		if e.Change != moves.change {
@@ -24,6 +28,7 @@ func removedBy(p *plans.Plan) []Item {
 		switch {
 		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
 		case e.Field == plans.FieldACL && aclsUnknown:
+		case e.Field == plans.FieldValue && valuesUnknown:
 		case e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address):
 		case e.Field == plans.FieldReplicas:
 			moves.add(e.Assignment)
@@ -57,14 +62,29 @@ func differenceOf(e *plans.Edit) []Item {
 		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
 	case e.Field == plans.FieldCordon && adds:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, declared drain = true"
+		item.isTemporary = true // operators remove cordons, and a replica on the broker is a difference by itself
 	case e.Field == plans.FieldCordon:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, declared drain = false"
 	case e.Field == plans.FieldACL:
 		item = aclDifference(e)
+	case e.Field == plans.FieldValue:
+		item = valueDifference(e)
 	default: // leaders are temporary, and addLogDirs counts moves between log dirs
 		return nil
 	}
 	return []Item{item}
+}
+
+func valueDifference(e *plans.Edit) Item {
+	live, declared := e.Values.Words(e.Value)
+	item := Item{Kind: Value, Address: e.Address, Name: e.Item, Detail: fmt.Sprintf("%s is %s, declared %s", e.Item, live, declared), causes: e.Causes}
+	if e.Value.After == nil {
+		item.Detail = fmt.Sprintf("%s is set to %s, but not declared", e.Item, live)
+	}
+	if topics := e.Value.Topics; len(topics) > 0 {
+		item.Detail += "; inherited by " + phrase.NounAndList("topic", "%q", topics)
+	}
+	return item
 }
 
 func describeConfig(c plans.ConfigChange) string {

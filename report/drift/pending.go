@@ -71,7 +71,10 @@ func (item *Item) isRemovedBy(isOpen map[plans.Key]bool) bool {
 	case ReplicationFactor:
 		return isOpen[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
 	case ACLMissing, ACLSurplus:
-		return isOpen[plans.ACLKey(item.acl)]
+		return isOpen[plans.ACLKey(item.acl)] || isOpen[plans.AbsentKey(item.Principal)]
+	case Value:
+		return isOpen[plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}] ||
+			isOpen[plans.Key{Address: item.causes[0], Field: plans.FieldAbsent}]
 	case Cordon, Drain, LogDirMove:
 		return isOpen[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
 	case Placement, Order:

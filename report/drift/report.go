@@ -48,16 +48,18 @@ type Item struct {
 	Topic     string          `json:"topic,omitempty"`
 	Team      string          `json:"team,omitempty"`
 	Principal string          `json:"principal,omitempty"`
-	Name      string          `json:"name,omitempty"`   // of the config
-	Broker    *state.BrokerID `json:"broker,omitempty"` // if it is about one
-	Count     int             `json:"count"`            // of partitions, if the kind is about partitions
+	Address   plans.Address   `json:"address,omitempty"` // of a plain value
+	Name      string          `json:"name,omitempty"`    // of the config or the plain value
+	Broker    *state.BrokerID `json:"broker,omitempty"`  // if it is about one
+	Count     int             `json:"count"`             // of partitions, if the kind is about partitions
 	Detail    string          `json:"detail"`
 	Fix       string          `json:"fix,omitempty"` // a command that removes it, if a plain apply is not the best one
 
-	causes []plans.Address // for Placement and Order
+	causes []plans.Address // for Placement, Order and Value
 	acl    state.ACL       // for ACLMissing and ACLSurplus
 
-	harmful bool // of a leftover: it counts as drift
+	harmful     bool // of a leftover: it counts as drift
+	isTemporary bool // of a difference that a plan removes: it does not count as drift
 }
 
 // Kind is the kind of a difference.
@@ -68,12 +70,13 @@ const (
 	Missing           Kind = "missing" // a declared topic does not exist
 	Present           Kind = "present" // a topic exists that is declared absent
 	Config            Kind = "config"
+	Value             Kind = "value" // a plain value, such as that of a quota
 	Partitions        Kind = "partitions"
 	ReplicationFactor Kind = "replication_factor"
 	Placement         Kind = "placement" // replicas are on other brokers
 	Drain             Kind = "drain"     // replicas or leaders must still leave a broker
 	Order             Kind = "order"     // another replica is the preferred leader
-	Cordon            Kind = "cordon"    // also a leftover, if the configuration says nothing about it
+	Cordon            Kind = "cordon"    // temporary if it is missing, and a leftover if the configuration says nothing about it
 )
 
 // Kinds of temporary differences.
@@ -108,13 +111,18 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		Version:   Version,
 		Tool:      tool,
 		Cluster:   p.Cluster,
-		Errored:   p.Errored,
 		Durable:   []Item{},
 		Transient: []Item{},
 		Leftovers: []Item{},
 		Brokers:   []Broker{},
 	}
-	r.Durable = append(r.Durable, removedBy(p)...)
+	for _, item := range removedBy(p) {
+		if item.isTemporary {
+			r.Transient = append(r.Transient, item)
+		} else {
+			r.Durable = append(r.Durable, item)
+		}
+	}
 	r.addDiagnostics(p.Diagnostics)
 	if s != nil {
 		r.Durable = append(r.Durable, unplannable(d, s, p.Scope)...)
@@ -126,6 +134,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Failover = s.Failover(s, d.Sites.Of)
 		r.addLogDirs(p, s, d)
 		r.addUnread(s)
+		r.addDeniedValues(d, s)
 	}
 	r.Drifted = r.hasDrift()
 	return r
@@ -136,6 +145,9 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	for _, d := range list {
 		switch {
+		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe: // its difference is listed
+			d.Severity = diag.SeverityWarning
+			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
 			d.Severity = diag.SeverityError
 			r.Diagnostics = append(r.Diagnostics, d)

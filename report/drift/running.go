@@ -46,5 +46,5 @@ func (item Item) changeKey() string {
 	if item.Kind == LogDirMove || item.Kind == Drain {
 		return fmt.Sprint(item.Kind, " ", *item.Broker)
 	}
-	return fmt.Sprint(item.Kind, " ", item.Topic, item.Principal, " ", item.Detail)
+	return fmt.Sprint(item.Kind, " ", item.Topic, item.Principal, item.Address, " ", item.Detail)
 }

@@ -3,6 +3,7 @@ package drift
 import (
 	"slices"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/state"
@@ -26,6 +27,22 @@ func (r *Report) addUnread(s *state.Snapshot) {
 		r.Errored = true
 	}
 	r.UnreadWarnings = findings.Unread(others)
+}
+
+// addDeniedValues lists the declared kinds of plain values whose read the cluster has denied. A snapshot does
+// not list them, since it does not know which are declared. The plan has their errors.
+func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
+	for _, b := range d.Values {
+		set, part := s.Values[b.Block], b.Kind().Part()
+		if set == nil || set.Unreadable == "" || r.IsUnread(part) {
+			continue
+		}
+		cause := state.CauseUnauthorized
+		if set.NotOffered {
+			cause = state.CauseRejected
+		}
+		r.Unread = append(r.Unread, state.Unread{What: part, Reason: set.Unreadable, Cause: cause})
+	}
 }
 
 // mayHideDrift reports whether a part can hide a lasting difference that no declaration names.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -81,11 +83,15 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state
 var brokerConfigs = append(state.RetentionDefaults(),
 	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
-// addBrokerConfigs reads the brokerConfigs of all brokers.
+// addBrokerConfigs reads the brokerConfigs of all brokers, and each value of their own that hides a default of the cluster.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
-	values, errs, _ := c.Configs(ctx, resources, brokerConfigs)
+	keys := lists.SortedUnique(append(lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name }), brokerConfigs...))
+	values, errs, _ := c.Configs(ctx, resources, keys)
 	for i := range s.Brokers {
+		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool {
+			return v.Source != state.SourceBroker && !slices.Contains(brokerConfigs, key)
+		})
 		s.Brokers[i].Config = values[i]
 	}
 	return unreadable(state.PartBrokerConfig, resources, errs)

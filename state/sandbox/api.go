@@ -39,7 +39,7 @@ var apiOf = map[int16]*api{}
 // for records and groups end with the last version that names topics and not their
 // ids, and one group at a time.
 func init() {
-	for _, a := range []api{
+	for _, a := range append([]api{
 		{key: kmsg.Produce, min: 3, max: 12, handle: on(produce), writes: true},
 		{key: kmsg.Fetch, min: 4, max: 12, handle: on(fetch), waits: true},
 		{key: kmsg.ListOffsets, min: 1, max: 6, handle: on(listOffsets)},
@@ -70,14 +70,13 @@ func init() {
 		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: on(alterConfigs), writes: true},
 		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: on(alterReassignments), writes: true},
 		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, handle: on(listReassignments)},
-		{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: on(describeQuotas)},
 		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: on(describeScram)},
 		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: on(describeQuorum)},
 		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: on(describeCluster)},
 		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: on(describeConsumerGroups)},
 		{key: kmsg.ListConfigResources, min: 0, max: 1, handle: on(listConfigResources)},
 		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, handle: on(describeTopicPartitions)},
-	} {
+	}, valueAPIs...) {
 		a.max = min(a.max, a.key.Request().MaxVersion())
 		apiOf[a.key.Int16()] = &a
 	}

@@ -56,7 +56,7 @@ func init() {
 
 // typeOf returns the type of a broker config, or "" if the sandbox does not know it.
 func typeOf(name string) state.ConfigType {
-	if k := inheritedFrom[name]; k != nil {
+	if k := state.BrokerDefaults.Key(name); k != nil {
 		return k.Type
 	}
 	return brokerConfigs[name].kind
@@ -159,7 +159,7 @@ func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	case value == nil:
 		return nil
 	}
-	problem := typeProblem(k.kind, *value)
+	problem := typeProblem(typeOf(key), *value)
 	if inherited := inheritedFrom[key]; inherited != nil {
 		problem = valueProblem(inherited, *value)
 	} else if problem == "" && k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-") {

@@ -53,7 +53,7 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 		return c.topicEntries(t, keys), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if name == "" {
-			return c.defaultEntries(), nil
+			return c.defaultEntries(), c.valuesError(state.BrokerDefaults)
 		}
 		if err := c.checkOwnID(name, "Unexpected broker id, expected %d or empty string, but received %s"); err != nil {
 			return nil, err
@@ -235,7 +235,7 @@ func (c *call) overridesOf(r *kmsg.IncrementalAlterConfigsRequestResource) (*top
 	case r.ResourceType != kmsg.ConfigResourceTypeBroker:
 		return nil, nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", r.ResourceType)
 	case r.ResourceName == "":
-		return nil, c.defaults, nil
+		return nil, c.defaults, c.valuesError(state.BrokerDefaults)
 	}
 	return nil, c.broker.dynamic, c.checkOwnID(r.ResourceName, "Unexpected broker id, expected %d, but received %s")
 }

@@ -52,6 +52,7 @@ func load(o Options) (*cluster, error) {
 	}
 	c.acls = state.SortedACLs(s.ACLs())
 	c.loadInherited(s)
+	c.loadValues(s)
 	c.loadOtherKeys(s)
 	for i := range s.Topics {
 		if err := c.loadTopic(&s.Topics[i]); err != nil {

@@ -229,10 +229,6 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 
 // Kafka's tools also send the requests below.
 
-func describeQuotas(_ *call, _ *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) {
-	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
-}
-
 func describeScram(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
 	for _, u := range req.Users {
 		r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: u.Name}

@@ -158,13 +158,14 @@ type cluster struct {
 	topics      map[string]*topic
 	otherKeys   map[string]string // topic configs of the snapshot that Kafka 4.4 does not have, with their defaults
 	topicIDs    map[[16]byte]*topic
-	names       []string          // sorted
-	defaults    map[string]string // DYNAMIC_DEFAULT_BROKER_CONFIG
-	static      map[string]string // STATIC_BROKER_CONFIG of every broker
-	lagging     []*follower       // every follower, including removed ones until allocateBandwidth runs
-	moved       []*partition      // those in flight, and some that were; see movesInFlight
-	growing     []*partition      // partitions with traffic
-	steady      []*partition      // partitions with turnover
+	names       []string                           // sorted
+	defaults    map[string]string                  // DYNAMIC_DEFAULT_BROKER_CONFIG
+	values      map[state.Entity]map[string]string // plain values; those of the broker defaults are the map above
+	static      map[string]string                  // STATIC_BROKER_CONFIG of every broker
+	lagging     []*follower                        // every follower, including removed ones until allocateBandwidth runs
+	moved       []*partition                       // those in flight, and some that were; see movesInFlight
+	growing     []*partition                       // partitions with traffic
+	steady      []*partition                       // partitions with turnover
 	now         time.Time
 	lastFault   time.Time // when a fault last changed an answer
 	chores      int       // how often doChores has acted

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -72,6 +73,15 @@ func (v View) Override(r state.ConfigResource, key string) string {
 		}
 	}
 	return v.cluster.defaults[key]
+}
+
+// TopicNames returns the names of all topics, sorted.
+func (v View) TopicNames() []string { return slices.Clone(v.cluster.names) }
+
+// Value returns a plain value of the entity with an address, or "".
+func (v View) Value(address, key string) string {
+	block, name, _ := strings.Cut(address, ".")
+	return v.cluster.values[state.Entity{Block: block, Name: name}][key]
 }
 
 // HasACL reports whether the cluster has an ACL.

@@ -46,6 +46,7 @@ func (s *Sandbox) Snapshot() *state.Snapshot {
 	c, unlock := s.lock()
 	defer unlock()
 	out := &state.Snapshot{ClusterID: c.id, Access: c.accessState(), TakenAt: c.now.UTC(), MinISRCapped: new(c.Snapshot.CapsMinISR())}
+	out.Values = c.valuesState()
 	for _, b := range c.brokers {
 		out.Brokers = append(out.Brokers, c.brokerState(b))
 	}

@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"ballast/internal/lists"
+	"ballast/state"
 )
 
 // BlockSchema has the names that a kind of block can contain. Any other name is an error.
@@ -36,7 +39,7 @@ const (
 
 // Language declares the language. Tests check that the code reads each attribute, and that
 // docs/language.md describes it. A locals block can have any attribute.
-var Language = withCommonAttributes([]BlockSchema{
+var Language = withCommonAttributes(append([]BlockSchema{
 	{
 		Name:     "variable",
 		Labels:   []string{"name"},
@@ -96,6 +99,7 @@ var Language = withCommonAttributes([]BlockSchema{
 			{Name: "deny", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
 		},
 	},
+	{Name: "absent_principal", Labels: []string{"name"}, Named: true, Clusters: ClustersRequired},
 	{Name: "unmanaged", Optional: []string{"replicas", "exclude", "expected"}},
 	{Name: "balance", Optional: []string{"by", "tolerance", "max_copy"}},
 	{
@@ -114,7 +118,27 @@ var Language = withCommonAttributes([]BlockSchema{
 		},
 	},
 	{Name: "journal", Optional: []string{"backend", "topic"}},
-})
+}, valueBlocks()...))
+
+// valueBlocks returns a block for each kind of plain value.
+func valueBlocks() (blocks []BlockSchema) {
+	for _, kind := range state.ValueKinds {
+		b := BlockSchema{Name: kind.Block, Optional: slices.Clone(kind.Selectors)}
+		if !kind.IsSingle {
+			b.Labels, b.Named = []string{"name"}, true
+		}
+		if kind.InConfig {
+			b.Optional = append(b.Optional, "config")
+		} else {
+			b.Optional = append(b.Optional, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name })...)
+		}
+		if kind.IsInherited() {
+			b.Optional = append(b.Optional, "allow_data_loss")
+		}
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
 
 // The attributes and blocks that topic and defaults share.
 var (

@@ -46,6 +46,9 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 		if item.Principal != "" {
 			name = t.Paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
 		}
+		if item.Address != "" {
+			name = t.Paint(colour, item.Address.Words()+": ")
+		}
 		if item.Topic != "" {
 			name = t.Paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
 		}
@@ -82,7 +85,7 @@ func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipa
 	if len(list) == 0 {
 		return
 	}
-	t.Line("Undeclared principals (import them, or revoke their ACLs with an empty block):")
+	t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	list = slices.Clone(list)
 	for i := range list {
 		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)

@@ -64,6 +64,10 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 
 func keyLine(k *plans.KeyChange) string {
 	switch {
+	case k.Field == plans.FieldAbsent && k.Revokes():
+		return "- " + k.Words() + " is declared absent: all its ALLOW rules and quotas go, but not its password"
+	case k.Field == plans.FieldAbsent:
+		return "~ " + k.Words() + " is no longer declared absent"
 	case k.Revokes():
 		return "- " + k.Words() + " is revoked"
 	case k.Field == plans.FieldACL:

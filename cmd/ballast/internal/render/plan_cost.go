@@ -68,7 +68,10 @@ func lowerBoundWords(a plans.BoundedCount) string {
 // stepsWords counts what the steps do, in the order in which they begin.
 func stepsWords(steps []plans.Step) string {
 	var parts []string
-	for _, list := range lists.GroupBy(steps, func(s plans.Step) plans.Kind { return s.Kind }) {
+	for _, list := range lists.GroupBy(steps, func(s plans.Step) [2]string {
+		noun, _ := subjectOf(s)
+		return [2]string{string(s.Kind), noun}
+	}) {
 		var partitions int
 		var noun string
 		names := map[string]bool{}
@@ -84,6 +87,9 @@ func stepsWords(steps []plans.Step) string {
 		}
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
+		}
+		if names[""] { // a block without a label
+			things = noun
 		}
 		verb := stepVerbs[list[0].Kind]
 		if list[0].Kind == plans.Reassign && !slices.ContainsFunc(list, startsMove) {
@@ -194,6 +200,7 @@ var stepVerbs = map[plans.Kind]string{
 	plans.Cordon:        "change the cordon of",
 	plans.Grant:         "grant access to",
 	plans.Revoke:        "revoke access of",
+	plans.SetValues:     "change",
 	plans.CreateTopic:   "create",
 	plans.SetConfig:     "set configs of",
 	plans.MoveLogDir:    "change the log dir of",

@@ -27,10 +27,10 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	if len(v.Notices) > 0 {
 		v.Tone = tone(v.Notices[0])
 	}
-	if revokesAccess(p) && !p.Errored {
+	if (revokesAccess(p) || valuesLoseData(p)) && !p.Errored {
 		v.Tone = "loss"
 	}
-	v.Tables = slices.Concat(keyTable(p), planLogDirs(p), planSiteTable(p))
+	v.Tables = slices.Concat(keyTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))
 	if movesSomething(p) {
 		v.Brokers = brokerTable(p.Brokers)
 		v.BrokersNote = usageNote(planUsages(p.Brokers))

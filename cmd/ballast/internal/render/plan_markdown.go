@@ -46,6 +46,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	list := notices(p)
 	b.notices(list)
 	b.access("Grants to", grants)
+	b.values(p)
 	b.overview(groupChanges(sortedChanges(withoutReorderings(p.Changes))))
 	if words := outsideWords(p); words != "" {
 		b.line("%s\n", words)

@@ -98,7 +98,8 @@ func title(p *plans.Plan) string {
 	if p.Errored {
 		parts = append(parts, "has errors")
 	}
-	if slices.ContainsFunc(p.Changes, deletesData) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Loss != "" }) {
+	if slices.ContainsFunc(p.Changes, deletesData) || valuesLoseData(p) ||
+		slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Loss != "" }) {
 		parts = append(parts, "deletes data")
 	}
 	if revokesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
@@ -134,6 +135,8 @@ func causeWords(p *plans.Plan) []string {
 		switch change := work[address].Change; {
 		case address == plans.BalanceAddress:
 			words = append(words, "balance the cluster")
+		case name == "": // a block without a label
+			words = append(words, "change "+noun)
 		case change != nil:
 			causes = append(causes, cause{verb: topicVerbs[change.Action], noun: noun, name: name})
 		case slices.Contains(drains, address):

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 )
@@ -75,13 +77,18 @@ func Changes(p *plans.Plan) string {
 	s := p.Summary
 	line := fmt.Sprintf("%s to create, %s to change, %s to delete.",
 		humanize.Comma(int64(s.TopicsCreate)), humanize.Comma(int64(s.TopicsUpdate)), humanize.Comma(int64(s.TopicsDelete)))
-	lost := 0
-	for _, c := range p.Changes {
-		if deletesData(c) {
-			lost++
+	losing := map[string]bool{}
+	for _, c := range lists.Filter(p.Changes, deletesData) {
+		losing[c.Topic] = true
+	}
+	for _, c := range p.Values {
+		for _, v := range c.Values {
+			for _, lost := range v.Losses {
+				maps.Copy(losing, lists.Set(lost.Topics))
+			}
 		}
 	}
-	does := append(NonEmpty(CountIfAny("deletes data of %s", lost, "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does := append(NonEmpty(CountIfAny("deletes data of %s", len(losing), "topic")), workWords(s, " ("+toCopy(p)+")")...)
 	does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {
@@ -92,6 +99,13 @@ func Changes(p *plans.Plan) string {
 		}
 	}
 	does = append(does, accessWork(p)...)
+	for _, ofKind := range lists.GroupBy(p.Values, func(c plans.ValueChange) string { return c.Block }) {
+		if kind := ofKind[0].Kind(); kind.IsSingle {
+			does = append(does, "changes the "+kind.Noun)
+		} else {
+			does = append(does, "changes "+phrase.Count(len(ofKind), kind.Block))
+		}
+	}
 	if len(does) > 0 {
 		line += " It " + english.WordSeries(does, "and") + "."
 	}

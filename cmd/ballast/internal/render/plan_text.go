@@ -39,16 +39,18 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			t.Blank()
 		}
 		writeRevocations(t, p)
-		if destructive > 0 {
+		if destructive > 0 || valuesLoseData(p) {
 			t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
 			t.Blank()
 		}
 		for _, c := range list[:destructive] {
 			writeChange(t, c, false)
 		}
+		writeValues(t, p, true)
 		writePlanNotices(t, p)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
+			writeValues(t, p, false)
 			writeChanges(t, list[destructive:])
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)

@@ -66,6 +66,7 @@ func countWords(s plans.Summary) string {
 		CountIfAny("%s changed", s.ConfigsChanged, "config"),
 		CountIfAny("%s moved between log dirs", s.LogDirMoves, "replica"),
 		CountIfAny("%s changed", s.CordonsChanged, "cordon"),
+		CountIfAny("%s changed", s.ValuesChanged, "value"),
 		CountIfAny("%s granted", s.ACLsGranted, "ACL"),
 		CountIfAny("%s revoked", s.ACLsRevoked, "ACL"),
 	), ", ")

@@ -1,0 +1,190 @@
+package kinds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"ballast/apply/event"
+	"ballast/apply/health"
+	"ballast/apply/session"
+	"ballast/apply/step"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// SetValues sets and removes plain values, such as quotas. Its requests can be repeated without harm. Each
+// broker uses its own copy of the values, so a step is done once all that answer show it.
+type SetValues struct {
+	step.Basic
+	session *session.Session
+	job     *step.Job
+	health  *health.Health
+
+	shown map[*state.ValueKind][]brokerValues // in this round, of the brokers that have answered
+}
+
+var (
+	_ step.Conditional = (*SetValues)(nil)
+	_ step.Destroyer   = (*SetValues)(nil)
+)
+
+// brokerValues is what one broker shows of a kind, by entity and key.
+type brokerValues struct {
+	broker   state.BrokerID
+	entities map[string]map[string]string
+}
+
+// NewSetValues returns the kind for one run.
+func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValues {
+	return &SetValues{session: s, job: job, health: h}
+}
+
+func (*SetValues) Info() step.Info {
+	return step.Info{
+		Kind:        plans.SetValues,
+		Noun:        "change of",
+		Done:        "Changed",
+		WhyReverted: "the cluster has accepted its values, but does not show them. Somebody has changed them back, or the brokers do not know them",
+	}
+}
+
+func (k *SetValues) change(s *plans.Step) *plans.ValueChange {
+	return k.job.Plan.ValueChangeAt(s.Address)
+}
+
+func (k *SetValues) Rights(s *plans.Step) []state.Right {
+	kind := k.change(s).Kind()
+	return []state.Right{kind.ToRead, kind.ToWrite}
+}
+
+// withValues returns a copy of a snapshot with the live values of the kinds that the plan changes.
+func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
+	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
+		return slices.ContainsFunc(k.job.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
+	})
+	live := *s
+	live.Unread = slices.Clip(live.Unread)
+	err := k.session.RetryRead("the values that the plan changes", session.MetadataGracePeriod, func(ctx context.Context) error {
+		err := k.session.Cluster.AddValues(ctx, &live, kinds)
+		for _, kind := range kinds {
+			if set := live.Values[kind.Block]; err == nil && set.Unreadable != "" && !set.Denied {
+				err = errors.New(set.Unreadable)
+			}
+		}
+		return err
+	})
+	return &live, err
+}
+
+// Precondition refuses a cluster that does not offer the values, and a plan that is stale or deletes records
+// without consent.
+func (k *SetValues) Precondition() error {
+	live, err := k.withValues(k.job.Initial.Snapshot)
+	if err != nil {
+		return err
+	}
+	const planAgain = "Plan again, review the new plan, and apply it: ballast plan"
+	var unknown, losses []string
+	for i := range k.job.Plan.Values {
+		c := &k.job.Plan.Values[i]
+		if set := live.Values[c.Block]; !set.IsKnown() {
+			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
+		} else if c.AllowDataLoss || !c.LosesData() { // otherwise apply.CheckPlan refuses it, with better advice
+			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
+		}
+	}
+	return cmp.Or(
+		session.RefuseIfAny(slices.Compact(unknown), "unsupported", "This plan changes values that cannot be read", "Nothing was written. "+planAgain),
+		session.RefuseIfAny(plans.StaleValues(k.job.Plan, live), "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain),
+		session.RefuseIfAny(losses, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain),
+	)
+}
+
+func (k *SetValues) Destroys(s *plans.Step) bool {
+	kind := k.change(s).Kind()
+	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(kind.Key(c.Name).Topic) })
+}
+
+// Unconsented checks the topics as they are now, since their steps have ended. It leaves out those that the plan has created.
+func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string {
+	c := k.change(s)
+	live, err := k.withValues(snapshot)
+	if err != nil || !live.Values[c.Block].IsKnown() {
+		return "its values cannot be read"
+	}
+	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
+	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
+		return strings.Join(losses, "; ") + ", which the plan does not show"
+	}
+	return ""
+}
+
+func (k *SetValues) Read(tasks []*step.Task) error {
+	k.shown = map[*state.ValueKind][]brokerValues{}
+	for _, t := range tasks {
+		kind := k.change(t.Step).Kind()
+		if _, wasRead := k.shown[kind]; !wasRead && !t.Blocked {
+			k.shown[kind] = k.readFromAll(kind)
+		}
+	}
+	return k.session.StopReason()
+}
+
+// readFromAll returns the answers of the live brokers.
+func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
+	alive := k.session.View.LiveBrokers()
+	answers := make([]brokerValues, len(alive))
+	var readers errgroup.Group
+	readers.SetLimit(session.ParallelReads)
+	for i, id := range alive {
+		readers.Go(func() (err error) {
+			answers[i].broker = id
+			answers[i].entities, err = k.session.Cluster.ValuesFrom(k.session.ReadCtx, id, kind)
+			return err
+		})
+	}
+	_ = readers.Wait() // a broker with an error has no entities
+	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
+}
+
+func (k *SetValues) Check(t *step.Task) step.Observation {
+	c := k.change(t.Step)
+	answers, wasRead := k.shown[c.Kind()]
+	if t.Blocked {
+		return step.NotStarted
+	} else if !wasRead || len(answers) == 0 {
+		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
+	}
+	behind := lists.Filter(answers, func(b brokerValues) bool { return len(c.Pending(b.entities[c.Name])) > 0 })
+	for _, b := range behind {
+		if conflict := c.Conflict(b.entities[c.Name]); conflict != "" {
+			return step.Conflict("%s", conflict)
+		}
+	}
+	switch {
+	case len(behind) == 0:
+		return step.Completed
+	case t.Status == step.Submitted && len(behind) < len(answers) && t.MismatchLasts(k.session.View.At):
+		return step.Unreadable("broker %d does not show the changed %s", behind[0].broker, c.Kind().Noun)
+	}
+	return step.NotStarted
+}
+
+func (k *SetValues) Gate(t *step.Task) *event.Blocker {
+	v := k.change(t.Step).InheritedAs(state.MinISRConfig)
+	if v == nil {
+		return nil
+	}
+	return k.health.DefaultMinISRGate(topicconfig.IntValue(*cmp.Or(v.After, new(""))))
+}
+
+func (k *SetValues) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterValues(ctx, lists.Map(tasks, func(t *step.Task) state.AlterValues { return k.change(t.Step).Alteration() }))
+}

@@ -1,0 +1,97 @@
+package render
+
+import (
+	"slices"
+	"strings"
+
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/plans"
+)
+
+// This file has what views say about plain values, such as quotas.
+
+// valuesLoseData reports whether a changed default deletes records.
+func valuesLoseData(p *plans.Plan) bool {
+	return slices.ContainsFunc(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })
+}
+
+// valueEditWords returns "7 days -> 1 day".
+func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
+	before, after := c.Words(v)
+	return before + " -> " + after
+}
+
+// heirWords says what an edit does to topics, or returns "".
+func heirWords(v *plans.ValueEdit) string {
+	if len(v.Losses) > 0 {
+		return "deletes " + v.LossWords()
+	} else if len(v.Topics) > 0 {
+		return "inherited by " + phrase.NounAndList("topic", "%q", v.Topics)
+	}
+	return ""
+}
+
+// writeValues writes the changes that delete records, or else all others. It folds only the latter.
+func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
+	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == losing })
+	n := t.ShownCount(len(list), layout.FoldTopics)
+	for i := range list[:n] {
+		c := &list[i]
+		s := symbols[plans.Update]
+		t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, c.Entity.Words()), s.verb,
+			t.Paint(layout.Dim, sourceSuffix(c.Source.File, c.Source.Line)))
+		for j := range c.Values {
+			v := &c.Values[j]
+			t.Line("      %s: %s", v.Name, valueEditWords(c, v))
+			if len(v.Losses) > 0 {
+				t.Painted(layout.BoldRed, "        ", "        ", "Deletes "+v.LossWords()+". No way back.")
+			}
+			if len(v.Topics) > 0 {
+				t.Wrapped("        ", "inherited by "+phrase.Count(len(v.Topics), "topic")+": "+t.List(v.Topics))
+			}
+		}
+		if losing && !c.AllowDataLoss {
+			t.Painted(layout.BoldRed, "      ", "      ", "apply refuses this until the block has allow_data_loss = true.")
+		}
+		t.Blank()
+	}
+	if n < len(list) {
+		t.Folded("  ", len(list)-n, "block")
+		t.Blank()
+	}
+}
+
+// values writes the first changes. The details have all of them.
+func (b *markdown) values(p *plans.Plan) {
+	for i := range p.Values {
+		c := &p.Values[i]
+		if i == markdownGroups || b.Len() > markdownHeadBytes {
+			b.line("- **%s** in the details", More(len(p.Values)-i, "block"))
+			break
+		}
+		for j := range c.Values {
+			v := &c.Values[j]
+			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), heirWords(v)), "; ")
+			b.line("- **%s:** %s", truncateMessage(c.Entity.Words()), truncateMessage(words))
+		}
+	}
+	if len(p.Values) > 0 {
+		b.line("")
+	}
+}
+
+// valueTable has one row for each changed value. It returns no table if there is none.
+func valueTable(p *plans.Plan) []layout.TitledTable {
+	if len(p.Values) == 0 {
+		return nil
+	}
+	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("topics"))
+	for e := range p.Edits() {
+		if e.Values != nil {
+			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), heirWords(e.Value))
+		}
+	}
+	return []layout.TitledTable{{Title: "Values", Table: rows}}
+}

@@ -1,0 +1,3 @@
+quota "User:old" {
+  producer_byte_rate = "5MB/s"
+}

@@ -1,0 +1,81 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// AbsentPrincipal is a principal that must have no ALLOW rule and no quota. Its DENY rules stay.
+type AbsentPrincipal struct {
+	Name   string
+	Source diag.Source `json:"-"`
+}
+
+// AbsentPrincipal returns the absent_principal block with a name, or nil.
+func (d *Desired) AbsentPrincipal(name string) *AbsentPrincipal {
+	i, found := slices.BinarySearchFunc(d.AbsentPrincipals, name, func(a AbsentPrincipal, name string) int { return strings.Compare(a.Name, name) })
+	if !found {
+		return nil
+	}
+	return &d.AbsentPrincipals[i]
+}
+
+// HasPrincipals reports whether the configuration declares anything about ACLs.
+func (d *Desired) HasPrincipals() bool { return len(d.Principals)+len(d.AbsentPrincipals) > 0 }
+
+// readAbsentPrincipals returns the absent_principal blocks without errors, sorted by name.
+func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
+	first := map[string]instance{}
+	for _, in := range l.instances("absent_principal") {
+		b := l.openInstance(in)
+		switch earlier, isRepeated := first[in.name]; {
+		case in.nameUnknown:
+		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
+			b.fail("invalid_name", "Invalid absent principal "+phrase.Quote(in.name),
+				`Name one principal, such as "User:app". To revoke what everybody can do, use a principal block for "User:*".`, in.nameAt)
+		case in.name == l.ownPrincipal:
+			b.fail("locks_out_ballast", "Principal "+phrase.Quote(in.name)+" is ballast's own",
+				"Give ballast other credentials first, or remove the block.", in.nameAt)
+		case isRepeated:
+			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name), in.repeated(earlier), in.nameAt)
+		}
+		if !*b.failed {
+			first[in.name] = in
+			absent = append(absent, AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)})
+		}
+	}
+	slices.SortFunc(absent, func(a, b AbsentPrincipal) int { return strings.Compare(a.Name, b.Name) })
+	return absent
+}
+
+// ignoreAbsentPrincipals takes the grants and quotas of absent principals out of d. Each is a warning, and not an
+// error, so that no team can keep a principal from being removed.
+func (l *loader) ignoreAbsentPrincipals(d *Desired) {
+	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {
+		l.Set.Add(diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),
+			fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place()), at.Range()))
+	}
+	for i := range d.Principals {
+		p := &d.Principals[i]
+		if absent := d.AbsentPrincipal(p.Name); absent != nil {
+			denials := lists.Filter(p.ACLs, func(acl state.ACL) bool { return acl.Deny })
+			if len(denials) < len(p.ACLs) {
+				warn(absent, "access", p.Source)
+			}
+			p.ACLs, p.InRules = denials, len(denials)
+		}
+	}
+	d.Values = slices.DeleteFunc(d.Values, func(b ValueBlock) bool {
+		absent := d.AbsentPrincipal(b.Principal())
+		if absent != nil {
+			warn(absent, b.Block, b.Source)
+		}
+		return absent != nil
+	})
+}

@@ -1,0 +1,319 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/config/units"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file reads the blocks of all state.ValueKinds.
+
+// ValueBlock declares the plain values of one entity, such as a quota.
+type ValueBlock struct {
+	state.Entity
+	Values        map[string]string // by key, in Kafka's units
+	AllowDataLoss bool
+	Source        diag.Source            `json:"-"`
+	Lines         map[string]diag.Source `json:"-"` // where each key is declared
+}
+
+// At returns where a key is declared, or else where the block begins.
+func (b *ValueBlock) At(key string) diag.Source { return lineOf(b.Lines, key, b.Source) }
+
+// ValueBlock returns the block of an entity, or nil.
+func (d *Desired) ValueBlock(e state.Entity) *ValueBlock {
+	i, found := slices.BinarySearchFunc(d.Values, e, func(b ValueBlock, e state.Entity) int { return b.Compare(e) })
+	if !found {
+		return nil
+	}
+	return &d.Values[i]
+}
+
+// ValueKinds returns the kinds of plain values that must be read to compare a cluster with the configuration.
+func (d *Desired) ValueKinds() []*state.ValueKind {
+	return lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
+		hasBlock := slices.ContainsFunc(d.Values, func(b ValueBlock) bool { return b.Block == kind.Block })
+		return hasBlock || (kind.PrincipalOf != nil && len(d.AbsentPrincipals) > 0)
+	})
+}
+
+// SameValue reports whether two values of a key mean the same to Kafka. Nil is no value.
+func SameValue(key *state.ValueKey, a, b *string) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	first, errA := topicconfig.Canonical(key.Type, *a)
+	second, errB := topicconfig.Canonical(key.Type, *b)
+	return *a == *b || (errA == nil && errB == nil && first == second)
+}
+
+// readValues reads the blocks of all kinds, sorted by their entities. It leaves out those with errors.
+func (l *loader) readValues() (blocks []ValueBlock) {
+	for _, kind := range state.ValueKinds {
+		if kind.IsSingle {
+			if b := l.single(kind.Block); b.exists() {
+				blocks = appendValueBlock(blocks, b, state.Entity{Block: kind.Block})
+			}
+			continue
+		}
+		first := map[state.Entity]instance{}
+		for _, in := range l.instances(kind.Block) {
+			b := l.openInstance(in)
+			e := state.Entity{Block: kind.Block, Name: in.name}
+			if kind == state.Quotas {
+				e.Name = readQuotaEntity(b, in).String()
+			}
+			if earlier, isRepeated := first[e]; isRepeated && !*b.failed {
+				b.fail("duplicate_block", "Duplicate "+e.Words(), in.repeated(earlier), in.nameAt)
+			}
+			first[e] = in
+			blocks = appendValueBlock(blocks, b, e)
+		}
+	}
+	slices.SortFunc(blocks, func(a, b ValueBlock) int { return a.Compare(b.Entity) })
+	return blocks
+}
+
+// appendValueBlock reads the values of a block, and appends it to a list unless it has errors.
+func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBlock {
+	kind := e.Kind()
+	v := ValueBlock{Entity: e, Values: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines}
+	if kind.InConfig {
+		read(b, "config", &v.Values, func(config cty.Value) (map[string]string, error) { return b.asValues(kind, config) })
+	}
+	for i := 0; i < len(kind.Keys) && !kind.InConfig; i++ {
+		key, text := &kind.Keys[i], ""
+		if read(b, key.Name, &text, func(given cty.Value) (string, error) { return asValue(kind, key, given) }); text != "" {
+			v.Values[key.Name] = text
+		}
+	}
+	if kind.IsInherited() {
+		read(b, "allow_data_loss", &v.AllowDataLoss, asBool)
+	}
+	if kind == state.Quotas && !*b.failed {
+		checkQuotaKeys(b, &v)
+	}
+	if *b.failed {
+		return blocks
+	}
+	return append(blocks, v)
+}
+
+// asValues takes the value of the block's config attribute. It reports each invalid entry at its own line.
+func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]string, error) {
+	if !config.Type().IsObjectType() && !config.Type().IsMapType() {
+		return nil, errors.New(`use a map: config = { "KEY" = "VALUE" }`)
+	}
+	attribute := b.find("config")
+	places := b.keyPlaces(attribute.Expr)
+	values := map[string]string{}
+	for it := config.ElementIterator(); it.Next(); {
+		name, given := it.Element()
+		key := kind.Key(name.AsString())
+		at, hasPlace := places[name.AsString()]
+		if !hasPlace {
+			at = attribute.SrcRange
+		}
+		if key == nil {
+			b.fail("invalid_config_key", fmt.Sprintf("Invalid config %s in %s", phrase.Quote(name.AsString()), kind.Block),
+				adviceForKey(kind, name.AsString()), at)
+			continue
+		}
+		if given.IsNull() {
+			continue
+		}
+		text, err := asValue(kind, key, given)
+		if err != nil {
+			b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key.Name), phrase.Sentence(err), at)
+			continue
+		}
+		written, _ := asConfigText(given) // asValue has read it
+		if warning := topicconfig.CheckBareNumber(key.Topic, written, at); warning.Code != "" {
+			warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
+			b.loader.add(warning)
+		}
+		values[key.Name], b.lines[key.Name] = text, sourceOf(at)
+	}
+	return values, nil
+}
+
+// adviceForKey says why a config cannot be declared, and what to write instead.
+func adviceForKey(kind *state.ValueKind, name string) string {
+	hasWord := func(words ...string) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
+	}
+	meant := phrase.Nearest(name, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name }))
+	if known, isTopics := topicconfig.KnownKey(cmp.Or(topicconfig.SuggestKey(name), name)); isTopics && kind.Key(known.Broker) != nil {
+		meant = cmp.Or(meant, known.Broker)
+	}
+	if inMs := strings.NewReplacer(".hours", ".ms", ".minutes", ".ms").Replace(name); kind.Key(inMs) != nil {
+		meant = inMs
+	}
+	switch {
+	case kind != state.BrokerDefaults:
+		return "ballast does not know it." + phrase.Suggestion(meant)
+	case hasWord("password", "secret", "jaas", "ssl.", "sasl.", "listener"):
+		return "ballast manages neither secrets nor listeners. Remove the line, and use kafka-configs."
+	case hasWord("throttled") || name == state.LogDirRate || name == state.CordonConfig:
+		return "apply sets and removes throttles and cordons itself. Remove the line."
+	}
+	return fmt.Sprintf("Kafka %s cannot change it for the whole cluster while it runs. "+
+		"It refuses a read-only config, and ignores an unknown one.%s", topicconfig.KafkaVersion, phrase.Suggestion(meant))
+}
+
+// asValue takes the value of a key, with or without a unit, and returns it as Kafka takes it.
+func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (string, error) {
+	text, err := asConfigText(given)
+	if err == nil {
+		text, err = withoutUnit(key.Unit, text)
+	}
+	if err != nil {
+		return "", err
+	}
+	canonical, err := topicconfig.Canonical(key.Type, text)
+	number, _ := strconv.ParseFloat(canonical, 64)
+	const largestExact = 1 << 53 // Kafka stores a quota as a double
+	switch {
+	case err != nil:
+		return "", err
+	case canonical == "":
+		return "", errors.New("it is empty; remove the line")
+	case kind == state.Quotas && !(number > 0 && number <= largestExact):
+		return "", errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
+	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
+		return "", errors.New("use 1 or more")
+	case key.Type == state.TypeDouble && !math.IsInf(number, 0):
+		canonical = strconv.FormatFloat(number, 'f', -1, 64)
+	}
+	return canonical, topicconfig.CheckValue(key.Topic, canonical)
+}
+
+// withoutUnit replaces a size, a rate or a duration by the number that Kafka takes.
+func withoutUnit(unit state.Unit, text string) (string, error) {
+	if _, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
+		return text, nil
+	}
+	var n int64
+	var err error
+	switch unit {
+	case state.Bytes:
+		n, err = units.ParseBytes(text)
+	case state.BytesPerSecond:
+		n, err = units.ParseRate(text)
+	case state.Milliseconds:
+		var d time.Duration
+		if d, err = units.ParseDuration(text); err == nil && d%time.Millisecond != 0 {
+			err = fmt.Errorf("%s is not a whole number of milliseconds", phrase.Quote(text))
+		}
+		n = d.Milliseconds()
+	default:
+		return text, nil
+	}
+	return strconv.FormatInt(n, 10), err
+}
+
+// CanDeclareValue reports whether a block can choose an entity, and give a key a value.
+func CanDeclareValue(e state.Entity, key, value string) bool {
+	kind := e.Kind()
+	if kind == nil || kind.Key(key) == nil || !isWritable(value) || !CanDeclareEntity(e) {
+		return false
+	}
+	_, err := asValue(kind, kind.Key(key), cty.StringVal(value))
+	return err == nil
+}
+
+// CanDeclareEntity reports whether a block can choose an entity.
+func CanDeclareEntity(e state.Entity) bool {
+	kind := e.Kind()
+	if kind != state.Quotas {
+		return kind != nil && kind.IsSingle == (e.Name == "") && isWritable(e.Name)
+	}
+	selectors := kind.SelectorsOf(e.Name)
+	if selectors == nil {
+		selectors = map[string]string{state.QuotaPrincipal: e.Name}
+	}
+	entity, _, err := quotaEntityOf(selectors)
+	return err == nil && entity.String() == e.Name
+}
+
+// readQuotaEntity reads whom a quota limits. Its label is its principal, unless an attribute chooses the entity.
+func readQuotaEntity(b *block, in instance) state.QuotaEntity {
+	selectors := map[string]string{}
+	for _, attribute := range state.Quotas.Selectors {
+		var name string
+		if read(b, attribute, &name, asNonEmptyText); name != "" {
+			selectors[attribute] = name
+		}
+	}
+	if *b.failed {
+		return nil
+	}
+	if len(selectors) == 0 {
+		selectors[state.QuotaPrincipal] = in.name
+	}
+	entity, attribute, err := quotaEntityOf(selectors)
+	if at := in.nameAt; err != nil {
+		if b.has(attribute) {
+			at = b.expression(attribute).Range()
+		}
+		b.fail("invalid_name", fmt.Sprintf("Invalid %s %s of a quota", attribute, phrase.Quote(selectors[attribute])), phrase.Sentence(err), at)
+	}
+	return entity
+}
+
+// quotaEntityOf returns the entity that some attributes choose, or the first invalid attribute with its error.
+func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid string, _ error) {
+	entity := state.QuotaEntity{}
+	for _, attribute := range slices.Sorted(maps.Keys(selectors)) {
+		name := selectors[attribute]
+		if attribute == state.QuotaPrincipal && name != state.Wildcard {
+			var isUser bool
+			if name, isUser = strings.CutPrefix(name, "User:"); !isUser {
+				return nil, attribute, errors.New(`write it as "User:NAME". For other clients, set principal = "*", client_id or ip`)
+			}
+		}
+		_, notAnAddress := netip.ParseAddr(name)
+		switch {
+		case attribute == state.QuotaIP && len(selectors) > 1:
+			return nil, attribute, errors.New("a quota for an address cannot have a principal or a client_id. Write two blocks")
+		case name == state.Wildcard:
+			entity[attribute] = nil
+		case attribute == state.QuotaIP && notAnAddress != nil:
+			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
+		case name == "<default>":
+			return nil, attribute, errors.New(`to Kafka, that is an ordinary name. For the default entity, write "*"`)
+		case name == "" || name != strings.TrimSpace(name) || !isWritable(name) || strings.HasSuffix(name, state.Wildcard):
+			return nil, attribute, errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
+		default:
+			entity[attribute] = &name
+		}
+	}
+	return entity, "", nil
+}
+
+// checkQuotaKeys reports the keys that Kafka refuses for the block's entity.
+func checkQuotaKeys(b *block, v *ValueBlock) {
+	_, isAddress := state.ParseQuotaEntity(v.Name)[state.QuotaIP]
+	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
+		if isAddress != (key == state.ConnectionRate) {
+			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
+				"A quota with ip has only "+state.ConnectionRate+", and no other quota has that. Remove the line.", b.find(key).SrcRange)
+		}
+	}
+}

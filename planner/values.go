@@ -1,0 +1,282 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// This file plans plain values, such as quotas and the defaults of brokers.
+
+// planValues compares the blocks of plain values with the snapshot, within p.Scope, and sets p.Values. It
+// needs p.Changes.
+func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, r *diagnostics) {
+	checked := map[string]bool{} // by kind: whether its values can be planned
+	for i := range d.Values {
+		b := &d.Values[i]
+		if !p.Scope.Has(plans.EntityAddress(b.Entity)) {
+			continue
+		}
+		if _, isChecked := checked[b.Block]; !isChecked || p.Scope.ByKeys { // a merge must know which of its keys wait
+			checked[b.Block] = checkValuesOffered(b, s.Values[b.Block], r)
+		}
+		if checked[b.Block] {
+			addValueChange(p, s, b, "")
+		}
+	}
+	for _, absent := range d.AbsentPrincipals {
+		if key := plans.AbsentKey(absent.Name); p.Scope.HasKey(key) {
+			removeValuesOf(d, s, absent, p, r)
+		}
+	}
+	slices.SortFunc(p.Values, func(a, b plans.ValueChange) int { return a.Compare(b.Entity) })
+	for i := range p.Values {
+		c := &p.Values[i]
+		c.FindHeirs(s, p.Changes)
+		if b := d.ValueBlock(c.Entity); b != nil {
+			c.AllowDataLoss = b.AllowDataLoss && c.LosesData()
+			checkRefusals(c, b, o.RefusedValues[c.Entity], r)
+			checkOverridesFirst(d, c, b, r)
+		}
+	}
+}
+
+// checkValuesOffered reports whether the values of a block can be planned. If not, it adds an error.
+func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostics) bool {
+	address, kind := plans.EntityAddress(b.Entity), b.Kind()
+	switch {
+	case set == nil:
+		r.warnAbout(address, plans.ValuesUnknown, b.Source, "The snapshot does not have the cluster's "+kind.Noun,
+			"The plan sets all that is declared, and cannot show all that it replaces. Take a new snapshot: ballast snapshot -out FILE")
+		return true
+	case set.NotOffered:
+		r.failAbout(address, "not_offered", b.Source, strings.TrimSuffix("The cluster does not offer "+kind.Noun+": "+set.Unreadable, ": "),
+			fmt.Sprintf("Remove the %s blocks, or limit them to other clusters with clusters = [\"NAME\"].", kind.Block))
+	case set.Unreadable != "":
+		r.failAbout(address, "values_unreadable", b.Source, fmt.Sprintf("The %s could not be read: %s", kind.Noun, set.Unreadable),
+			fmt.Sprintf("Check the rights of ballast's principal. If the cluster does not offer them, remove the %s blocks.", kind.Block))
+	}
+	return set.IsKnown()
+}
+
+// addValueChange adds the differences of a block to a plan. With a cause, they are in its scope as a whole.
+func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, cause plans.Address) {
+	live, _ := s.ValuesOf(b.Entity)
+	c := plans.ValueChange{Entity: b.Entity, Source: b.Source, Cause: cause}
+	for _, name := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(b.Values)), maps.Keys(live))) {
+		before, after := plans.ValueIn(live, name), plans.ValueIn(b.Values, name)
+		isManaged := (after != nil || b.Kind().Removes(name)) && (cause != "" || p.Scope.HasKey(plans.ValueKey(b.Entity, name)))
+		if isManaged && !config.SameValue(b.Kind().Key(name), before, after) {
+			c.Values = append(c.Values, plans.ValueEdit{StepConfig: plans.StepConfig{Name: name, Before: before, After: after}})
+		}
+	}
+	if len(c.Values) > 0 {
+		p.Values = append(p.Values, c)
+	}
+}
+
+// removeValuesOf adds the removal of all values of an absent principal to a plan. If they are unknown, it only
+// warns, so that the principal still loses its access.
+func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPrincipal, p *plans.Plan, r *diagnostics) {
+	key := plans.AbsentKey(absent.Name)
+	// A merge can also have keys for some of these values, whose blocks went in the same commit.
+	p.Values = slices.DeleteFunc(p.Values, func(c plans.ValueChange) bool { return c.Principal() == absent.Name })
+	for _, kind := range lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return k.PrincipalOf != nil }) {
+		set := s.Values[kind.Block]
+		if hasNone := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted)); !set.IsKnown() && !hasNone {
+			r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source, fmt.Sprintf("The %s of principal %q are unknown, and stay", kind.Noun, absent.Name),
+				"Check that ballast's principal has "+kind.ToRead.String()+", and that the snapshot is recent.")
+		}
+		for _, e := range s.Entities(kind) {
+			if e.Principal() == absent.Name {
+				addValueChange(p, s, &config.ValueBlock{Entity: e, Source: absent.Source}, key.Address)
+			}
+		}
+	}
+}
+
+// checkRefusals reports the edits that Kafka refuses. refusal is that of a live cluster for the whole change, or "".
+func checkRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
+	reported := len(r.list)
+	for _, v := range c.Values {
+		fail := func(summary, detail string) {
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name), summary, detail)
+		}
+		switch before, after := numberOf(v.Before), numberOf(v.After); {
+		case v.Name == state.MinISRConfig && v.After == nil:
+			fail("The cluster's min.insync.replicas cannot be reset",
+				fmt.Sprintf("Kafka refuses that with eligible leader replicas, and the value below it is unknown. Declare it in %s: %q = %d",
+					c.Block, v.Name, before))
+		case slices.Contains(state.ThreadCounts, v.Name) && before > 0 && (after > 2*before || after < before/2):
+			fail(fmt.Sprintf("%s cannot change from %d to %d at once", v.Name, before, after),
+				fmt.Sprintf("Kafka at most doubles or halves a number of threads. Apply a value from %d to %d first.", max(1, before/2), 2*before))
+		}
+	}
+	if refusal != "" && len(r.list) == reported {
+		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source, "The brokers refuse the change of "+c.Entity.Words(),
+			refusal+"\nChange the block accordingly.")
+	}
+}
+
+// numberOf returns a value as a whole number, or 0 if it is not set or is no such number.
+func numberOf(value *string) int { return topicconfig.IntValue(*cmp.Or(value, new(""))) }
+
+// checkOverridesFirst refuses a loss in topics that declare their own value, but do not have it yet. The consent
+// of the block is for the topics that are meant to inherit.
+func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
+	for _, v := range c.Values {
+		key := c.Kind().Key(v.Name).Topic
+		var early []string
+		for _, lost := range v.Losses {
+			early = append(early, lists.Filter(lost.Topics, func(name string) bool {
+				if t := d.Topic(name); t != nil {
+					return t.Config[key] != ""
+				}
+				return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
+			})...)
+		}
+		if len(early) > 0 {
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
+				fmt.Sprintf("%s would delete records of %s", v.Name, phrase.NounAndList("topic", "%q", lists.SortedUnique(early))),
+				fmt.Sprintf("Their blocks declare %s, or have errors, but they still inherit it. Apply their blocks first.", key))
+		}
+	}
+}
+
+// withValues returns a snapshot after some changes of plain values. Topics get the defaults that they
+// inherit, and lose those that are reset. It does not modify its arguments.
+func withValues(s *state.Snapshot, changes []plans.ValueChange) *state.Snapshot {
+	if len(changes) == 0 {
+		return s
+	}
+	out := *s
+	out.Values = maps.Clone(s.Values)
+	for i := range changes {
+		c := &changes[i]
+		if set := out.Values[c.Block]; set.IsKnown() {
+			if set == s.Values[c.Block] {
+				set = &state.ValueSet{Entities: map[string]map[string]string{}}
+				maps.Copy(set.Entities, s.Values[c.Block].Entities)
+				out.Values[c.Block] = set
+			}
+			set.Entities[c.Name] = valuesAfter(set.Entities[c.Name], c.Values)
+		}
+		if c.Kind().IsInherited() {
+			out.Topics = lists.Map(out.Topics, func(t state.Topic) state.Topic { return withDefaults(t, c) })
+		}
+	}
+	return &out
+}
+
+func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]string {
+	after := map[string]string{}
+	maps.Copy(after, before)
+	for _, v := range edits {
+		if delete(after, v.Name); v.After != nil {
+			after[v.Name] = *v.After
+		}
+	}
+	return after
+}
+
+func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
+	t.Config = maps.Clone(t.Config)
+	for _, v := range c.Values {
+		key := c.Kind().Key(v.Name).Topic
+		if key == "" || t.Config == nil || t.Config[key].Source == state.SourceTopic {
+			continue
+		}
+		if delete(t.Config, key); v.After != nil {
+			t.Config[key] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
+		}
+	}
+	return t
+}
+
+// checkDefaultMinISR refuses a default min ISR that a topic which inherits it can never have in sync. after is the
+// cluster once the plan is applied. A gate of apply checks the replicas that are in sync now.
+func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
+	for i := range p.Values {
+		c := &p.Values[i]
+		v := c.InheritedAs(state.MinISRConfig)
+		if v == nil || numberOf(v.After) <= numberOf(v.Before) || after.NotOffered.Replicas {
+			continue
+		}
+		var short []string
+		for j := range after.Topics {
+			t := &after.Topics[j]
+			hasFewer := slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.Target()) < numberOf(v.After) })
+			if hasFewer && t.Config[state.MinISRConfig].Source != state.SourceTopic {
+				short = append(short, t.Name)
+			}
+		}
+		if len(short) > 0 {
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
+				fmt.Sprintf("The default min.insync.replicas = %s is above the replicas of %s", *v.After, phrase.NounAndList("topic", "%q", short)),
+				"Producers with acks=all would fail, or get less than it promises. Give these topics more replicas or their own min_insync_replicas.")
+		}
+	}
+}
+
+// defaultsAddress is that of the values that topics inherit.
+var defaultsAddress = plans.Address(state.BrokerDefaults.Block)
+
+// inheritedBy returns the topic configs that a topic inherits from the plan's changes of defaults, and whether
+// it loses records to them.
+func inheritedBy(p *plans.Plan, topic string) (keys []string, losesData bool) {
+	isListed := func(sorted []string) bool {
+		_, found := slices.BinarySearch(sorted, topic)
+		return found
+	}
+	c := p.ValueChangeAt(defaultsAddress)
+	if c == nil {
+		return nil, false
+	}
+	for _, v := range c.Values {
+		if isListed(v.Topics) {
+			keys = append(keys, c.Kind().Key(v.Name).Topic)
+			losesData = losesData || slices.ContainsFunc(v.Losses, func(l plans.InheritedLoss) bool { return isListed(l.Topics) })
+		}
+	}
+	return keys, losesData
+}
+
+// undeclaredValues names the first change of plain values that a configuration does not ask for, or returns "".
+func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
+	for _, c := range changes {
+		b := d.ValueBlock(c.Entity)
+		if d.AbsentPrincipal(c.Principal()) != nil {
+			b = &config.ValueBlock{}
+		}
+		for _, v := range c.Values {
+			if b == nil || !config.SameValue(c.Kind().Key(v.Name), v.After, plans.ValueIn(b.Values, v.Name)) || (v.After == nil && !c.Kind().Removes(v.Name)) {
+				return fmt.Sprintf("changes %s of %s", v.Name, c.Entity.Words())
+			}
+		}
+		if c.AllowDataLoss && !b.AllowDataLoss {
+			return "allows data loss in " + c.Entity.Words()
+		}
+	}
+	return ""
+}
+
+// warnOfUnusedConsent warns of a block whose allow_data_loss no change of the plan needs.
+func warnOfUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
+	for i := range d.Values {
+		b := &d.Values[i]
+		address := plans.EntityAddress(b.Entity)
+		if c := p.ValueChangeAt(address); b.AllowDataLoss && p.Scope.Has(address) && (c == nil || !c.LosesData()) {
+			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"), b.Words()+" has allow_data_loss = true, but nothing needs it",
+				"Remove the line. Otherwise a later change can delete records without new consent.")
+		}
+	}
+}

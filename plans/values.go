@@ -1,0 +1,202 @@
+package plans
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file has the changes of plain values, such as quotas. inherited.go has what they do to topics.
+
+// ValueChange has all changes to the plain values of one entity.
+type ValueChange struct {
+	state.Entity
+	Source diag.Source `json:"source"`
+	Cause  Address     `json:"cause,omitempty"` // the absent principal that asks for it, or "" for its own block
+	Values []ValueEdit `json:"values"`          // sorted by name
+	// AllowDataLoss is the consent of the block to the records that Values delete. It is false if they delete none.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+}
+
+// ValueEdit is one plain value that is set, changed or removed. Before and After are in Kafka's units, and nil
+// if the value is not set.
+type ValueEdit struct {
+	StepConfig
+	Topics []string        `json:"topics,omitempty"` // that inherit it, sorted
+	Losses []InheritedLoss `json:"losses,omitempty"`
+}
+
+// The codes of errors about a change that the plan still lists. They hide no difference.
+const (
+	ValueRefused = "value_refused" // Kafka would refuse it
+	ValueUnsafe  = "value_unsafe"  // it would harm topics that inherit it
+)
+
+// EntityAddress returns "quota.User:app", or "broker_defaults".
+func EntityAddress(e state.Entity) Address { return Address(e.Address()) }
+
+// Entity is the reverse of EntityAddress. It returns false for other addresses.
+func (a Address) Entity() (state.Entity, bool) {
+	block, name, _ := strings.Cut(string(a), ".")
+	return state.Entity{Block: block, Name: name}, state.ValueKindOf(block) != nil
+}
+
+// ValueKey returns the key of a plain value.
+func ValueKey(e state.Entity, name string) Key {
+	return Key{Address: EntityAddress(e), Field: FieldValue, Item: name}
+}
+
+// AbsentKey returns the key of an absent_principal block.
+func AbsentKey(principal string) Key {
+	return Key{Address: AccessAddress(config.Grantee{Principal: principal}), Field: FieldAbsent}
+}
+
+// ValueWords returns a plain value as a person would say it, such as "5.0 MB/s" or "7 days". Nil is "unset".
+func ValueWords(e state.Entity, name string, value *string) string {
+	if value == nil {
+		return "unset"
+	}
+	n, err := strconv.ParseInt(*value, 10, 64)
+	switch key := e.Kind().Key(name); {
+	case key == nil:
+		return *value
+	case key.Unit == state.BytesPerSecond && err == nil:
+		return phrase.Bytes(n) + "/s"
+	case key.Unit == state.PerSecond:
+		return *value + " per second"
+	case key.Unit == state.Percent:
+		return *value + " %"
+	case key.Topic != "":
+		return ConfigWords(key.Topic, *value)
+	}
+	return ConfigWords(name, *value)
+}
+
+// Words returns the values before and after an edit of the change. If rounding would make them look the same,
+// they are exact.
+func (c *ValueChange) Words(v *ValueEdit) (before, after string) {
+	before, after = ValueWords(c.Entity, v.Name, v.Before), ValueWords(c.Entity, v.Name, v.After)
+	if before == after && v.Before != nil && v.After != nil {
+		return *v.Before, *v.After
+	}
+	return before, after
+}
+
+// Alteration returns the request that carries out the change.
+func (c *ValueChange) Alteration() state.AlterValues {
+	return state.AlterValues{Entity: c.Entity, Changes: lists.Map(c.Values, func(v ValueEdit) state.ConfigChange {
+		return state.ConfigChange{Name: v.Name, Value: v.After}
+	})}
+}
+
+// ValueChangeAt returns the change of the plain values at an address, or nil.
+func (p *Plan) ValueChangeAt(a Address) *ValueChange {
+	i, found := slices.BinarySearchFunc(p.Values, a, func(c ValueChange, a Address) int { return strings.Compare(c.Address(), string(a)) })
+	if !found {
+		return nil
+	}
+	return &p.Values[i]
+}
+
+// ValueIn returns the value of a key, or nil if it is not set.
+func ValueIn(values map[string]string, key string) *string {
+	if value, isSet := values[key]; isSet {
+		return &value
+	}
+	return nil
+}
+
+// Conflict says which of an entity's live values is neither as before the change nor as after it, or returns "".
+func (c *ValueChange) Conflict(live map[string]string) string {
+	for i := range c.Values {
+		v := &c.Values[i]
+		key, now := c.Kind().Key(v.Name), ValueIn(live, v.Name)
+		if !config.SameValue(key, now, v.Before) && !config.SameValue(key, now, v.After) {
+			before, after := c.Words(v)
+			return fmt.Sprintf("%s is now %s, but the plan changes it from %s to %s", v.Name, ValueWords(c.Entity, v.Name, now), before, after)
+		}
+	}
+	return ""
+}
+
+// Pending returns the edits whose results an entity's live values do not show, each from its live value.
+func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
+	for _, v := range c.Values {
+		if v.Before = ValueIn(live, v.Name); !config.SameValue(c.Kind().Key(v.Name), v.Before, v.After) {
+			pending = append(pending, v)
+		}
+	}
+	return pending
+}
+
+// edits yields an edit for each value, and reports whether the caller wants more.
+func (c *ValueChange) edits(yield func(Edit) bool) bool {
+	causes := []Address{cmp.Or(c.Cause, EntityAddress(c.Entity))}
+	text := func(value *string) string { return *cmp.Or(value, new(Absent)) }
+	for i := range c.Values {
+		v := &c.Values[i]
+		if !yield(Edit{Key: ValueKey(c.Entity, v.Name), Before: text(v.Before), After: text(v.After), Causes: causes, Values: c, Value: v}) {
+			return false
+		}
+	}
+	return true
+}
+
+// decision returns a copy of the change without the fields that only inform a reader.
+func (c ValueChange) decision() ValueChange {
+	c.Source = diag.Source{}
+	c.Values = lists.Map(c.Values, func(v ValueEdit) ValueEdit {
+		v.Topics = nil
+		return v
+	})
+	return c
+}
+
+// checkValues refuses changes that no block can express, such as that of a listener.
+func checkValues(changes []ValueChange) error {
+	for i, c := range changes {
+		isValid := func(j int) bool {
+			v := c.Values[j]
+			canSet := v.After == nil || config.CanDeclareValue(c.Entity, v.Name, *v.After)
+			return c.Kind().Key(v.Name) != nil && canSet && (j == 0 || c.Values[j-1].Name < v.Name)
+		}
+		valid := c.Kind() != nil && len(c.Values) > 0 && c.Kind().IsSingle == (c.Name == "") && (i == 0 || changes[i-1].Compare(c.Entity) < 0)
+		for j := 0; j < len(c.Values) && valid; j++ {
+			valid = isValid(j)
+		}
+		if !valid {
+			return errors.New("the plan was edited, or made by another version of ballast: no block can have its values of " + phrase.Quote(c.Address()))
+		}
+	}
+	return nil
+}
+
+// values adds a step for each entity. A default that topics inherit comes after the steps that change which
+// topics those are, and it needs the overrides that keep a topic from inheriting it. A min ISR also comes
+// after the moves, which were planned for the old one.
+func (o *order) values(changes []ValueChange) {
+	ofTopics := o.steps
+	for i := range changes {
+		c := &changes[i]
+		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity), Config: lists.Map(c.Values, func(v ValueEdit) StepConfig { return v.StepConfig })}
+		var after []int
+		for j := 0; j < len(ofTopics) && c.Kind().IsInherited(); j++ {
+			switch other := &ofTopics[j]; {
+			case other.Kind == SetConfig && slices.ContainsFunc(other.Config, func(k StepConfig) bool { return c.InheritedAs(k.Name) != nil }):
+				s.need(other.ID)
+			case other.Kind == SetConfig, other.Kind == DeleteTopic, other.Topic != "" && c.InheritedAs(state.MinISRConfig) != nil:
+				after = append(after, other.ID)
+			}
+		}
+		o.add(s, after...)
+	}
+}

@@ -1,0 +1,203 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// entityValues has plain values by the name of their entity, and by key.
+type entityValues = map[string]map[string]string
+
+// valueRequests has the requests for each kind of plain value.
+var valueRequests = map[*state.ValueKind]struct {
+	read func(ctx context.Context, from requester) (entityValues, error)
+	// write returns a result for each entity in the response, by its name.
+	write func(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error)
+}{
+	state.BrokerDefaults: {describeDefaults, sendDefaults},
+	state.Quotas:         {describeQuotas, sendQuotas},
+}
+
+// AddValues reads the plain values of some kinds into a snapshot. If that fails, the set of the kind says why.
+// Without an answer, it is also listed as unread. A denial is not: it matters only to those who declare such
+// values. The error is only that of the context.
+func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
+	s.Values = map[string]*state.ValueSet{}
+	for _, kind := range kinds {
+		set := &state.ValueSet{}
+		s.Values[kind.Block] = set
+		if slices.ContainsFunc(kind.APIs, func(api state.API) bool { return !c.Supports(api) }) {
+			set.NotOffered = true
+			continue
+		}
+		var err error
+		if set.Entities, err = c.ValuesFrom(ctx, anyBroker, kind); err == nil {
+			continue
+		}
+		switch unread := state.NewUnread(kind.Part(), "", err); unread.Cause {
+		case state.CauseRejected:
+			set.Unreadable, set.NotOffered = unread.Reason, true
+		case state.CauseUnauthorized:
+			set.Unreadable, set.Denied = unread.Reason, true
+		default:
+			set.Unreadable = unread.Reason
+			s.AddUnread(unread)
+		}
+	}
+	return ctx.Err()
+}
+
+// ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. It leaves out
+// the keys that the kind does not have, and entities without values.
+func (c *Client) ValuesFrom(ctx context.Context, broker state.BrokerID, kind *state.ValueKind) (map[string]map[string]string, error) {
+	entities, err := valueRequests[kind].read(ctx, c.readFrom(broker))
+	if err != nil {
+		return nil, err
+	}
+	for name, values := range entities {
+		maps.DeleteFunc(values, func(key, _ string) bool { return kind.Key(key) == nil })
+		if len(values) == 0 {
+			delete(entities, name)
+		}
+	}
+	return entities, nil
+}
+
+// AlterValues sets and deletes plain values. It changes no other keys of their entities.
+func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error) {
+	return c.alterValues(ctx, alters, execute)
+}
+
+// ValueRefusals is Refusals for plain values.
+func (c *Client) ValueRefusals(ctx context.Context, alters []state.AlterValues) (refusals map[state.Entity]error, noAnswer error) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	refusals = map[state.Entity]error{}
+	errs, _ := c.alterValues(ctx, alters, validateOnly) // each item has the request's error
+	for i, err := range errs {
+		if isRefusal(err) {
+			refusals[alters[i].Entity] = err
+		} else if isUnanswered(err) {
+			noAnswer = cmp.Or(noAnswer, err)
+		}
+	}
+	return refusals, noAnswer
+}
+
+// alterValues sends the changes of each kind in requests of their own. If one fails as a whole, only the
+// errors of its items show that.
+func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mode requestMode) ([]error, error) {
+	errs := make([]error, len(alters))
+	indexes := make([]int, len(alters))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	for _, ofKind := range lists.GroupBy(indexes, func(i int) string { return alters[i].Block }) {
+		kind := alters[ofKind[0]].Kind()
+		w := batchWriter[state.AlterValues, string]{
+			name:   "the change of " + kind.Noun,
+			mode:   mode,
+			key:    func(a state.AlterValues) string { return a.Name },
+			weight: func(a state.AlterValues) int { return len(a.Changes) },
+			send: func(ctx context.Context, to requester, batch []state.AlterValues) (map[string]error, error) {
+				return valueRequests[kind].write(ctx, to, batch, mode)
+			},
+		}
+		results, _ := w.write(ctx, c, anyBroker, pick(alters, ofKind))
+		for n, i := range ofKind {
+			errs[i] = results[n]
+		}
+	}
+	return errs, nil
+}
+
+// clusterDefaults is the resource that has the dynamic configs of the whole cluster.
+var clusterDefaults = state.ConfigResource{Type: state.BrokerResource}
+
+func describeDefaults(ctx context.Context, from requester) (entityValues, error) {
+	results, err := describeConfigs(ctx, from, []state.ConfigResource{clusterDefaults}, nil)
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]string{}
+	for key, v := range results[0].values {
+		if v.Source == state.SourceCluster {
+			values[key] = v.Value
+		}
+	}
+	return entityValues{"": values}, results[0].err
+}
+
+func sendDefaults(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error) {
+	results, err := sendConfigs(ctx, to, []state.AlterConfigs{{Resource: clusterDefaults, Changes: alters[0].Changes}}, mode)
+	if result, found := results[clusterDefaults]; found {
+		return map[string]error{"": result}, nil
+	}
+	return nil, err
+}
+
+// quotaParts has Kafka's types of entities, with the parts of a state.QuotaEntity that they are.
+var quotaParts = map[string]string{"user": state.QuotaPrincipal, "client-id": state.QuotaClientID, "ip": state.QuotaIP}
+
+func describeQuotas(ctx context.Context, from requester) (entityValues, error) {
+	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, from) // without a filter, it returns all
+	if err != nil {
+		return nil, err
+	}
+	entities := entityValues{}
+	for _, entry := range resp.Entries {
+		entity := state.QuotaEntity{}
+		for _, part := range entry.Entity {
+			entity[quotaParts[part.Type]] = part.Name
+		}
+		if _, hasOtherType := entity[""]; hasOtherType { // vendors have their own
+			continue
+		}
+		values := map[string]string{}
+		for _, v := range entry.Values {
+			values[v.Key] = strconv.FormatFloat(v.Value, 'f', -1, 64)
+		}
+		entities[entity.String()] = values
+	}
+	return entities, kafkaError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+func sendQuotas(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error) {
+	req := kmsg.NewPtrAlterClientQuotasRequest()
+	req.ValidateOnly = mode == validateOnly
+	for _, alter := range alters {
+		var entry kmsg.AlterClientQuotasRequestEntry
+		entity := state.ParseQuotaEntity(alter.Name)
+		for _, kafkaType := range slices.Sorted(maps.Keys(quotaParts)) {
+			if name, has := entity[quotaParts[kafkaType]]; has {
+				entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kafkaType, Name: name})
+			}
+		}
+		for _, change := range alter.Changes {
+			value, _ := strconv.ParseFloat(orEmpty(change.Value), 64) // Kafka refuses the 0 of an invalid one
+			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: change.Name, Value: value, Remove: change.Value == nil})
+		}
+		req.Entries = append(req.Entries, entry)
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	errs := map[string]error{}
+	for _, entry := range resp.Entries {
+		entity := state.QuotaEntity{}
+		for _, part := range entry.Entity {
+			entity[quotaParts[part.Type]] = part.Name
+		}
+		errs[entity.String()] = kafkaError(entry.ErrorCode, entry.ErrorMessage)
+	}
+	return errs, nil
+}

@@ -1,0 +1,179 @@
+package sandbox
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+// The sandbox stores plain values, and answers their requests. It enforces no quota. Broker defaults are
+// configs, so configs.go has their requests.
+
+// valueAPIs are the requests for plain values.
+var valueAPIs = []api{
+	{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: on(describeQuotas)},
+	{key: kmsg.AlterClientQuotas, min: 0, max: 1, handle: on(alterQuotas), writes: true},
+}
+
+// ValueWrites returns the changes of plain values that a request asks for, one for each of its items.
+// It returns nil for the requests in configs.go, and for all others.
+func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
+	r, isQuotas := request.(*kmsg.AlterClientQuotasRequest)
+	if !isQuotas {
+		return nil
+	}
+	for _, entry := range r.Entries {
+		entity := state.QuotaEntity{}
+		for _, part := range entry.Entity {
+			entity[quotaParts[part.Type]] = part.Name
+		}
+		w := state.AlterValues{Entity: state.Entity{Block: state.Quotas.Block, Name: entity.String()}}
+		for _, op := range entry.Ops {
+			change := state.ConfigChange{Name: op.Key}
+			if !op.Remove {
+				change.Value = new(strconv.FormatFloat(op.Value, 'f', -1, 64))
+			}
+			w.Changes = append(w.Changes, change)
+		}
+		writes = append(writes, w)
+	}
+	return writes
+}
+
+// loadValues takes over the plain values of a snapshot.
+func (c *cluster) loadValues(s *state.Snapshot) {
+	defaults := state.Entity{Block: state.BrokerDefaults.Block}
+	if _, known := s.ValuesOf(defaults); known {
+		maps.DeleteFunc(c.defaults, func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil })
+	}
+	c.values = map[state.Entity]map[string]string{defaults: c.defaults}
+	for _, kind := range state.ValueKinds {
+		for _, e := range s.Entities(kind) {
+			values, _ := s.ValuesOf(e)
+			for key, value := range values {
+				c.setValue(e, key, &value)
+			}
+		}
+	}
+}
+
+// setValue sets a plain value, or deletes it for nil.
+func (c *cluster) setValue(e state.Entity, key string, value *string) {
+	if c.values[e] == nil {
+		c.values[e] = map[string]string{}
+	}
+	delete(c.values[e], key)
+	if value != nil {
+		c.values[e][key] = *value
+	}
+}
+
+// valuesState returns the plain values as a snapshot has them.
+func (c *cluster) valuesState() map[string]*state.ValueSet {
+	sets := map[string]*state.ValueSet{}
+	for _, kind := range state.ValueKinds {
+		sets[kind.Block] = &state.ValueSet{Entities: map[string]map[string]string{}}
+		if first := c.Snapshot.Values[kind.Block]; first != nil && !first.IsKnown() {
+			sets[kind.Block] = first
+		}
+	}
+	for e, values := range c.values {
+		values = maps.Clone(values)
+		maps.DeleteFunc(values, func(key, _ string) bool { return e.Kind().Key(key) == nil })
+		if set := sets[e.Block]; set.IsKnown() && len(values) > 0 {
+			set.Entities[e.Name] = values
+		}
+	}
+	return sets
+}
+
+// valuesError returns why requests for a kind are refused, as in the first snapshot, or nil.
+func (c *cluster) valuesError(kind *state.ValueKind) error {
+	switch set := c.Snapshot.Values[kind.Block]; {
+	case set != nil && set.NotOffered:
+		return refuse(kerr.InvalidRequest, "This cluster has no %s.", kind.Noun)
+	case set != nil && set.Unreadable != "":
+		return refuse(kerr.ClusterAuthorizationFailed, "Cluster authorization failed.")
+	}
+	return nil
+}
+
+// quotaParts has Kafka's types of entities, with the parts of a state.QuotaEntity that they are.
+var quotaParts = map[string]string{"user": state.QuotaPrincipal, "client-id": state.QuotaClientID, "ip": state.QuotaIP}
+
+func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) {
+	if resp.ErrorCode, resp.ErrorMessage = encodeError(c.valuesError(state.Quotas)); resp.ErrorCode != 0 {
+		return
+	}
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
+	for _, e := range slices.SortedFunc(maps.Keys(c.values), state.Entity.Compare) {
+		entity := state.ParseQuotaEntity(e.Name)
+		if e.Block != state.Quotas.Block || len(c.values[e]) == 0 || !matchesQuota(req, entity) {
+			continue
+		}
+		var entry kmsg.DescribeClientQuotasResponseEntry
+		for _, kafkaType := range slices.Sorted(maps.Keys(quotaParts)) {
+			if name, has := entity[quotaParts[kafkaType]]; has {
+				entry.Entity = append(entry.Entity, kmsg.DescribeClientQuotasResponseEntryEntity{Type: kafkaType, Name: name})
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(c.values[e])) {
+			value, _ := strconv.ParseFloat(c.values[e][key], 64)
+			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: value})
+		}
+		resp.Entries = append(resp.Entries, entry)
+	}
+}
+
+// matchesQuota follows Kafka's class ClientQuotaFilter.
+func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEntity) bool {
+	for _, wanted := range filter.Components {
+		name, has := entity[quotaParts[wanted.EntityType]]
+		isOther := wanted.MatchType == kmsg.QuotasMatchTypeExact && (name == nil || wanted.Match == nil || *name != *wanted.Match)
+		if !has || isOther || (wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil) {
+			return false
+		}
+	}
+	return !filter.Strict || len(entity) == len(filter.Components)
+}
+
+func alterQuotas(c *call, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) {
+	for i, w := range ValueWrites(req) {
+		err := cmp.Or(c.valuesError(state.Quotas), checkQuota(w))
+		resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage = encodeError(err)
+		for _, change := range w.Changes {
+			if err == nil && !req.ValidateOnly {
+				c.setValue(w.Entity, change.Name, change.Value)
+			}
+		}
+	}
+}
+
+// checkQuota follows Kafka's class ClientQuotaControlManager.
+func checkQuota(w state.AlterValues) error {
+	entity := state.ParseQuotaEntity(w.Name)
+	_, isAddress := entity[state.QuotaIP]
+	if len(entity) == 0 || (isAddress && len(entity) > 1) {
+		return refuse(kerr.InvalidRequest, "Invalid quota entity combination")
+	}
+	for _, change := range w.Changes {
+		key := state.Quotas.Key(change.Name)
+		if key == nil || isAddress != (key.Name == state.ConnectionRate) {
+			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", change.Name)
+		}
+		if change.Value == nil {
+			continue
+		}
+		if n, _ := strconv.ParseFloat(*change.Value, 64); n <= 0 || (key.Type != state.TypeDouble && n != math.Trunc(n)) {
+			return refuse(kerr.InvalidRequest, "Invalid value %s for quota %s", *change.Value, change.Name)
+		}
+	}
+	return nil
+}

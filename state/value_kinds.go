@@ -1,0 +1,175 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// ValueKinds are all kinds of plain values. docs/architecture.md says how to add one.
+var ValueKinds = []*ValueKind{BrokerDefaults, Quotas}
+
+// Quotas are the limits of clients (KIP-546). QuotaEntity has the syntax of their names.
+var Quotas = &ValueKind{
+	Block: "quota",
+	Noun:  "quotas",
+	Keys: []ValueKey{
+		{Name: "producer_byte_rate", Type: TypeLong, Unit: BytesPerSecond},
+		{Name: "consumer_byte_rate", Type: TypeLong, Unit: BytesPerSecond},
+		{Name: "request_percentage", Type: TypeDouble, Unit: Percent},
+		{Name: "controller_mutation_rate", Type: TypeDouble, Unit: PerSecond},
+		{Name: ConnectionRate, Type: TypeInt, Unit: PerSecond},
+	},
+	Selectors:   []string{QuotaPrincipal, QuotaClientID, QuotaIP},
+	APIs:        []API{{Key: 48, Name: "DescribeClientQuotas"}, {Key: 49, Name: "AlterClientQuotas"}},
+	ToRead:      Right{Operation: OpDescribeConfigs},
+	ToWrite:     Right{Operation: OpAlterConfigs},
+	PrincipalOf: func(name string) string { return ParseQuotaEntity(name).principal() },
+	SelectorsOf: func(name string) map[string]string { return ParseQuotaEntity(name).selectors() },
+}
+
+// ConnectionRate is the only quota that an IP address can have, and that nothing else can have.
+const ConnectionRate = "connection_creation_rate"
+
+// The parts of a QuotaEntity, by the attributes that choose them.
+const (
+	QuotaPrincipal = "principal"
+	QuotaClientID  = "client_id"
+	QuotaIP        = "ip"
+)
+
+// QuotaEntity says whom a quota limits: a user, a client id, both, or an IP address. It has the name of each
+// part, and nil for Kafka's default entity. A user's name is without "User:", as Kafka has it.
+type QuotaEntity map[string]*string
+
+// quotaPrefixes begin the parts in the name of a quota.
+var quotaPrefixes = map[string]string{QuotaPrincipal: "User:", QuotaClientID: "client_id:", QuotaIP: "ip:"}
+
+var (
+	escapeQuotaPart   = strings.NewReplacer("%", "%25", "/", "%2F", Wildcard, "%2A")
+	unescapeQuotaPart = strings.NewReplacer("%25", "%", "%2F", "/", "%2A", Wildcard)
+)
+
+// String returns the entity's name, such as "User:app", "User:*/client_id:batch" or "ip:10.0.0.1". A * is
+// the default entity. Within a part, %, / and * are escaped as in a URL.
+func (q QuotaEntity) String() string {
+	var parts []string
+	for _, part := range []string{QuotaPrincipal, QuotaClientID, QuotaIP} {
+		if name, has := q[part]; name != nil {
+			parts = append(parts, quotaPrefixes[part]+escapeQuotaPart.Replace(*name))
+		} else if has {
+			parts = append(parts, quotaPrefixes[part]+Wildcard)
+		}
+	}
+	return strings.Join(parts, "/")
+}
+
+// ParseQuotaEntity is the reverse of QuotaEntity.String. It leaves out parts that it does not know.
+func ParseQuotaEntity(text string) QuotaEntity {
+	q := QuotaEntity{}
+	for field := range strings.SplitSeq(text, "/") {
+		for part, prefix := range quotaPrefixes {
+			if name, found := strings.CutPrefix(field, prefix); name == Wildcard {
+				q[part] = nil
+			} else if found {
+				q[part] = new(unescapeQuotaPart.Replace(name))
+			}
+		}
+	}
+	return q
+}
+
+// principal returns "User:app", or "" if the entity is not that of one user.
+func (q QuotaEntity) principal() string {
+	if user := q[QuotaPrincipal]; user != nil {
+		return quotaPrefixes[QuotaPrincipal] + *user
+	}
+	return ""
+}
+
+// selectors returns the attributes that choose the entity, or nil if its name as a label does.
+func (q QuotaEntity) selectors() map[string]string {
+	if q.principal() == q.String() {
+		return nil
+	}
+	selectors := map[string]string{}
+	for part, name := range q {
+		switch {
+		case name == nil:
+			selectors[part] = Wildcard
+		case part == QuotaPrincipal:
+			selectors[part] = q.principal()
+		default:
+			selectors[part] = *name
+		}
+	}
+	return selectors
+}
+
+// BrokerDefaults are the dynamic configs of the whole cluster (KIP-226): those of the broker resource with an
+// empty name. Secrets, listeners and throttles are not among its keys.
+var BrokerDefaults = &ValueKind{
+	Block:               "broker_defaults",
+	Noun:                "broker defaults",
+	Keys:                brokerDefaultKeys(),
+	InConfig:            true,
+	IsSingle:            true,
+	ToRead:              Right{Operation: OpDescribeConfigs},
+	ToWrite:             Right{Operation: OpAlterConfigs},
+	LeavesUndeclaredKey: func(k *ValueKey) bool { return k.Topic == "" },
+}
+
+// ThreadCounts are the broker configs that one change can at most double or halve (DynamicThreadPool).
+var ThreadCounts = []string{
+	"background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads",
+	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
+}
+
+// dynamicConfigs are the other configs that brokers take for the whole cluster while they run, and that topics
+// do not inherit (Kafka's class DynamicBrokerConfig).
+var dynamicConfigs = map[ConfigType][]string{
+	TypeInt: {
+		"group.coordinator.cached.buffer.max.bytes", "log.cleaner.io.buffer.size", "max.connection.creation.rate",
+		"max.connections", "max.connections.per.ip", "producer.id.expiration.ms", "remote.fetch.max.wait.ms",
+		"remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
+		"remote.log.manager.follower.thread.pool.size", "remote.log.reader.threads", "share.coordinator.cached.buffer.max.bytes",
+	},
+	TypeLong: {
+		"log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size", "log.message.timestamp.difference.max.ms",
+		"remote.list.offsets.request.timeout.ms", "remote.log.index.file.cache.total.size.bytes",
+		"remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second",
+	},
+	TypeDouble:  {"log.cleaner.io.buffer.load.factor", "log.cleaner.io.max.bytes.per.second"},
+	TypeBoolean: {SkipTieredConfig, "log.message.downconversion.enable", "transaction.partition.verification.enable"},
+	TypeString:  {"max.connections.per.ip.overrides"},
+}
+
+// brokerDefaultKeys returns the keys of BrokerDefaults, sorted.
+func brokerDefaultKeys() (keys []ValueKey) {
+	add := func(name string, t ConfigType, topic string) {
+		key := ValueKey{Name: name, Type: t, Topic: topic}
+		switch {
+		case strings.HasSuffix(name, ".ms"):
+			key.Unit = Milliseconds
+		case strings.HasSuffix(name, ".bytes"):
+			key.Unit = Bytes
+		case strings.HasSuffix(name, ".bytes.per.second"):
+			key.Unit = BytesPerSecond
+		}
+		keys = append(keys, key)
+	}
+	for _, k := range TopicConfigs {
+		if k.Broker != "" {
+			add(k.Broker, k.Type, k.Name)
+		}
+	}
+	for _, name := range ThreadCounts {
+		add(name, TypeInt, "")
+	}
+	for t, names := range dynamicConfigs {
+		for _, name := range names {
+			add(name, t, "")
+		}
+	}
+	slices.SortFunc(keys, func(a, b ValueKey) int { return strings.Compare(a.Name, b.Name) })
+	return keys
+}
