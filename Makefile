@@ -2,7 +2,8 @@
 # make test     all tests but the long ones, with real Kafka if Java 17 and Maven are installed
 # make race     the tests of make check with the race detector, which needs a C compiler
 # make test-stories   make test, the long stories on real Kafka, the other systems' builds and the workflows
-# make test-versions  the most important ones on each older version that is supported
+# make test-oldest    the tests of single requests, and an import, on the oldest version of Kafka that is supported
+# make test-versions  these and the most important stories on each older version
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
 # make fuzz     each fuzzer for TIME
 # make vulncheck  known vulnerabilities in the code that ballast calls
@@ -39,7 +40,7 @@ TIME        := 1m
 HISTORIES   := 2000
 SEED        := $(shell date +%s)000
 
-.PHONY: build install release demo check lint test test-stories test-versions race soak histories fuzz vulncheck bench bench-kafka bench-year clean
+.PHONY: build install release demo check lint test test-stories test-oldest test-versions race soak histories fuzz vulncheck bench bench-kafka bench-year clean
 
 build:
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
@@ -74,6 +75,12 @@ test-stories:
 	BALLAST_TEST_STORIES=all $(MAKE) test
 
 # The other targets use the newest version.
+test-oldest: export BALLAST_TEST_STORIES := all
+test-oldest: export BALLAST_TEST_KAFKA := 2.8.2-zookeeper
+test-oldest:
+	$(RUNTESTS) -skip Sandbox ./state/clustertest
+	$(RUNTESTS) -run 'Import.*OnRealKafka' ./cmd/ballast
+
 test-versions:
 	for version in 2.8.2-zookeeper 3.9.1-zookeeper 3.9.1; do \
 	  echo "Kafka $$version"; \

@@ -1,7 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
 	"testing"
 
 	"ballast/internal/checker"
@@ -27,6 +31,25 @@ func (m withCheckers) Run() int {
 	os.Setenv(checkersVariable, dir)
 	executePlan = checkers().Run
 	return m.M.Run()
+}
+
+// buildOnce builds the program into the directory of the checkers, which is removed after the tests.
+var buildOnce = sync.OnceValues(func() (string, error) {
+	program := filepath.Join(string(checkers()), "ballast")
+	if out, err := exec.Command("go", "build", "-o", program, "ballast/cmd/ballast").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return program, nil
+})
+
+// builtProgram returns the path of the program as users run it, without a checker.
+func builtProgram(t *testing.T) string {
+	t.Helper()
+	program, err := buildOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return program
 }
 
 // checkedMain is the program as tests run it.

@@ -203,11 +203,7 @@ func TestDemo(t *testing.T) {
 		t.Skip("copies in real time")
 	}
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "ballast")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	out, err := exec.CommandContext(t.Context(), "../../examples/demo/demo.sh", program).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "../../examples/demo/demo.sh", builtProgram(t)).CombinedOutput()
 	story := regexp.MustCompile(`(?s)Not safe to stop broker 1.*Balance:.*Done in.*Safe to stop broker 1.*1 run in`)
 	if err != nil || !story.Match(out) {
 		t.Errorf("%v\n%s", err, out)

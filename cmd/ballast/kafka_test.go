@@ -97,11 +97,7 @@ func TestWholeStoryOnRealKafka(t *testing.T) {
 func newStory(t *testing.T) *story { return newStoryOn(t, realkafka.Options{}) }
 
 func newStoryOn(t *testing.T, o realkafka.Options) *story {
-	s := &story{T: t, kafka: realkafka.Start(t, o), dir: t.TempDir()}
-	s.binary = filepath.Join(t.TempDir(), "ballast")
-	if out, err := exec.Command("go", "build", "-o", s.binary, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	s := &story{T: t, kafka: realkafka.Start(t, o), dir: t.TempDir(), binary: builtProgram(t)}
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.kafka.Bootstrap()})
 	if err != nil {
 		t.Fatal(err)
