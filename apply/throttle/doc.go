@@ -9,6 +9,7 @@
 //  3. Multiplicative decrease: a delay above the limit cuts the rate at once, by a fifth.
 //  4. If the delay stays there or comes back soon, the copies pause and the rate halves every 2 s.
 //     Slow start then returns to the rate after the first cut, which is the slow start threshold.
+//     For 30 s after a cut, a broker that copies much less than before aims at a lower delay.
 //  5. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the

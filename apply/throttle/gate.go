@@ -13,6 +13,7 @@ import (
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
+	highest   float64 // the most that it has copied within its limit
 	isRising  bool    // the last adjustment has raised the rate noticeably
 
 	delayRatio float64 // the moving average of [delay.Reading.Ratio]
@@ -89,7 +90,8 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		r.noteLowest(now, b)
 		if throughput, _ := r.throughput(id, quotaWindow); !b.isHigh {
-			r.highest = max(r.highest, min(throughput, r.rateOf(b)))
+			b.highest = max(b.highest, min(throughput, r.rateOf(b)))
+			r.highest = max(r.highest, b.highest)
 		}
 	}
 	if r.isSlowStart {
@@ -125,10 +127,21 @@ func (b *broker) interval(now time.Time) time.Duration {
 // addReading adds to the moving average, which covers about one interval.
 func (b *broker) addReading(now time.Time, ratio float64) {
 	weight := 1 - math.Exp(-now.Sub(b.measuredAt).Seconds()/b.interval(now).Seconds())
-	b.deviation += weight * (math.Abs(min(ratio, 1)-b.delayRatio) - b.deviation)
-	b.delayRatio += weight * (min(ratio, 1) - b.delayRatio)
+	weighted := min(ratio*b.sensitivity(now), 1)
+	b.deviation += weight * (math.Abs(weighted-b.delayRatio) - b.deviation)
+	b.delayRatio += weight * (weighted - b.delayRatio)
 	b.isHigh = ratio > 1
 	b.measuredAt = now
+}
+
+// sensitivity returns how many times a delay counts: up to twice for a while after a cut, if the broker cannot
+// copy what it once could. Its clients then fill its links, and their writes queue up behind each other for
+// many times the measured delay. That queue only drains well below the usual target.
+func (b *broker) sensitivity(now time.Time) float64 {
+	if now.Sub(b.cutAt) >= relapseTime {
+		return 1
+	}
+	return min(max(cutFactor*b.highest/b.rate, 1), 2)
 }
 
 // isCalm reports whether the delay is nearer to the baseline than to the target of a ramp.
@@ -176,7 +189,7 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 		}
 	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling):
 		// A broker that is calm well above its threshold, but far below what brokers have copied, is past an incident.
-		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest/2 {
+		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest*2/3 {
 			b.threshold = cutFactor * r.highest
 			b.ramp(now)
 		}

@@ -184,6 +184,19 @@ func TestProducersSoonRecoverIfTheyNeedMore(t *testing.T) {
 	}
 }
 
+func TestAModerateDelayAfterADeepCutLowersTheRateFurther(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(40)
+	l.added = time.Second
+	l.run(5)
+	l.added = 50 * time.Millisecond // producers that have queued up show no more than this
+	l.run(2)
+	early := l.Of(2)
+	if l.run(20); l.Of(2) > early/2 {
+		t.Errorf("the rate goes from %d to %d", early, l.Of(2))
+	}
+}
+
 func TestRecoveryIsAsFastInTheTenthHourAsInTheFirst(t *testing.T) {
 	for name, c := range map[string]struct {
 		incident func(*link)
@@ -203,7 +216,7 @@ func TestRecoveryIsAsFastInTheTenthHourAsInTheFirst(t *testing.T) {
 			l.spare, l.added = 30*mb, 0
 			took = append(took, l.secondsUntil(0.75*usual))
 		}
-		if slices.Max(took) > c.most || took[9] > took[0]+22 {
+		if slices.Max(took) > c.most || slices.Max(took[7:]) > slices.Max(took[:3])+22 {
 			t.Errorf("after %s, it takes %v s", name, took)
 		}
 	}
