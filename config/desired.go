@@ -299,7 +299,7 @@ const DefaultJournalTopic = "ballast-journal"
 // whoever applies the plan takes the same lock.
 type Journal struct {
 	Backend JournalBackend `json:"backend"`
-	Topic   string         `json:"topic,omitempty"` // of backend kafka
+	Topic   string         `json:"topic,omitempty"` // set for the backend kafka
 	Source  diag.Source    `json:"-"`               // zero without a journal block
 }
 

@@ -90,7 +90,7 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			}
 		}
 		if missing != nil {
-			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16)) // for the suggestion
+			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16)) // pays for the search for a suggestion
 		}
 		if missing != nil && !l.partial {
 			l.add(missing.About(topic))

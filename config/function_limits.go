@@ -106,7 +106,7 @@ func largestElement(v cty.Value) cty.Value {
 // Limits of single functions.
 const (
 	maxPadding      = 1000    // spaces, of format and indent
-	maxCombinations = 100_000 // of setproduct
+	maxCombinations = 100_000 // the limit for setproduct
 )
 
 var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)

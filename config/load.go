@@ -153,7 +153,7 @@ func (l *loader) readFile(name string) *hclfile.File {
 type loader struct {
 	diag.Set
 	team          *Team                   // whose folder it reads; nil for the top folder
-	address       string                  // of the principal block that is being read, or ""
+	address       string                  // the address of the principal block that is being read, or ""
 	blocks        map[string][]*hcl.Block // by type
 	clusters      []string                // the labels of all cluster blocks
 	cluster       *hcl.Block              // the chosen one; nil if there is none
@@ -168,7 +168,7 @@ type loader struct {
 	partial       bool // a file could not be parsed, so declarations can be missing
 	variables     map[string]*variable
 	defaults      *layer                   // the defaults block without a name
-	ownPrincipal  string                   // that of ballast, if it is known without secrets
+	ownPrincipal  string                   // ballast's principal, if it is known without secrets
 	skipped       map[string]*variable     // those that Options.Blocks do not need
 	policyBudgets map[string]budget.Budget // what is left for the topics of each team
 	budget        *budget.Budget

@@ -18,7 +18,7 @@ import (
 type Policy struct {
 	Name     string
 	Topics   []string      // globs of topic names
-	Severity diag.Severity // of the diagnostic if the condition is false
+	Severity diag.Severity // applies if the condition is false
 	// OfPlan means that the policy looks at the plan only. One evaluation per plan
 	// is enough then, and the diagnostic has no topic.
 	OfPlan    bool

@@ -22,13 +22,13 @@ type PolicyTopic struct {
 	MinInsyncReplicas int               `cty:"min_insync_replicas"` // the effective value
 	Keyed             bool              `cty:"keyed"`
 	Config            map[string]string `cty:"config"`            // effective values, if known
-	ReplicasPerRack   map[string]int    `cty:"replicas_per_rack"` // of all partitions
+	ReplicasPerRack   map[string]int    `cty:"replicas_per_rack"` // summed over all partitions
 }
 
 // PolicyChange is what the plan does to the topic.
 type PolicyChange struct {
 	Action          string   `cty:"action"` // "create", "update", "delete" or "none"
-	Bytes           int64    `cty:"bytes"`  // to copy, of the partitions whose size is known
+	Bytes           int64    `cty:"bytes"`  // the bytes to copy, without unknown sizes
 	PartitionsAdded int      `cty:"partitions_added"`
 	ReplicasAdded   int      `cty:"replicas_added"`
 	ReplicasRemoved int      `cty:"replicas_removed"`

@@ -22,11 +22,11 @@ type block struct {
 	scope
 	loader *loader
 	body   *hclsyntax.Body
-	at     hcl.Range              // of its header; empty if there is no such block
-	labels []string               // of a block inside of another
+	at     hcl.Range              // where its header is; empty if there is no such block
+	labels []string               // set for a block inside of another
 	path   string                 // for instance "topic.replicas"
-	prefix string                 // of its keys in lines, such as "replicas."
-	lines  map[string]diag.Source // of the attributes that were read and are not null
+	prefix string                 // begins its keys in lines, such as "replicas."
+	lines  map[string]diag.Source // where each attribute is that was read and is not null
 	failed *bool                  // it has an error; shared with the blocks inside it
 }
 

@@ -26,7 +26,7 @@ type variable struct {
 	at           hcl.Range
 	declaredType cty.Type // any if the block has no type
 	defaults     *typeexpr.Defaults
-	defaultExpr  hclsyntax.Expression // of default, or nil
+	defaultExpr  hclsyntax.Expression // the expression of default, or nil
 	sensitive    bool
 	validations  []*block
 	input        *input // nil if only the default gives a value
@@ -39,7 +39,7 @@ type variable struct {
 type input struct {
 	expr hclsyntax.Expression
 	text string
-	from string // for messages
+	from string // where the value came from, for messages
 }
 
 // variablePrefix begins the names of the environment variables that give values to variables.

@@ -20,10 +20,10 @@ type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 
 // unit is keys that are written together or not at all.
 type unit struct {
-	address plans.Address // that the plan's errors about it have
-	team    string        // that owns the address, or ""
+	address plans.Address // the plan's errors about it have this address
+	team    string        // the team that owns the address, or ""
 	changes []*change
-	keys    []plans.Key // for the scope
+	keys    []plans.Key // what it adds to the scope
 	reason  string      // why it was not admitted
 }
 
@@ -128,7 +128,7 @@ type admission struct {
 	desired  *config.Desired
 	live     *state.Snapshot
 
-	plan     *plans.Plan // of the admitted units
+	plan     *plans.Plan // the plan for the admitted units
 	admitted []*unit
 	refused  []*unit
 	failures map[string]int // by team

@@ -16,7 +16,7 @@ type Merge struct {
 	Head   *Version        // the commit to apply, without SharedErrors
 	Base   Versions        // what it is compared with; see ReadBase. There is at least one
 	Cursor journal.Cursor  // as the last run has left it
-	Read   Reader          // for the commits of its open keys
+	Read   Reader          // reads the commits of its open keys
 	Live   *state.Snapshot // with the ACLs, and without a min ISR that ballast holds
 	Now    time.Time
 }
@@ -43,9 +43,9 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	judge(changes, head, m.Live)
 	refuseUnknown(changes, m.Live)
-	holdUnreadable(changes, head)
+	deferUnreadable(changes, head)
 	var p *plans.Plan
-	for holdACLs(changes) || p == nil {
+	for deferACLs(changes) || p == nil {
 		a := &admission{makePlan: topicByTopic(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
 		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
 			return &Decision{Plan: p}, nil

@@ -20,7 +20,7 @@ type value struct {
 	text    string         // in the form of a live value; that of a config or a plain value is quoted, or plans.Absent
 	context string         // other declarations that decide what the value does
 	sites   config.Sites   // the sites that a placement rule depends on; see regroups
-	acl     *state.ACL     // of an ACL's key
+	acl     *state.ACL     // set if the key is an ACL's
 	block   config.Grantee // the same: its principal, and the folder that declares it
 }
 

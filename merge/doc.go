@@ -9,7 +9,7 @@
 //	declarations.go  the keys of a configuration, with their values
 //	open.go          which keys are open, and which live values they expect
 //	judge.go         whether an open key is done, conflicts, waits or is written
-//	holds.go         which keys wait for others, or for errors to be corrected
+//	waiting.go       which keys wait for others, or for errors to be corrected
 //	admit.go         which keys can go into one plan
 //	work.go          which requests of that plan close a key
 //	stuck.go         which topics a drain leaves in place

@@ -20,13 +20,13 @@ type change struct {
 	journal.OpenKey
 	was, target value
 	fresh       bool           // this run has opened it
-	since       *Version       // that declares the old value; nil if that is unknown
+	since       *Version       // the version that declares the old value; nil if that is unknown
 	doubtful    []journal.Sent // see doubtfulOf
 
 	verdict    verdict
 	conflict   string  // how the cluster differs from what is expected; "" if it does not
 	isImplied  bool    // the ACL is live, and stays only because the head implies it
-	partitions []int32 // of a replication factor: those to change
+	partitions []int32 // set for a replication factor: the partitions to change
 }
 
 // open returns the open keys, sorted: those that differ from the base, and those that earlier

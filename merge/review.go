@@ -43,7 +43,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 			c.conflict = ""
 		}
 	}
-	holdUnreadable(changes, r.head)
+	deferUnreadable(changes, r.head)
 	r.plan = topicByTopic(makePlan, live)(desiredFor(changes, &r.head.Desired), scopeOf(unitsOf(changes, r.head, live)))
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = append(ownErrors(pr.Target, pr.Head), r.plan.Diagnostics...)

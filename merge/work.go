@@ -9,7 +9,7 @@ import (
 
 // work is what a plan does for its keys.
 type work struct {
-	requests   map[plans.Key][]journal.Request // that close a key. Keys of brokers close with the plan
+	requests   map[plans.Key][]journal.Request // the requests that close each key. Keys of brokers close with the plan
 	balance    []journal.Copy
 	byAddress  map[plans.Address]bool // the causes of all edits
 	copying    map[plans.Address]bool // those that are charged with a copy

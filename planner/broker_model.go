@@ -18,7 +18,7 @@ type brokerModel struct {
 	cordons      *bool  // true: apply cordons it; false: apply removes its cordon
 	weight       int64
 	disk         int64       // its declared capacity in bytes, or 0
-	source       diag.Source // of its block
+	source       diag.Source // where its block is
 
 	logDirBlocks config.LogDirs
 	emptiedDirs  []string                  // paths that blocks empty, also blocks outside of the scope

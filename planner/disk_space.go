@@ -121,12 +121,12 @@ func (s brokerSpace) isRefilling(use diskUse) bool { return s.toRefill(use)*10 >
 // diskUse is the bytes of the replicas on one broker.
 type diskUse struct {
 	held       int64 // all, once the copies in flight have arrived
-	arriving   int64 // that copies in flight still lack
+	arriving   int64 // bytes that copies in flight still lack
 	unreported int64 // the part of arriving that is of copies without a reported progress
-	behind     int64 // that replicas out of sync still lack, as far as they report their size
-	lagging    int64 // of the other replicas out of sync
-	leaving    int64 // that moves in flight remove
-	deleted    int64 // of topics that the plan deletes
+	behind     int64 // bytes that replicas out of sync still lack, if they report their size
+	lagging    int64 // bytes of the other replicas out of sync
+	leaving    int64 // bytes that moves in flight remove
+	deleted    int64 // bytes of topics that the plan deletes
 }
 
 // diskUses returns the Use of each broker, without log dirs that accept no replicas.

@@ -20,7 +20,7 @@ type Explanation struct {
 	Partition int32              `json:"partition"`
 	Before    []state.BrokerID   `json:"before"` // empty for a new partition
 	After     []state.BrokerID   `json:"after"`
-	Reasons   []plans.Reason     `json:"reasons"`          // of a partition that changes
+	Reasons   []plans.Reason     `json:"reasons"`          // set if the partition changes
 	Serves    plans.Measure      `json:"serves,omitempty"` // if the balance block changes it: the measure that gains most
 	Rules     []string           `json:"rules"`            // in force for it, in words
 	Replicas  []ExplainedReplica `json:"replicas"`

@@ -46,7 +46,7 @@ func whyTopicWaits(c *clusterModel, t *topicModel, field plans.Field) string {
 		case plans.FieldReplicationFactor:
 			waits = t.keys.factor[p.ID] && !pinned && len(t.after[i]) != t.want.ReplicationFactor
 		case plans.FieldReplicas:
-			yields := pinned && !slices.Equal(t.after[i], pin) // to a replica in sync, while the pinned leader lags
+			yields := pinned && !slices.Equal(t.after[i], pin) // a replica in sync leads while the pinned leader lags
 			waits = t.keys.replicas && (t.rules.Partitions[i].Frozen || len(down) > 0 || yields)
 		default:
 			isBehind := t.rules.Partitions[i].Frozen || len(t.rules.Partitions[i].OutOfISR) > 0

@@ -10,7 +10,7 @@ import (
 type Balance struct {
 	TolerancePercent float64          `json:"tolerance_percent"`
 	Copies           int              `json:"copies"`               // replicas copied beyond those that rules need
-	Bytes            int64            `json:"bytes"`                // of these, of known sizes
+	Bytes            int64            `json:"bytes"`                // their bytes, without unknown sizes
 	Measures         []MeasureBalance `json:"measures"`             // those that are asked for and known; none if paused
 	PausedFor        []state.BrokerID `json:"paused_for,omitempty"` // brokers that are down and have replicas, or are refilling
 }

@@ -21,16 +21,16 @@ const (
 // Change has all changes to one topic.
 type Change struct {
 	Topic             string         `json:"topic"`
-	TopicID           string         `json:"topic_id,omitempty"` // of the existing topic; "" if it is unknown
+	TopicID           string         `json:"topic_id,omitempty"` // the existing topic's id; "" if it is unknown
 	Action            Action         `json:"action"`
 	Source            *diag.Source   `json:"source,omitempty"`
 	Partitions        *BeforeAfter   `json:"partitions,omitempty"`
 	ReplicationFactor *BeforeAfter   `json:"replication_factor,omitempty"`
 	Config            []ConfigChange `json:"config,omitempty"`
 	Assignments       []Assignment   `json:"assignments,omitempty"`
-	MaxBytes          *int64         `json:"max_bytes,omitempty"`    // of a deletion: the largest size to delete
-	HeldBytes         int64          `json:"held_bytes,omitempty"`   // of a deletion: what the topic holds now
-	AllowRemote       bool           `json:"allow_remote,omitempty"` // of a deletion: also if part of it is in tiered storage
+	MaxBytes          *int64         `json:"max_bytes,omitempty"`    // set for a deletion: the largest size to delete
+	HeldBytes         int64          `json:"held_bytes,omitempty"`   // set for a deletion: the topic's present size
+	AllowRemote       bool           `json:"allow_remote,omitempty"` // set for a deletion: also if part of it is in tiered storage
 	Risks             []Risk         `json:"risks,omitempty"`
 	// Hosted means that the cluster places the replicas (place_replicas = false). The change then
 	// has only numbers of partitions and replicas, and no Assignments.
@@ -101,8 +101,8 @@ type Assignment struct {
 	After        []state.BrokerID  `json:"after"`
 	LeaderBefore state.BrokerID    `json:"leader_before"`      // the live leader; -1 if there is none, or the partition is new
 	LeaderAfter  state.BrokerID    `json:"leader_after"`       // the first of After that is alive
-	Bytes        *int64            `json:"bytes,omitempty"`    // of all its copies together; nil if unknown
-	LogDirs      state.ReplicaDirs `json:"log_dirs,omitempty"` // of new replicas; apply takes others if these have no room
+	Bytes        *int64            `json:"bytes,omitempty"`    // the bytes of all its copies together; nil if unknown
+	LogDirs      state.ReplicaDirs `json:"log_dirs,omitempty"` // the log dirs of new replicas; apply takes others if these have no room
 	Reasons      []Reason          `json:"reasons"`
 	// Causes has one address for each copy that is charged to a broker or to the balance.
 	// All other copies are charged to the topic. Without copies it has at most one address.

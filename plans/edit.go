@@ -22,20 +22,20 @@ type Field string
 
 // The fields.
 const (
-	FieldExists            Field = "exists"             // of a topic: Absent or Present
-	FieldPartitions        Field = "partitions"         // of a topic: their number
-	FieldReplicationFactor Field = "replication_factor" // of a topic
-	FieldConfig            Field = "config"             // of a topic; the item is the name, and the value is the effective one
-	FieldReplicas          Field = "replicas"           // of a topic; the item is a partition, and the value a list such as "1,2,3"
-	FieldLeaders           Field = "leaders"            // of a topic; the item is a partition, and the value a broker
-	FieldCordon            Field = "cordon"             // of a broker: Absent or Present
-	FieldLogDir            Field = "log_dir"            // of a broker; the item is a replica such as "orders-0", and the value a path
-	FieldACL               Field = "acl"                // of a principal; the item is the rule, and the value Absent or Present
+	FieldExists            Field = "exists"             // a topic is Absent or Present
+	FieldPartitions        Field = "partitions"         // a topic's number of partitions
+	FieldReplicationFactor Field = "replication_factor" // a topic's replicas per partition
+	FieldConfig            Field = "config"             // a topic's config; the item is the name, and the value is the effective one
+	FieldReplicas          Field = "replicas"           // the item is a topic's partition, and the value a list such as "1,2,3"
+	FieldLeaders           Field = "leaders"            // the item is a topic's partition, and the value a broker
+	FieldCordon            Field = "cordon"             // a broker's cordon is Absent or Present
+	FieldLogDir            Field = "log_dir"            // the item is a broker's replica such as "orders-0", and the value a path
+	FieldACL               Field = "acl"                // the item is a principal's rule, and the value Absent or Present
 	FieldValue             Field = "value"              // of an entity with plain values; the item is the key, and the value Absent if it is not set
 
 	// These are only declared. Edits of other fields carry them out.
-	FieldDrain    Field = "drain"    // of a broker; the item is a log dir, or ""
-	FieldDead     Field = "dead"     // of a broker; the item is a log dir, or ""
+	FieldDrain    Field = "drain"    // the item is a log dir, or "" for the whole broker
+	FieldDead     Field = "dead"     // the item is a log dir, or "" for the whole broker
 	FieldBalance  Field = "balance"  // see BalanceKey
 	FieldThrottle Field = "throttle" // see ThrottleKey
 	FieldConsent  Field = "consent"  // of a topic or an entity; the item is an attribute such as "max_bytes"
@@ -122,16 +122,16 @@ type Edit struct {
 	// them all. The first Copies of them are each charged with one copy.
 	Causes   []Address
 	Copies   int        // replicas that are copied, to another broker or another log dir
-	CopySize state.Size // of each copy
+	CopySize state.Size // the size of each copy
 
 	// These point to the parts of the plan that the edit comes from. The others are nil.
-	Change     *Change       // for all fields of a topic
-	Config     *ConfigChange // for FieldConfig
-	Assignment *Assignment   // for FieldReplicas and FieldLeaders
-	Broker     *Broker       // for FieldCordon
-	LogDirMove *LogDirMove   // for FieldLogDir
-	Access     *AccessChange // for FieldACL
-	ACL        *state.ACL    // for FieldACL
+	Change     *Change       // set for all fields of a topic
+	Config     *ConfigChange // set for FieldConfig
+	Assignment *Assignment   // set for FieldReplicas and FieldLeaders
+	Broker     *Broker       // set for FieldCordon
+	LogDirMove *LogDirMove   // set for FieldLogDir
+	Access     *AccessChange // set for FieldACL
+	ACL        *state.ACL    // set for FieldACL
 	Values     *ValueChange  // for FieldValue
 	Value      *ValueEdit    // for FieldValue
 }

@@ -115,7 +115,7 @@ type ownRights struct {
 	needsACLs   bool // ballast logs in as it, and it has an admin's ACL, so it is probably not a super user
 	journal     config.Journal
 	unprotected Unprotected
-	after       []state.ACL // that apply to it after the plan
+	after       []state.ACL // the ACLs that apply to it after the plan
 }
 
 // lostBy names the first right that a change takes away, or returns "".

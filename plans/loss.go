@@ -22,7 +22,7 @@ type LostRecords struct {
 	From *int64 `json:"from,omitempty"` // the limit before; nil if there was none, or it is unknown
 	To   int64  `json:"to,omitempty"`   // the limit after
 
-	Partitions []int32 `json:"partitions,omitempty"`  // of LossByElection: those that are offline
+	Partitions []int32 `json:"partitions,omitempty"`  // set for LossByElection: the offline partitions
 	EvenLatest bool    `json:"even_latest,omitempty"` // the topic was only compacted, so each key kept its latest record
 }
 

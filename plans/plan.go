@@ -89,7 +89,7 @@ type InFlight struct {
 	Removing  []state.BrokerID `json:"removing,omitempty"`
 	Ours      bool             `json:"ours"`             // the journal shows that ballast started it
 	Wanted    bool             `json:"wanted,omitempty"` // it leads to what the plan wants: apply waits for it and submits nothing
-	Cause     Address          `json:"cause,omitempty"`  // that a wanted move serves
+	Cause     Address          `json:"cause,omitempty"`  // the declaration that a wanted move serves
 }
 
 // Broker is a broker's load before, at the worst moment, and after.
@@ -121,7 +121,7 @@ type Takeover struct {
 	MostLeadersAfter  int            `json:"most_leaders_after"`
 	MostLeadersBefore int            `json:"most_leaders_before"`
 	WorstBroker       state.BrokerID `json:"worst_broker"`        // whose failure leaves another with MostLeadersAfter
-	BrokerLoss        *Loss          `json:"broker_loss"`         // of the worst broker, once the plan is applied
+	BrokerLoss        *Loss          `json:"broker_loss"`         // the worst loss of a broker, once the plan is applied
 	RackLoss          *Loss          `json:"rack_loss,omitempty"` // the same for racks; nil with fewer than two
 	SiteLoss          *Loss          `json:"site_loss,omitempty"` // the same for sites; nil with fewer than two
 	// TrafficBefore and TrafficAfter are the busiest senders after a failure; nil if a rate is unknown.
@@ -146,7 +146,7 @@ type Estimate struct {
 	Seconds          int64           `json:"seconds"`
 	RestoredSeconds  int64           `json:"restored_seconds,omitempty"` // until the replicas of dead brokers are rebuilt
 	BottleneckBroker *state.BrokerID `json:"bottleneck_broker,omitempty"`
-	WriteRate        int64           `json:"write_bytes_per_second,omitempty"` // of the partitions that are copied, as far as measured
+	WriteRate        int64           `json:"write_bytes_per_second,omitempty"` // the measured writes to the partitions that are copied
 	UnknownSizes     int             `json:"unknown_sizes,omitempty"`          // partitions that are copied and whose sizes are not known
 }
 

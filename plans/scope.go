@@ -10,7 +10,7 @@ import (
 // where replicas go, but start nothing. The zero Scope is everything.
 type Scope struct {
 	Limited   bool      `json:"limited"`
-	Addresses []Address `json:"addresses,omitempty"` // of a limited scope, sorted
+	Addresses []Address `json:"addresses,omitempty"` // sorted; set if the scope is limited
 
 	// ByKeys limits the plan further, to Keys. These are keys of declarations: their item is ""
 	// for the placement rules, and "" or a partition for the replication factor.

@@ -33,13 +33,13 @@ type Step struct {
 	Broker      *state.BrokerID `json:"broker,omitempty"`
 	WaitsFor    []int           `json:"waits_for,omitempty"`     // the steps that it comes after, whether they succeed or not
 	Needs       []int           `json:"needs,omitempty"`         // those of them that have to succeed
-	Cordon      *bool           `json:"cordon,omitempty"`        // of cordon: true sets it, false removes it
-	LogDirMoves []LogDirMove    `json:"log_dir_moves,omitempty"` // of move_log_dir
+	Cordon      *bool           `json:"cordon,omitempty"`        // set for cordon: true sets it, false removes it
+	LogDirMoves []LogDirMove    `json:"log_dir_moves,omitempty"` // set for move_log_dir
 	Config      []StepConfig    `json:"config,omitempty"`
-	ACLs        []state.ACL     `json:"acls,omitempty"` // of grant and revoke
+	ACLs        []state.ACL     `json:"acls,omitempty"` // set for grant and revoke
 	// Instead of Moves, create_topic and add_partitions have numbers if the cluster places the replicas.
 	Partitions        *BeforeAfter `json:"partitions,omitempty"`
-	ReplicationFactor int          `json:"replication_factor,omitempty"` // of create_topic
+	ReplicationFactor int          `json:"replication_factor,omitempty"` // set for create_topic
 
 	// Moves are the partitions concerned: new ones (Before empty) of create_topic
 	// and add_partitions, changed ones of reassign, and for elect_leaders those whose
@@ -47,10 +47,10 @@ type Step struct {
 	// step waits for a move that is in flight already.
 	Moves       []Move `json:"moves,omitempty"`
 	Throttle    int64  `json:"throttle_bytes_per_second,omitempty"`
-	Bytes       int64  `json:"bytes,omitempty"`        // to copy, excluding unknown sizes
-	Seconds     int64  `json:"seconds,omitempty"`      // that its copies take if nothing else is copied
-	MaxBytes    *int64 `json:"max_bytes,omitempty"`    // of delete_topic
-	AllowRemote bool   `json:"allow_remote,omitempty"` // of delete_topic
+	Bytes       int64  `json:"bytes,omitempty"`        // the bytes to copy, without unknown sizes
+	Seconds     int64  `json:"seconds,omitempty"`      // how long its copies take if nothing else is copied
+	MaxBytes    *int64 `json:"max_bytes,omitempty"`    // set for delete_topic
+	AllowRemote bool   `json:"allow_remote,omitempty"` // set for delete_topic
 }
 
 // Changed returns what the step does to a config, or nil.

@@ -17,10 +17,10 @@ type Summary struct {
 	TopicsDelete    int   `json:"topics_delete"`
 	TopicsUnchanged int   `json:"topics_unchanged"`
 	TopicsUnmanaged int   `json:"topics_unmanaged"`
-	PartitionsAdded int   `json:"partitions_added"` // of existing topics
+	PartitionsAdded int   `json:"partitions_added"` // counts only existing topics
 	ReplicasAdded   int   `json:"replicas_added"`   // copies, of existing partitions
-	ReplicasRemoved int   `json:"replicas_removed"` // of existing partitions of topics that stay
-	LeadersMoved    int   `json:"leaders_moved"`    // of existing partitions
+	ReplicasRemoved int   `json:"replicas_removed"` // counts only existing partitions of topics that stay
+	LeadersMoved    int   `json:"leaders_moved"`    // counts only existing partitions
 	ConfigsChanged  int   `json:"configs_changed"`  // keys of existing topics
 	BytesToCopy     int64 `json:"bytes_to_copy"`    // between brokers
 	ACLsGranted     int   `json:"acls_granted,omitempty"`
@@ -85,9 +85,9 @@ func oneIf(condition bool) int {
 
 // Work is what a plan does because of one address.
 type Work struct {
-	Change *Change // of a topic's address, if its own declaration causes an edit; otherwise nil
+	Change *Change // set if a topic's own declaration causes an edit
 	Copies int     // replicas that are copied
-	Bytes  int64   // of the copies whose size is known
+	Bytes  int64   // the bytes to copy, without unknown sizes
 }
 
 // Work returns the work of each address that causes an edit, or a move that the plan waits for.

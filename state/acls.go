@@ -32,7 +32,7 @@ type ACL struct {
 	Principal string `json:"principal"` // such as "User:app", or AnyUser
 	Resource
 	Operation Operation `json:"operation"`
-	Host      string    `json:"host"` // of the client, or Wildcard
+	Host      string    `json:"host"` // the client's address, or Wildcard
 	Deny      bool      `json:"deny,omitempty"`
 }
 

@@ -92,7 +92,7 @@ func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	var text bytes.Buffer
 	if f, ok := r.(*os.File); ok {
 		if info, err := f.Stat(); err == nil {
-			text.Grow(int(info.Size()) + bytes.MinRead) // or else it grows in many steps
+			text.Grow(int(info.Size()) + bytes.MinRead) // otherwise it grows in many steps
 		}
 	}
 	if _, err := text.ReadFrom(r); err != nil {

@@ -117,7 +117,7 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 // The special values of a retention.
 const (
 	unlimited   = -1
-	sameAsTotal = -2 // of a local one
+	sameAsTotal = -2 // a local retention with this value follows the total one
 )
 
 // copyLagConflicts compares how late a segment is copied to tiered storage with how long brokers

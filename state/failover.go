@@ -19,7 +19,7 @@ type Peak struct {
 	FailedRack string     `json:"failed_rack,omitempty"`
 	FailedSite string     `json:"failed_site,omitempty"`
 	Broker     BrokerID   `json:"broker"`
-	NetworkOut int64      `json:"network_out_bytes_per_second"` // to consumers and followers
+	NetworkOut int64      `json:"network_out_bytes_per_second"` // bytes per second to consumers and followers
 }
 
 // MaxUnmeasuredPercent is how many partitions can lack a measure that is still used. They count as

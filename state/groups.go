@@ -41,7 +41,7 @@ type Group struct {
 // groups that read no topics, only ID, InstanceID, ClientID and Host are known.
 type GroupMember struct {
 	ID         string           `json:"id"`
-	InstanceID string           `json:"instance_id,omitempty"` // of a static member (KIP-345), else ""
+	InstanceID string           `json:"instance_id,omitempty"` // set for a static member (KIP-345)
 	ClientID   string           `json:"client_id,omitempty"`
 	Host       string           `json:"host,omitempty"`
 	Rack       string           `json:"rack,omitempty"`    // client.rack, or ""

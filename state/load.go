@@ -10,7 +10,7 @@ import (
 type Usage struct {
 	DiskPercent *float64 `json:"disk_percent,omitempty"`
 	NetworkIn   *int64   `json:"network_in_bytes_per_second,omitempty"`  // from producers and leaders
-	NetworkOut  *int64   `json:"network_out_bytes_per_second,omitempty"` // to consumers and followers
+	NetworkOut  *int64   `json:"network_out_bytes_per_second,omitempty"` // bytes per second to consumers and followers
 	Approximate bool     `json:"network_approximate,omitempty"`          // a tenth or more is of approximate rates
 	Seconds     int64    `json:"traffic_seconds,omitempty"`              // see Snapshot.TrafficPeriod
 }
@@ -19,7 +19,7 @@ type Usage struct {
 type Load struct {
 	Replicas     int
 	Leaders      int
-	Bytes        int64 // of the replicas whose sizes are known
+	Bytes        int64 // leaves out replicas of unknown size
 	UnknownSizes int   // the number of other replicas
 }
 

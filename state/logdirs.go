@@ -13,7 +13,7 @@ const LogDirRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 // LogDir is a log directory of a broker.
 type LogDir struct {
 	Path     string
-	Total    Size // of the volume
+	Total    Size // the size of the volume
 	Usable   Size // free space that Kafka can use
 	Offline  bool // the broker reports a storage error
 	Cordoned bool // it must not get new replicas (KIP-1066)

@@ -12,7 +12,7 @@ import (
 // Limits far above Kafka's own, so that checks stay fast and sums cannot overflow.
 const (
 	maxReplicas     = 1000    // per partition
-	maxClusterBytes = 1 << 61 // of all replicas together
+	maxClusterBytes = 1 << 61 // the limit for all replicas together
 )
 
 // Normalize sorts a snapshot and checks that a cluster could look like this.

@@ -6,7 +6,7 @@ import "slices"
 // help, so plans refuse what needs it, and checks skip it. The zero value is plain Kafka.
 type NotOffered struct {
 	Requests []string `json:"requests,omitempty"` // names of OptionalAPIs, sorted
-	Configs  []string `json:"configs,omitempty"`  // of OptionalConfigs, sorted
+	Configs  []string `json:"configs,omitempty"`  // the OptionalConfigs that it lacks, sorted
 	// ConfigResets are the configs whose overrides the cluster sets itself and never removes, sorted.
 	ConfigResets []string `json:"config_resets,omitempty"`
 	// Replicas means that the metadata lists none. Each partition then shows its leader as its

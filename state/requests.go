@@ -54,7 +54,7 @@ type NewTopic struct {
 type NewPartitions struct {
 	Topic       string
 	Count       int32        // partitions of the topic afterwards
-	Assignments [][]BrokerID // of the new partitions, by id
+	Assignments [][]BrokerID // the brokers of the new partitions, in the order of their ids
 }
 
 // ResourceType is the kind of resource that a config belongs to, with Kafka's values.

@@ -134,12 +134,12 @@ type Partition struct {
 	ID       int32
 	Replicas []BrokerID // preferred leader first; during a move includes Adding and Removing
 	ISR      []BrokerID
-	Leader   BrokerID   // or NoLeader
+	Leader   BrokerID   // can be NoLeader
 	Adding   []BrokerID // by a move in flight
 	Removing []BrokerID // by a move in flight
 	Offline  []BrokerID // replicas on a dead broker or an offline log dir, if reported
 	ELR      []BrokerID // eligible leader replicas (KIP-966)
-	Size     Size       // of the leader's replica
+	Size     Size       // the size of the leader's replica
 	Skipped  int64      // bytes of Size that a new replica is known to skip, see SkipTieredConfig
 
 	Copied  map[BrokerID]int64         // bytes that replicas in Adding or out of sync already have, if reported

@@ -30,8 +30,8 @@ type TopicConfig struct {
 
 // ValidValues are the values that Kafka accepts, if not all of the type.
 type ValidValues struct {
-	Words      []string // of a string, or of the items of a list
-	Min, Max   float64  // of a number, if they differ; Max can be infinite
+	Words      []string // the allowed values of a string, or of the items of a list
+	Min, Max   float64  // the bounds of a number, if they differ; Max can be infinite
 	Also       string   // a number outside of this range
 	MinBefore4 float64  // the lower Min of releases before Kafka 4.0 (KIP-1030); 0 if it is the same
 }

@@ -17,7 +17,7 @@ import (
 // NoAnswerError says that a broker has neither answered nor refused a request. It says nothing
 // about what the cluster has or offers.
 type NoAnswerError struct {
-	Broker  BrokerID // or Bootstrap
+	Broker  BrokerID // can be Bootstrap
 	Address string   // HOST:PORT, as the broker advertises it
 	Cause   Cause
 	Err     error // the cause in words, such as "lookup kafka-3: no such host"
@@ -191,7 +191,7 @@ type Unread struct {
 	Name    string `json:"name"`              // the topic, the group, the broker's id, or "" for the whole cluster
 	Reason  string `json:"reason"`            // for people, such as "TOPIC_AUTHORIZATION_FAILED: needs Describe on the topic"
 	Cause   Cause  `json:"cause,omitempty"`   // for decisions
-	Address string `json:"address,omitempty"` // of the broker that did not answer
+	Address string `json:"address,omitempty"` // where the broker did not answer
 }
 
 // NewUnread records the error of a read.

@@ -14,8 +14,8 @@ import (
 // ApplyRequest is what an apply needs besides the options of its workspace.
 type ApplyRequest struct {
 	ExpectDigest string  // the only plan that can be applied, or ""
-	Speed        float64 // of a rehearsal, as a multiple of real time; 0 for as fast as possible
-	Link         int64   // of a rehearsal's brokers, in bytes per second; 0 for one that is wide enough
+	Speed        float64 // a rehearsal's speed as a multiple of real time; 0 for as fast as possible
+	Link         int64   // bytes per second of each link in a rehearsal; 0 for one that is wide enough
 
 	Execute      func(context.Context, apply.Options) (apply.Result, error) // apply.Run
 	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)            // sandbox.Start

@@ -36,7 +36,7 @@ type Merge struct {
 	ws       *Workspace
 	options  MergeOptions
 	history  *git.History
-	name     string // of the cursor in the journal
+	name     string // the cursor's name in the journal
 	cursor   journal.Cursor
 	decision *merge.Decision
 }

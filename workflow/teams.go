@@ -70,8 +70,8 @@ type separation struct {
 	desired    *config.Desired
 	objections func(*plans.Plan) []diag.Diagnostic
 
-	teams  []string          // that are left out, sorted
-	errors []diag.Diagnostic // of those teams
+	teams  []string          // the teams that are left out, sorted
+	errors []diag.Diagnostic // the errors of those teams
 }
 
 // separate returns the plan without the teams that have errors. It returns nil if there are none, or

@@ -20,7 +20,7 @@ import (
 // Options says where a command finds its configuration, its cluster and its journal.
 type Options struct {
 	Tool         string // such as "ballast 0.1.0"
-	Dir          string // of the configuration
+	Dir          string // the configuration's directory
 	Config       config.Options
 	Connect      ConnectFlags
 	LocalJournal string // a directory that replaces the configured journal, or ""
@@ -64,7 +64,7 @@ type Workspace struct {
 	Client  *kafka.Client    // nil until it is connected
 	Journal *journal.Journal // nil until it is opened
 
-	topicLog         *kafka.Log       // of Journal, if that is in the cluster
+	topicLog         *kafka.Log       // Journal's log, if that is in the cluster
 	scope            plans.Scope      // LoadValid ignores errors at other addresses
 	saved            savedSnapshot    // set by loadForPlan
 	rehearsedCluster string           // the label in the snapshot of Options.Sandbox

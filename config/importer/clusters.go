@@ -18,7 +18,7 @@ import (
 
 // declaration is one instance of a block, compared with the imported cluster.
 type declaration struct {
-	at   diag.Source // of its block
+	at   diag.Source // where its block is
 	keys []string    // what it declares, such as "topic orders"; unique among all kinds
 	fit  fit
 }

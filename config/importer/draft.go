@@ -22,7 +22,7 @@ type draft struct {
 	dir    string
 	inputs config.Options // Edited has the files that changed
 
-	loaded   *config.Loaded // for the imported cluster, with IgnoreContradictions
+	loaded   *config.Loaded // the files as the imported cluster sees them, loaded with IgnoreContradictions
 	parsed   map[string][]*block
 	created  map[string]bool            // the files that are new
 	changed  map[string]map[string]bool // the labels of the blocks that were added or edited, by their kind

@@ -27,7 +27,7 @@ type edit struct {
 	value     cty.Value
 	rules     []state.ACL // instead of a value, for allow and deny blocks
 	inherited bool        // defaults have a value, so null must be written out
-	at        diag.Source // of the declared value
+	at        diag.Source // where the value is declared
 
 	isPlainValue bool // its block has no attribute min_insync_replicas
 }
@@ -219,7 +219,7 @@ func insertAttribute(text string, block *hclsyntax.Block, line string) string {
 	if len(block.Body.Blocks) == 0 {
 		return insert(text, bracesOf(block), line)
 	}
-	end := 0 // of the last attribute before the first inner block
+	end := 0 // the end of the last attribute before the first inner block
 	for _, a := range block.Body.Attributes {
 		if a.SrcRange.End.Byte < block.Body.Blocks[0].TypeRange.Start.Byte {
 			end = max(end, a.SrcRange.End.Byte)

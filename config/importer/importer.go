@@ -103,7 +103,7 @@ type importer struct {
 	*draft
 	snapshot *state.Snapshot
 	options  Options
-	team     *config.Team // of Options.Team, or nil
+	team     *config.Team // the team that Options.Team names, or nil
 
 	managedBefore  map[config.Grantee]bool // by the principal blocks that existed before the import
 	declaredBefore map[state.Entity]bool   // by the blocks of plain values that existed before it

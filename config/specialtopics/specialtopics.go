@@ -9,11 +9,11 @@ import (
 // Kind is a kind of topic in which Kafka, or a tool around it, keeps its own state.
 type Kind struct {
 	Owner string   // such as "Kafka Connect"
-	Globs []string // of the usual names
+	Globs []string // match the usual names
 
 	// What breaks, as a sentence; "" if nothing does.
-	MorePartitions string // if it gets more partitions
-	LostRecords    string // if it is deleted, or loses records
+	MorePartitions string // what happens if it gets more partitions
+	LostRecords    string // what happens if it is deleted, or loses records
 
 	SinglePartition bool // it must have exactly one partition
 	Compacted       bool // its cleanup.policy must be "compact" alone

@@ -18,7 +18,7 @@ import (
 // History evaluates the configuration of one cluster at the commits of a checkout.
 type History struct {
 	*Checkout
-	Latest *merge.Version // that of the head
+	Latest *merge.Version // the version at the head
 
 	cluster string // as in config.Options
 	topics  hclfile.TopicIndex

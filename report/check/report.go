@@ -31,7 +31,7 @@ type Report struct {
 	Warnings  []Finding        `json:"warnings"` // these do not fail it
 	// Findings are those of package findings that the reasons do not cover. They do not fail it.
 	Findings []diag.Diagnostic `json:"findings,omitempty"`
-	Leaders  []LeaderChange    `json:"leaders"`           // of the brokers that would lead more partitions
+	Leaders  []LeaderChange    `json:"leaders"`           // the brokers that would lead more partitions
 	Busiest  *state.Peak       `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
 	Unread   []state.Unread    `json:"unread,omitempty"`  // without the parts of brokers that are down; Reasons and Warnings have them in words
 }

@@ -12,7 +12,7 @@ import (
 // Kinds of leftovers, besides Cordon.
 const (
 	Throttle  Kind = "throttle"    // while nothing moves
-	LowMinISR Kind = "low_min_isr" // of an undeclared topic
+	LowMinISR Kind = "low_min_isr" // an undeclared topic has less than it would inherit
 )
 
 // leftovers returns the settings that look as if a drain or a move had left them behind. They

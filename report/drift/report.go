@@ -50,15 +50,15 @@ type Item struct {
 	Principal string          `json:"principal,omitempty"`
 	Address   plans.Address   `json:"address,omitempty"` // of a plain value
 	Name      string          `json:"name,omitempty"`    // of the config or the plain value
-	Broker    *state.BrokerID `json:"broker,omitempty"`  // if it is about one
-	Count     int             `json:"count"`             // of partitions, if the kind is about partitions
+	Broker    *state.BrokerID `json:"broker,omitempty"`  // set if the item is about one broker
+	Count     int             `json:"count"`             // the number of partitions, if the kind is about partitions
 	Detail    string          `json:"detail"`
 	Fix       string          `json:"fix,omitempty"` // a command that removes it, if a plain apply is not the best one
 
 	causes []plans.Address // for Placement, Order and Value
-	acl    state.ACL       // for ACLMissing and ACLSurplus
+	acl    state.ACL       // set for ACLMissing and ACLSurplus
 
-	harmful     bool // of a leftover: it counts as drift
+	harmful     bool // set for a leftover that counts as drift
 	isTemporary bool // of a difference that a plan removes: it does not count as drift
 }
 

@@ -13,7 +13,7 @@ import (
 type PartitionLoad struct {
 	state.TopicPartition
 	Leader      state.BrokerID `json:"leader"`
-	Bytes       *int64         `json:"bytes,omitempty"` // of one replica
+	Bytes       *int64         `json:"bytes,omitempty"` // the size of one replica
 	WriteRate   *int64         `json:"write_bytes_per_second,omitempty"`
 	ReadRate    *int64         `json:"read_bytes_per_second,omitempty"`
 	Approximate bool           `json:"approximate,omitempty"`     // see state.Rate

@@ -16,7 +16,7 @@ type Progress struct {
 	Plan      string   `json:"plan"` // its digest
 	Moves     int      `json:"moves"`
 	MovesDone int      `json:"moves_done"`
-	Bytes     int64    `json:"bytes"` // to copy, by the sizes that the plan knew
+	Bytes     int64    `json:"bytes"` // all bytes to copy, by the sizes that the plan knew
 	BytesDone int64    `json:"bytes_done"`
 	Rate      *float64 `json:"bytes_per_second,omitempty"` // since the previous report
 	Left      *float64 `json:"left_seconds,omitempty"`     // at that rate, and at least that of each copy

@@ -51,7 +51,7 @@ type Report struct {
 	// SiteLosses has the damage if each site fails. It counts only the topics and configs that were read.
 	SiteLosses []plans.Loss `json:"site_losses,omitempty"`
 
-	Progress *Progress       `json:"progress,omitempty"` // of an unfinished apply
+	Progress *Progress       `json:"progress,omitempty"` // set if an apply is unfinished
 	Largest  []PartitionLoad `json:"largest_partitions"`
 	Busiest  []PartitionLoad `json:"busiest_partitions"` // none if traffic is unknown
 }
@@ -125,7 +125,7 @@ type Throttle struct {
 	Value    string               `json:"value"`
 	Source   state.ConfigSource   `json:"source"`
 	Ours     bool                 `json:"ours"`
-	Prior    *string              `json:"prior,omitempty"` // of ours: the value to restore
+	Prior    *string              `json:"prior,omitempty"` // set for ballast's throttles: the value to restore
 }
 
 // Key names the throttle's config.

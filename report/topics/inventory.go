@@ -32,8 +32,8 @@ type Report struct {
 // Load is the size and the traffic of one or more topics.
 type Load struct {
 	Partitions  int    `json:"partitions"`
-	Bytes       *int64 `json:"bytes,omitempty"`        // of one copy
-	StoredBytes *int64 `json:"stored_bytes,omitempty"` // of all replicas
+	Bytes       *int64 `json:"bytes,omitempty"`        // the size of one copy
+	StoredBytes *int64 `json:"stored_bytes,omitempty"` // the size of all replicas
 	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
 	Reads       *int64 `json:"read_bytes_per_second,omitempty"`
 	Approximate bool   `json:"traffic_approximate,omitempty"` // see state.Rate

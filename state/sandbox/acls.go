@@ -39,7 +39,7 @@ func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 		Principal: acl.Principal, Host: acl.Host, ResourceName: acl.Name,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}
-	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // or else UNKNOWN
+	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // an error leaves UNKNOWN
 	w.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
 	if acl.Prefixed {
 		w.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed

@@ -13,9 +13,9 @@ import (
 type call struct {
 	*cluster
 	sandbox *Sandbox
-	broker  *broker // that was asked
+	broker  *broker // the broker that was asked
 	client  string
-	host    string // of the client
+	host    string // the client's address
 }
 
 // api is a request that the sandbox answers. Its handler gets an answer that

@@ -14,7 +14,7 @@ import (
 // replica. Without a throttle, it has the CopyRate of both instead.
 type limit struct {
 	left   float64 // bytes per second that no copy has yet
-	copies int     // that can still get more
+	copies int     // the number of copies that can still get more
 }
 
 // share returns what each copy can still get.

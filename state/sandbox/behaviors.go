@@ -18,17 +18,17 @@ type Behavior string
 
 // The behaviors. They can be combined.
 const (
-	RefuseAssignments Behavior = "refuse-assignments" // of new topics and partitions
+	RefuseAssignments Behavior = "refuse-assignments" // applies to new topics and partitions
 	IgnoreAssignments Behavior = "ignore-assignments" // accept them, and choose other brokers
 	RefuseFactor      Behavior = "refuse-factor"      // any replication factor but FixedFactor
 	ReplaceFactor     Behavior = "replace-factor"     // accept any, and use FixedFactor
-	LackReassignments Behavior = "lack-reassignments" // and elections
-	DenyReassignments Behavior = "deny-reassignments" // and elections
+	LackReassignments Behavior = "lack-reassignments" // also lacks elections
+	DenyReassignments Behavior = "deny-reassignments" // also denies elections
 	MoveReplicas      Behavior = "move-replicas"      // start a move every two minutes, if none is in flight
 	ListTargets       Behavior = "list-targets"       // a moving partition shows only its target as its replicas
 	HideReplicas      Behavior = "hide-replicas"      // metadata has only leaders
-	LackLogDirs       Behavior = "lack-log-dirs"      // and DescribeQuorum
-	DenyLogDirs       Behavior = "deny-log-dirs"      // and DescribeQuorum
+	LackLogDirs       Behavior = "lack-log-dirs"      // also lacks DescribeQuorum
+	DenyLogDirs       Behavior = "deny-log-dirs"      // also denies DescribeQuorum
 	LackConfigs       Behavior = "lack-configs"       // accept min ISR and throttle lists, drop them, and never show them
 	DropConfigs       Behavior = "drop-configs"       // the same, but show their defaults
 	RefuseMinISR      Behavior = "refuse-min-isr"     // as an override of a topic

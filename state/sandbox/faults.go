@@ -16,9 +16,9 @@ const AnyKey int16 = -1
 
 // Fault makes requests fail. Several faults can affect the same request.
 type Fault struct {
-	Key     int16                   // of the requests that it affects, or AnyKey
-	Brokers []state.BrokerID        // that receive them; nil: any
-	Only    func(kmsg.Request) bool // which of these requests; nil: all
+	Key     int16                   // the API key of the requests that it affects, or AnyKey
+	Brokers []state.BrokerID        // the brokers that receive them; nil means any
+	Only    func(kmsg.Request) bool // selects among these requests; nil means all
 	Times   int                     // how often; 0: until it is removed
 
 	Delay     time.Duration // the request is handled this much later, by the cluster's clock

@@ -28,7 +28,7 @@ const (
 
 // direction is what a broker sends, or what it receives. Rates are bytes per second.
 type direction struct {
-	clients     float64 // of producers, consumers and followers in sync
+	clients     float64 // the traffic of producers, consumers and followers in sync
 	copies      float64
 	link        limit // what clients leave to copies
 	unthrottled limit // Options.CopyRate

@@ -30,7 +30,7 @@ type broker struct {
 	changedAt  time.Time // when it last stopped or was unfenced
 	dirs       []*logDir
 	futures    []*future
-	chosenDirs map[state.TopicPartition]*logDir // for replicas that it does not have yet
+	chosenDirs map[state.TopicPartition]*logDir // where replicas go that it does not have yet
 	dynamic    map[string]string                // DYNAMIC_BROKER_CONFIG
 	static     map[string]string                // STATIC_BROKER_CONFIG beyond the cluster's
 	outdated   *outdatedMetadata                // nil: not cut off
@@ -70,7 +70,7 @@ type partition struct {
 	removing  []int32
 	leader    int32
 	epoch     int32
-	dirs      []*logDir   // of the replicas, in any order
+	dirs      []*logDir   // the replicas' log dirs, in any order
 	followers []*follower // replicas that are not in sync, also on dead brokers
 	stalled   bool
 	log       log
@@ -95,7 +95,7 @@ type follower struct {
 	caughtUp  bool    // it has all bytes, and joins the ISR at joinAt
 	joinAt    time.Time
 	rate      float64   // bytes per second by which it grows, set by allocateBandwidth; below 0 if turnover outruns it
-	limits    []*limit  // that it shares with other copies
+	limits    []*limit  // the limits that it shares with other copies
 	startAt   time.Time // when it can start to copy
 	visibleAt time.Time // when DescribeLogDirs first shows it
 	inSyncAt  time.Time // when it left the ISR; zero if it was never in it

@@ -95,7 +95,7 @@ type Replication struct {
 	Shown    int // in sync according to metadata, see Options.MetadataLag
 	Required int // in sync, for a write with acks=all
 	InFlight bool
-	Bytes    int64                    // of the leader's log
+	Bytes    int64                    // the size of the leader's log
 	Copying  map[state.BrokerID]int64 // bytes of the added replicas that are not in sync yet, with those that they skip
 	Futures  map[state.BrokerID]int64 // bytes of copies in another log dir of the same broker
 }

@@ -16,7 +16,7 @@ type Request struct {
 	Broker   state.BrokerID
 	Key      int16
 	Writes   bool         // it asks for a change of the cluster (validate-only ones do not)
-	InFlight []string     // if it writes: topics with a reassignment under way when it came
+	InFlight []string     // set for a write: the topics that were being reassigned when it came
 	Message  kmsg.Request // as decoded; nil for Produce
 }
 

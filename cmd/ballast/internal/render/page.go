@@ -44,7 +44,7 @@ type page struct {
 	Verdict string
 	Tone    string // the CSS class of the verdict
 	Summary string
-	Heading string        // of the picture
+	Heading string        // stands above the picture
 	Tiles   []layout.Fact // at the top
 	Facts   []layout.Fact // at the end
 	Footer  string
@@ -133,11 +133,11 @@ type pageBroker struct {
 	ID      state.BrokerID `json:"id"`
 	Rack    string         `json:"rack"`
 	Site    string         `json:"site,omitempty"`
-	State   string         `json:"state,omitempty"` // if it is not simply alive
+	State   string         `json:"state,omitempty"` // "" if it is simply alive
 	Before  figures        `json:"before"`
 	Peak    figures        `json:"peak"`
 	After   figures        `json:"after"`
-	Created figures        `json:"created"` // of new partitions, part of After
+	Created figures        `json:"created"` // the part of After that new partitions cause
 
 	Usage map[string][]reading `json:"usage"` // by the head of a measure: now, and for a plan also afterwards
 }

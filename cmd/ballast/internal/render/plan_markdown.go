@@ -21,7 +21,7 @@ const (
 	markdownGroups  = 12
 	markdownWords   = 400 // characters of a message
 
-	markdownDiffBytes = 20_000 // of changed blocks
+	markdownDiffBytes = 20_000 // the limit for the diff of changed blocks
 	markdownHeadBytes = 40_000 // after which no warning or row is added
 )
 

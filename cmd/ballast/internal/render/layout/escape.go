@@ -130,7 +130,7 @@ var manyBackticks = regexp.MustCompile("`{20,}")
 // Fenced returns text as a code block of about maxBytes at most. The fence is longer
 // than any in the text.
 func Fenced(language, text string, maxBytes int) string {
-	text = manyBackticks.ReplaceAllString(text, "``…") // or the fences alone could exceed the limit
+	text = manyBackticks.ReplaceAllString(text, "``…") // otherwise the fences alone could exceed the limit
 	fence := "```"
 	for strings.Contains(text, fence) {
 		fence += "`"

@@ -13,9 +13,9 @@ import (
 
 // This file lets keys wait that could be written, because something else must come first.
 
-// holdUnreadable lets the keys wait that depend on a declaration with errors. So no value is ever
+// deferUnreadable lets the keys wait that depend on a declaration with errors. So no value is ever
 // written from a commit other than the head.
-func holdUnreadable(changes []*change, head *declarations) {
+func deferUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
 		source := head.source(c.Key, c.was)
 		if source == nil || (c.verdict == writes && (source != head.versions[0] || c.awaitsRepair(head))) {
@@ -70,10 +70,10 @@ func refuseUnknown(changes []*change, live *state.Snapshot) {
 	}
 }
 
-// holdACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits
+// deferACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits
 // only for those of its own merge, so that nobody can block it in advance. It reports whether it has
-// held any.
-func holdACLs(changes []*change) (held bool) {
+// deferred any.
+func deferACLs(changes []*change) (deferred bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
 		isDue := c.verdict == writes || (c.verdict == closes && c.isImplied)
@@ -83,10 +83,10 @@ func holdACLs(changes []*change) (held bool) {
 		first := slices.IndexFunc(waiting, func(other *change) bool { return (other.Since == c.Since || !c.fresh) && c.needs(other) })
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())
-			held = true
+			deferred = true
 		}
 	}
-	return held
+	return deferred
 }
 
 // needs reports whether the change of an ACL must wait for another one. A revocation needs the rule that
