@@ -100,7 +100,7 @@ func BenchmarkTwelveHours(b *testing.B) {
 		}
 		for _, p := range snapshot.Partitions {
 			p.WriteRate = state.KnownRate(min(p.Size.Bytes/15_000, 1_000_000))
-			p.Size.Bytes = 11e9 + 5*p.Size.Bytes
+			p.Size.Bytes = 16e9 + 7*p.Size.Bytes
 		}
 		box, options := planDrain(b, snapshot, BrokerID(0, 0), BrokerID(0, 1), BrokerID(1, 0), BrokerID(1, 1), BrokerID(2, 0), BrokerID(2, 1))
 		box.SetLink(70_000_000)
