@@ -170,6 +170,8 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 		return "ballast does not know it." + phrase.Suggestion(meant)
 	case hasWord("password", "secret", "jaas", "ssl.", "sasl.", "listener"):
 		return "ballast manages neither secrets nor listeners. Remove the line, and use kafka-configs."
+	case name == "metric.reporters" || name == "config.providers":
+		return "ballast does not make brokers load Java classes. Remove the line, and use kafka-configs."
 	case hasWord("throttled") || name == state.LogDirRate || name == state.CordonConfig:
 		return "apply sets and removes throttles and cordons itself. Remove the line."
 	}

@@ -125,9 +125,10 @@ var ThreadCounts = []string{
 }
 
 // dynamicConfigs are the other configs that brokers take for the whole cluster while they run, and that topics
-// do not inherit (Kafka's class DynamicBrokerConfig).
+// do not inherit (Kafka's class DynamicBrokerConfig, up to 4.4). Those that load Java classes are left out.
 var dynamicConfigs = map[ConfigType][]string{
 	TypeInt: {
+		"group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms",
 		"group.coordinator.cached.buffer.max.bytes", "log.cleaner.io.buffer.size", "max.connection.creation.rate",
 		"max.connections", "max.connections.per.ip", "producer.id.expiration.ms", "remote.fetch.max.wait.ms",
 		"remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
@@ -138,9 +139,13 @@ var dynamicConfigs = map[ConfigType][]string{
 		"remote.list.offsets.request.timeout.ms", "remote.log.index.file.cache.total.size.bytes",
 		"remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second",
 	},
-	TypeDouble:  {"log.cleaner.io.buffer.load.factor", "log.cleaner.io.max.bytes.per.second"},
-	TypeBoolean: {SkipTieredConfig, "log.message.downconversion.enable", "transaction.partition.verification.enable"},
-	TypeString:  {"max.connections.per.ip.overrides"},
+	TypeDouble: {"log.cleaner.io.buffer.load.factor", "log.cleaner.io.max.bytes.per.second"},
+	TypeBoolean: {
+		"errors.deadletterqueue.auto.create.topics.enable", "group.consumer.assignor.offload.enable",
+		"group.share.assignor.offload.enable", "group.streams.assignor.offload.enable",
+		SkipTieredConfig, "log.message.downconversion.enable", "transaction.partition.verification.enable",
+	},
+	TypeString: {"errors.deadletterqueue.topic.name.prefix", "max.connections.per.ip.overrides"},
 }
 
 // brokerDefaultKeys returns the keys of BrokerDefaults, sorted.
