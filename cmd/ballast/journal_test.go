@@ -124,11 +124,11 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	}
 	awaitInSync(5)
 	const dead = "broker \"3\" { dead = true }\nbroker \"4\" { dead = true }\n"
-	if out := applyWith(exitError, dead); !strings.Contains(out, "ballast apply -local-journal "+dir) || !strings.Contains(out, "locks nobody out") {
+	out := applyWith(exitError, dead, "-throttle", "1MB/s", "-max-duration", "1h0m0s")
+	if !strings.Contains(out, "ballast apply -local-journal "+dir) || !strings.Contains(out, "locks nobody out") {
 		t.Error(out)
 	}
-	limits := []string{"-throttle", "1MB/s", "-max-duration", "1h0m0s"}
-	if out := applyWith(exitError, dead, limits...); !strings.Contains(out, "-max-duration 1h0m0s -auto-approve -throttle 1MB/s") {
+	if !strings.Contains(out, "-max-duration 1h0m0s -auto-approve -throttle 1MB/s") {
 		t.Error("the advice drops the limits of the run:", out)
 	}
 	applyWith(exitDone, dead, "-local-journal", dir)
