@@ -88,7 +88,7 @@ func stepsWords(steps []plans.Step) string {
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
 		}
-		if names[""] { // a block without a label
+		if list[0].Kind == plans.SetValues && names[""] { // a block without a label
 			things = noun
 		}
 		verb := stepVerbs[list[0].Kind]
