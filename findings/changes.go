@@ -64,6 +64,9 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 		found = append(found, t.found...)
 	}
+	for i := range p.Values {
+		found = append(found, diagnoseInherited(c, &p.Values[i])...)
+	}
 	return slices.Concat(found, revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
 }
 

@@ -43,6 +43,9 @@ func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
 	})
 	keys := append(lists.Filter(topicconfig.KnownKeys(), plans.CanDeleteRecords), timestampType)
 	return lists.Filter(s.Topics, func(t state.Topic) bool {
+		if slices.ContainsFunc(keys, func(key string) bool { return inheritsOtherValue(d, &t, key) }) {
+			return true
+		}
 		want := d.Topic(t.Name)
 		if losesAccess || want == nil {
 			return losesAccess || slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })

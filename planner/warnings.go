@@ -63,6 +63,7 @@ func warnUnread(c *clusterModel, _ []*topicModel, p *plans.Plan, r *diagnostics)
 		return len(a.Revocations)+len(denials) > 0
 	})
 	needsOffsets := c.config.Balance.Uses(config.ByNetwork) || revokes ||
+		slices.ContainsFunc(p.Values, func(change plans.ValueChange) bool { return change.LosesData() }) ||
 		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return findings.NeedsGroups(&change) })
 	unread := lists.Filter(c.snapshot.UnexpectedUnread(), func(u state.Unread) bool {
 		switch u.What {
