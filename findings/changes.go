@@ -16,6 +16,7 @@ import (
 var changeRules = []func(t *topicChange){
 	harmToOwner,
 	newPartitions,
+	otherFactorOfNewPartitions,
 	lowerMinISR,
 	dataLoss,
 	lowerBatchLimit,
@@ -323,5 +324,20 @@ func copiesWithoutLeader(t *topicChange) {
 	if which != "" {
 		t.describe("no_leader", which+" without a live leader cannot be copied",
 			"The move waits until an in-sync replica is back. Moving does not rescue data that is only on brokers that are down.")
+	}
+}
+
+// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
+func otherFactorOfNewPartitions(t *topicChange) {
+	if !t.grows() {
+		return
+	}
+	existing := len(t.before.Partitions)
+	usual, added := (&state.Topic{Partitions: t.after.Partitions[:existing]}).UsualFactor(), len(t.after.Partitions[existing].Target())
+	if usual > 0 && added != usual {
+		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
+			"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
+		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d", t.Topic, phrase.Count(added, "replica"), usual)
+		t.found = append(t.found, *f)
 	}
 }

@@ -50,7 +50,7 @@ func deletionOf(c *clusterModel, t *topicModel) *plans.Change {
 		Topic:             t.name,
 		Action:            plans.Delete,
 		Partitions:        &plans.BeforeAfter{Before: len(t.live.Partitions)},
-		ReplicationFactor: &plans.BeforeAfter{Before: usualFactor(t.live)},
+		ReplicationFactor: &plans.BeforeAfter{Before: t.live.UsualFactor()},
 		MaxBytes:          &t.absent.MaxBytes,
 		AllowRemote:       t.absent.AllowRemote,
 		AllowUnknownSize:  t.absent.AllowUnknownSize && c.snapshot.Lacks(state.DescribeLogDirsAPI),
@@ -110,7 +110,7 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 			return (pinned && len(pin) != factor) || t.awaitsSync[p.ID] != nil
 		})
 	}
-	was := usualFactor(&affected)
+	was := affected.UsualFactor()
 	if factor == 0 || was == 0 || was == factor {
 		return nil
 	}

@@ -60,3 +60,16 @@ func TestMinISRAboveAPartitionThatWaitsForARackIsAnError(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+func TestThrottlesOfOthersAreNamedOnBrokersThatCopy(t *testing.T) {
+	s := cluster(2, 0, topic("orders", on(1)))
+	s.Topics[0].Partitions[0].Size = state.KnownSize(1e6)
+	s.Broker(2).Config = map[string]state.ConfigValue{
+		state.FollowerRate: {Value: "1000000", Source: state.SourceBroker},
+		state.LeaderRate:   {Value: "2000000", Source: state.SourceBroker},
+	}
+	w := diagnostic(t, planOf(desired(want("orders", 1, 2)), s), "throttles_present")
+	if !strings.Contains(w.Detail, "1.0 MB/s on broker 2") || strings.Contains(w.Detail, state.LeaderRate) {
+		t.Error(w.Detail)
+	}
+}

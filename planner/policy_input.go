@@ -160,7 +160,7 @@ func policyChange(t *topicModel) config.PolicyChange {
 	out := config.PolicyChange{Action: "none", ConfigBefore: map[string]string{}}
 	if t.live != nil {
 		out.PartitionsBefore = len(t.live.Partitions)
-		out.ReplicationFactorBefore = usualFactor(t.live)
+		out.ReplicationFactorBefore = t.live.UsualFactor()
 		for key, v := range t.live.Config {
 			out.ConfigBefore[key] = v.Value
 		}

@@ -118,7 +118,7 @@ func addUnplaced(t *state.Topic, s *plans.Step) {
 	if s.Partitions == nil {
 		return
 	}
-	replicas := make([]state.BrokerID, cmp.Or(s.ReplicationFactor, usualFactor(t), 1))
+	replicas := make([]state.BrokerID, cmp.Or(s.ReplicationFactor, t.UsualFactor(), 1))
 	for i := range replicas {
 		replicas[i] = state.NoLeader - 1 - state.BrokerID(i)
 	}

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"ballast/config"
@@ -192,7 +191,7 @@ func (t *topicModel) factor() int {
 	if t.want != nil && t.want.ReplicationFactor > 0 {
 		return t.want.ReplicationFactor
 	}
-	return usualFactor(t.live)
+	return t.live.UsualFactor()
 }
 
 // newFactor returns the replication factor of new partitions. If none is declared, it is
@@ -205,21 +204,6 @@ func (t *topicModel) newFactor() int {
 		return len(pin)
 	}
 	return len(t.live.Partitions[0].Target())
-}
-
-// usualFactor returns the number of replicas that most partitions have, the larger one if
-// two are as frequent; 0 for a topic that does not exist.
-func usualFactor(t *state.Topic) (usual int) {
-	partitionsWith := map[int]int{}
-	for i := range orEmpty(t).Partitions {
-		partitionsWith[len(t.Partitions[i].Target())]++
-	}
-	for _, factor := range slices.Sorted(maps.Keys(partitionsWith)) {
-		if partitionsWith[factor] >= partitionsWith[usual] {
-			usual = factor
-		}
-	}
-	return usual
 }
 
 // orEmpty returns a topic without partitions and configs instead of nil.

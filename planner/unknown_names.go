@@ -119,7 +119,7 @@ func siteAdvice(d *config.Desired, given string) string {
 // canAwaitRack reports whether a rack that the cluster does not show can be that of a
 // broker that is down, and the topic needs no new replicas until it is back.
 func canAwaitRack(topo *topology, t *topicModel) bool {
-	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == usualFactor(t.live)
+	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	needsRebuild := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) })
 	canHaveRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
 	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, canHaveRack)

@@ -17,7 +17,6 @@ import (
 // warningRules are the checks of the plan as a whole, and of declarations that it cannot
 // fulfil. To add one, write a function and add it to the list.
 var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics){
-	warnNewPartitionFactor,
 	warnIncompleteDrains,
 	warnStayingPartitions,
 	warnLeaderPlaces,
@@ -37,22 +36,6 @@ var warningRules = []func(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 func addWarnings(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
 	for _, rule := range warningRules {
 		rule(c, topics, p, r)
-	}
-}
-
-// warnNewPartitionFactor warns if new partitions get another replication factor than most
-// existing ones.
-func warnNewPartitionFactor(_ *clusterModel, topics []*topicModel, _ *plans.Plan, r *diagnostics) {
-	for _, t := range topics {
-		if !t.planned() || t.live == nil || t.partitionCount() == len(t.live.Partitions) {
-			continue
-		}
-		if t.newFactor() != t.factor() {
-			r.warn("growth_factor", t.name, t.source("partitions"),
-				fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
-					t.name, phrase.Count(t.newFactor(), "replica"), t.factor()),
-				"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
-		}
 	}
 }
 

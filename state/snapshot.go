@@ -267,6 +267,24 @@ func (t *Topic) HasNoRecords() bool {
 	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || p.Offsets.Earliest != p.Offsets.Latest })
 }
 
+// UsualFactor returns the number of replicas that most partitions have, the larger one if
+// two are as frequent; 0 for a nil topic.
+func (t *Topic) UsualFactor() (usual int) {
+	if t == nil {
+		return 0
+	}
+	partitionsWith := map[int]int{}
+	for i := range t.Partitions {
+		partitionsWith[len(t.Partitions[i].Target())]++
+	}
+	for _, factor := range slices.Sorted(maps.Keys(partitionsWith)) {
+		if partitionsWith[factor] >= partitionsWith[usual] {
+			usual = factor
+		}
+	}
+	return usual
+}
+
 // ReplicationFactor returns the largest number of replicas that a partition of
 // the topic has after moves in flight.
 func (t *Topic) ReplicationFactor() int {
