@@ -32,7 +32,7 @@ RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
 
 # Slow tests that make check leaves out: sweeps try a fault at every point or draw random runs, and
 # the others exhaust the limits of one goroutine. make test runs them all.
-SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|NoVerdictWithout)
+SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|NoVerdictWithout|ThreeClustersImport|ClustersJoinFiles)
 EXHAUSTING  := ^Test(ShortFilesCannot|FilesThatCouldExhaust)
 
 PREFIX      ?= /usr/local
