@@ -111,7 +111,12 @@ func BenchmarkTwelveHours(b *testing.B) {
 		writes := &throttleWrites{Cluster: options.Cluster, clock: options.Clock, from: began.Add(firstMinutes), lastMinute: map[string][]time.Time{}}
 		options.Cluster = writes
 		load := 1.0
+		var journalBytes, written int64 // a checkpoint shrinks the file, so only its growth counts
 		options.Events = func(e event.Event) {
+			if file, err := os.Stat(options.Journal.Name()); err == nil {
+				written += max(file.Size()-journalBytes, 0)
+				journalBytes = file.Size()
+			}
 			next := 1.5 - math.Cos(2*math.Pi*e.At.Sub(began).Seconds()/period.Seconds())/2
 			if math.Abs(next-load) > 0.01 {
 				box.ScaleTraffic(next / load)
@@ -123,11 +128,7 @@ func BenchmarkTwelveHours(b *testing.B) {
 		if err != nil || result.Exit != apply.ExitDone {
 			b.Fatal(result.Reason, err)
 		}
-		file, err := os.Stat(options.Journal.Name())
-		if err != nil {
-			b.Fatal(err)
-		}
-		hours, megabytes := result.Elapsed/3600, float64(file.Size())/1e6
+		hours, megabytes := result.Elapsed/3600, float64(written)/1e6
 		b.Logf("%d moves. %s", result.Moves.All, result.WriteDelay)
 		b.ReportMetric(hours, "rehearsed-h")
 		b.ReportMetric(megabytes, "MB-journal")
