@@ -101,7 +101,7 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses, blocks []string
-	for _, c := range plans.Unconfirmed(p) {
+	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, k := range c.Config {
 			if k.LosesData() {
 				losses = append(losses, fmt.Sprintf("topic %q loses %s: %s", c.Topic, k.DataLoss, k.Words()))
@@ -113,7 +113,7 @@ func CheckPlan(p *plans.Plan) error {
 		}
 		blocks = append(blocks, block)
 	}
-	for _, c := range plans.UnconfirmedValues(p) {
+	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		for _, v := range lists.Filter(c.Values, func(v plans.ValueEdit) bool { return len(v.Losses) > 0 }) {
 			losses = append(losses, v.Name+" deletes "+v.LossWords())
 		}
@@ -157,12 +157,12 @@ func (p preflight) noContradictingMoves() error {
 // a change, unless the plan was made from a snapshot with that value.
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
-		return !s.IsOurs(new(p.job.Plan.Bound.Overrides[s.Of][s.Name]))
+		return !s.IsOurs(new(p.job.Plan.Assumptions.Overrides[s.Of][s.Name]))
 	})
 	items := plans.Stale(p.job.Plan, temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan))
 	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
 		needed := p.job.MinISRHolds[topic]
-		shown := slices.ContainsFunc(p.job.Plan.MinISRHolds, func(h plans.MinISRHold) bool {
+		shown := slices.ContainsFunc(p.job.Plan.TemporaryMinISRs, func(h plans.TemporaryMinISR) bool {
 			return h.Topic == topic && h.Value <= needed.Value
 		})
 		live, _ := p.session.View.Topic(topic).MinISR()

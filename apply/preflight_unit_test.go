@@ -23,10 +23,10 @@ func TestPreflight(t *testing.T) {
 			f.Recorded.Moves[Orders0] = StepTo("1", target).Moves[0]
 		}
 	}
-	needsHold := func(shown ...plans.MinISRHold) func(*Fixture) {
+	needsHold := func(shown ...plans.TemporaryMinISR) func(*Fixture) {
 		return func(f *Fixture) {
-			f.MinISRHolds["orders"] = &plans.MinISRHold{Topic: "orders", Value: 1, Before: 2}
-			f.Plan.MinISRHolds = shown
+			f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Topic: "orders", Value: 1, Before: 2}
+			f.Plan.TemporaryMinISRs = shown
 		}
 	}
 	for name, c := range map[string]struct {
@@ -44,9 +44,9 @@ func TestPreflight(t *testing.T) {
 		"moving, limited scope": {inFlight("1,3 adding=3", "1,3", plans.Only()), ""},
 		"no longer moving":      {inFlight("1,3", "1,3", plans.Scope{}), ""},
 		"moved by somebody":     {func(f *Fixture) { f.SetPartitions("4") }, "stale_plan"},
-		"hold is shown":         {needsHold(plans.MinISRHold{Topic: "orders", Value: 1}), ""},
-		"hold is not shown":     {needsHold(plans.MinISRHold{Topic: "other", Value: 1}), "stale_plan"},
-		"hold is lower now":     {needsHold(plans.MinISRHold{Topic: "orders", Value: 2}), "stale_plan"},
+		"hold is shown":         {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 1}), ""},
+		"hold is not shown":     {needsHold(plans.TemporaryMinISR{Topic: "other", Value: 1}), "stale_plan"},
+		"hold is lower now":     {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 2}), "stale_plan"},
 		"old brokers":           {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
 		"missing right":         {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
 	} {
@@ -54,7 +54,7 @@ func TestPreflight(t *testing.T) {
 		f.Plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}
 		f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update,
 			Assignments: []plans.Assignment{{Before: ParseBrokers("1"), After: ParseBrokers("1,2")}}}}
-		f.Plan.Bound.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker { return plans.AssumedBroker{ID: b.ID} })
 		c.change(f)
 		code := ""
 		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}).check(); err != nil {
@@ -74,7 +74,7 @@ func TestPreflightWarnsOfABrokerThatWouldBeFull(t *testing.T) {
 			{Partition: 2, Before: ParseBrokers("2"), After: ParseBrokers("1")},
 			{Partition: 3, After: ParseBrokers("2")}, // a new one
 		}}}
-		f.Plan.Bound.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.BoundBroker { return plans.BoundBroker{ID: b.ID} })
+		f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker { return plans.AssumedBroker{ID: b.ID} })
 		f.Must(preflight{session: f.Session, job: f.Job}.check())
 		ExpectText(t, fmt.Sprint(free), f.Said(event.Warning), want)
 	}
@@ -84,7 +84,7 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f := NewFixture(t, "1")
 	f.Stub.Old = true
 	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
-	f.MinISRHolds["orders"] = &plans.MinISRHold{Value: 2, Before: 3} // already in effect
+	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
 	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}
 	f.Must(p.check())
 	p.options.Approve = func(*plans.Plan, *state.Snapshot) error { return errors.New("a policy fails") }
@@ -104,7 +104,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 
 func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {
 	f := NewFixture(t, "1")
-	f.Plan.Bound.Overrides = map[string]map[string]string{"orders": f.Orders.Overrides()}
+	f.Plan.Assumptions.Overrides = map[string]map[string]string{"orders": f.Orders.Overrides()}
 	f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, AllowDataLoss: true,
 		Config: []plans.ConfigChange{{Name: state.RetentionMs, After: new("1"), AfterSource: state.SourceTopic}}}}
 	ExpectText(t, "refusal", preflight{session: f.Session, job: f.Job}.check(), "without consent")

@@ -35,7 +35,7 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		}
 		for _, c := range p.Changes {
 			if len(c.Config) == 0 && changes[c.Topic] {
-				delete(p.Bound.Overrides, c.Topic) // this run's configs must not make its moves stale
+				delete(p.Assumptions.Overrides, c.Topic) // this run's configs must not make its moves stale
 			}
 		}
 		if earlier.Plan, err = journal.EncodePlan(p); err == nil {

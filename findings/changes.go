@@ -46,15 +46,15 @@ type topicChange struct {
 	before  *state.Topic // nil for a new topic
 	after   *state.Topic // nil for a deleted topic
 	configs plans.ConfigTransition
-	hold    *plans.MinISRHold // nil if apply does not lower the topic's min ISR
+	hold    *plans.TemporaryMinISR // nil if apply does not lower the topic's min ISR
 	found   []Finding
 }
 
 // diagnoseChanges returns the findings about the changes of a plan. c is the cluster after it.
 func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
-	holds := map[string]*plans.MinISRHold{}
-	for i := range p.MinISRHolds {
-		holds[p.MinISRHolds[i].Topic] = &p.MinISRHolds[i]
+	holds := map[string]*plans.TemporaryMinISR{}
+	for i := range p.TemporaryMinISRs {
+		holds[p.TemporaryMinISRs[i].Topic] = &p.TemporaryMinISRs[i]
 	}
 	for i := range p.Changes {
 		name := p.Changes[i].Topic
@@ -113,7 +113,7 @@ func (t *topicChange) lowers(key string) (before, after string, isLower bool) {
 		return "", "", false
 	}
 	before, after = t.Changed(key).Values()
-	return before, after, plans.Limit(after) < plans.Limit(before)
+	return before, after, plans.ParseLimit(after) < plans.ParseLimit(before)
 }
 
 // isKeyed reports whether the topic's block says that all records have keys.

@@ -240,7 +240,7 @@ func refusedTimestamps(t *topicChange) {
 		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {"message.timestamp.difference.max.ms", "from the broker's time"},
 	} {
 		value, _ := t.configs.After(limit.key)
-		if _, _, isLower := t.lowers(limit.key); isLower || (beginsToApply && plans.Limit(value) < math.MaxInt64) {
+		if _, _, isLower := t.lowers(limit.key); isLower || (beginsToApply && plans.ParseLimit(value) < math.MaxInt64) {
 			t.warnProducers("timestamps_refused", limit.key,
 				fmt.Sprintf("will refuse records with timestamps more than %s %s", plans.ConfigWords(state.RetentionMs, value), limit.direction),
 				"Kafka Streams and MirrorMaker keep the timestamps of their input. Check the timestamps that producers send first.")

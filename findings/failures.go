@@ -28,14 +28,14 @@ const (
 
 // domains are the things of one kind that can fail: the brokers, the racks or the sites.
 type domains struct {
-	losses   []plans.Loss
+	losses   []plans.FailureImpact
 	numberOf state.ByBroker[int] // the place in losses, from 1
 	// exposed lists, by effect, the partitions that suffer it in some failure, and that no other
 	// finding explains.
 	exposed [effects][]state.TopicPartition
 }
 
-// maxNamedOffline is how many offline partitions a plans.Loss names.
+// maxNamedOffline is how many offline partitions a plans.FailureImpact names.
 const maxNamedOffline = 5
 
 // failureDomains returns the losses of each broker, each rack and each site.
@@ -44,10 +44,10 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	for i := range c.snapshot.Brokers {
 		id := &c.snapshot.Brokers[i].ID
 		brokers.numberOf.Set(*id, i+1)
-		brokers.losses = append(brokers.losses, plans.Loss{Broker: id})
+		brokers.losses = append(brokers.losses, plans.FailureImpact{Broker: id})
 	}
-	racks = groupBrokers(c, c.rack, func(name string) plans.Loss { return plans.Loss{Rack: name} })
-	sites = groupBrokers(c, c.site, func(name string) plans.Loss { return plans.Loss{Site: name} })
+	racks = groupBrokers(c, c.rack, func(name string) plans.FailureImpact { return plans.FailureImpact{Rack: name} })
+	sites = groupBrokers(c, c.site, func(name string) plans.FailureImpact { return plans.FailureImpact{Site: name} })
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR := max(1, c.minISR(t))
@@ -77,7 +77,7 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 }
 
 // groupBrokers returns the racks or the sites, sorted by name. nameOf returns that of a broker, or "".
-func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(name string) plans.Loss) *domains {
+func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(name string) plans.FailureImpact) *domains {
 	members := map[string][]state.BrokerID{}
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
@@ -129,7 +129,7 @@ func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed
 
 // SiteFailures returns the damage if each site fails, sorted by name. It is nil without sites, and
 // if the cluster places replicas itself.
-func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.Loss {
+func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.FailureImpact {
 	if len(d.Sites) == 0 || d.Cluster.Hosted {
 		return nil
 	}
@@ -139,12 +139,12 @@ func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.Loss {
 
 // WorstFailures returns the damage of the broker, the rack and the site whose failure takes the most
 // partitions offline, or else stops the most writes. Each is nil if the cluster has fewer than two.
-func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *plans.Loss) {
-	worst := func(all *domains) *plans.Loss {
+func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *plans.FailureImpact) {
+	worst := func(all *domains) *plans.FailureImpact {
 		if len(all.losses) < 2 {
 			return nil
 		}
-		return new(slices.MaxFunc(all.losses, func(a, b plans.Loss) int {
+		return new(slices.MaxFunc(all.losses, func(a, b plans.FailureImpact) int {
 			return cmp.Or(cmp.Compare(a.Offline, b.Offline), cmp.Compare(a.BelowMinISR, b.BelowMinISR))
 		}))
 	}
@@ -168,8 +168,8 @@ func (d *domains) finding(e effect, noun, advice string) []Finding {
 	if len(d.losses) < 2 {
 		return nil
 	}
-	harmed := func(l plans.Loss) int { return [effects]int{l.Offline, l.BelowMinISR}[e] }
-	worst := slices.MaxFunc(d.losses, func(a, b plans.Loss) int { return cmp.Compare(harmed(a), harmed(b)) })
+	harmed := func(l plans.FailureImpact) int { return [effects]int{l.Offline, l.BelowMinISR}[e] }
+	worst := slices.MaxFunc(d.losses, func(a, b plans.FailureImpact) int { return cmp.Compare(harmed(a), harmed(b)) })
 	who := fmt.Sprintf("%s %q", noun, cmp.Or(worst.Rack, worst.Site))
 	if worst.Broker != nil {
 		who = fmt.Sprintf("broker %d", *worst.Broker)

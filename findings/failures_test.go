@@ -12,11 +12,11 @@ import (
 
 func TestWhatTheWorstFailuresDo(t *testing.T) {
 	const two, three = "min.insync.replicas 2", "min.insync.replicas 3"
-	broker := func(id state.BrokerID, offline, below int, names ...string) *plans.Loss {
-		return &plans.Loss{Broker: &id, Offline: offline, BelowMinISR: below, Partitions: names}
+	broker := func(id state.BrokerID, offline, below int, names ...string) *plans.FailureImpact {
+		return &plans.FailureImpact{Broker: &id, Offline: offline, BelowMinISR: below, Partitions: names}
 	}
-	rack := func(name string, offline, below int, names ...string) *plans.Loss {
-		return &plans.Loss{Rack: name, Offline: offline, BelowMinISR: below, Partitions: names}
+	rack := func(name string, offline, below int, names ...string) *plans.FailureImpact {
+		return &plans.FailureImpact{Rack: name, Offline: offline, BelowMinISR: below, Partitions: names}
 	}
 	racked := func(racks ...string) *state.Snapshot {
 		s := lab(topic("a", two, ids{1, 2}))
@@ -32,7 +32,7 @@ func TestWhatTheWorstFailuresDo(t *testing.T) {
 	five := []string{"a-0", "a-1", "a-2", "a-3", "a-4"}
 	for name, test := range map[string]struct {
 		s            *state.Snapshot
-		broker, rack *plans.Loss
+		broker, rack *plans.FailureImpact
 	}{
 		"nothing":                  {lab(topic("a", two, ids{1, 2, 3})), broker(1, 0, 0), rack("a", 0, 0)},
 		"the most writes":          {lab(topic("a", two, ids{1, 3}, ids{2, 3})), broker(3, 0, 2), rack("c", 0, 2)},

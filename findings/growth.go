@@ -25,7 +25,7 @@ func (c *cluster) retentionOf(t *state.Topic) (retention, bool) {
 		if local := c.value(t, localKey); t.Tiered() && local != "-2" { // KIP-405
 			value = local
 		}
-		if n := plans.Limit(value); n < math.MaxInt64 {
+		if n := plans.ParseLimit(value); n < math.MaxInt64 {
 			return float64(n)
 		}
 		return math.Inf(1)

@@ -19,7 +19,7 @@ func inSites(brokers ...config.Broker) *config.Desired {
 func TestWhatTheLossOfASiteDoes(t *testing.T) {
 	const two = "min.insync.replicas 2"
 	s := lab(topic("a", two, ids{1, 2, 3}), topic("b", "", ids{1, 2}, ids{1, 3}))
-	equal(t, findings.SiteFailures(inSites(), s), []plans.Loss{
+	equal(t, findings.SiteFailures(inSites(), s), []plans.FailureImpact{
 		{Site: "east", Offline: 1, Partitions: []string{"b-0"}, BelowMinISR: 1},
 		{Site: "west"},
 	})

@@ -250,7 +250,7 @@ func (a *admission) objections(p *plans.Plan) map[plans.Address]string {
 			objections[plans.TopicAddress(p.Changes[i].Topic)] = why
 		}
 	}
-	for _, c := range plans.UnconfirmedValues(p) {
+	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		objections[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {

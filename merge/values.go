@@ -126,7 +126,7 @@ func (r *reviewer) inheritedLoss(c *change) string {
 			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
 		}
 	}
-	merged.FindHeirs(r.live, r.plan.Changes)
+	merged.FindInheritingTopics(r.live, r.plan.Changes)
 	counted := lists.Filter(merged.Values, func(v plans.ValueEdit) bool {
 		return len(v.Losses) > 0 && (v.Name == c.Item || (c.Field == plans.FieldConsent && !isChanged[v.Name]))
 	})

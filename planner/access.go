@@ -22,7 +22,7 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 	if live == nil {
 		r.warn(plans.ACLsUnknown, "", compared[0].Block.Source, "The snapshot does not have the cluster's ACLs",
 			"The plan grants all that is declared, and cannot show revocations. Take a new snapshot: ballast snapshot -out FILE")
-	} else if code, summary, advice := plans.NoACLs(live); code != "" {
+	} else if code, summary, advice := plans.WhyACLsCannotChange(live); code != "" {
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}

@@ -147,12 +147,12 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 }
 
 // minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies.
-func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.MinISRHold) {
+func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.TemporaryMinISR) {
 	for _, t := range topics {
 		if t.change == nil || t.live == nil {
 			continue
 		}
-		if h := plans.MinISRHoldFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
+		if h := plans.TemporaryMinISRFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
 			holds = append(holds, *h)
 		}
 	}

@@ -43,7 +43,7 @@ func TestATopicOwnsItsOverrides(t *testing.T) {
 	if got != wanted {
 		t.Errorf("\n%s\n%s", got, wanted)
 	}
-	over := p.Bound.Overrides["t"]
+	over := p.Assumptions.Overrides["t"]
 	if len(over) != 3 || over["retention.ms"] != "1000" || over["flush.ms"] != "" {
 		t.Errorf("bound to %v", over)
 	}

@@ -57,7 +57,7 @@ func TestConfigChangesThatDeleteRecordsSayWhich(t *testing.T) {
 				if lost != test.lost {
 					t.Errorf("the plan says that it deletes %q, want %q", lost, test.lost)
 				}
-				if refused := len(plans.Unconfirmed(p)) > 0; refused != (lost != "" && !allowed) {
+				if refused := len(plans.ChangesWithoutConsent(p)) > 0; refused != (lost != "" && !allowed) {
 					t.Errorf("needs consent: %v, with allow_data_loss = %v", refused, allowed)
 				}
 			}
@@ -78,7 +78,7 @@ func TestARetentionCanBeResetToThatOfTheBrokers(t *testing.T) {
 
 func TestANewTopicLosesNothing(t *testing.T) {
 	p := planOf(desired(want("t", 1, 1, "retention.ms", "1", "cleanup.policy", "compact")), cluster(1, 0))
-	if c := change(t, p, "t"); c.LosesData() || len(plans.Unconfirmed(p)) > 0 {
+	if c := change(t, p, "t"); c.LosesData() || len(plans.ChangesWithoutConsent(p)) > 0 {
 		t.Errorf("%+v", c)
 	}
 }

@@ -50,7 +50,7 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.
 func snapshotBefore(p *plans.Plan) *state.Snapshot {
 	s := &state.Snapshot{}
-	for _, b := range p.Bound.Brokers { // apply refuses the plan if the cluster has others
+	for _, b := range p.Assumptions.Brokers { // apply refuses the plan if the cluster has others
 		s.Brokers = append(s.Brokers, state.Broker{ID: b.ID, Rack: b.Rack})
 	}
 	for _, change := range p.Changes {

@@ -111,7 +111,7 @@ func TestUndeclaredTopicsOnlyLeaveBrokersThatDrain(t *testing.T) {
 func TestAForgedPlanWithoutBrokersIsUndeclared(t *testing.T) {
 	d := desired(want("a", 1, 1))
 	p := planOf(d, cluster(1, 0))
-	p.Bound.Brokers = nil
+	p.Assumptions.Brokers = nil
 	if got := planner.Undeclared(d, p); !strings.Contains(got, "uses broker 1") {
 		t.Errorf("got %q", got)
 	}

@@ -19,7 +19,7 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 		p.Steps = plans.Order(p)
 		after := withValues(verify(c, topics, p.Steps, r), p.Values)
 		p.Summary = summarize(p, topics)
-		p.Bound = basis(c, topics)
+		p.Assumptions = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
 		warnUnread(c, topics, p, r)
 		addFindings(c, p, after, r)

@@ -45,7 +45,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	solution, balance := place(c, topics, r)
 	p.Balance = balance
 	p.Changes = changes(c, topics)
-	p.MinISRHolds = minISRHolds(c, topics)
+	p.TemporaryMinISRs = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
 	p.Brokers = brokerChanges(c.topology)
 	planValues(d, s, p, o, r)
@@ -74,7 +74,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	addUsage(d, c.topology, s, after, p.Brokers)
 	estimateLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
-	p.Bound = basis(c, topics)
+	p.Assumptions = basis(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
 	warnSlowCopies(c, sim, r)
@@ -152,7 +152,7 @@ func newPlan(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		Steps:       []plans.Step{},
 		Diagnostics: []diag.Diagnostic{},
 		Targets:     slices.Sorted(slices.Values(o.Targets)),
-		Bound:       plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}},
+		Assumptions: plans.Assumptions{Brokers: []plans.AssumedBroker{}, Overrides: map[string]map[string]string{}},
 	}
 	if s != nil {
 		p.Cluster = plans.Cluster{ID: s.ClusterID, TakenAt: s.TakenAt.UTC().Format(time.RFC3339Nano)}

@@ -68,10 +68,10 @@ func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string
 }
 
 // basis notes what the plan read, so that apply can find out what has changed since.
-func basis(c *clusterModel, topics []*topicModel) plans.Bound {
-	out := plans.Bound{Brokers: []plans.BoundBroker{}, Overrides: map[string]map[string]string{}}
+func basis(c *clusterModel, topics []*topicModel) plans.Assumptions {
+	out := plans.Assumptions{Brokers: []plans.AssumedBroker{}, Overrides: map[string]map[string]string{}}
 	for _, b := range c.snapshot.Brokers {
-		out.Brokers = append(out.Brokers, plans.BoundBroker{ID: b.ID, Rack: b.Rack})
+		out.Brokers = append(out.Brokers, plans.AssumedBroker{ID: b.ID, Rack: b.Rack})
 	}
 	for _, t := range topics {
 		if t.change == nil || t.live == nil || t.live.Config == nil {

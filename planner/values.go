@@ -41,7 +41,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 	slices.SortFunc(p.Values, func(a, b plans.ValueChange) int { return a.Compare(b.Entity) })
 	for i := range p.Values {
 		c := &p.Values[i]
-		c.FindHeirs(s, p.Changes)
+		c.FindInheritingTopics(s, p.Changes)
 		if b := d.ValueBlock(c.Entity); b != nil {
 			c.AllowDataLoss = b.AllowDataLoss && c.LosesData()
 			checkRefusals(c, b, o.RefusedValues[c.Entity], r)

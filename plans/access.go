@@ -81,9 +81,9 @@ func SplitDenials(acls []state.ACL) (allowed, denied []state.ACL) {
 	return allowed, denied
 }
 
-// grants come first, so that a new topic can be used at once. A new DENY comes even earlier, and
+// addGrants come first, so that a new topic can be used at once. A new DENY comes even earlier, and
 // the grants that it can limit need it.
-func (o *order) grants(changes []AccessChange) {
+func (o *stepBuilder) addGrants(changes []AccessChange) {
 	for _, c := range changes {
 		if _, denied := SplitDenials(c.Grants); denied != nil {
 			o.add(Step{Kind: Grant, Address: AccessAddress(c.Grantee), ACLs: denied})
@@ -97,11 +97,11 @@ func (o *order) grants(changes []AccessChange) {
 	}
 }
 
-// revocations come last, and need the grants that can replace them. They do not wait for
+// addRevocations come last, and need the grants that can replace them. They do not wait for
 // copies: a leaked password must not stay useful until a drain ends. As with deletions, one
 // of them waits for the earlier steps, and the others wait for that one. A DENY is removed only
 // after the ALLOW rules that it can limit.
-func (o *order) revocations(changes []AccessChange) {
+func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	var after []int
 	for _, s := range o.steps {
 		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
@@ -126,7 +126,7 @@ func (o *order) revocations(changes []AccessChange) {
 	}
 }
 
-func (o *order) stepsOf(kind Kind) (steps []Step) {
+func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {
 	for i := range o.steps {
 		if o.steps[i].Kind == kind {
 			steps = append(steps, o.steps[i])

@@ -30,7 +30,7 @@ func brokers(ids ...state.BrokerID) []state.BrokerID { return ids }
 func retention(before, after, loss string) []ConfigChange {
 	k := ConfigChange{Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss}
 	if loss != "" {
-		k.Loss = RecordLoss{{Rule: LossByAge, From: new(Limit(before)), To: Limit(after)}}
+		k.Loss = RecordLoss{{Rule: LossByAge, From: new(ParseLimit(before)), To: ParseLimit(after)}}
 	}
 	return []ConfigChange{k}
 }

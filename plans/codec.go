@@ -27,7 +27,7 @@ const MaxDocument = 4 << 30
 // Encode writes the plan document: one line of JSON, the same bytes for the
 // same plan, with the checksum over all that it says.
 func Encode(w io.Writer, p *Plan) error {
-	checksum, err := writeUnsealed(w, p)
+	checksum, err := writeUpToChecksum(w, p)
 	if err != nil {
 		return fmt.Errorf("the plan cannot be written: %w", err)
 	}
@@ -81,19 +81,19 @@ func decode(r io.Reader) (*Plan, error) {
 	if len(p.WhatIf) > 0 {
 		return nil, errors.New("the plan was made with -what-if, for brokers that do not exist")
 	}
-	return p, checkSeal(p)
+	return p, checkNotEdited(p)
 }
 
-// checkSeal refuses an edited document. Anybody can compute a new checksum, so the changes
+// checkNotEdited refuses an edited document. Anybody can compute a new checksum, so the changes
 // must also be consistent, and the steps and the digest must follow from them.
-func checkSeal(p *Plan) error {
+func checkNotEdited(p *Plan) error {
 	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
 		return err
 	}
 	if err := checkChanges(p.Changes); err != nil {
 		return err
 	}
-	checksum, err := writeUnsealed(io.Discard, p)
+	checksum, err := writeUpToChecksum(io.Discard, p)
 	if err != nil {
 		return err
 	}
@@ -104,16 +104,16 @@ func checkSeal(p *Plan) error {
 	return nil
 }
 
-// writeUnsealed writes the document up to the value of its last field, and returns that value:
+// writeUpToChecksum writes the document up to the value of its last field, and returns that value:
 // the checksum of what it wrote. It makes no copy of the document, which can have 100 MB.
-func writeUnsealed(w io.Writer, p *Plan) (checksum string, err error) {
+func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
 	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
 	r, pipe := io.Pipe() // one processor encodes, while another hashes and writes
 	var encoding sync.WaitGroup
 	encoding.Go(func() {
-		out := bufio.NewWriterSize(pipe, chunk)
+		out := bufio.NewWriterSize(pipe, chunkBytes)
 		err := jsonv2.MarshalWrite(out, &doc, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
 		pipe.CloseWithError(cmp.Or(err, out.Flush()))
 	})
@@ -126,12 +126,12 @@ func writeUnsealed(w io.Writer, p *Plan) (checksum string, err error) {
 	return "sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// chunk is how many bytes of a document are written at once.
-const chunk = 256 << 10
+// chunkBytes is how many bytes of a document are written at once.
+const chunkBytes = 256 << 10
 
 // copyAllBut copies all but the last n bytes of a stream.
 func copyAllBut(w io.Writer, r io.Reader, n int) error {
-	in := bufio.NewReaderSize(r, chunk+n)
+	in := bufio.NewReaderSize(r, chunkBytes+n)
 	for {
 		if _, err := in.Peek(n + 1); err == io.EOF {
 			return nil
@@ -156,12 +156,12 @@ func Digest(p *Plan) string {
 	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
 	var texts [64]bytes.Buffer
 	for batch := range slices.Chunk(p.Changes, len(texts)) {
-		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(decisionOf(batch[i])) })
+		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(withoutExplanations(batch[i])) })
 		for i := range batch {
 			_, _ = texts[i].WriteTo(h)
 		}
 	}
-	for _, hold := range p.MinISRHolds {
+	for _, hold := range p.TemporaryMinISRs {
 		_ = enc.Encode([]any{hold.Topic, hold.Value})
 	}
 	for _, m := range p.LogDirMoves {
@@ -177,13 +177,13 @@ func Digest(p *Plan) string {
 		_ = enc.Encode([]any{c.Grantee, c.Grants, c.Revocations})
 	}
 	for _, c := range p.Values {
-		_ = enc.Encode(c.decision())
+		_ = enc.Encode(c.withoutExplanations())
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }
 
-// decisionOf returns a copy of a change without the fields that only inform a reader.
-func decisionOf(c Change) Change {
+// withoutExplanations returns a copy of a change without the fields that only inform a reader.
+func withoutExplanations(c Change) Change {
 	c.Source = nil
 	c.Risks = nil
 	c.Rules = nil

@@ -25,13 +25,13 @@ func ConfigWords(key, value string) string {
 	case strings.HasSuffix(key, ".bytes") && n >= 0:
 		return phrase.Bytes(n)
 	case strings.HasSuffix(key, ".ms"):
-		return milliseconds(n)
+		return durationWords(n)
 	}
 	return value
 }
 
-// milliseconds returns a duration in the largest unit that divides it.
-func milliseconds(n int64) string {
+// durationWords returns a duration in the largest unit that divides it.
+func durationWords(n int64) string {
 	units := []struct {
 		ms   int64
 		name string

@@ -19,9 +19,9 @@ func (c *Change) LosesData() bool {
 	return false
 }
 
-// Unconfirmed returns the changes that delete records of topics whose blocks do
+// ChangesWithoutConsent returns the changes that delete records of topics whose blocks do
 // not allow it. apply refuses a plan that has any.
-func Unconfirmed(p *Plan) []Change {
+func ChangesWithoutConsent(p *Plan) []Change {
 	var out []Change
 	for _, c := range p.Changes {
 		if c.LosesData() && !c.AllowDataLoss {

@@ -77,10 +77,10 @@ func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	}
 	before, _ := t.Before(key) // an unknown one is unlimited
 	after, known := t.After(key)
-	if known && Limit(after) >= Limit(before) {
+	if known && ParseLimit(after) >= ParseLimit(before) {
 		return nil
 	}
-	return t.beyondLimit(key, Limit(before))
+	return t.beyondLimit(key, ParseLimit(before))
 }
 
 // limitRules has the rule that each limit belongs to.
@@ -98,7 +98,7 @@ func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	if !known {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
-	lost := LostRecords{Rule: limitRules[key], To: Limit(value)}
+	lost := LostRecords{Rule: limitRules[key], To: ParseLimit(value)}
 	if lost.To == math.MaxInt64 {
 		return nil
 	}
@@ -143,9 +143,9 @@ func (t ConfigTransition) lostToUncleanElection() RecordLoss {
 	return RecordLoss{{Rule: LossByElection, Partitions: offline}}
 }
 
-// Limit returns a limit as a number. A negative or unknown value means no limit, which is
+// ParseLimit returns a limit as a number. A negative or unknown value means no limit, which is
 // math.MaxInt64.
-func Limit(value string) int64 {
+func ParseLimit(value string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	if err != nil || n < 0 {
 		return math.MaxInt64

@@ -161,7 +161,7 @@ func TestConsentIsComparedWithTheLiveTopic(t *testing.T) {
 }
 
 func TestOnlyALossNeedsConsent(t *testing.T) {
-	got := Unconfirmed(&Plan{Changes: []Change{
+	got := ChangesWithoutConsent(&Plan{Changes: []Change{
 		{Topic: "harmless", Config: retention("2", "3", "")},
 		{Topic: "agreed", Config: retention("3", "2", "old"), AllowDataLoss: true},
 		{Topic: "not agreed", Config: retention("3", "2", "old")},

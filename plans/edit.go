@@ -203,19 +203,19 @@ func (c *Change) edits(yield func(Edit) bool) bool {
 	address := TopicAddress(c.Topic)
 	own := Edit{Key: Key{Address: address}, Causes: []Address{address}, Change: c}
 	if c.Action == Delete {
-		return yield(own.of(FieldExists, "", Present, Absent))
+		return yield(own.with(FieldExists, "", Present, Absent))
 	}
-	if c.Action == Create && !yield(own.of(FieldExists, "", Absent, Present)) {
+	if c.Action == Create && !yield(own.with(FieldExists, "", Absent, Present)) {
 		return false
 	}
-	if n := c.Partitions; n != nil && !yield(own.of(FieldPartitions, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+	if n := c.Partitions; n != nil && !yield(own.with(FieldPartitions, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
 		return false
 	}
-	if n := c.ReplicationFactor; n != nil && !yield(own.of(FieldReplicationFactor, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+	if n := c.ReplicationFactor; n != nil && !yield(own.with(FieldReplicationFactor, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
 		return false
 	}
 	for i := range c.Config {
-		if !yield(own.ofConfig(&c.Config[i])) {
+		if !yield(own.withConfig(&c.Config[i])) {
 			return false
 		}
 	}
@@ -227,14 +227,14 @@ func (c *Change) edits(yield func(Edit) bool) bool {
 	return true
 }
 
-// of returns a copy of the edit for one value of its address.
-func (e Edit) of(field Field, item, before, after string) Edit {
+// with returns a copy of the edit for one value of its address.
+func (e Edit) with(field Field, item, before, after string) Edit {
 	e.Field, e.Item, e.Before, e.After = field, item, before, after
 	return e
 }
 
-func (e Edit) ofConfig(k *ConfigChange) Edit {
-	e = e.of(FieldConfig, k.Name, Unknown, Unknown)
+func (e Edit) withConfig(k *ConfigChange) Edit {
+	e = e.with(FieldConfig, k.Name, Unknown, Unknown)
 	e.Config = k
 	if e.Change.Action == Create {
 		e.Before = Absent
@@ -259,7 +259,7 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	}
 	onlyElects := slices.Equal(a.Before, a.After)
 	if !onlyElects {
-		move := e.of(FieldReplicas, partition, brokersText(a.Before), brokersText(a.After))
+		move := e.with(FieldReplicas, partition, brokersText(a.Before), brokersText(a.After))
 		move.Copies, move.CopySize = a.Copies(), a.CopySize()
 		if !yield(move) {
 			return false
@@ -272,7 +272,7 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	if a.LeaderBefore != state.NoLeader {
 		leader = strconv.Itoa(int(a.LeaderBefore))
 	}
-	return yield(e.of(FieldLeaders, partition, leader, brokersText(a.After[:1])))
+	return yield(e.with(FieldLeaders, partition, leader, brokersText(a.After[:1])))
 }
 
 // brokersText returns "1,2,3", or Absent for an empty list.
@@ -300,9 +300,9 @@ func (b *Broker) cordonEdit() Edit {
 	address := BrokerAddress(b.ID)
 	e := Edit{Key: Key{Address: address}, Causes: []Address{address}, Broker: b}
 	if *b.Cordons {
-		return e.of(FieldCordon, "", Absent, Present)
+		return e.with(FieldCordon, "", Absent, Present)
 	}
-	return e.of(FieldCordon, "", Present, Absent)
+	return e.with(FieldCordon, "", Present, Absent)
 }
 
 // edits yields the revocations, then the grants.

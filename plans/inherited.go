@@ -38,8 +38,8 @@ func (c *ValueChange) LosesData() bool {
 	return slices.ContainsFunc(c.Values, func(v ValueEdit) bool { return len(v.Losses) > 0 })
 }
 
-// UnconfirmedValues is Unconfirmed for plain values.
-func UnconfirmedValues(p *Plan) []ValueChange {
+// ValueChangesWithoutConsent is Unconfirmed for plain values.
+func ValueChangesWithoutConsent(p *Plan) []ValueChange {
 	return lists.Filter(p.Values, func(c ValueChange) bool { return c.LosesData() && !c.AllowDataLoss })
 }
 
@@ -53,9 +53,9 @@ func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 	return nil
 }
 
-// FindHeirs sets the Topics and Losses of the change's edits. The changes of topics, sorted by name, are made
+// FindInheritingTopics sets the Topics and Losses of the change's edits. The changes of topics, sorted by name, are made
 // first. A topic that they create or delete has no records to lose.
-func (c *ValueChange) FindHeirs(s *state.Snapshot, first []Change) {
+func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, first []Change) {
 	for i := range c.Values {
 		c.Values[i].Topics, c.Values[i].Losses = nil, nil
 	}
@@ -69,7 +69,7 @@ func (c *ValueChange) FindHeirs(s *state.Snapshot, first []Change) {
 			own = first[i]
 		}
 		if own.Action != Create && own.Action != Delete {
-			c.addHeir(t, &own, inheritance)
+			c.addInheritingTopic(t, &own, inheritance)
 		}
 	}
 }
@@ -91,9 +91,9 @@ func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 	return topics
 }
 
-// addHeir adds a topic to the edits that it inherits after its own change. If its configs are unknown, it
+// addInheritingTopic adds a topic to the edits that it inherits after its own change. If its configs are unknown, it
 // inherits all. The value below a default is unknown, since the default hides it.
-func (c *ValueChange) addHeir(t *state.Topic, own *Change, inheritance *state.Inheritance) {
+func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritance *state.Inheritance) {
 	inherited := func(key string) *ValueEdit {
 		isOverridden := t.Config[key].Source == state.SourceTopic
 		if k := own.Changed(key); k != nil {
@@ -148,7 +148,7 @@ func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, first []Change) (s
 	values, _ := live.ValuesOf(c.Entity)
 	now := ValueChange{Entity: c.Entity, Values: c.Pending(values)}
 	shown := slices.Clone(now.Values)
-	now.FindHeirs(live, first)
+	now.FindInheritingTopics(live, first)
 	for i, v := range now.Values {
 		for _, lost := range v.Losses {
 			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool { return !c.AllowDataLoss || !shown[i].showsLoss(topic, lost.Loss) })

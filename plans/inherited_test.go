@@ -40,7 +40,7 @@ func TestWhichTopicsLoseRecordsToADefault(t *testing.T) {
 	} {
 		edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: test.after}}
 		c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
-		if c.FindHeirs(s, test.first); c.Values[0].LossWords() != test.want {
+		if c.FindInheritingTopics(s, test.first); c.Values[0].LossWords() != test.want {
 			t.Errorf("%s deletes %s", name, c.Values[0].LossWords())
 		}
 	}

@@ -11,9 +11,9 @@ import (
 // This file finds out whom a change of ACLs locks out. Brokers do not show super.users and
 // allow.everyone.if.no.acl.found, so it concludes from the ACLs alone.
 
-// NoACLs says why a cluster's ACLs cannot be changed, and what to do. The code is "" if they
+// WhyACLsCannotChange says why a cluster's ACLs cannot be changed, and what to do. The code is "" if they
 // can.
-func NoACLs(live *state.Access) (code, summary, advice string) {
+func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 	switch {
 	case !live.Authorizer:
 		return "no_authorizer", "The cluster has no authorizer, so it cannot have ACLs",
@@ -100,7 +100,7 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 			after:       slices.DeleteFunc(slices.Clone(after), isForOthers),
 		}
 		for i := range p.Access {
-			if why := own.lostBy(&p.Access[i]); why != "" {
+			if why := own.describeLostRight(&p.Access[i]); why != "" {
 				found = append(found, Lockout{Change: &p.Access[i], Why: why})
 			}
 		}
@@ -118,11 +118,11 @@ type ownRights struct {
 	after       []state.ACL // the ACLs that apply to it after the plan
 }
 
-// lostBy names the first right that a change takes away, or returns "".
-func (o *ownRights) lostBy(c *AccessChange) string {
+// describeLostRight names the first right that a change takes away, or returns "".
+func (o *ownRights) describeLostRight(c *AccessChange) string {
 	if c.Principal == o.principal || (c.Principal == state.AnyUser && o.needsACLs) {
 		for _, revoked := range c.Revocations {
-			for _, right := range o.lacking(revoked) {
+			for _, right := range o.missingRights(revoked) {
 				if revoked.Allows(right.Operation, right.Resource) {
 					return fmt.Sprintf("Without %s for %q, ballast as %q loses %s", revoked, c.Principal, o.principal, right)
 				}
@@ -139,7 +139,7 @@ func (o *ownRights) lostBy(c *AccessChange) string {
 	}
 	for _, granted := range c.Grants {
 		for _, r := range o.unprotected.Within(granted.Resource) {
-			if lacking := o.lacking(state.ACL{Resource: r, Host: state.Wildcard}); len(lacking) > 0 {
+			if lacking := o.missingRights(state.ACL{Resource: r, Host: state.Wildcard}); len(lacking) > 0 {
 				return fmt.Sprintf("Once %s has its first ACL, ballast as %q loses %s", r.Words(), o.principal, lacking[0])
 			}
 		}
@@ -152,7 +152,7 @@ func (o *ownRights) lostBy(c *AccessChange) string {
 func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
 	isForEverybody := rule.Principal == state.AnyUser && rule.Host == state.Wildcard && o.isAdmin
 	if rule.Deny && (rule.Principal == o.principal || isForEverybody) {
-		for _, right := range o.used(rule.Resource) {
+		for _, right := range o.usedRights(rule.Resource) {
 			if rule.Operation == state.OpAll || rule.Operation == right.Operation {
 				return right, true
 			}
@@ -161,18 +161,18 @@ func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
 	return state.ACL{}, false
 }
 
-// lacking returns the rights on the resource of a rule that ballast uses, and that no ACL gives it
+// missingRights returns the rights on the resource of a rule that ballast uses, and that no ACL gives it
 // after the plan from the rule's host.
-func (o *ownRights) lacking(rule state.ACL) []state.ACL {
-	return slices.DeleteFunc(o.used(rule.Resource), func(right state.ACL) bool {
+func (o *ownRights) missingRights(rule state.ACL) []state.ACL {
+	return slices.DeleteFunc(o.usedRights(rule.Resource), func(right state.ACL) bool {
 		return slices.ContainsFunc(o.after, func(a state.ACL) bool {
 			return a.Allows(right.Operation, right.Resource) && (a.Host == state.Wildcard || a.Host == rule.Host)
 		})
 	})
 }
 
-// used returns the rights within a resource that ballast uses. docs/operations.md lists them.
-func (o *ownRights) used(within state.Resource) (rights []state.ACL) {
+// usedRights returns the rights within a resource that ballast uses. docs/operations.md lists them.
+func (o *ownRights) usedRights(within state.Resource) (rights []state.ACL) {
 	need := func(r state.Resource, operations ...state.Operation) {
 		for _, op := range operations {
 			if within.Covers(r) {

@@ -67,14 +67,14 @@ func (p *Plan) ClosesLogDir(id state.BrokerID, path string) bool {
 	})
 }
 
-// logDirMoves adds a step for each broker and cause. It comes after the moves of the broker's
+// addLogDirMoves adds a step for each broker and cause. It comes after the moves of the broker's
 // partitions: they free the space, and would compete for its disks.
-func (o *order) logDirMoves(moves []LogDirMove) {
+func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	if len(moves) == 0 {
 		return
 	}
 	reassigns := map[state.BrokerID][]int{}
-	for _, id := range o.moves {
+	for _, id := range o.reassigns {
 		for _, m := range o.step(id).Moves {
 			for _, broker := range slices.Concat(m.Before, m.After) {
 				reassigns[broker] = append(reassigns[broker], id)
@@ -90,7 +90,7 @@ func (o *order) logDirMoves(moves []LogDirMove) {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if steps[g] == 0 {
 			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			steps[g] = o.add(step, append(reassigns[m.Broker], o.reclaimed)...)
+			steps[g] = o.add(step, append(reassigns[m.Broker], o.lastDeletion)...)
 		}
 		step := o.step(steps[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)

@@ -5,22 +5,22 @@ import (
 	"ballast/state"
 )
 
-// MinISRHold says that apply lowers a topic's min.insync.replicas while its partitions move,
+// TemporaryMinISR says that apply lowers a topic's min.insync.replicas while its partitions move,
 // and restores it afterwards.
 //
 // Since Kafka 3.7, a partition with fewer replicas than min.insync.replicas accepts writes
 // with acks=all if all of them are in sync (Partition.effectiveMinIsr). A replica that a move
 // adds counts from the start, so without the hold all writes fail until it is in sync.
-type MinISRHold struct {
+type TemporaryMinISR struct {
 	Topic    string `json:"topic"`
 	Value    int    `json:"value"`              // during the moves: the number of replicas of the smallest partition that moves
 	Before   int    `json:"before"`             // without the hold
 	Weakened int    `json:"weakened,omitempty"` // partitions with more replicas, whose writes need fewer of them meanwhile
 }
 
-// MinISRHoldFor returns the hold that the remaining moves of a change need in a cluster, or
+// TemporaryMinISRFor returns the hold that the remaining moves of a change need in a cluster, or
 // nil. minISR is the topic's value before the change, or 0 if that is unknown.
-func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
+func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinISR {
 	t := s.Topic(c.Topic)
 	if c.Action != Update || t == nil || !s.CapsMinISR() {
 		return nil
@@ -28,7 +28,7 @@ func MinISRHoldFor(c *Change, s *state.Snapshot, minISR int) *MinISRHold {
 	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
 		minISR = min(minISR, topicconfig.IntValue(*k.After)) // a lower value is set before the moves
 	}
-	hold := MinISRHold{Topic: c.Topic, Value: minISR, Before: minISR}
+	hold := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {
 		if len(a.Before) == 0 || a.Partition < 0 || int(a.Partition) >= len(t.Partitions) {
 			continue

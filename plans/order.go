@@ -18,45 +18,45 @@ import (
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
-	o := &order{settings: p.Apply, steps: []Step{}, uncordons: map[state.BrokerID]int{}}
-	o.grants(p.Access)
-	o.cordons(p.Brokers)
+	o := &stepBuilder{settings: p.Apply, steps: []Step{}, uncordons: map[state.BrokerID]int{}}
+	o.addGrants(p.Access)
+	o.addCordons(p.Brokers)
 	for i := range changes {
 		if changes[i].Action == Create {
-			o.create(&changes[i])
+			o.addCreation(&changes[i])
 		}
 	}
 	if p.Apply.ReclaimFirst {
-		o.deletions(changes)
+		o.addDeletions(changes)
 	}
 	moving := map[string][]*InFlight{}
 	for i := range inFlight {
 		moving[inFlight[i].Topic] = append(moving[inFlight[i].Topic], &inFlight[i])
 	}
-	for _, c := range updates(changes, inFlight) {
-		o.update(c, moving[c.Topic])
+	for _, c := range topicUpdates(changes, inFlight) {
+		o.addUpdate(c, moving[c.Topic])
 	}
-	o.logDirMoves(p.LogDirMoves)
+	o.addLogDirMoves(p.LogDirMoves)
 	if !p.Apply.ReclaimFirst {
-		o.deletions(changes)
+		o.addDeletions(changes)
 	}
-	o.values(p.Values)
-	o.revocations(p.Access)
+	o.addValues(p.Values)
+	o.addRevocations(p.Access)
 	return o.steps
 }
 
-// order is a list of steps that is being written.
-type order struct {
-	settings  config.Apply
-	steps     []Step
-	reclaimed int                    // the deletion that all moves wait for; 0 if there is none
-	uncordons map[state.BrokerID]int // the steps that remove a cordon
-	moves     []int                  // the steps that move something
+// stepBuilder is a list of steps that is being written.
+type stepBuilder struct {
+	settings     config.Apply
+	steps        []Step
+	lastDeletion int                    // the deletion that all moves wait for; 0 if there is none
+	uncordons    map[state.BrokerID]int // the steps that remove a cordon
+	reassigns    []int                  // the steps that move something
 }
 
-// updates returns the changes of existing topics, sorted by name. A topic gets an empty change
+// topicUpdates returns the changes of existing topics, sorted by name. A topic gets an empty change
 // if the plan only waits for its moves in flight.
-func updates(changes []Change, inFlight []InFlight) (out []*Change) {
+func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	known := map[string]bool{}
 	for i := range changes {
 		if c := &changes[i]; c.Action == Update {
@@ -75,7 +75,7 @@ func updates(changes []Change, inFlight []InFlight) (out []*Change) {
 }
 
 // add appends a step that comes after others, and returns its id. An id of 0 is no step.
-func (o *order) add(s Step, after ...int) int {
+func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
 	for broker, uncordon := range o.uncordons {
@@ -97,7 +97,7 @@ func (o *order) add(s Step, after ...int) int {
 }
 
 // step returns the step with an id. The pointer is valid until the next add.
-func (o *order) step(id int) *Step { return &o.steps[id-1] }
+func (o *stepBuilder) step(id int) *Step { return &o.steps[id-1] }
 
 // need makes the step depend on the success of another one. An id of 0 is no step.
 func (s *Step) need(id int) {
@@ -106,9 +106,9 @@ func (s *Step) need(id int) {
 	}
 }
 
-// cordons come first. A drain does not depend on its cordon, but a broker gets new replicas
+// addCordons come first. A drain does not depend on its cordon, but a broker gets new replicas
 // only once its cordon is removed.
-func (o *order) cordons(brokers []Broker) {
+func (o *stepBuilder) addCordons(brokers []Broker) {
 	for _, b := range brokers {
 		if b.Cordons == nil {
 			continue
@@ -120,7 +120,7 @@ func (o *order) cordons(brokers []Broker) {
 	}
 }
 
-func (o *order) create(c *Change) {
+func (o *stepBuilder) addCreation(c *Change) {
 	s := Step{Kind: CreateTopic, Topic: c.Topic}
 	if c.Hosted {
 		s.Partitions, s.ReplicationFactor = c.Partitions, c.ReplicationFactor.After
@@ -138,17 +138,17 @@ func moveOf(topic string, a *Assignment) Move {
 	return Move{Topic: topic, Partition: a.Partition, Before: a.Before, After: a.After}
 }
 
-// deletions adds the steps that delete topics. To keep waits_for short, only the first one
+// addDeletions adds the steps that delete topics. To keep waits_for short, only the first one
 // waits for all moves, and the others wait for the first. With reclaim_first, the last one
 // waits for the others, and all moves wait for the last.
-func (o *order) deletions(changes []Change) {
+func (o *stepBuilder) addDeletions(changes []Change) {
 	var ids []int
 	for i := range changes {
 		c := &changes[i]
 		if c.Action != Delete {
 			continue
 		}
-		waits := o.moves
+		waits := o.reassigns
 		if len(ids) > 0 && !o.settings.ReclaimFirst {
 			waits = ids[:1]
 		}
@@ -157,20 +157,20 @@ func (o *order) deletions(changes []Change) {
 	}
 	if len(ids) > 0 && o.settings.ReclaimFirst {
 		last := len(ids) - 1
-		o.reclaimed = ids[last]
-		o.step(o.reclaimed).WaitsFor = append([]int(nil), ids[:last]...) // nil if empty, as in a decoded plan
+		o.lastDeletion = ids[last]
+		o.step(o.lastDeletion).WaitsFor = append([]int(nil), ids[:last]...) // nil if empty, as in a decoded plan
 	}
 }
 
-// update adds the steps of an existing topic. Configs that its moves may need come first,
+// addUpdate adds the steps of an existing topic. Configs that its moves may need come first,
 // and then the moves. New partitions, elections and the other configs come after them.
-func (o *order) update(c *Change, moving []*InFlight) {
+func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	early, late := splitConfigs(c.Config, o.settings.ReclaimFirst)
 	var earlyID int
 	if len(early) > 0 {
 		earlyID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
 	}
-	reassignID := o.reassign(c, moving, earlyID)
+	reassignID := o.addReassign(c, moving, earlyID)
 
 	var added, elections []Move
 	for i := range c.Assignments {
@@ -202,9 +202,9 @@ func (o *order) update(c *Change, moving []*InFlight) {
 	}
 }
 
-// reassign adds the step that moves a topic's partitions, after the step with configID. It
+// addReassign adds the step that moves a topic's partitions, after the step with configID. It
 // returns the id of the new step, or 0 if nothing moves.
-func (o *order) reassign(c *Change, moving []*InFlight, configID int) int {
+func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
 	for _, f := range moving {
 		if f.Wanted {
@@ -225,12 +225,12 @@ func (o *order) reassign(c *Change, moving []*InFlight, configID int) int {
 		return 0
 	}
 	slices.SortFunc(s.Moves, func(a, b Move) int { return cmp.Compare(a.Partition, b.Partition) })
-	s.Seconds = secondsAlone(c, s.Throttle)
+	s.Seconds = copySeconds(c, s.Throttle)
 	if configID > 0 && o.step(configID).Changed(state.MinISRConfig) != nil {
 		s.need(configID) // fewer replicas need the lower value
 	}
-	id := o.add(s, o.reclaimed, configID)
-	o.moves = append(o.moves, id)
+	id := o.add(s, o.lastDeletion, configID)
+	o.reassigns = append(o.reassigns, id)
 	return id
 }
 
@@ -246,9 +246,9 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }
 
-// secondsAlone returns how long a topic's copies take the busiest broker if nothing else is
+// copySeconds returns how long a topic's copies take the busiest broker if nothing else is
 // copied. The rate is in bytes per second. Without one, the result is 0.
-func secondsAlone(c *Change, rate int64) int64 {
+func copySeconds(c *Change, rate int64) int64 {
 	if rate <= 0 {
 		return 0
 	}

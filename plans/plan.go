@@ -19,40 +19,40 @@ const (
 // Plan is the plan document: what `-out` and `-json` write, and the only thing
 // that views and apply read.
 type Plan struct {
-	Format      string            `json:"format"`  // "ballast-plan"
-	Version     int               `json:"version"` // 1
-	Revision    int               `json:"revision"`
-	Tool        string            `json:"tool"`   // "ballast 0.1.0"
-	Digest      string            `json:"digest"` // see Digest
-	Errored     bool              `json:"errored"`
-	Cluster     Cluster           `json:"cluster"`
-	Config      ConfigRef         `json:"config"`
-	Summary     Summary           `json:"summary"`
-	Optimality  Optimality        `json:"optimality"`
-	Balance     *Balance          `json:"balance,omitempty"` // nil without a balance block in scope
-	Changes     []Change          `json:"changes"`
-	Access      []AccessChange    `json:"access,omitempty"`
-	Values      []ValueChange     `json:"values,omitempty"` // sorted by entity
-	MinISRHolds []MinISRHold      `json:"min_isr_holds,omitempty"`
-	LogDirMoves []LogDirMove      `json:"log_dir_moves,omitempty"` // by broker and partition
-	InFlight    []InFlight        `json:"in_flight"`
-	Brokers     []Broker          `json:"brokers"`
-	Takeover    *Takeover         `json:"takeover,omitempty"` // nil if fewer than two brokers are alive
-	WhatIf      []state.BrokerID  `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
-	Targets     []string          `json:"targets,omitempty"`  // as given with -target
-	Scope       Scope             `json:"scope,omitzero"`
-	LeftOut     []Address         `json:"left_out,omitempty"` // teams that have all of its errors, and none of its changes
-	Outside     Outside           `json:"outside_scope,omitzero"`
-	Review      *Review           `json:"review,omitempty"` // nil without -base
-	Steps       []Step            `json:"steps"`
-	Estimate    Estimate          `json:"estimate"`
-	Apply       config.Apply      `json:"apply"`
-	Journal     config.Journal    `json:"journal"`
-	Diagnostics []diag.Diagnostic `json:"diagnostics"`
+	Format           string            `json:"format"`  // "ballast-plan"
+	Version          int               `json:"version"` // 1
+	Revision         int               `json:"revision"`
+	Tool             string            `json:"tool"`   // "ballast 0.1.0"
+	Digest           string            `json:"digest"` // see Digest
+	Errored          bool              `json:"errored"`
+	Cluster          Cluster           `json:"cluster"`
+	Config           ConfigRef         `json:"config"`
+	Summary          Summary           `json:"summary"`
+	Optimality       Optimality        `json:"optimality"`
+	Balance          *Balance          `json:"balance,omitempty"` // nil without a balance block in scope
+	Changes          []Change          `json:"changes"`
+	Access           []AccessChange    `json:"access,omitempty"`
+	Values           []ValueChange     `json:"values,omitempty"` // sorted by entity
+	TemporaryMinISRs []TemporaryMinISR `json:"min_isr_holds,omitempty"`
+	LogDirMoves      []LogDirMove      `json:"log_dir_moves,omitempty"` // by broker and partition
+	InFlight         []InFlight        `json:"in_flight"`
+	Brokers          []Broker          `json:"brokers"`
+	Takeover         *Takeover         `json:"takeover,omitempty"` // nil if fewer than two brokers are alive
+	WhatIf           []state.BrokerID  `json:"what_if,omitempty"`  // brokers that the plan assumes; then it cannot be applied
+	Targets          []string          `json:"targets,omitempty"`  // as given with -target
+	Scope            Scope             `json:"scope,omitzero"`
+	LeftOut          []Address         `json:"left_out,omitempty"` // teams that have all of its errors, and none of its changes
+	Outside          Outside           `json:"outside_scope,omitzero"`
+	Review           *Review           `json:"review,omitempty"` // nil without -base
+	Steps            []Step            `json:"steps"`
+	Estimate         Estimate          `json:"estimate"`
+	Apply            config.Apply      `json:"apply"`
+	Journal          config.Journal    `json:"journal"`
+	Diagnostics      []diag.Diagnostic `json:"diagnostics"`
 	// IgnoredWarnings has the codes of the warnings that the configuration has removed from Diagnostics, sorted.
-	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
-	Bound           Bound    `json:"bound"`    // what the plan read, for staleness
-	Checksum        string   `json:"checksum"` // over the whole document, see codec.go
+	IgnoredWarnings []string    `json:"ignored_warnings,omitempty"`
+	Assumptions     Assumptions `json:"bound"`    // what the plan read, for staleness
+	Checksum        string      `json:"checksum"` // over the whole document, see codec.go
 }
 
 // Cluster is the cluster that the plan was made from.
@@ -121,16 +121,16 @@ type Takeover struct {
 	MostLeadersAfter  int            `json:"most_leaders_after"`
 	MostLeadersBefore int            `json:"most_leaders_before"`
 	WorstBroker       state.BrokerID `json:"worst_broker"`        // whose failure leaves another with MostLeadersAfter
-	BrokerLoss        *Loss          `json:"broker_loss"`         // the worst loss of a broker, once the plan is applied
-	RackLoss          *Loss          `json:"rack_loss,omitempty"` // the same for racks; nil with fewer than two
-	SiteLoss          *Loss          `json:"site_loss,omitempty"` // the same for sites; nil with fewer than two
+	BrokerLoss        *FailureImpact `json:"broker_loss"`         // the worst loss of a broker, once the plan is applied
+	RackLoss          *FailureImpact `json:"rack_loss,omitempty"` // the same for racks; nil with fewer than two
+	SiteLoss          *FailureImpact `json:"site_loss,omitempty"` // the same for sites; nil with fewer than two
 	// TrafficBefore and TrafficAfter are the busiest senders after a failure; nil if a rate is unknown.
 	TrafficBefore *state.Failover `json:"traffic_before,omitempty"`
 	TrafficAfter  *state.Failover `json:"traffic_after,omitempty"`
 }
 
-// Loss is the damage if one broker, rack or site fails.
-type Loss struct {
+// FailureImpact is the damage if one broker, rack or site fails.
+type FailureImpact struct {
 	Broker      *state.BrokerID `json:"broker,omitempty"`
 	Rack        string          `json:"rack,omitempty"`
 	Site        string          `json:"site,omitempty"`
@@ -150,18 +150,18 @@ type Estimate struct {
 	UnknownSizes     int             `json:"unknown_sizes,omitempty"`          // partitions that are copied and whose sizes are not known
 }
 
-// Bound is the state of the cluster that the plan assumes, but that its changes do not show.
+// Assumptions is the state of the cluster that the plan assumes, but that its changes do not show.
 // Stale compares it with the live cluster.
-type Bound struct {
-	Brokers []BoundBroker `json:"brokers"`
+type Assumptions struct {
+	Brokers []AssumedBroker `json:"brokers"`
 	// Overrides has the configs of each changed topic, by topic and key. It lacks the keys of
 	// topicconfig.IsForeignKey, and topics whose configs were unreadable.
 	Overrides map[string]map[string]string `json:"overrides"`
 	Ignored   map[string][]string          `json:"ignored,omitempty"` // ignore_config, by topic
 }
 
-// BoundBroker is a registered broker with its rack.
-type BoundBroker struct {
+// AssumedBroker is a registered broker with its rack.
+type AssumedBroker struct {
 	ID   state.BrokerID `json:"id"`
 	Rack string         `json:"rack,omitempty"`
 }

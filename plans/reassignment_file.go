@@ -149,9 +149,9 @@ const topicHeader = `topic %q {
     pin = {
 `
 
-// Pins writes the document as HCL topic blocks that pin each partition to its
+// WritePins writes the document as HCL topic blocks that pin each partition to its
 // replicas. The caller must check the topic names: they are not escaped for HCL.
-func (d ReassignmentFile) Pins(w io.Writer) error {
+func (d ReassignmentFile) WritePins(w io.Writer) error {
 	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b ReassignedPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

@@ -99,7 +99,7 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 // checkConfigs accepts each override as it is before the change, or after it. That includes
 // the overrides that the plan keeps, but not those of other tools.
 func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
-	before, wasReadable := s.plan.Bound.Overrides[c.Topic]
+	before, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
 	if c.Action == Update && (!wasReadable || t.Config == nil) {
 		if len(c.Config) > 0 {
 			s.compare(subject, "readable configs", "unreadable ones")
@@ -110,7 +110,7 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	live := t.Overrides()
 	managed := maps.Clone(live)
 	maps.DeleteFunc(managed, func(key, _ string) bool {
-		return c.Action != Update || topicconfig.IsForeignKey(key, s.plan.Bound.Ignored[c.Topic])
+		return c.Action != Update || topicconfig.IsForeignKey(key, s.plan.Assumptions.Ignored[c.Topic])
 	})
 	for _, key := range keysOf(before, after, managed) {
 		switch {
@@ -169,7 +169,7 @@ func (s *staleCheck) checkBrokers() {
 	const unregistered = "not registered"
 	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }
 	planned := map[state.BrokerID]bool{}
-	for _, b := range s.plan.Bound.Brokers {
+	for _, b := range s.plan.Assumptions.Brokers {
 		planned[b.ID] = true
 		subject := BrokerAddress(b.ID).Words()
 		now := s.live.Broker(b.ID)

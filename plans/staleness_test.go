@@ -8,21 +8,21 @@ import (
 
 func TestWhichBrokersMakeAPlanStale(t *testing.T) {
 	for name, c := range map[string]struct {
-		planned BoundBroker
+		planned AssumedBroker
 		live    []state.Broker
 		want    string
 	}{
-		"the same":                {BoundBroker{1, "a"}, []state.Broker{{ID: 1, Rack: "a", Alive: true}}, ""},
-		"lost its rack":           {BoundBroker{1, "a"}, []state.Broker{{ID: 1, Alive: true}}, "broker 1"},
-		"down, without a rack":    {BoundBroker{1, "a"}, []state.Broker{{ID: 1}}, ""},
-		"down, in another rack":   {BoundBroker{1, "a"}, []state.Broker{{ID: 1, Rack: "b"}}, "broker 1"},
-		"down, rack was unknown":  {BoundBroker{1, ""}, []state.Broker{{ID: 1, Rack: "b"}}, ""},
-		"unlisted, with replicas": {BoundBroker{2, "a"}, nil, ""},
-		"unregistered":            {BoundBroker{1, "a"}, nil, "not registered"},
+		"the same":                {AssumedBroker{1, "a"}, []state.Broker{{ID: 1, Rack: "a", Alive: true}}, ""},
+		"lost its rack":           {AssumedBroker{1, "a"}, []state.Broker{{ID: 1, Alive: true}}, "broker 1"},
+		"down, without a rack":    {AssumedBroker{1, "a"}, []state.Broker{{ID: 1}}, ""},
+		"down, in another rack":   {AssumedBroker{1, "a"}, []state.Broker{{ID: 1, Rack: "b"}}, "broker 1"},
+		"down, rack was unknown":  {AssumedBroker{1, ""}, []state.Broker{{ID: 1, Rack: "b"}}, ""},
+		"unlisted, with replicas": {AssumedBroker{2, "a"}, nil, ""},
+		"unregistered":            {AssumedBroker{1, "a"}, nil, "not registered"},
 	} {
 		p := planOf(Create, Change{})
 		p.Changes = append(p.Changes, Change{Topic: "b", Action: Update}) // places nothing
-		p.Bound.Brokers = []BoundBroker{c.planned}
+		p.Assumptions.Brokers = []AssumedBroker{c.planned}
 		b := state.Topic{Name: "b", Partitions: []state.Partition{{Replicas: brokers(2)}}}
 		wantOnly(t, name, Stale(p, &state.Snapshot{Brokers: c.live, Topics: []state.Topic{b}}), c.want)
 	}
@@ -40,8 +40,8 @@ func TestWhichOverridesMakeAPlanStale(t *testing.T) {
 		s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: overrides(live)}}}
 		change := Change{Config: retention("1", "2", "")}
 		update := planOf(Update, change)
-		update.Bound.Overrides = map[string]map[string]string{"a": parseConfigs("segment.ms=9")}
-		update.Bound.Ignored = map[string][]string{"a": {"ignored"}}
+		update.Assumptions.Overrides = map[string]map[string]string{"a": parseConfigs("segment.ms=9")}
+		update.Assumptions.Ignored = map[string][]string{"a": {"ignored"}}
 		wantOnly(t, live, Stale(update, s), want.update)
 		wantOnly(t, live+", of a new topic", Stale(planOf(Create, change), s), want.creation)
 	}
@@ -111,7 +111,7 @@ func TestAResetNeedsReadableConfigs(t *testing.T) {
 		"unreadable before":  {nil, overrides(""), "unreadable"},
 	} {
 		p := planOf(Update, Change{Config: []ConfigChange{{Name: state.RetentionMs, After: new("2"), AfterSource: state.SourceCluster}}})
-		p.Bound.Overrides = c.read
+		p.Assumptions.Overrides = c.read
 		wantOnly(t, name, Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: c.live}}}), c.want)
 	}
 }

@@ -151,8 +151,8 @@ func (c *ValueChange) edits(yield func(Edit) bool) bool {
 	return true
 }
 
-// decision returns a copy of the change without the fields that only inform a reader.
-func (c ValueChange) decision() ValueChange {
+// withoutExplanations returns a copy of the change without the fields that only inform a reader.
+func (c ValueChange) withoutExplanations() ValueChange {
 	c.Source = diag.Source{}
 	c.Values = lists.Map(c.Values, func(v ValueEdit) ValueEdit {
 		v.Topics = nil
@@ -180,10 +180,10 @@ func checkValues(changes []ValueChange) error {
 	return nil
 }
 
-// values adds a step for each entity. A default that topics inherit comes after the steps that change which
+// addValues adds a step for each entity. A default that topics inherit comes after the steps that change which
 // topics those are, and it needs the overrides that keep a topic from inheriting it. A min ISR also comes
 // after the moves, which were planned for the old one.
-func (o *order) values(changes []ValueChange) {
+func (o *stepBuilder) addValues(changes []ValueChange) {
 	ofTopics := o.steps
 	for i := range changes {
 		c := &changes[i]

@@ -80,7 +80,7 @@ func (r *Apply) checkDeclared() error {
 	p := r.Plan
 	if r.source == saved {
 		name = "The plan "
-		p = &plans.Plan{Bound: p.Bound, Values: lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })}
+		p = &plans.Plan{Assumptions: p.Assumptions, Values: lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })}
 		for _, c := range r.Plan.Changes {
 			if c.Action == plans.Delete || c.LosesData() {
 				p.Changes = append(p.Changes, c)

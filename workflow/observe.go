@@ -197,7 +197,7 @@ func raisesRetention(d *config.Desired, snap *state.Snapshot) bool {
 	for i := range d.Topics {
 		live := snap.Topic(d.Topics[i].Name)
 		for _, key := range []string{state.RetentionMs, state.RetentionBytes, state.LocalRetentionMs, state.LocalRetentionBytes} {
-			if value, isDeclared := d.Topics[i].Config[key]; isDeclared && live != nil && plans.Limit(value) > plans.Limit(live.Config[key].Value) {
+			if value, isDeclared := d.Topics[i].Config[key]; isDeclared && live != nil && plans.ParseLimit(value) > plans.ParseLimit(live.Config[key].Value) {
 				return true
 			}
 		}

@@ -66,7 +66,7 @@ func (k *ChangeACLs) Precondition() (err error) {
 	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
 		return cmp.Or(k.session.StopReason(), err)
 	}
-	if code, summary, advice := plans.NoACLs(live.Access); code != "" {
+	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
 		return &session.Refusal{Code: code, Summary: summary, Next: "Nothing was written. " + advice}
 	}
 	reasons := lists.Map(plans.Lockouts(k.job.Plan, &live), func(l plans.Lockout) string { return l.Why })

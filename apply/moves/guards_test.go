@@ -109,7 +109,7 @@ func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
 		"failed":              {status: step.Failed},
 	} {
 		f := NewFixture(t, "1")
-		f.MinISRHolds["orders"] = &plans.MinISRHold{Value: 1, Before: 2}
+		f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 1, Before: 2}
 		k, m := planMove(f, "1", "2")
 		k.writes.prepare(k.moves)
 		m.Status = c.status

@@ -102,7 +102,7 @@ func TestTwoMovesDoNotGetTheSameSpace(t *testing.T) {
 
 func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	f := NewFixture(t, "1")
-	f.MinISRHolds["orders"] = &plans.MinISRHold{Value: 1, Before: 2}
+	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 1, Before: 2}
 	k, m := planMove(f, "1", "2")
 	k.space.refresh()
 	Expect(t, "the hold before its turn", WantedBy(k, OrdersMinISR), "restore")
@@ -291,7 +291,7 @@ func TestMovesNeedTheRightsForTheirTemporarySettings(t *testing.T) {
 	}
 	expectRights(f.kind, alter)
 	expectRights(dirs, alter)
-	f.MinISRHolds["orders"] = &plans.MinISRHold{}
+	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{}
 	expectRights(f.kind, alter, ofTopic)
 	clear(f.MinISRHolds)
 	f.Limits.Throttle.BytesPerSecond = 1

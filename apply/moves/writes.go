@@ -17,7 +17,7 @@ import (
 )
 
 // writeGuard keeps a move from stopping the producers of its partition. It holds the min ISR
-// of the topics for which the plan says so (see plans.MinISRHold). And right before any move,
+// of the topics for which the plan says so (see plans.TemporaryMinISR). And right before any move,
 // it asks the leader for the min ISR that it really uses.
 type writeGuard struct {
 	session  *session.Session

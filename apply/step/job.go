@@ -12,11 +12,11 @@ import (
 // the run.
 type Job struct {
 	Plan          *plans.Plan
-	Limits        config.Apply                 // the plan's, unless flags or -resume replace them
-	ThrottleGiven bool                         // by a flag, so it also holds for the moves of earlier runs
-	Changes       map[string]*plans.Change     // by topic
-	MinISRHolds   map[string]*plans.MinISRHold // by topic: those that the live cluster needs
-	Initial       *session.View                // the whole cluster before the first write, with configs and sizes
+	Limits        config.Apply                      // the plan's, unless flags or -resume replace them
+	ThrottleGiven bool                              // by a flag, so it also holds for the moves of earlier runs
+	Changes       map[string]*plans.Change          // by topic
+	MinISRHolds   map[string]*plans.TemporaryMinISR // by topic: those that the live cluster needs
+	Initial       *session.View                     // the whole cluster before the first write, with configs and sizes
 }
 
 // NewJob returns the job of a plan in the session's view of the cluster. A throttle in bytes per
@@ -27,7 +27,7 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 		Limits:        plan.Apply,
 		ThrottleGiven: throttle != nil,
 		Changes:       map[string]*plans.Change{},
-		MinISRHolds:   map[string]*plans.MinISRHold{},
+		MinISRHolds:   map[string]*plans.TemporaryMinISR{},
 		Initial:       session.NewView(temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings()), s.View.At),
 	}
 	if j.ThrottleGiven {
@@ -37,7 +37,7 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
 		j.Changes[c.Topic] = c
-		if h := plans.MinISRHoldFor(c, j.Initial.Snapshot, minISR[c.Topic]); h != nil {
+		if h := plans.TemporaryMinISRFor(c, j.Initial.Snapshot, minISR[c.Topic]); h != nil {
 			j.MinISRHolds[c.Topic] = h
 		}
 	}

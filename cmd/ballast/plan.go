@@ -131,9 +131,9 @@ func nextAfterSaving(ws *workflow.Workspace, p *plans.Plan, file string) string 
 		return "It has errors and cannot be applied. To see it again: " + phrase.ShellLine("ballast", "show", file)
 	case p.Empty():
 		return "To see it again: " + phrase.ShellLine("ballast", "show", file)
-	case len(plans.Unconfirmed(p)) > 0:
+	case len(plans.ChangesWithoutConsent(p)) > 0:
 		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
-	case len(plans.UnconfirmedValues(p)) > 0:
+	case len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return "It deletes records, which apply refuses until the block of the default sets allow_data_loss = true."
 	}
 	return "To apply exactly this plan: " + ws.SuggestApplyOf(file)

@@ -69,7 +69,7 @@ func printPins(c *cli.Context, file string) error {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: pins cannot keep log_dirs. ballast chooses the log dir of each copy by free space.")
 	}
 	var b bytes.Buffer
-	if err := d.Pins(&b); err != nil {
+	if err := d.WritePins(&b); err != nil {
 		return err
 	}
 	out, _ := hclfile.Format("pins.hcl", b.Bytes())

@@ -49,7 +49,7 @@ type Report struct {
 
 	Failover *state.Failover `json:"failover,omitempty"` // nil if traffic is unknown
 	// SiteLosses has the damage if each site fails. It counts only the topics and configs that were read.
-	SiteLosses []plans.Loss `json:"site_losses,omitempty"`
+	SiteLosses []plans.FailureImpact `json:"site_losses,omitempty"`
 
 	Progress *Progress       `json:"progress,omitempty"` // set if an apply is unfinished
 	Largest  []PartitionLoad `json:"largest_partitions"`

@@ -80,7 +80,7 @@ func planSiteTable(p *plans.Plan) []layout.TitledTable {
 	return siteTable("If the worst site fails after this plan", *p.Takeover.SiteLoss)
 }
 
-func siteTable(title string, losses ...plans.Loss) []layout.TitledTable {
+func siteTable(title string, losses ...plans.FailureImpact) []layout.TitledTable {
 	if len(losses) == 0 {
 		return nil
 	}
