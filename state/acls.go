@@ -8,18 +8,23 @@ import (
 	"strings"
 )
 
-// Access is what a cluster's authorizer allows.
+// Access describes the access control of a cluster: its ACLs, and the facts that are needed to
+// judge a change of them.
 type Access struct {
-	Authorizer bool   `json:"authorizer"`           // false: the cluster cannot have ACLs
-	Unreadable string `json:"unreadable,omitempty"` // why the ACLs are unknown; "" if they are known
-	// Reader has the principals that the credentials of the reading client usually map to.
-	// Kafka has no request that reports it.
+	// Authorizer is false if the cluster has no authorizer, and therefore cannot have ACLs.
+	Authorizer bool `json:"authorizer"`
+	// Unreadable says why the ACLs could not be read. It is "" if they are known.
+	Unreadable string `json:"unreadable,omitempty"`
+	// Reader lists the principals that the credentials of the reading client usually map to. They
+	// are a guess, because Kafka has no request that reports a client's principal.
 	Reader []string `json:"reader,omitempty"`
-	Groups []string `json:"groups,omitempty"` // consumer groups that exist, as far as known
-	ACLs   []ACL    `json:"acls,omitempty"`   // sorted by ACL.Compare
+	// Groups lists the consumer groups that are known to exist.
+	Groups []string `json:"groups,omitempty"`
+	// ACLs is sorted by ACL.Compare.
+	ACLs []ACL `json:"acls,omitempty"`
 }
 
-// ACLs returns the ACLs that are known. See Access for whether these are all.
+// ACLs returns the ACLs that are known. Snapshot.Access says whether the list is complete.
 func (s *Snapshot) ACLs() []ACL {
 	if s.Access == nil {
 		return nil
@@ -29,17 +34,21 @@ func (s *Snapshot) ACLs() []ACL {
 
 // ACL is one rule of Kafka's authorizer.
 type ACL struct {
-	Principal string `json:"principal"` // such as "User:app", or AnyUser
+	// Principal is a name such as "User:app", or AnyUser.
+	Principal string `json:"principal"`
 	Resource
 	Operation Operation `json:"operation"`
-	Host      string    `json:"host"` // the client's address, or Wildcard
-	Deny      bool      `json:"deny,omitempty"`
+	// Host is the address of the client, or Wildcard.
+	Host string `json:"host"`
+	Deny bool   `json:"deny,omitempty"`
 }
 
-// Resource is a name, or all names with a prefix (KIP-290).
+// Resource is what an ACL applies to: one topic, group or other resource by its name, or all
+// resources whose names have a prefix (KIP-290). The name Wildcard matches all resources of the
+// kind.
 type Resource struct {
 	Kind     ResourceKind `json:"resource"`
-	Name     string       `json:"name"` // can be Wildcard
+	Name     string       `json:"name"`
 	Prefixed bool         `json:"prefixed,omitempty"`
 }
 
@@ -68,7 +77,8 @@ const (
 // WholeCluster is the resource of operations on the cluster itself.
 var WholeCluster = Resource{Kind: OnCluster, Name: "kafka-cluster"}
 
-// Prefix returns how all names of the resource begin. It returns false for a single name.
+// Prefix returns the prefix of all names that the resource matches, which is "" for Wildcard. If
+// the resource matches a single name, Prefix returns that name and false.
 func (r Resource) Prefix() (string, bool) {
 	if r.Name == Wildcard && !r.Prefixed {
 		return "", true
@@ -76,7 +86,7 @@ func (r Resource) Prefix() (string, bool) {
 	return r.Name, r.Prefixed
 }
 
-// Covers reports whether every name of another resource is one of this resource.
+// Covers reports whether r matches every name that other matches.
 func (r Resource) Covers(other Resource) bool {
 	prefix, isPrefix := r.Prefix()
 	otherPrefix, _ := other.Prefix()
@@ -93,7 +103,7 @@ func (a ACL) Overlaps(b ACL) bool {
 	return samePrincipal && (a.Covers(b.Resource) || b.Covers(a.Resource)) && (includes(a, b) || includes(b, a))
 }
 
-// Glob returns the name, followed by * if it is a prefix.
+// Glob returns the resource's name, followed by * if the name is a prefix.
 func (r Resource) Glob() string {
 	if r.Prefixed {
 		return r.Name + "*"
@@ -101,7 +111,8 @@ func (r Resource) Glob() string {
 	return r.Name
 }
 
-// Words returns the resource for a sentence: `topic "orders.*"`. No two resources have the same words.
+// Words describes the resource for use in a message, such as `topic "orders.*"`. No two resources
+// have the same description.
 func (r Resource) Words() string {
 	if r == WholeCluster {
 		return "the cluster"
@@ -125,10 +136,11 @@ func (a ACL) String() string {
 	return text
 }
 
-// ResourceNameIn returns the Glob of the resource in the String of an ACL, or "" for the cluster.
+// ResourceNameIn extracts the resource's name from a text that ACL.String returned. The name is in
+// the form of Resource.Glob. It is "" for a rule on the cluster.
 func ResourceNameIn(rule string) string {
 	quoted, _ := strconv.QuotedPrefix(rule[max(0, strings.IndexByte(rule, '"')):])
-	name, _ := strconv.Unquote(quoted) // it is "" after an error
+	name, _ := strconv.Unquote(quoted) // A rule without a quoted name gives "".
 	return name
 }
 
@@ -156,12 +168,13 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-// SortedACLs returns the ACLs of some lists in order, each once.
+// SortedACLs merges lists of ACLs into one sorted list without duplicates.
 func SortedACLs(lists ...[]ACL) []ACL {
 	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(lists...)), ACL.Compare))
 }
 
-// ACLsWithout returns the ACLs of a list that are not in a sorted one, or nil.
+// ACLsWithout returns the ACLs of list that are not in sorted, or nil if there are none. The second
+// argument must be sorted by ACL.Compare.
 func ACLsWithout(list, sorted []ACL) []ACL {
 	var left []ACL
 	for _, acl := range list {
@@ -172,7 +185,8 @@ func ACLsWithout(list, sorted []ACL) []ACL {
 	return left
 }
 
-// impliedBy has the operations that also allow another one (Kafka's class StandardAuthorizerData).
+// impliedBy maps an operation to the other operations that imply it. For example, a principal that
+// can read a topic can also describe it (Kafka's class StandardAuthorizerData).
 var impliedBy = map[Operation][]Operation{
 	OpDescribe:        {OpRead, OpWrite, OpDelete, OpAlter},
 	OpDescribeConfigs: {OpAlterConfigs},
@@ -196,9 +210,10 @@ func (a *Access) Admins() []string {
 	return slices.Compact(admins)
 }
 
-// OwnPrincipals returns the principals that ballast can have when it changes ACLs. These are
-// the Reader's. If no ACL makes the Reader an admin, the brokers may map its name differently,
-// or apply may use other credentials, so all Admins count, too.
+// OwnPrincipals returns the principals that ballast may be running as when it changes ACLs.
+// Normally these are the principals in Reader. If no ACL makes one of them an admin, the brokers
+// may map the name differently, or apply may use other credentials. In that case the result also
+// includes all Admins.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil

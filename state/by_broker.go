@@ -1,13 +1,14 @@
 package state
 
-// ByBroker is a map by broker id for millions of lookups: the usual, small ids are indexes of a
-// slice. Its zero value is empty.
+// ByBroker is a map from broker ids to values, for code that makes millions of lookups. It is
+// faster than a Go map, because it keeps small ids, which are the usual ones, as indexes of a
+// slice. The zero value is an empty map.
 type ByBroker[T any] struct {
 	small []T
 	other map[BrokerID]T
 }
 
-// maxSmallID bounds the length of ByBroker.small.
+// maxSmallID is the largest id that ByBroker keeps in its slice.
 const maxSmallID = 1 << 14
 
 // Get returns the value of a broker, or the zero value.

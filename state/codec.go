@@ -19,14 +19,16 @@ import (
 	"ballast/internal/lists"
 )
 
+// This file reads and writes snapshots as JSON files. document.go has the types of the JSON format.
+
 // Format and Version are in the header of each snapshot document.
 const (
 	Format  = "ballast-snapshot"
 	Version = 1
 )
 
-// Encode writes a snapshot document: the same bytes for the same cluster, with
-// each broker and partition on a line of its own. It normalizes the snapshot first.
+// Encode normalizes a snapshot and writes it as a JSON document. The same snapshot always gives the
+// same bytes, and each broker and partition is on a line of its own.
 func Encode(w io.Writer, s *Snapshot) error {
 	if err := s.Normalize(); err != nil {
 		return fmt.Errorf("cannot write the snapshot: %w", err)
@@ -85,14 +87,14 @@ func ReadFile(path string) (*Snapshot, []string, error) {
 	return Decode(f, path)
 }
 
-// Decode reads a snapshot document and normalizes the snapshot. Name is the
-// document's name in errors and warnings, usually its file. An unknown field only
-// causes a warning, since a newer version may have written it.
+// Decode reads a snapshot document, and returns the normalized snapshot and any warnings. Errors
+// and warnings call the document by name, which is usually its path. An unknown field only causes a
+// warning, since a newer version of ballast may have written it.
 func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	var text bytes.Buffer
 	if f, ok := r.(*os.File); ok {
 		if info, err := f.Stat(); err == nil {
-			text.Grow(int(info.Size()) + bytes.MinRead) // otherwise it grows in many steps
+			text.Grow(int(info.Size()) + bytes.MinRead) // This saves copying a large buffer many times.
 		}
 	}
 	if _, err := text.ReadFrom(r); err != nil {
@@ -124,7 +126,8 @@ func decode(text []byte) (*Snapshot, []string, error) {
 	return s, warnings, nil
 }
 
-// unmarshal parses a document. Its topics are nearly all of it, so all processors share them.
+// unmarshal parses a document. The topics make up nearly all of a document, so a first pass only
+// notes where each topic is, and a second pass parses the topics in parallel.
 func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 	var doc snapshotDocument[span]
 	if err := jsonv2.Unmarshal(text, &doc, options); err != nil {
@@ -143,7 +146,7 @@ func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 	return s, s.Normalize()
 }
 
-// span is the place of a JSON value in a document, in bytes.
+// span is the position of a JSON value in a document, as byte offsets.
 type span struct{ start, end int64 }
 
 // UnmarshalJSONFrom checks the syntax of the next value, and notes where it is.
@@ -154,7 +157,7 @@ func (s *span) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return err
 }
 
-// topicDocuments keeps the memory of lists of partitions for the next topic.
+// topicDocuments is a pool that lets each topic reuse the partition list of an earlier one.
 var topicDocuments = sync.Pool{New: func() any { return &topicDocument{} }}
 
 func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error) {
@@ -182,8 +185,8 @@ func checkHeader(format string, version int) error {
 	return nil
 }
 
-// explain returns a JSON error with its line. Documents of another format or
-// version are named as such, since they have other fields.
+// explain turns a JSON error into a message with a line number. If the document has another format
+// or version, explain reports that instead, because it is the likely cause of the error.
 func explain(text []byte, err error) error {
 	var header struct {
 		Format  string

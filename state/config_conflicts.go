@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// This file has Kafka's rules for combinations of topic configs. With them, ballast can report a
+// conflict before a broker refuses the change.
+
 // The topic configs that decide which records a topic keeps, and where.
 const (
 	CleanupPolicy       = "cleanup.policy"
@@ -37,25 +40,26 @@ func IsRetentionKey(key string) bool {
 		RemoteStorage, RemoteCopyDisable, RemoteCopyLagMs, RemoteCopyLagBytes, RemoteDelete:
 		return true
 	}
-	return strings.Contains(key, "retention") // vendors have their own, such as retention.local.target.ms
+	// Vendors have retention configs of their own, such as retention.local.target.ms.
+	return strings.Contains(key, "retention")
 }
 
-// ConfigLookup returns the effective value of a topic's config, or false if it is unknown.
+// ConfigLookup returns the effective value of one topic's config, or false if it is unknown.
 type ConfigLookup func(key string) (value string, known bool)
 
-// Is reports whether a boolean config is known to have a value.
+// Is reports whether a boolean config is known to have the value want.
 func (lookup ConfigLookup) Is(key string, want bool) bool {
 	value, known := lookup(key)
 	return known && strings.EqualFold(strings.TrimSpace(value), strconv.FormatBool(want))
 }
 
-// Has reports whether a list is known to have an item.
+// Has reports whether a list config, such as cleanup.policy, is known to contain an item.
 func (lookup ConfigLookup) Has(key, item string) bool {
 	value, known := lookup(key)
 	return known && slices.ContainsFunc(strings.Split(value, ","), func(s string) bool { return strings.TrimSpace(s) == item })
 }
 
-// MayHave reports whether a list has an item or is unknown.
+// MayHave reports whether a list config contains an item or is unknown.
 func (lookup ConfigLookup) MayHave(key, item string) bool {
 	_, known := lookup(key)
 	return !known || lookup.Has(key, item)
@@ -70,14 +74,17 @@ func (lookup ConfigLookup) Number(key string) (int64, bool) {
 
 // ConfigConflict is a combination of topic configs that Kafka refuses.
 type ConfigConflict struct {
-	Key     string // the config to look at first
-	Problem string // one line
-	Advice  string // sentences that end with what to do
+	// Key is the config that the user should look at first.
+	Key string
+	// Problem states the conflict in one line.
+	Problem string
+	// Advice explains the conflict in whole sentences, and ends with what to do.
+	Advice string
 }
 
-// ConfigConflicts returns why Kafka refuses a topic's configs, each of which is valid alone
-// (LogConfig.validateTopicLogConfigValues). wasTiered means that the topic has used tiered
-// storage so far. Unknown values cause no conflict.
+// ConfigConflicts returns the reasons why Kafka would refuse a combination of topic configs that
+// are each valid alone (LogConfig.validateTopicLogConfigValues). wasTiered says whether the topic
+// uses tiered storage before the change. Unknown values cause no conflict.
 func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 	var out []ConfigConflict
 	minLag, minKnown := configs.Number(MinCompactionLag)
@@ -114,14 +121,15 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 		copyLagConflicts(configs, RemoteCopyLagBytes, LocalRetentionBytes, RetentionBytes))
 }
 
-// The special values of a retention.
+// Retention configs have these special values.
 const (
-	unlimited   = -1
-	sameAsTotal = -2 // a local retention with this value follows the total one
+	unlimited = -1
+	// sameAsTotal makes a local retention equal to the topic's total retention.
+	sameAsTotal = -2
 )
 
-// copyLagConflicts compares how late a segment is copied to tiered storage with how long brokers
-// keep it (since Kafka 4.4).
+// copyLagConflicts checks that a segment is copied to tiered storage before the brokers delete it
+// from their disks. Kafka has this rule since 4.4.
 func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) []ConfigConflict {
 	limitKey := localKey
 	if local, known := configs.Number(localKey); known && local == sameAsTotal {
@@ -139,7 +147,8 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 	}}
 }
 
-// localRetentionConflicts compares what a tiered topic keeps on brokers with what it keeps in all.
+// localRetentionConflicts checks the local retention of a tiered topic against its total retention.
+// The local one must not be larger. If copying to tiered storage is off, both must be equal.
 func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []ConfigConflict {
 	local, localKnown := configs.Number(localKey)
 	total, totalKnown := configs.Number(totalKey)

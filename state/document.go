@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// The types below are a snapshot as JSON, as in docs/snapshot.schema.json.
-// Pointers distinguish a missing value from 0 or false.
+// This file has the JSON format of a snapshot, which docs/snapshot.schema.json describes, and the
+// conversions from and to Snapshot. Pointers distinguish a missing value from 0 or false.
 
-// snapshotDocument is written with whole topics, and read with only their places in the text.
+// snapshotDocument is a Snapshot in JSON. T is topicDocument for writing. For reading it is span,
+// so that the topics can be parsed later, in parallel.
 type snapshotDocument[T topicDocument | span] struct {
 	Format          string               `json:"format"`
 	Version         int                  `json:"version"`
@@ -153,7 +154,7 @@ func (p *Partition) document() partitionDocument {
 	}
 }
 
-// NotNil returns a list as documents have it: [] in JSON, never null.
+// NotNil returns the list, or an empty list if it is nil, so that JSON shows [] instead of null.
 func NotNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}

@@ -6,24 +6,32 @@ import (
 	"slices"
 )
 
-// Failover is the busiest broker after the worst failure of each kind.
+// This file predicts how the load of the brokers changes when a broker, a rack or a site fails and
+// the remaining brokers take over its leaders.
+
+// Failover names the busiest remaining broker after the worst failure of one broker, of one rack
+// and of one site.
 type Failover struct {
 	Broker *Peak `json:"broker_loss"`
-	Rack   *Peak `json:"rack_loss,omitempty"` // nil unless live brokers are in two racks or more
-	Site   *Peak `json:"site_loss,omitempty"` // the same for sites
+	// Rack is nil unless the live brokers are in at least two racks.
+	Rack *Peak `json:"rack_loss,omitempty"`
+	// Site is nil unless the live brokers are in at least two sites.
+	Site *Peak `json:"site_loss,omitempty"`
 }
 
-// Peak is the broker that sends most after a failure.
+// Peak is the broker that sends the most bytes after the brokers in Failed have failed.
 type Peak struct {
 	Failed     []BrokerID `json:"failed"`
 	FailedRack string     `json:"failed_rack,omitempty"`
 	FailedSite string     `json:"failed_site,omitempty"`
 	Broker     BrokerID   `json:"broker"`
-	NetworkOut int64      `json:"network_out_bytes_per_second"` // bytes per second to consumers and followers
+	// NetworkOut is the bytes per second that the broker sends to consumers and followers.
+	NetworkOut int64 `json:"network_out_bytes_per_second"`
 }
 
-// MaxUnmeasuredPercent is how many partitions can lack a measure that is still used. They count as
-// idle: a topic that is newer than the measurement must not make it worthless.
+// MaxUnmeasuredPercent is the largest share of partitions that can be missing from a measurement
+// that ballast still uses. The missing partitions count as idle. Without this tolerance, one topic
+// created after the measurement would make all of it unusable.
 const MaxUnmeasuredPercent = 5
 
 // hasEnoughRates reports whether the traffic of nearly all partitions with a leader is known.
@@ -37,9 +45,10 @@ func (s *Snapshot) hasEnoughRates() bool {
 	return slices.ContainsFunc(s.Topics, Topic.HasRates) && unmeasured*100 <= all*MaxUnmeasuredPercent
 }
 
-// Failover returns the worst failures if the partitions of s are placed as in layout, which can be s
-// itself. siteOf returns the site of a rack, or "". The result is nil if too many rates are unknown, or
-// fewer than two brokers are alive.
+// Failover returns the worst failures of the cluster. It takes the brokers and the rates from s,
+// and the placement of the partitions from layout, which can be s itself. siteOf returns the site
+// of a rack, or "". The result is nil if too many rates are unknown, or if fewer than two brokers
+// are alive.
 func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *Failover {
 	if !s.hasEnoughRates() {
 		return nil
@@ -61,8 +70,9 @@ func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *
 	return out
 }
 
-// worstGroup returns the highest peak after the loss of one rack or site, and its name. nameOf returns
-// that of a broker, or "". The peak is nil with fewer than two names.
+// worstGroup groups the brokers into racks or sites, and returns the highest peak after the loss of
+// one group, with that group's name. nameOf returns the name of a broker's group, or "" if it has
+// none. The peak is nil if there are fewer than two groups.
 func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed string) {
 	var names []string
 	members := map[string][]BrokerID{}
@@ -84,24 +94,26 @@ func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed s
 	return worst, failed
 }
 
-// MostLeaders is like Failover, but counts partitions. It returns the most that a broker leads after
-// the failure of one other, and that one. It returns 0 and NoLeader if fewer than two brokers are alive.
+// MostLeaders returns the largest number of partitions that any broker leads after one other broker
+// fails, and the broker whose failure causes that. Unlike Failover, it needs no rates. It returns 0
+// and NoLeader if fewer than two brokers are alive.
 func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	live := newLiveBrokers(s)
 	leads := make([]int, len(live.brokers))
-	heirs := make([][]int32, len(live.brokers)) // by leader
-	for stream := range live.streams(s, layout) {
-		leader := stream.replicas[0]
+	// For each broker, successors lists who takes over each partition that the broker leads.
+	successors := make([][]int32, len(live.brokers))
+	for p := range live.streams(s, layout) {
+		leader := p.replicas[0]
 		leads[leader]++
-		if stream.electable > 1 {
-			heirs[leader] = append(heirs[leader], stream.replicas[1])
+		if p.electable > 1 {
+			successors[leader] = append(successors[leader], p.replicas[1])
 		}
 	}
 	most, failed = -1, NoLeader
 	for at, b := range live.brokers {
 		after := slices.Clone(leads)
-		for _, heir := range heirs[at] {
-			after[heir]++
+		for _, successor := range successors[at] {
+			after[successor]++
 		}
 		if after[at] = -1; slices.Max(after) > most {
 			most, failed = slices.Max(after), b.ID
@@ -133,10 +145,11 @@ func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
 	return out
 }
 
-// liveBrokers knows brokers by their index.
+// liveBrokers numbers the live brokers, so that values per broker can be kept in slices.
 type liveBrokers struct {
-	brokers  []*Broker
-	numberOf ByBroker[int32] // the index, from 1
+	brokers []*Broker
+	// numberOf holds each broker's index in brokers plus 1. It is 0 for a broker that is not alive.
+	numberOf ByBroker[int32]
 }
 
 func newLiveBrokers(s *Snapshot) *liveBrokers {
@@ -150,15 +163,19 @@ func newLiveBrokers(s *Snapshot) *liveBrokers {
 	return live
 }
 
-// stream is the traffic of one partition.
+// partitionTraffic is the traffic of one partition, with the brokers that can serve it.
 type stream struct {
+	// write and read are in bytes per second.
 	write, read int64
-	replicas    []int32 // the live ones: the leader, then those that Kafka can elect in its order, then the rest
-	electable   int     // how many of them can lead
+	// replicas has the online replicas as indexes into liveBrokers.brokers. The leader comes first.
+	// The replicas that Kafka can elect follow in the order of election, and then the rest.
+	replicas []int32
+	// electable is the number of replicas at the start of the list that can lead.
+	electable int
 }
 
-// streams yields the partitions of layout that have a leader, with the rates in measured. It
-// reuses the memory of their replicas.
+// partitions yields each partition of layout that has a leader, with its rates from measured. All
+// yielded values share one slice of replicas, so a caller must clone it to keep it.
 func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
 	return func(yield func(stream) bool) {
 		var s stream
@@ -180,8 +197,9 @@ func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
 	}
 }
 
-// addReplicas gives a stream the replicas of p, once a move in flight has ended. A follower that lagged
-// when it was measured still does: a plan must not claim the gain of its catching up.
+// addReplicas fills s.replicas with the replicas that p has after any move in flight. was is the
+// same partition at the time of the measurement. A follower that was lagging at that time counts as
+// still lagging, so that a plan gets no credit for its catching up.
 func (live *liveBrokers) addReplicas(s *stream, was, p *Partition) {
 	for _, id := range p.Target() {
 		at := live.numberOf.Get(id) - 1
@@ -202,11 +220,13 @@ func (live *liveBrokers) addReplicas(s *stream, was, p *Partition) {
 	}
 }
 
-// traffic is what the live brokers send.
+// traffic is a model of the bytes that the live brokers send.
 type traffic struct {
 	*liveBrokers
-	sends   []int64     // by broker
-	carries [][]*stream // by broker: the streams of its replicas
+	// sends has the bytes per second that each broker sends while no broker has failed.
+	sends []int64
+	// partitionsOn lists, for each broker, the partitions that have a replica on it.
+	carries [][]*stream
 }
 
 func newTraffic(measured, layout *Snapshot) *traffic {
@@ -222,11 +242,12 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 	return t
 }
 
-// rate returns what the leader sends with so many live replicas.
+// rate returns the bytes per second that the leader sends if the given number of replicas is
+// online: the reads to consumers, and the writes to each follower.
 func (s *stream) rate(replicas int) int64 { return s.read + s.write*int64(replicas-1) }
 
-// without returns by broker what it sends once some have failed. Kafka elects the first replica
-// of the list that is alive and in sync.
+// sendsWithout returns the bytes per second that each broker sends after the given brokers have
+// failed. Kafka elects the first replica of a partition that is alive and in sync.
 func (t *traffic) without(failed []BrokerID) []int64 {
 	sends := slices.Clone(t.sends)
 	down := make([]bool, len(t.brokers))
@@ -246,7 +267,8 @@ func (t *traffic) without(failed []BrokerID) []int64 {
 	return sends
 }
 
-// addTo adds the stream to what its leader sends while some brokers are down, or with -1 subtracts it.
+// addTo adds the partition's rate to the entry in sends of the broker that leads it while the
+// brokers marked in down have failed. With a sign of -1, it subtracts the rate instead.
 func (s *stream) addTo(sends []int64, down []bool, sign int64) {
 	leader, left := int32(-1), 0
 	for i, at := range s.replicas {
@@ -262,7 +284,8 @@ func (s *stream) addTo(sends []int64, down []bool, sign int64) {
 	}
 }
 
-// peakWithout returns the busiest broker once some others have failed. At least one must be left.
+// peakWithout returns the busiest broker after the given brokers have failed. At least one broker
+// must be left.
 func (t *traffic) peakWithout(failed []BrokerID) *Peak {
 	peak := &Peak{Failed: failed, NetworkOut: -1}
 	for at, rate := range t.without(failed) {

@@ -9,14 +9,14 @@ import (
 	"github.com/google/renameio/v2"
 )
 
-// ReplaceFile writes a file. The old content stays until the new one is complete
-// and on disk.
+// ReplaceFile atomically replaces a file with what encode writes. The old content stays until the
+// new content is complete and on disk.
 func ReplaceFile(path string, mode fs.FileMode, encode func(io.Writer) error) error {
 	f, err := renameio.NewPendingFile(path, renameio.WithPermissions(mode))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Cleanup() }() // does nothing after the rename
+	defer func() { _ = f.Cleanup() }() // After the rename, this does nothing.
 	if err := encode(f); err != nil {
 		return err
 	}

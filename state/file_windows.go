@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 )
 
-// ReplaceFile writes a file. The old content stays until the new one is complete
-// and on disk. Windows has no permissions like mode.
+// ReplaceFile replaces a file with what encode writes. The old content stays until the new content
+// is complete and on disk. The mode is ignored, since Windows has no such permissions.
 func ReplaceFile(path string, _ fs.FileMode, encode func(io.Writer) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // does nothing after the rename
+	defer os.Remove(f.Name()) // After the rename, this does nothing.
 	if err := errors.Join(encode(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func (s *Snapshot) MinISRs() map[string]int {
 	return out
 }
 
-// Writable reports whether a partition accepts writes with acks=all at a min ISR.
+// Writable reports whether a partition accepts writes with acks=all, given its topic's min ISR.
 func (s *Snapshot) Writable(p *Partition, minISR int) bool {
 	return p.Leader != NoLeader && len(p.ISR) >= s.RequiredISR(p, minISR)
 }
@@ -52,18 +52,20 @@ func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
 	return p != nil && p.InFlight() && slices.Equal(p.Target(), replicas)
 }
 
-// UnderMinISR reports whether too many of the partition's replicas have fallen out of sync.
-// Replicas that a move is adding do not count, so it does not say whether writes succeed.
+// UnderMinISR reports whether too many of the partition's replicas have fallen out of sync. It
+// ignores the replicas that a move is adding. To find out whether writes succeed, use
+// Snapshot.Writable, which counts them as Kafka does.
 func (p *Partition) UnderMinISR(minISR int) bool {
 	return len(p.ISR) < min(minISR, len(p.Replicas)-len(p.Adding))
 }
 
-// FirstLeaderless returns the first partition without a leader, or -1.
+// FirstLeaderless returns the id of the first partition without a leader, or -1.
 func (t *Topic) FirstLeaderless() int {
 	return slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Leader == NoLeader })
 }
 
-// IsOtherThan reports whether two topics both have an id (KIP-516), and not the same.
+// HasDifferentID reports whether both topics have an id (KIP-516) and the ids differ. For two
+// topics with the same name, this means that the topic was deleted and created again.
 func (t *Topic) IsOtherThan(other *Topic) bool {
 	return t.ID != "" && other.ID != "" && t.ID != other.ID
 }

@@ -11,9 +11,11 @@ import (
 // only effective values, so the value below an override must come from the brokers'
 // configs, or from topics without that override. It is safe for concurrent use.
 type Inheritance struct {
-	snapshot  *Snapshot
-	inherited sync.Map // *ConfigValue by key; nil: unknown
-	brokers   sync.Map // []ConfigValue by key; see brokerValues
+	snapshot *Snapshot
+	// inherited caches the results of find by key. A nil *ConfigValue means unknown.
+	inherited sync.Map
+	// brokers caches the results of findBrokerValues by key.
+	brokers sync.Map
 }
 
 // NewInheritance returns the inheritance of a snapshot, which must not change afterwards.
@@ -31,9 +33,10 @@ func (in *Inheritance) Inherited(key string) (value ConfigValue, known bool) {
 	return *v, true
 }
 
-// Effective returns the value of a key for a topic with these configs. An inherited value
-// is that of the broker that was asked, so it is unknown if another broker has its own.
-// All values of nil configs are unknown.
+// Effective returns the value of a key for a topic with the given configs. If the topic inherits
+// the value, configs shows the default of whichever broker answered the request. Such a value is
+// therefore unknown if the live brokers have different defaults. If configs is nil, every value is
+// unknown.
 func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (value string, known bool) {
 	v, shown := configs[key]
 	switch {
@@ -48,7 +51,7 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 	return v.Value, true
 }
 
-// cached returns what a cache has for a key, and computes that first if need be.
+// cached returns the cached value of a key. It computes and stores the value if it is missing.
 func cached[T any](cache *sync.Map, key string, compute func(key string) T) T {
 	value, found := cache.Load(key)
 	if !found {
@@ -57,20 +60,24 @@ func cached[T any](cache *sync.Map, key string, compute func(key string) T) T {
 	return value.(T)
 }
 
+// find collects the default for a key from the topics without an override and from the brokers. It
+// returns nil unless at least one of them shows a value and all values agree.
 func (in *Inheritance) find(key string) *ConfigValue {
 	ofBrokers := in.brokerValues(key)
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
-		// A fixed override hints at what new topics get, but must not prove that no records are deleted.
+		// An override that a hosted cluster has fixed suggests what new topics get, but does not
+		// prove it. Retention keys need proof, because they decide whether records are deleted.
 		if v, ok := in.snapshot.Topics[i].Config[key]; ok && v.Source != SourceTopic && (!v.Fixed || !IsRetentionKey(key)) {
 			seen = append(seen, v)
 			if len(ofBrokers) > 0 {
-				break // more topics would only repeat what the brokers show
+				break // More topics would only repeat what the brokers show.
 			}
 		}
 	}
 	seen = append(seen, ofBrokers...)
-	if k, ok := TopicConfigNamed(key); ok && k.Broker == "" { // brokers cannot change it
+	// A config without a broker counterpart always has Kafka's own default.
+	if k, ok := TopicConfigNamed(key); ok && k.Broker == "" {
 		seen = append(seen, ConfigValue{Value: k.Default, Source: SourceDefault})
 	}
 	if len(seen) == 0 || !allHave(seen, seen[0].Value) {
@@ -79,8 +86,8 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	return &seen[0]
 }
 
-// brokerValues returns each live broker's default for a topic config: the zero value for a
-// broker that does not show it, and no values if none does.
+// brokerValues returns each live broker's default for a topic config. A broker that does not show
+// the config has the zero value. If no broker shows it, the result is nil.
 func (in *Inheritance) brokerValues(key string) []ConfigValue {
 	return cached(&in.brokers, key, in.findBrokerValues)
 }

@@ -8,33 +8,40 @@ import (
 	"time"
 )
 
-// This file computes the mean rates of the last day from the logs. A caller finds the FirstRecords of
-// DayQueries, reads the offsets, finds those of RecentQueries, samples the logs of DaySampleQueries, and
-// calls MeasureLastDay. docs/traffic.md has the cases.
+// This file computes the mean rates of the last day from the partitions' logs, without waiting for
+// a measurement. A caller takes these steps:
+//
+// First it looks up the FirstRecords for DayQueries, and reads the current offsets into the
+// snapshot. Next it looks up the FirstRecords for RecentQueries, and takes Samples of the logs in
+// DaySampleQueries. Finally it calls MeasureLastDay. docs/traffic.md describes the cases.
 
 // Day is the period that rates cover by default.
 const Day = 24 * time.Hour
 
-// maxClockSkew is how far the clock of a producer can be ahead of ours. A later timestamp is wrong.
+// maxClockSkew is how far a producer's clock can be ahead of this machine's. A timestamp that is
+// further in the future counts as wrong.
 const maxClockSkew = 5 * time.Minute
 
 // FirstRecord is the first record of a log whose timestamp is at or after OffsetQuery.Since. At is
-// zero if the log has none.
+// zero if the log has no such record.
 type FirstRecord struct {
 	Offset int64
 	At     time.Time
 }
 
-// FirstRecords has no entry for a partition that was not looked up, or whose leader did not answer.
+// FirstRecords holds the results of a lookup by time. It has no entry for a partition that was not
+// looked up, or whose leader did not answer.
 type FirstRecords map[TopicPartition]FirstRecord
 
-// allowsTimeLookup reports whether a lookup by time is known to stay on the leader's disk. With tiered
-// storage, a broker first searches the remote segments, and no request shows when the local log begins.
+// allowsTimeLookup reports whether a lookup by time is known to read only the leader's disk. With
+// tiered storage, a broker first searches the remote segments. That cannot be avoided, because no
+// request shows at which time the local log begins.
 func (t *Topic) allowsTimeLookup() bool {
 	return t.Config != nil && !t.HasRemoteData() && !isTrue(t.Config["confluent.tier.enable"])
 }
 
-// DayQueries asks for the first record of the day before now, in each log that allows it.
+// DayQueries returns the queries for the first record of the last 24 hours, for each partition
+// whose topic allows a lookup by time.
 func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, _ *Partition, q *OffsetQuery) bool {
 		q.Since = now.Add(-Day)
@@ -42,8 +49,9 @@ func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 	})
 }
 
-// RecentQueries asks, of each log that shows less than the day, for a record in the last quarter of the
-// time that it shows. A log without one holds a batch that has ended.
+// RecentQueries returns a query for each log whose records cover only part of the last day. The
+// query looks for a record in the last quarter of the covered time. If there is none, the log was
+// written in a burst that has ended, such as a batch job.
 func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
@@ -52,14 +60,16 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	})
 }
 
-// DaySampleQueries returns the partitions whose rates need a sample.
+// DaySampleQueries returns the queries for the partitions whose rates need a sample, because the
+// timestamps and sizes of their logs are not enough.
 func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return s.dayLog(t, p, day).needsSample() })
 }
 
-// MeasureLastDay sets the rates of all partitions to their mean over the last day. If a log shows less,
-// its rates are approximate, and Partition.TrafficPeriod says what they cover. They are unknown if an
-// answer is missing. Each consumer group that keeps up counts as reading all that is written.
+// MeasureLastDay sets the rates of all partitions to their mean over the last day. day and recent
+// are the answers to DayQueries and RecentQueries. If a log covers less than a day, its rates are
+// approximate, and Partition.TrafficPeriod says how much they cover. If an answer is missing, the
+// rates are unknown. Each consumer group that keeps up counts as reading all that is written.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
 	for i := range s.Topics {
@@ -84,24 +94,35 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 type coverage int
 
 const (
-	unanswered  coverage = iota
-	wholeDay             // it also has older records
-	partOfDay            // it is younger, or retention, compaction or an application has removed records
-	noneOfDay            // it is idle, or its timestamps are far in the past
-	futureTime           // a record from the future hides the others
-	notLookedUp          // see Topic.allowsTimeLookup
+	// unanswered means that the lookup gave no usable answer.
+	unanswered coverage = iota
+	// wholeDay means that the log has all records of the day.
+	wholeDay
+	// partOfDay means that the log is younger than a day, or that retention, compaction or an
+	// application may have removed records of the day.
+	partOfDay
+	// noneOfDay means that the log is idle, or that its timestamps are far in the past.
+	noneOfDay
+	// futureTime means that the lookup found a record with a future timestamp, which hides the
+	// others.
+	futureTime
+	// notLookedUp means that the topic does not allow a lookup by time.
+	notLookedUp
 )
 
 // dayLog is all that is known of a partition's last day.
 type dayLog struct {
 	topic *Topic
 	LogReading
-	shows    coverage
-	first    FirstRecord
-	age      time.Duration // of first
-	hasEnded bool          // see Snapshot.RecentQueries
+	shows coverage
+	// first is the first record of the last day, and age is the time since its timestamp.
+	first FirstRecord
+	age   time.Duration
+	// hasEnded means that the log has no recent record; see Snapshot.RecentQueries.
+	hasEnded bool
 	sample   sample
-	growth   logGrowth // of the topic during the sample
+	// growth is how all sampled logs of the topic grew during the sample.
+	growth logGrowth
 }
 
 func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
@@ -112,10 +133,10 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At)}
 	switch {
 	case l.Latest == 0:
-		l.shows = wholeDay // nothing was ever written
+		l.shows = wholeDay // Nothing was ever written.
 	case !t.allowsTimeLookup():
 		l.shows = notLookedUp
-	case !isAnswered || first.Offset > l.Latest: // the log was truncated meanwhile
+	case !isAnswered || first.Offset > l.Latest: // The latter means that the log was truncated since.
 	case first.At.IsZero():
 		l.shows = noneOfDay
 	case l.age < -maxClockSkew:
@@ -135,14 +156,16 @@ func (l dayLog) needsSample() bool {
 	return l.shows != unanswered && l.shows != wholeDay
 }
 
-// hasRemovedRecords reports whether the size of a log is out of proportion to its offsets. Compaction
-// keeps the offsets of the records that it removes. A purge (DeleteRecords) keeps their bytes until
-// their whole segment is purged. A log counts as purged if it starts later than its retention explains.
+// hasRemovedRecords reports whether compaction or a purge has made a log's size a poor guide to the
+// size of its records. Compaction removes bytes, but keeps their offsets. A purge (DeleteRecords)
+// removes offsets, but keeps their bytes until the whole segment can be deleted. A log counts as
+// purged if it starts later than its retention explains.
 func (l dayLog) hasRemovedRecords() bool {
 	isPurged := l.Earliest > 0 && l.age.Seconds() < l.topic.retentionSeconds()/2 && !l.isAtByteLimit()
 	return l.topic.Compacted() || isPurged
 }
 
+// isAtByteLimit reports whether the log is so large that retention by size may have shortened it.
 func (l dayLog) isAtByteLimit() bool {
 	return float64(l.Size.Bytes) >= 0.9*l.topic.localLimit(RetentionBytes, LocalRetentionBytes)
 }
@@ -150,9 +173,11 @@ func (l dayLog) isAtByteLimit() bool {
 // retentionSeconds returns how long records stay on the brokers' disks, which can be infinite.
 func (t *Topic) retentionSeconds() float64 { return t.localLimit(RetentionMs, LocalRetentionMs) / 1000 }
 
-// localLimit returns a limit of the log on a broker's disk. A missing or unknown limit is infinite.
+// localLimit returns a limit on the log on a broker's disk. It reads the config localKey if the
+// topic is tiered and sets a local limit (KIP-405), and otherwise key. A missing or unknown limit
+// is infinite.
 func (t *Topic) localLimit(key, localKey string) float64 {
-	if local := t.Config[localKey].Value; t.Tiered() && local != "-2" { // KIP-405
+	if local := t.Config[localKey].Value; t.Tiered() && local != strconv.Itoa(sameAsTotal) {
 		key = localKey
 	}
 	if n, err := strconv.ParseInt(strings.TrimSpace(t.Config[key].Value), 10, 64); err == nil && n >= 0 {
@@ -163,12 +188,14 @@ func (t *Topic) localLimit(key, localKey string) float64 {
 
 // writes is what producers wrote to a partition in a period. The zero value is unknown.
 type writes struct {
-	records     int64
-	recordSize  float64 // in bytes; 0 if unknown
+	records int64
+	// recordSize is in bytes. It is 0 if it is unknown.
+	recordSize  float64
 	period      time.Duration
 	approximate bool
 }
 
+// writes estimates the writes of the last day from the best evidence that the log offers.
 func (l dayLog) writes() writes {
 	isWritten := l.sample.records() > 0
 	switch l.shows {
@@ -187,7 +214,7 @@ func (l dayLog) writes() writes {
 		}
 		return l.sampledWrites()
 	case futureTime:
-		if isWritten { // a quiet second does not prove a quiet day
+		if isWritten { // A sample without writes does not prove that the whole day had none.
 			return l.sampledWrites()
 		}
 	case unanswered:
@@ -195,7 +222,8 @@ func (l dayLog) writes() writes {
 	return writes{}
 }
 
-// partialWrites divides the records of the day that a log still has by their age.
+// partialWrites estimates the writes of a log that covers only part of the day. Normally these are
+// the records that the log still has, over the time since the first of them.
 func (l dayLog) partialWrites() writes {
 	w := writes{records: l.Latest - l.first.Offset, recordSize: l.meanRecordSize(), period: min(l.age, Day), approximate: true}
 	isWritten := l.sample.records() > 0
@@ -206,21 +234,22 @@ func (l dayLog) partialWrites() writes {
 	case l.needsSample() && !l.sample.isTaken():
 		return writes{}
 	case l.hasEnded && !isWritten:
-		w.period = Day // a batch must not count as if it went on all day
+		w.period = Day // A burst that has ended must not count as if it went on all day.
 	case l.age < time.Minute && isWritten:
 		return l.sampledWrites()
 	case l.age < time.Minute, l.age < time.Hour && l.hasRemovedRecords() && !l.topic.Compacted() && !isWritten:
-		w.period = Day // these few records say nothing about a steady rate
+		w.period = Day // So few records do not show a steady rate.
 	}
 	return w
 }
 
-// noWrites returns the period for which a log without a record of the day is known to have been idle.
+// idleWrites returns the writes of a log that has no record of the last day. Usually that is no
+// writes, over the period for which the log is known to have been idle.
 func (l dayLog) noWrites() writes {
 	switch retention := l.topic.retentionSeconds(); {
 	case l.Earliest < l.Latest:
 		return writes{period: Day}
-	case l.Size.Bytes > 0: // its last records were just purged
+	case l.Size.Bytes > 0: // Its last records were just purged, so it may not be idle.
 		return l.sampledWrites()
 	case retention < Day.Seconds():
 		return writes{period: max(time.Second, seconds(retention)), approximate: true}
@@ -228,8 +257,9 @@ func (l dayLog) noWrites() writes {
 	return writes{period: Day}
 }
 
-// localWrites divides the local part of a tiered log by its retention. That is right to a tenth if the
-// log is at this limit and has ten segments, since retention deletes whole segments.
+// localWrites estimates the writes of a tiered log as its local records over its local retention
+// time. It returns false unless that retention limits the log and the log has at least ten
+// segments. Retention deletes whole segments, so with ten of them the error is at most a tenth.
 func (l dayLog) localWrites() (writes, bool) {
 	const minSegments = 10
 	retention := l.topic.retentionSeconds()
@@ -265,8 +295,9 @@ func (p *Partition) setRates(w writes) {
 	p.markApproximate(w.approximate)
 }
 
-// groupsWithin counts the consumer groups that are at most some records behind, and have missed none.
-// With the records of a day, that includes a group that reads once a night.
+// groupsWithin counts the consumer groups that are at most the given number of records behind, and
+// have not missed a deleted record. With a day's records as the limit, it also counts a group that
+// reads once a night.
 func (o *Positions) groupsWithin(records float64) (n int64) {
 	for _, at := range o.Committed {
 		if at >= cmp.Or(o.Earliest, 1) && float64(o.Latest-at) <= records {

@@ -9,18 +9,24 @@ import (
 // that is unknown is nil.
 type Usage struct {
 	DiskPercent *float64 `json:"disk_percent,omitempty"`
-	NetworkIn   *int64   `json:"network_in_bytes_per_second,omitempty"`  // from producers and leaders
-	NetworkOut  *int64   `json:"network_out_bytes_per_second,omitempty"` // bytes per second to consumers and followers
-	Approximate bool     `json:"network_approximate,omitempty"`          // a tenth or more is of approximate rates
-	Seconds     int64    `json:"traffic_seconds,omitempty"`              // see Snapshot.TrafficPeriod
+	// NetworkIn is the bytes per second that the broker receives from producers and leaders.
+	NetworkIn *int64 `json:"network_in_bytes_per_second,omitempty"`
+	// NetworkOut is the bytes per second that the broker sends to consumers and followers.
+	NetworkOut *int64 `json:"network_out_bytes_per_second,omitempty"`
+	// Approximate means that a tenth or more of the traffic comes from approximate rates.
+	Approximate bool `json:"network_approximate,omitempty"`
+	// Seconds is the period that the rates cover; see Snapshot.TrafficPeriod.
+	Seconds int64 `json:"traffic_seconds,omitempty"`
 }
 
 // Load is what a broker has now, including the replicas that moves add or remove.
 type Load struct {
-	Replicas     int
-	Leaders      int
-	Bytes        int64 // leaves out replicas of unknown size
-	UnknownSizes int   // the number of other replicas
+	Replicas int
+	Leaders  int
+	// Bytes is the total size of the replicas whose size is known.
+	Bytes int64
+	// UnknownSizes is the number of replicas whose size is unknown.
+	UnknownSizes int
 }
 
 // Loads returns the load of each broker that has replicas.
@@ -54,16 +60,17 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	}
 }
 
-// DiskPercent returns how full the broker's working disks are together once it has added more
-// bytes to its load, to a tenth of a percent. If the broker does not report its disks, as
-// before Kafka 3.3, the load is compared with the declared capacity in bytes. If that is 0,
-// the result is nil.
+// DiskPercent returns how full the broker's working disks are together after added more bytes are
+// stored on them, to a tenth of a percent. If the broker does not report its disks, as before Kafka
+// 3.3, the load is compared with declared, the capacity in bytes from the configuration. The result
+// is nil if the capacity is unknown.
 func (b *Broker) DiskPercent(load Load, added, declared int64) *float64 {
 	used, capacity := b.DiskUse(load, declared)
 	return PercentOf(used+added, capacity)
 }
 
-// DiskUse returns the bytes behind DiskPercent. The capacity is 0 if it is unknown.
+// DiskUse returns the used bytes and the capacity from which DiskPercent is computed. The capacity
+// is 0 if it is unknown.
 func (b *Broker) DiskUse(load Load, declared int64) (used, capacity int64) {
 	used, capacity = b.reportedDiskUse()
 	if capacity == 0 && load.UnknownSizes == 0 {
@@ -82,7 +89,8 @@ func PercentOf(used, capacity int64) *float64 {
 	return new(math.Round(share*1000) / 10)
 }
 
-// reportedDiskUse returns zeros if the size of a working log dir is unknown.
+// reportedDiskUse sums the used bytes and the capacity of the broker's working log dirs. It returns
+// zeros if the size of one of them is unknown.
 func (b *Broker) reportedDiskUse() (used, capacity int64) {
 	for _, dir := range b.LogDirs {
 		if dir.Offline {
@@ -142,17 +150,18 @@ type networkSums map[BrokerID]*networkSum
 
 type networkSum struct{ in, out rateSum }
 
-// add adds the rates of measured to the brokers of placed.
+// add adds the traffic of one partition. It takes the rates from measured, and the brokers from
+// placed.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
 		return sums[id] == nil || slices.Contains(placed.Offline, id)
 	})
 	if placed.Leader == NoLeader || len(live) == 0 {
-		return // an offline partition has no traffic
+		return // An offline partition has no traffic.
 	}
 	leader := placed.Leader
 	if !slices.Contains(live, leader) {
-		leader = live[0] // a move in flight removes the present one
+		leader = live[0] // A move in flight removes the current leader.
 	}
 	sums[leader].out.add(measured.ReadRate)
 	for _, id := range live {
@@ -165,9 +174,11 @@ func (sums networkSums) add(measured, placed *Partition) {
 
 // rateSum is a sum of rates in bytes per second.
 type rateSum struct {
-	total       int64
-	approximate int64 // part of total
-	incomplete  bool
+	total int64
+	// approximate is the part of total that comes from approximate rates.
+	approximate int64
+	// incomplete means that one of the rates was unknown.
+	incomplete bool
 }
 
 func (s *rateSum) add(r Rate) {

@@ -12,11 +12,15 @@ const LogDirRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // LogDir is a log directory of a broker.
 type LogDir struct {
-	Path     string
-	Total    Size // the size of the volume
-	Usable   Size // free space that Kafka can use
-	Offline  bool // the broker reports a storage error
-	Cordoned bool // it must not get new replicas (KIP-1066)
+	Path string
+	// Total is the size of the volume.
+	Total Size
+	// Usable is the free space that Kafka can use.
+	Usable Size
+	// Offline means that the broker reports a storage error.
+	Offline bool
+	// Cordoned means that the log dir must not get new replicas (KIP-1066).
+	Cordoned bool
 }
 
 // AcceptsReplicas reports whether the log dir is neither offline nor cordoned.
@@ -88,8 +92,10 @@ func (dirs ReplicaDirs) Sort() {
 // FutureReplica is the copy that a broker makes while it moves a replica to another of its
 // log dirs.
 type FutureReplica struct {
-	Path  string `json:"path"`  // of the target log dir
-	Bytes int64  `json:"bytes"` // copied so far
+	// Path is the log dir that the replica is moving to.
+	Path string `json:"path"`
+	// Bytes is how much has been copied so far.
+	Bytes int64 `json:"bytes"`
 }
 
 // AlterLogDir asks a broker to keep its replica of a partition in a log dir
@@ -104,7 +110,7 @@ type AlterLogDir struct {
 // broker's log dirs: with only one, the path is not stored.
 func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
-		return // it is about to be deleted
+		return // The broker is about to delete this replica.
 	}
 	if r.Future {
 		if p.Future == nil {
@@ -133,7 +139,7 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	}
 }
 
-// NearlyFull reports whether the volume is known to have less free space than its diskspace.Reserve.
+// NearlyFull reports whether the volume is known to have less free space than its DiskReserve.
 func (d LogDir) NearlyFull() bool {
 	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < DiskReserve(d.Total.Bytes)
 }
@@ -147,8 +153,8 @@ func (b *Broker) LogDirOf(p *Partition) string {
 }
 
 // LeftToCopy returns the bytes that a broker must still fetch, for a reassignment in flight or
-// because its replica is out of sync. That is 0 if the partition's size is unknown, or that of
-// a replica out of sync.
+// because its replica is out of sync. The result is 0 if the partition's size is unknown, or if the
+// broker has not reported the size of its out-of-sync replica.
 func (p *Partition) LeftToCopy(broker BrokerID) int64 {
 	_, reported := p.Copied[broker]
 	if (!reported && !slices.Contains(p.Adding, broker)) || slices.Contains(p.ISR, broker) {
@@ -162,7 +168,9 @@ type BrokerLogDirs struct {
 	Broker   BrokerID
 	Dirs     []LogDir
 	Replicas []ReplicaSize
-	Remote   []string // topics with data in a log dir that is not on a disk, and so not in Dirs
+	// Remote lists the topics with data in a log dir that is not on a disk. Dirs leaves out such
+	// log dirs.
+	Remote []string
 }
 
 // ReplicaSize is the size of one replica.
@@ -171,10 +179,12 @@ type ReplicaSize struct {
 	Broker BrokerID
 	Dir    string
 	Bytes  int64
-	Future bool // a copy that is moving to this log dir
+	// Future means that this is the unfinished copy of a replica that is moving to Dir.
+	Future bool
 }
 
-// Find returns the paths of a partition's replica and of its future replica; "" if there is none.
+// Find returns the log dirs of a partition's replica and of its future replica. Each is "" if the
+// broker has no such replica.
 func (b BrokerLogDirs) Find(tp TopicPartition) (dir, future string) {
 	for _, r := range b.Replicas {
 		switch {

@@ -9,10 +9,13 @@ import (
 	"slices"
 )
 
-// Limits far above Kafka's own, so that checks stay fast and sums cannot overflow.
+// These limits are far above those of any real cluster. They keep the checks of a snapshot fast,
+// and prevent sums from overflowing.
 const (
-	maxReplicas     = 1000    // per partition
-	maxClusterBytes = 1 << 61 // the limit for all replicas together
+	// maxReplicas limits the replicas of one partition.
+	maxReplicas = 1000
+	// maxClusterBytes limits the size of all replicas together.
+	maxClusterBytes = 1 << 61
 )
 
 // Normalize sorts a snapshot and checks that a cluster could look like this.
@@ -75,7 +78,8 @@ func (b *Broker) normalize() error {
 	return checkConfig(b.Config)
 }
 
-// normalize also subtracts the topic's size from what is left of maxClusterBytes.
+// normalize sorts and checks a topic. It also subtracts the size of the topic's replicas from
+// bytesLeft, which starts at maxClusterBytes.
 func (t *Topic) normalize(bytesLeft *int64) error {
 	if t.Name == "" {
 		return errors.New("the name is empty")
@@ -159,8 +163,8 @@ func (p *Partition) checkFigures() error {
 	return nil
 }
 
-// sortSet sorts a set of brokers and checks that all are among the given ones.
-// An empty set becomes nil.
+// sortSet sorts a set of brokers, and checks that it has no duplicates and only brokers from among.
+// An empty set becomes nil. name is the set's name in errors.
 func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
 	if len(*set) == 0 {
 		if *set != nil {

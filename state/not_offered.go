@@ -2,15 +2,19 @@ package state
 
 import "slices"
 
-// NotOffered is what a cluster never has, unlike what could not be read. Asking again does not
-// help, so plans refuse what needs it, and checks skip it. The zero value is plain Kafka.
+// NotOffered lists the features of Kafka that a cluster does not have, as is common for hosted
+// services. Unlike with an Unread, asking again does not help. Plans therefore refuse changes that
+// need such a feature, and checks skip it. The zero value describes a cluster that has all
+// features.
 type NotOffered struct {
-	Requests []string `json:"requests,omitempty"` // names of OptionalAPIs, sorted
-	Configs  []string `json:"configs,omitempty"`  // the OptionalConfigs that it lacks, sorted
+	// Requests has the names of the OptionalAPIs that the cluster lacks, sorted.
+	Requests []string `json:"requests,omitempty"`
+	// Configs has the OptionalConfigs that the cluster lacks, sorted.
+	Configs []string `json:"configs,omitempty"`
 	// ConfigResets are the configs whose overrides the cluster sets itself and never removes, sorted.
 	ConfigResets []string `json:"config_resets,omitempty"`
-	// Replicas means that the metadata lists none. Each partition then shows its leader as its
-	// only replica, and replication factors are unknown.
+	// Replicas means that the metadata lists no replicas. Each partition then shows its leader as
+	// its only replica, and replication factors are unknown.
 	Replicas bool `json:"replicas,omitempty"`
 }
 
@@ -20,17 +24,18 @@ type API struct {
 	Name string
 }
 
-// The requests that some hosted clusters leave out.
+// Some hosted clusters leave out these requests. Clusters with ZooKeeper also lack DescribeQuorum.
 var (
 	AlterLogDirsAPI       = API{Key: 34, Name: "AlterReplicaLogDirs"}
 	DescribeLogDirsAPI    = API{Key: 35, Name: "DescribeLogDirs"}
 	ElectLeadersAPI       = API{Key: 43, Name: "ElectLeaders"}
 	AlterReassignmentsAPI = API{Key: 45, Name: "AlterPartitionReassignments"}
 	ListReassignmentsAPI  = API{Key: 46, Name: "ListPartitionReassignments"}
-	DescribeQuorumAPI     = API{Key: 55, Name: "DescribeQuorum"} // clusters with ZooKeeper lack it, too
+	DescribeQuorumAPI     = API{Key: 55, Name: "DescribeQuorum"}
 )
 
-// OptionalAPIs are the requests that NotOffered can list. Snapshot.FixedLogDirs is for AlterLogDirsAPI.
+// OptionalAPIs are the requests that NotOffered can list. AlterLogDirsAPI is not among them,
+// because Snapshot.FixedLogDirs records its absence.
 var OptionalAPIs = []API{AlterReassignmentsAPI, DescribeLogDirsAPI, DescribeQuorumAPI, ElectLeadersAPI, ListReassignmentsAPI}
 
 // OptionalConfigs are the topic configs that ballast itself uses, and that some clusters lack.
@@ -42,7 +47,8 @@ func (s *Snapshot) Lacks(api API) bool { return slices.Contains(s.NotOffered.Req
 // LacksConfig reports whether the cluster does not offer one of OptionalConfigs.
 func (s *Snapshot) LacksConfig(key string) bool { return slices.Contains(s.NotOffered.Configs, key) }
 
-// Withhold records that the cluster does not offer a request. It does not write to a shared list.
+// MarkNotOffered records that the cluster does not offer a request. It copies the list of requests
+// first, since other snapshots can share it.
 func (s *Snapshot) Withhold(api API) {
 	if !s.Lacks(api) {
 		s.NotOffered.Requests = append(slices.Clone(s.NotOffered.Requests), api.Name)
@@ -50,9 +56,11 @@ func (s *Snapshot) Withhold(api API) {
 	}
 }
 
-// Hosted returns the snapshot of a cluster that places replicas itself. There, denied
-// reassignments and log dirs are not offered instead of unknown. Other denials stay unknown, and
-// so do the log dirs of one broker if others report theirs. The result shares its data with s.
+// Hosted returns the snapshot as it must be read for a cluster that places replicas itself. Such a
+// cluster often denies the requests for reassignments and log dirs to everybody. The result
+// therefore lists these denials as not offered instead of unread. All other failed reads stay
+// unread, and so do one broker's log dirs if another broker reports its own. The result shares its
+// data with s.
 func (s *Snapshot) Hosted() *Snapshot {
 	out := *s
 	out.Unread = nil
@@ -75,12 +83,13 @@ func (s *Snapshot) MovesUnknown() bool {
 	return s.Lacks(ListReassignmentsAPI) || s.IsUnread(PartReassignments)
 }
 
-// DeniesMoves reports whether the cluster lacks or denies the list of its moves.
+// DeniesMoves reports whether the cluster lacks or denies ListPartitionReassignments.
 func (s *Snapshot) DeniesMoves() bool { return s.Hosted().Lacks(ListReassignmentsAPI) }
 
 // HostedFactor returns the replication factor of a topic in a cluster that places replicas itself,
-// or 0 if it is unknown. Such a cluster adds replicas whenever it moves some, and need not list its
-// moves. So the smallest partition counts, and none that may be moving unseen.
+// or 0 if it is unknown. Such a cluster temporarily adds replicas when it moves a partition, and
+// may not list its moves. So the factor is the smallest number of replicas of any partition. If the
+// moves are unknown, partitions with a replica out of sync are skipped, since they may be moving.
 func (s *Snapshot) HostedFactor(t *Topic) (factor int) {
 	if s.NotOffered.Replicas {
 		return 0

@@ -2,15 +2,16 @@ package state
 
 // This file defines rack_spread = "even", for all packages that place, import or judge replicas.
 
-// EvenSpread returns the fewest and the most of a partition's replicas that each rack holds, if they are
-// spread evenly over a number of racks. The same holds for sites.
+// EvenSpread returns the fewest and the most replicas of a partition that a rack holds if the
+// replicas are spread evenly over the given number of racks. It works for sites in the same way.
 func EvenSpread(replicas, racks int) (least, most int) {
 	return replicas / racks, (replicas + racks - 1) / racks
 }
 
-// IsEvenSpread reports whether a partition is spread evenly over sites, and evenly over the racks within
-// each. ofReplicas has the rack of each replica. These racks count, and so do those in racks. siteOf returns
-// the site of a rack, or "" without sites. A replica without a rack is never spread evenly.
+// IsEvenSpread reports whether a partition is spread evenly over sites, and evenly over the racks
+// within each site. ofReplicas has the rack of each replica. racks adds the racks that could hold a
+// replica, even if they hold none. siteOf returns the site of a rack, or "" if there are no sites.
+// A partition with a replica without a rack is never spread evenly.
 func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack string) string) bool {
 	inSite := map[string]int{}
 	inRack := map[string]map[string]int{}
@@ -39,7 +40,8 @@ func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack s
 	return isEven(inSite, len(ofReplicas))
 }
 
-// isEven reports whether a number of replicas is spread evenly over the racks or sites in held.
+// isEven reports whether replicas are spread evenly over racks or sites. held has the number of
+// replicas in each of them, and replicas is the total.
 func isEven(held map[string]int, replicas int) bool {
 	for _, n := range held {
 		if least, most := EvenSpread(replicas, len(held)); n < least || n > most {

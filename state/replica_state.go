@@ -7,11 +7,17 @@ type ReplicaState int
 
 // The states of a replica.
 const (
-	InSync       ReplicaState = iota + 1
-	Arriving                  // a move adds it, or would have to; that move ends once it is in sync
-	Lagging                   // it is out of the ISR, and its broker runs
-	OnFailedDisk              // its broker runs, but its log dir is offline
-	BrokerDown                // its broker does not run, or is not registered
+	// InSync means that the replica is in the ISR.
+	InSync ReplicaState = iota + 1
+	// Arriving means that a move is adding the replica, or would have to add it. The replica will
+	// be in sync when that move ends.
+	Arriving
+	// Lagging means that the replica is not in the ISR, although its broker is running.
+	Lagging
+	// OnFailedDisk means that the broker is running, but the replica's log dir is offline.
+	OnFailedDisk
+	// BrokerDown means that the broker is not running, or is not registered.
+	BrokerDown
 )
 
 // ReplicaState returns the state of the broker's replica of a partition. A nil broker is down.
@@ -35,8 +41,9 @@ func (s ReplicaState) CanLead() bool { return s == InSync || s == Arriving }
 // Online reports whether the replica is in sync, or can catch up.
 func (s ReplicaState) Online() bool { return s.CanLead() || s == Lagging }
 
-// Successor returns the broker that can lead a partition from the start of its move to a list:
-// the first of the list, if it is alive and already in sync.
+// Successor returns the preferred leader of list, the partition's replicas after a move. It also
+// reports whether that broker can lead from the start of the move, because it is alive and already
+// in sync.
 func (p *Partition) Successor(list []BrokerID, isAlive func(BrokerID) bool) (next BrokerID, exists bool) {
 	return list[0], isAlive(list[0]) && slices.Contains(p.ISR, list[0])
 }

@@ -34,27 +34,32 @@ type Reassignment struct {
 // OngoingReassignment is a move in flight, from ListPartitionReassignments.
 type OngoingReassignment struct {
 	TopicPartition
-	Replicas []BrokerID `json:"replicas"` // including Adding and Removing
+	// Replicas includes the brokers in Adding and Removing.
+	Replicas []BrokerID `json:"replicas"`
 	Adding   []BrokerID `json:"adding,omitempty"`
 	Removing []BrokerID `json:"removing,omitempty"`
 }
 
 // NewTopic asks for a topic. Without Assignments, the cluster chooses its brokers.
 type NewTopic struct {
-	Name        string
-	Assignments [][]BrokerID // by partition id
+	Name string
+	// Assignments has the brokers of each partition, in the order of the partitions' ids.
+	Assignments [][]BrokerID
 	Config      map[string]string
 
-	// These count only without Assignments. 0 is the brokers' default.
+	// Partitions and ReplicationFactor apply only if there are no Assignments. 0 stands for the
+	// brokers' default.
 	Partitions        int32
 	ReplicationFactor int16
 }
 
 // NewPartitions asks for more partitions. Without Assignments, the cluster chooses their brokers.
 type NewPartitions struct {
-	Topic       string
-	Count       int32        // partitions of the topic afterwards
-	Assignments [][]BrokerID // the brokers of the new partitions, in the order of their ids
+	Topic string
+	// Count is the number of partitions that the topic has afterwards.
+	Count int32
+	// Assignments has the brokers of each new partition, in the order of the partitions' ids.
+	Assignments [][]BrokerID
 }
 
 // ResourceType is the kind of resource that a config belongs to, with Kafka's values.
@@ -66,21 +71,21 @@ const (
 	BrokerResource ResourceType = 4
 )
 
-// ConfigResource is a topic by name, a broker by its id in decimal, or with an
-// empty name the default for all brokers.
+// ConfigResource is a topic or a broker whose configs are read or changed. The name of a broker is
+// its id in decimal. A broker resource with an empty name stands for the defaults of all brokers.
 type ConfigResource struct {
 	Type ResourceType
 	Name string
 }
 
-// ConfigChange sets a config, or with a nil Value deletes it. Kafka refuses "".
+// ConfigChange sets a config, or deletes it if Value is nil. Kafka refuses an empty value.
 type ConfigChange struct {
 	Name  string
 	Value *string
 }
 
-// AlterConfigs changes the configs of one resource: all or none of them
-// (IncrementalAlterConfigs, KIP-339).
+// AlterConfigs asks to change some configs of one resource. Kafka applies all of the changes or
+// none (IncrementalAlterConfigs, KIP-339).
 type AlterConfigs struct {
 	Resource ConfigResource
 	Changes  []ConfigChange
@@ -88,7 +93,8 @@ type AlterConfigs struct {
 
 // resourceDocument is a ConfigResource in JSON.
 type resourceDocument struct {
-	Type string `json:"type"` // "topic" or "broker"
+	// Type is "topic" or "broker".
+	Type string `json:"type"`
 	Name string `json:"name"`
 }
 
@@ -108,7 +114,7 @@ func SameOverride(a, b *string) bool {
 	return *a == *b
 }
 
-// QuoteValue returns a config value for a message; nil is no value.
+// QuoteValue returns a quoted config value for a message, or "not set" for nil.
 func QuoteValue(value *string) string {
 	if value == nil {
 		return "not set"
@@ -120,14 +126,18 @@ func QuoteValue(value *string) string {
 type Offsets struct {
 	Earliest int64 `json:"earliest"`
 	Latest   int64 `json:"latest"`
-	CopyFrom int64 `json:"-"` // where a new replica starts, if it skips records on the leader's disk; else 0
+	// CopyFrom is the offset at which a new replica starts if it skips the records that are already
+	// in tiered storage; see SkipTieredConfig. Otherwise it is 0.
+	CopyFrom int64 `json:"-"`
 }
 
 // Error is Kafka's error for one item of a request.
 type Error struct {
-	Code    int16  // such as 39
-	Name    string // such as "INVALID_REPLICA_ASSIGNMENT"
-	Message string // from the broker, may be ""
+	// Code and Name identify the error, such as 39 and "INVALID_REPLICA_ASSIGNMENT".
+	Code int16
+	Name string
+	// Message is the broker's explanation. It can be empty.
+	Message string
 }
 
 func (e *Error) Error() string {
@@ -144,8 +154,9 @@ func (e *Error) Is(target error) bool {
 }
 
 // IsCordonRefusal reports whether Kafka refused a replica list because it names a cordoned broker.
-// Kafka 4.4 does so even if that broker has the replica already. The code alone does not tell
-// this from other invalid lists (ReplicationControlManager.validateManualPartitionAssignment).
+// Kafka 4.4 does so even if that broker has the replica already. Other invalid lists get the same
+// error code, so the message must be checked
+// (ReplicationControlManager.validateManualPartitionAssignment).
 func IsCordonRefusal(err error) bool {
 	return errors.Is(err, kerr.InvalidReplicaAssignment) && strings.Contains(err.Error(), "are cordoned")
 }

@@ -29,7 +29,7 @@ var Operations = []Operation{
 	"ClusterAction", "IdempotentWrite", "CreateTokens", "DescribeTokens", OpAll,
 }
 
-// OperationOf returns the operation with a name in Kafka's protocol, such as ALTER_CONFIGS.
+// OperationOf converts a name from Kafka's protocol, such as ALTER_CONFIGS, to an Operation.
 func OperationOf(name string) Operation {
 	var op string
 	for _, word := range strings.Fields(strings.ReplaceAll(name, "_", " ")) {
@@ -38,11 +38,12 @@ func OperationOf(name string) Operation {
 	return Operation(op)
 }
 
-// Right is an operation on a topic, on a group, or else on the cluster.
+// Right is a permission that ballast needs: an operation on a topic, on a group, or on the cluster.
 type Right struct {
 	Operation Operation
-	Topic     string // a name, Wildcard or ""
-	Group     string // a name, Wildcard or ""
+	// Topic and Group are each a name, Wildcard or "". If both are "", the right is on the cluster.
+	Topic string
+	Group string
 }
 
 func (r Right) kind() string {
@@ -76,8 +77,8 @@ func (r Right) OnAll() Right {
 // plainName matches the names that need no quotes in a shell.
 var plainName = regexp.MustCompile(`^[\w.-]*$`)
 
-// GrantCommand returns the kafka-acls command that grants the right. The principal must be
-// quoted for a shell; "" gives a placeholder.
+// GrantCommand returns the kafka-acls command that grants the right. The principal must already be
+// quoted for a shell. If it is "", the command has a placeholder.
 func (r Right) GrantCommand(principal string) string {
 	name := r.Topic + r.Group
 	if !plainName.MatchString(name) {
@@ -87,11 +88,13 @@ func (r Right) GrantCommand(principal string) string {
 		cmp.Or(principal, "User:NAME"), r.Operation, r.kind(), name))
 }
 
-// MissingRightError says which right a request has lacked, and how to grant it.
+// MissingRightError says which right a request lacked, and how to grant it.
 type MissingRightError struct {
-	Subject   string // such as "the journal"
-	Right     Right
-	Principal string // as for GrantCommand
+	// Subject names what needs the right, such as "the journal".
+	Subject string
+	Right   Right
+	// Principal is the argument for Right.GrantCommand.
+	Principal string
 }
 
 func (e *MissingRightError) Error() string {

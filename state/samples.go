@@ -1,13 +1,14 @@
 package state
 
-// Samples are readings of some logs, about a second apart. They show whether a log is written, and how
-// large its new records are. The zero value and nil have no readings.
+// Samples are readings of some partitions' logs, taken about a second apart. They show whether a
+// log is being written to, and how large its new records are. The zero value and nil have no
+// readings.
 type Samples struct {
 	logs   map[TopicPartition]sample
 	topics map[string]logGrowth
 }
 
-// sample is the first and the last reading of a log. The zero value has none.
+// sample is the first and the last reading of a log. The zero value means that it was not read.
 type sample struct{ first, last LogReading }
 
 // isTaken reports whether a log was read twice, and not truncated in between.
@@ -15,14 +16,17 @@ func (s sample) isTaken() bool { return s.last.At.After(s.first.At) && s.records
 
 func (s sample) records() int64 { return s.last.Latest - s.first.Latest }
 
-// logGrowth is what the logs of a topic have gained between readings in which they have not shrunk.
+// logGrowth is the sum of what the logs of one topic gained between consecutive readings. It leaves
+// out each pair of readings between which a log shrank.
 type logGrowth struct {
 	bytes, records int64
-	hasShrunk      bool // a log has shrunk while it was written
+	// hasShrunk means that a log shrank while it was being written to.
+	hasShrunk bool
 }
 
-// recordSize returns the bytes of a new record, or else the mean of a log. It returns 0 if records were
-// written, and a cleaning has hidden their size.
+// recordSize returns the mean size of the new records in bytes. If there were none, it returns the
+// mean size in log. It returns 0 if records were written, but compaction or retention shrank the
+// log at the same time and so hid their size.
 func (g logGrowth) recordSize(log LogReading) float64 {
 	switch {
 	case g.bytes > 0 && g.records > 0:
@@ -33,7 +37,8 @@ func (g logGrowth) recordSize(log LogReading) float64 {
 	return log.meanRecordSize()
 }
 
-// NewSamples starts with the offsets and sizes that a snapshot has of some partitions.
+// NewSamples starts samples of the partitions in queries. The first readings are the offsets and
+// sizes in the snapshot.
 func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 	samples := &Samples{logs: map[TopicPartition]sample{}, topics: map[string]logGrowth{}}
 	for _, q := range queries {
@@ -44,7 +49,8 @@ func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 	return samples
 }
 
-// Add adds the next readings from the same leaders, and reports whether any log was written since the first.
+// Add adds the next readings, which must come from the same leaders as before. It reports whether
+// any log was written to since its first reading.
 func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
 	for tp, log := range s.logs {
 		if now, isRead := readings[tp]; isRead {

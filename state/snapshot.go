@@ -40,8 +40,8 @@ func Int32s(ids []BrokerID) []int32 {
 // NoLeader is the leader of a partition without one.
 const NoLeader BrokerID = -1
 
-// MinISRConfig is the topic config for how many replicas must be in sync when a
-// producer writes with acks=all.
+// MinISRConfig is the topic config for how many replicas must be in sync when a producer writes
+// with acks=all.
 const MinISRConfig = "min.insync.replicas"
 
 // The configs of replication throttles: the rates are configs of brokers, and the lists of
@@ -57,100 +57,143 @@ const (
 // Kafka 4.3).
 const CordonConfig = "cordoned.log.dirs"
 
-// Snapshot is a cluster at one moment. Anything that could not be read is nil,
-// or a Size that is not Known; it is never zero or empty.
+// Snapshot is a cluster at one moment. Anything that could not be read is nil, or a Size that is
+// not Known; it is never zero or empty.
 type Snapshot struct {
-	ClusterID   string
-	ClusterName string // the label of the cluster block that a saved snapshot was taken with, or ""
+	ClusterID string
+	// ClusterName is the label of the cluster block that a saved snapshot was taken with, or "".
+	ClusterName string
 	TakenAt     time.Time
-	Brokers     []Broker // sorted by id; includes known dead brokers
-	Topics      []Topic  // sorted by name
-	Unread      []Unread // what is missing, and why
-	Access      *Access  // nil if nobody asked for the ACLs
+	// Brokers is sorted by id. It includes the brokers that are known to be down.
+	Brokers []Broker
+	// Topics is sorted by name.
+	Topics []Topic
+	// Unread lists what could not be read, and why.
+	Unread []Unread
+	// Access is nil if the ACLs were not asked for.
+	Access *Access
 
-	// Values has the plain values by ValueKind.Block. A kind that nobody asked for is missing.
+	// Values has the plain values, such as quotas, by ValueKind.Block. A kind that was not asked
+	// for is missing.
 	Values map[string]*ValueSet
 
-	// LastApplied is how far merges have come, or nil if that is unknown. The first commit is the last one
-	// that a merge has applied. The others stand in for the parts that it cannot read, the latest first.
+	// LastApplied starts with the last commit that a merge has applied. It is nil if that commit is
+	// unknown. If parts of that commit have errors, older commits follow, the latest first. They
+	// are the versions of those parts that still count.
 	LastApplied []AppliedCommit
 
 	NotOffered NotOffered
 
-	// TrafficPeriod is the time before TakenAt whose mean rates were asked for, or 0 if that is unknown.
+	// TrafficPeriod is the time before TakenAt over which the rates were meant to be averaged, or 0
+	// if that is unknown. The rates of a single partition can cover less.
 	TrafficPeriod time.Duration
 
-	// TopicConfigKeys is the complete list of the topic configs that the brokers have,
-	// sorted; nil if it is unknown.
+	// TopicConfigKeys is the complete list of the topic configs that the brokers have, sorted. It
+	// is nil if the list is unknown.
 	TopicConfigKeys []string
-	FixedLogDirs    bool // brokers have several log dirs, but do not support AlterReplicaLogDirs
+	// FixedLogDirs means that brokers have several log dirs, but do not support
+	// AlterReplicaLogDirs.
+	FixedLogDirs bool
 
-	// MinISRCapped reports whether a write with acks=all needs at most as many replicas in
-	// sync as the partition has, including those that a move is adding. This is so since
-	// Kafka 3.7 (Partition.effectiveMinIsr). Nil if unknown.
+	// MinISRCapped says whether the brokers cap min.insync.replicas at a partition's number of
+	// replicas, including those that a move is adding. They do since Kafka 3.7
+	// (Partition.effectiveMinIsr). It is nil if that is unknown.
 	MinISRCapped *bool
 }
 
 // AppliedCommit is a version of the configuration that a merge has applied.
 type AppliedCommit struct {
-	Commit string   `json:"commit"`
-	Dir    string   `json:"directory"`       // the path of the configuration in its repository
-	Teams  []string `json:"teams,omitempty"` // whose folders are needed besides the top folder; see Snapshot.LastApplied
+	Commit string `json:"commit"`
+	// Dir is the path of the configuration in its repository.
+	Dir string `json:"directory"`
+	// Teams is set for the older commits in Snapshot.LastApplied. It names the teams whose folders
+	// must be read from this commit, in addition to the top folder.
+	Teams []string `json:"teams,omitempty"`
 }
 
 // Broker is a broker, alive or dead.
 type Broker struct {
-	ID      BrokerID
-	Rack    string // "" if the broker has none, or is dead and its rack is unknown
-	Host    string
-	Port    int
-	Alive   bool                   // registered and not fenced
-	LogDirs []LogDir               // nil if unreadable
-	Config  map[string]ConfigValue // nil if unreadable; throttles, cordons, min ISR, RetentionDefaults, and what hides BrokerDefaults
+	ID BrokerID
+	// Rack is "" if the broker has no rack, or if it is down and its rack is unknown.
+	Rack string
+	Host string
+	Port int
+	// Alive means that the broker is registered and not fenced.
+	Alive bool
+	// LogDirs is nil if the log dirs could not be read.
+	LogDirs []LogDir
+	// Config is nil if it could not be read. It has only the configs that ballast uses: throttles,
+	// cordons, min ISR, RetentionDefaults, and the broker's own values for keys of BrokerDefaults.
+	Config map[string]ConfigValue
 
-	Cordoned bool // all its log dirs are cordoned (KIP-1066): it must not get new replicas
-	// Unregistered means that only replica lists still name it. Kafka refuses new lists that do.
-	// Before Kafka 4.0, it cannot be told from a broker that is down, and is false.
+	// Cordoned means that all log dirs are cordoned (KIP-1066), so the broker must not get new
+	// replicas.
+	Cordoned bool
+	// Unregistered means that the cluster no longer knows the broker, but replica lists still name
+	// it. Kafka refuses new lists that name it. Before Kafka 4.0, such a broker looks like one that
+	// is down, so the field is false.
 	Unregistered bool
 }
 
 // Topic is a topic with all its partitions.
 type Topic struct {
-	Name       string
-	ID         string // as Kafka's tools print it (KIP-516); "" if unknown. A topic that is created again gets a new one
-	Internal   bool
-	Partitions []Partition            // sorted by id, from 0 without gaps
-	Config     map[string]ConfigValue // nil if unreadable
+	Name string
+	// ID is the topic id as Kafka's tools print it (KIP-516), or "" if it is unknown. A topic that
+	// is deleted and created again gets a new id.
+	ID       string
+	Internal bool
+	// Partitions is sorted by id. The ids start at 0 and have no gaps.
+	Partitions []Partition
+	// Config is nil if it could not be read.
+	Config map[string]ConfigValue
 
-	RemoteLogDir bool // brokers report data of it in a log dir that is not on their disks
+	// RemoteLogDir means that brokers report data of the topic in a log dir that is not on their
+	// disks.
+	RemoteLogDir bool
 
-	// HeldMinISR is the min ISR in effect, if Config shows the value that apply will restore
-	// after a copy. Otherwise it is 0. Files do not have it.
+	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. Config then
+	// shows the value that apply will restore. At all other times the field is 0. It is not saved
+	// in snapshot files.
 	HeldMinISR int
 }
 
 // Partition is a partition as shown by the cluster's metadata.
 type Partition struct {
-	ID       int32
-	Replicas []BrokerID // preferred leader first; during a move includes Adding and Removing
+	ID int32
+	// Replicas starts with the preferred leader. During a move it includes Adding and Removing.
+	Replicas []BrokerID
 	ISR      []BrokerID
-	Leader   BrokerID   // can be NoLeader
-	Adding   []BrokerID // by a move in flight
-	Removing []BrokerID // by a move in flight
-	Offline  []BrokerID // replicas on a dead broker or an offline log dir, if reported
-	ELR      []BrokerID // eligible leader replicas (KIP-966)
-	Size     Size       // the size of the leader's replica
-	Skipped  int64      // bytes of Size that a new replica is known to skip, see SkipTieredConfig
+	// Leader can be NoLeader.
+	Leader BrokerID
+	// Adding and Removing are the replicas that a move in flight adds and removes.
+	Adding   []BrokerID
+	Removing []BrokerID
+	// Offline lists the replicas that the cluster reports on a dead broker or an offline log dir.
+	Offline []BrokerID
+	// ELR lists the eligible leader replicas (KIP-966).
+	ELR []BrokerID
+	// Size is the size of the leader's replica.
+	Size Size
+	// Skipped is the part of Size that a new replica is known not to copy; see SkipTieredConfig.
+	Skipped int64
 
-	Copied  map[BrokerID]int64         // bytes that replicas in Adding or out of sync already have, if reported
-	LogDirs ReplicaDirs                // only of replicas that a broker with several log dirs reports
-	Future  map[BrokerID]FutureReplica // moves between log dirs that are in flight
+	// Copied has the bytes that added or out-of-sync replicas already hold, if their brokers report
+	// them.
+	Copied map[BrokerID]int64
+	// LogDirs has entries only for the replicas on brokers with several log dirs.
+	LogDirs ReplicaDirs
+	// Future has the moves between log dirs that are in flight.
+	Future map[BrokerID]FutureReplica
 
-	Offsets   *Positions // nil if they were not read
-	WriteRate Rate       // what producers write to the leader
-	ReadRate  Rate       // what consumer groups read, without replication
+	// Offsets is nil if the offsets were not read.
+	Offsets *Positions
+	// WriteRate is what producers write to the leader.
+	WriteRate Rate
+	// ReadRate is what consumer groups read. It does not include replication.
+	ReadRate Rate
 
-	TrafficPeriod time.Duration // that the rates cover; 0 if unknown
+	// TrafficPeriod is the time that the two rates cover, or 0 if that is unknown.
+	TrafficPeriod time.Duration
 }
 
 // Size is a number of bytes that may be unknown. The zero value is unknown.
@@ -166,7 +209,8 @@ func KnownSize(n int64) Size { return Size{Bytes: n, Known: true} }
 type ConfigValue struct {
 	Value  string       `json:"value"`
 	Source ConfigSource `json:"source"`
-	// Fixed marks an override that a hosted cluster has set, and that nobody can remove. Its Source is static.
+	// Fixed marks an override that a hosted cluster has set, and that nobody can remove. Its Source
+	// is SourceStatic.
 	Fixed bool `json:"fixed,omitempty"`
 }
 
@@ -267,8 +311,8 @@ func (t *Topic) HasNoRecords() bool {
 	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || p.Offsets.Earliest != p.Offsets.Latest })
 }
 
-// UsualFactor returns the number of replicas that most partitions have, the larger one if
-// two are as frequent; 0 for a nil topic.
+// UsualFactor returns the number of replicas that most partitions have after moves in flight. In a
+// tie, the larger number wins. It returns 0 for a nil topic.
 func (t *Topic) UsualFactor() (usual int) {
 	if t == nil {
 		return 0
@@ -344,8 +388,8 @@ func SameSet(a, b []BrokerID) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(x BrokerID) bool { return !slices.Contains(b, x) })
 }
 
-// TopicID returns a topic id of Kafka's protocol as Topic.ID has it. Brokers before
-// Kafka 2.8 send zeros, for which it returns "".
+// TopicID converts a topic id from Kafka's protocol to the form of Topic.ID. Brokers before Kafka
+// 2.8 send zeros, for which it returns "".
 func TopicID(id [16]byte) string {
 	if id == [16]byte{} {
 		return ""
@@ -356,7 +400,7 @@ func TopicID(id [16]byte) string {
 // ShownConfigKeys returns the config keys that any topic shows, sorted. It returns nil if
 // they are too few to be all that the brokers have: some services show only a selection.
 func (s *Snapshot) ShownConfigKeys() []string {
-	const minKafkaKeys = 20 // every release since 1.0 has more
+	const minKafkaKeys = 20 // Every release since Kafka 1.0 has more topic configs.
 	keys := map[string]bool{}
 	for i := range s.Topics {
 		for key := range s.Topics[i].Config {

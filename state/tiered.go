@@ -14,14 +14,14 @@ func (t *Topic) Tiered() bool { return isTrue(t.Config[RemoteStorage]) }
 
 func isTrue(v ConfigValue) bool { return strings.EqualFold(strings.TrimSpace(v.Value), "true") }
 
-// SkipsTiered reports whether all live brokers are known to have SkipTieredConfig. If only some
-// have it, copies count with their full size.
+// SkipsTiered reports whether all live brokers are known to have SkipTieredConfig turned on. If
+// only some have, ballast assumes that every new replica copies the whole local log.
 func (s *Snapshot) SkipsTiered() bool {
 	return !slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Alive && !isTrue(b.Config[SkipTieredConfig]) })
 }
 
-// BytesBefore returns the bytes of a log before an offset. Kafka does not report them, so they
-// are the share of the offsets.
+// BytesBefore estimates the bytes of a log before an offset. Kafka does not report them, so the
+// estimate assumes that all records have the same size.
 func (r LogReading) BytesBefore(offset int64) int64 {
 	if offset <= r.Earliest || r.Latest <= r.Earliest {
 		return 0
@@ -30,8 +30,8 @@ func (r LogReading) BytesBefore(offset int64) int64 {
 	return min(r.Size.Bytes, int64(share*float64(r.Size.Bytes)))
 }
 
-// CopySize returns the bytes that a new replica copies. It still needs the space of Size: it
-// grows to that as producers write.
+// CopySize returns the bytes that a new replica copies. The replica still needs disk space for the
+// whole Size, because it grows to that size as producers write.
 func (p *Partition) CopySize() Size {
 	return Size{Bytes: max(0, p.Size.Bytes-p.Skipped), Known: p.Size.Known}
 }

@@ -9,7 +9,7 @@ import (
 // ConfigType is the type of a Kafka config, by Kafka's own name (ConfigDef.Type).
 type ConfigType string
 
-// The types of topic configs. Lists of topic configs have no order.
+// These are the types of topic configs. The order of the items in a list does not matter.
 const (
 	TypeString  ConfigType = "STRING"
 	TypeInt     ConfigType = "INT"
@@ -21,26 +21,34 @@ const (
 
 // TopicConfig describes a topic config, as Kafka's class LogConfig does.
 type TopicConfig struct {
-	Name    string
-	Type    ConfigType
-	Default string // Kafka's own; brokers can have another
-	Broker  string // the broker config that a topic inherits, or ""
-	Valid   ValidValues
+	Name string
+	Type ConfigType
+	// Default is Kafka's built-in default. Brokers can be configured with another.
+	Default string
+	// Broker is the broker config from which a topic inherits the value, or "".
+	Broker string
+	Valid  ValidValues
 }
 
-// ValidValues are the values that Kafka accepts, if not all of the type.
+// ValidValues restricts the values that Kafka accepts for a config. The zero value allows every
+// value of the config's type.
 type ValidValues struct {
-	Words      []string // the allowed values of a string, or of the items of a list
-	Min, Max   float64  // the bounds of a number, if they differ; Max can be infinite
-	Also       string   // a number outside of this range
-	MinBefore4 float64  // the lower Min of releases before Kafka 4.0 (KIP-1030); 0 if it is the same
+	// Words lists the allowed values of a string, or of the items of a list.
+	Words []string
+	// Min and Max are the bounds of a number. They apply only if they differ. Max can be infinite.
+	Min, Max float64
+	// Also is one more valid number outside of the bounds, or "".
+	Also string
+	// MinBefore4 is the lower Min of releases before Kafka 4.0 (KIP-1030), or 0 if Min is
+	// unchanged.
+	MinBefore4 float64
 }
 
 func words(valid ...string) ValidValues     { return ValidValues{Words: valid} }
 func between(low, high float64) ValidValues { return ValidValues{Min: low, Max: high} }
 func atLeast(low float64) ValidValues       { return between(low, math.Inf(1)) }
 
-// TopicConfigs are the public topic configs of Kafka 4.4.0, by name.
+// TopicConfigs are the public topic configs of Kafka 4.4.0, sorted by name.
 var TopicConfigs = []TopicConfig{
 	{"cleanup.policy", TypeList, "delete", "log.cleanup.policy", words("compact", "delete")},
 	{"compression.gzip.level", TypeInt, "-1", "compression.gzip.level", ValidValues{Min: 1, Max: 9, Also: "-1"}},

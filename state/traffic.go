@@ -7,13 +7,17 @@ import (
 	"time"
 )
 
+// Kafka's protocol has no request for the traffic of a partition. This file computes it from how
+// far the offsets and sizes of logs advance between two readings. last_day.go computes it from
+// timestamps instead.
+
 // maxRate is far above the bytes per second of any partition, so that sums cannot overflow.
 const maxRate = 1 << 38
 
 // maxTrafficPeriod is far above the period of any rate.
 const maxTrafficPeriod = 3650 * Day
 
-// TrafficParts are the parts without which rates are unknown.
+// TrafficParts are the parts of a cluster that must be read to compute the rates.
 var TrafficParts = []Part{PartOffsets, PartGroups, PartGroupOffsets}
 
 // commitDelay is how old the committed offset of a consumer that keeps up can be: Kafka's
@@ -24,7 +28,9 @@ const commitDelay = 6 * time.Second
 type Rate struct {
 	BytesPerSecond int64
 	Known          bool
-	Approximate    bool // it covers less than Snapshot.TrafficPeriod, or the size of its records is a guess
+	// Approximate means that the rate covers less than Snapshot.TrafficPeriod, or that the size of
+	// the records is an estimate.
+	Approximate bool
 }
 
 // KnownRate returns a rate of n bytes per second.
@@ -34,11 +40,16 @@ func KnownRate(n int64) Rate { return Rate{BytesPerSecond: n, Known: true} }
 type OffsetQuery struct {
 	TopicPartition
 	Leader BrokerID
-	Tiered bool // see Topic.Tiered: the earliest offset is then the first on the leader's disk
+	// Tiered is the result of Topic.Tiered. For a tiered topic, the query asks for the first offset
+	// on the leader's disk instead of the first offset overall.
+	Tiered bool
 
-	SkipsTiered bool // see Snapshot.SkipsTiered: with Tiered, also ask for Offsets.CopyFrom
+	// SkipsTiered is the result of Snapshot.SkipsTiered. If Tiered is also set, the query also asks
+	// for Offsets.CopyFrom.
+	SkipsTiered bool
 
-	Since time.Time // only for a lookup by time, see FirstRecord
+	// Since is set only for a lookup by time; see FirstRecord.
+	Since time.Time
 }
 
 // OffsetQueries returns the queries for all partitions.
@@ -51,7 +62,8 @@ func (s *Snapshot) CompactedQueries() []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return p.Offsets != nil && t.Compacted() })
 }
 
-// queriesWhere returns the queries that a function keeps, which can also complete them.
+// queriesWhere makes a query for each partition, and returns those for which keep returns true.
+// keep can also fill in more fields of the query.
 func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool) (queries []OffsetQuery) {
 	var q OffsetQuery
 	for i := range s.Topics {
@@ -70,8 +82,10 @@ func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool
 
 // Positions are how far a partition has been written and read.
 type Positions struct {
-	Offsets                    // of the records on the leader's disk
-	Committed map[string]int64 `json:"committed,omitzero"` // by consumer group; nil if unknown
+	// Offsets covers the records on the leader's disk.
+	Offsets
+	// Committed has the committed offset of each consumer group. It is nil if they are unknown.
+	Committed map[string]int64 `json:"committed,omitzero"`
 }
 
 // Lag returns how many of the records on the leader's disk come after a committed offset.
@@ -90,7 +104,7 @@ type LogReading struct {
 	Size Size
 }
 
-// logOf returns the log of a partition that has offsets.
+// logOf returns the snapshot's reading of a partition's log. The partition must have offsets.
 func (s *Snapshot) logOf(p *Partition) LogReading {
 	return LogReading{At: s.TakenAt, Offsets: p.Offsets.Offsets, Size: p.Size}
 }
@@ -103,16 +117,19 @@ func (r LogReading) meanRecordSize() float64 {
 	return float64(r.Size.Bytes) / float64(r.Latest-r.Earliest)
 }
 
-// WriteRate returns what producers wrote between two readings, as stored (compressed): the
-// growth of the latest offset times the size of a record. Unlike the growth of the size, this
-// also holds at the retention limit. The rate is unknown if no time has passed, if the log was
-// truncated or recreated, or if records were written and their size is unknown.
+// WriteRate returns the rate at which producers wrote between two readings, in bytes as stored,
+// that is, after compression. It multiplies the growth of the latest offset by the size of a
+// record. The growth of the log's size alone would be wrong for a log at its retention limit.
+//
+// The rate is unknown if no time has passed, if the log was truncated or recreated, or if records
+// were written and their size is unknown.
 func WriteRate(before, after LogReading) Rate {
 	return rateOf(after.Latest-before.Latest, recordSize(before, after), after.At.Sub(before.At))
 }
 
-// rateOf converts the records of a period to bytes per second. A size of 0 is unknown. The rate is at
-// least 1 if there are records, so that 0 means idle.
+// rateOf converts a number of records in a period to bytes per second. size is the bytes per
+// record, or 0 if that is unknown. The rate is at least 1 if there are records, so that 0 always
+// means idle.
 func rateOf(records int64, size float64, period time.Duration) Rate {
 	switch {
 	case period <= 0 || records < 0:
@@ -125,13 +142,14 @@ func rateOf(records int64, size float64, period time.Duration) Rate {
 	return KnownRate(int64(max(1, min(maxRate, math.Round(float64(records)*size/period.Seconds())))))
 }
 
-// wholeSeconds rounds a period as documents have it.
+// wholeSeconds rounds a period to whole seconds, at least one, as snapshot documents store it.
 func wholeSeconds(period time.Duration) time.Duration {
 	return max(time.Second, period.Round(time.Second))
 }
 
-// recordSize returns the bytes per offset, or 0 if that is unknown. If the log has only grown,
-// the new records show it. Otherwise it is the mean of the whole log.
+// recordSize returns the bytes per offset, or 0 if that is unknown. If the log has only grown
+// between the readings, this is the mean of the new records. Otherwise it is the mean of the whole
+// log.
 func recordSize(before, after LogReading) float64 {
 	written := after.Latest - before.Latest
 	growth := after.Size.Bytes - before.Size.Bytes
@@ -142,16 +160,17 @@ func recordSize(before, after LogReading) float64 {
 	return cmp.Or(after.meanRecordSize(), before.meanRecordSize())
 }
 
-// MeasureTraffic sets the rates of all partitions to their mean since an earlier snapshot of the same
-// cluster. The rates of a partition without offsets in both are unknown. Compaction hides how a log has
-// grown, so the size of such records comes from samples, see CompactedQueries.
+// MeasureTraffic sets the rates of all partitions to their mean since an earlier snapshot of the
+// same cluster. A partition's rates are unknown unless both snapshots have its offsets. Compaction
+// hides how much a log has grown, so the record size of a compacted topic comes from samples; see
+// CompactedQueries.
 func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	period := s.TakenAt.Sub(earlier.TakenAt)
 	s.TrafficPeriod = wholeSeconds(period)
 	for tp, p := range s.Partitions {
 		p.WriteRate, p.ReadRate, p.TrafficPeriod = Rate{}, Rate{}, 0
 		topic, was := s.Topic(tp.Topic), earlier.Partition(tp)
-		if was == nil || !topic.isSameAs(earlier.Topic(tp.Topic)) {
+		if was == nil || topic.IsOtherThan(earlier.Topic(tp.Topic)) {
 			continue
 		}
 		if was.Offsets == nil || p.Offsets == nil || p.Offsets.Latest < was.Offsets.Latest {
@@ -159,7 +178,7 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		}
 		before, after := earlier.logOf(was), s.logOf(p)
 		if was.Leader != p.Leader {
-			before.Size = Size{} // the logs of two brokers differ in size
+			before.Size = Size{} // The sizes of two brokers' logs cannot be compared.
 		}
 		size := recordSize(before, after)
 		isCompacted := topic.Compacted()
@@ -178,7 +197,7 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	}
 }
 
-// CopyTraffic takes the offsets and the rates of another snapshot of the same cluster.
+// CopyTraffic copies the offsets and the rates from another snapshot of the same cluster.
 func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	s.TrafficPeriod = from.TrafficPeriod
 	for tp, p := range s.Partitions {
@@ -188,10 +207,7 @@ func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	}
 }
 
-// isSameAs reports whether a topic of the same name is not known to have been created again.
-func (t *Topic) isSameAs(other *Topic) bool { return t.ID == other.ID || t.ID == "" || other.ID == "" }
-
-// markApproximate marks the rates that are known.
+// markApproximate sets whether the partition's rates are approximate. An unknown rate never is.
 func (p *Partition) markApproximate(approximate bool) {
 	p.WriteRate.Approximate = approximate && p.WriteRate.Known
 	p.ReadRate.Approximate = approximate && p.ReadRate.Known
@@ -205,15 +221,15 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 	for group, to := range after.Committed {
 		from, known := before.Committed[group]
 		if !known {
-			from = before.Latest // where a new group starts by default
+			from = before.Latest // By default, a new group starts at the end of the log.
 		}
 		from = max(from, before.Earliest)
 		to = min(to, after.Latest)
 		keepsUp := before.Latest-from <= uncommitted && after.Latest-to <= uncommitted
 		switch {
-		case to <= from: // the group is idle, or was rewound
+		case to <= from: // The group is idle, or was rewound.
 		case keepsUp:
-			records += written // exact, wherever its commits fall in the window
+			records += written // This is exact, whenever the group happened to commit.
 		default:
 			records += to - from
 		}

@@ -11,17 +11,21 @@ import (
 )
 
 // A read ends in one of three ways: with an answer, with a refusal by the broker (an *Error or
-// ErrClosedOnRequest), or with a *NoAnswerError. This file has the last two, and how a snapshot
-// records them.
+// ErrClosedOnRequest), or with a *NoAnswerError. This file classifies the two kinds of failure, and
+// records them in a snapshot as Unread entries.
 
 // NoAnswerError says that a broker has neither answered nor refused a request. It says nothing
 // about what the cluster has or offers.
 type NoAnswerError struct {
-	Broker  BrokerID // can be Bootstrap
-	Address string   // HOST:PORT, as the broker advertises it
+	// Broker can be Bootstrap.
+	Broker BrokerID
+	// Address is the HOST:PORT that the broker advertises.
+	Address string
 	Cause   Cause
-	Err     error // the cause in words, such as "lookup kafka-3: no such host"
-	Sent    bool  // the broker may have received the request
+	// Err is the underlying error, such as "lookup kafka-3: no such host".
+	Err error
+	// Sent means that the broker may have received the request.
+	Sent bool
 }
 
 // Bootstrap is the id of the unknown broker behind a bootstrap address.
@@ -34,10 +38,11 @@ func (e *NoAnswerError) Error() string {
 	return fmt.Sprintf("broker %d at %s: %v", e.Broker, e.Address, e.Err)
 }
 
-// Unwrap returns the cause in words.
+// Unwrap returns the underlying error.
 func (e *NoAnswerError) Unwrap() error { return e.Err }
 
-// ErrClosedOnRequest is the refusal of some proxies and hosted clusters, which have no error code.
+// ErrClosedOnRequest is how some proxies and hosted clusters refuse a request: they close the
+// connection instead of returning an error code.
 var ErrClosedOnRequest = errors.New("the broker closes the connection at this request, but answers others")
 
 // Cause says why a read has no result.
@@ -45,20 +50,30 @@ type Cause string
 
 // The causes of a refusal.
 const (
-	CauseUnauthorized Cause = "unauthorized" // a right is missing
-	CauseRejected     Cause = "rejected"     // the cluster does not accept this kind of request
-	CauseError        Cause = "error"        // any other error code, or an answer that cannot be used
+	// CauseUnauthorized means that a right is missing.
+	CauseUnauthorized Cause = "unauthorized"
+	// CauseRejected means that the cluster does not accept this kind of request.
+	CauseRejected Cause = "rejected"
+	// CauseError stands for any other error code, and for an answer that cannot be used.
+	CauseError Cause = "error"
 )
 
 // The causes of a missing answer.
 const (
-	CauseDown        Cause = "down"        // the cluster does not list the broker as alive
-	CauseDNS         Cause = "dns"         // its name cannot be resolved
-	CauseUnreachable Cause = "unreachable" // connections are refused, or their packets are lost
-	CauseHandshake   Cause = "handshake"   // TLS or SASL fails, or the other side is not Kafka
-	CauseMisrouted   Cause = "misrouted"   // its address leads to another broker
-	CauseSilent      Cause = "silent"      // it accepts connections, and then hangs or closes them
-	CauseTimeout     Cause = "timeout"     // this request took too long; the broker may answer others
+	// CauseDown means that the cluster does not list the broker as alive.
+	CauseDown Cause = "down"
+	// CauseDNS means that the broker's name cannot be resolved.
+	CauseDNS Cause = "dns"
+	// CauseUnreachable means that connections are refused, or that their packets are lost.
+	CauseUnreachable Cause = "unreachable"
+	// CauseHandshake means that TLS or SASL fails, or that the other side is not Kafka.
+	CauseHandshake Cause = "handshake"
+	// CauseMisrouted means that the broker's address leads to another broker.
+	CauseMisrouted Cause = "misrouted"
+	// CauseSilent means that the broker accepts connections, and then hangs or closes them.
+	CauseSilent Cause = "silent"
+	// CauseTimeout means that this request took too long. The broker may still answer others.
+	CauseTimeout Cause = "timeout"
 )
 
 // CauseOf returns the cause of a read's error, or "" for nil.
@@ -82,8 +97,8 @@ func CauseOf(err error) Cause {
 	return CauseError
 }
 
-// IsDenial reports whether a broker has said that it does not serve us this request. Asking again
-// does not help. Only a denial can make a request count as not offered.
+// IsDenial reports whether a broker has said that it does not serve this request to this client.
+// Asking again does not help. Only a denial can make a request count as not offered.
 func (c Cause) IsDenial() bool { return c == CauseUnauthorized || c == CauseRejected }
 
 // IsConnectionFailure reports whether a broker that is listed as alive answers no request at all.
@@ -113,19 +128,24 @@ func (c Cause) Advice() string {
 	}
 }
 
-// Part is a kind of fact about a cluster. Each has a row in parts.
+// Part is a kind of fact about a cluster that is read on its own, and can therefore be missing on
+// its own. Each Part needs an entry in the table parts.
 type Part string
 
-// The parts that can be unread.
+// These parts can be unread. The table parts describes each of them.
 const (
-	PartTopic         Part = "topic"      // whether one topic exists, and its partitions
-	PartTopicList     Part = "topic_list" // whether topics exist that ballast cannot see
-	PartTopicConfig   Part = "topic_config"
-	PartBrokerConfig  Part = "broker_config"
-	PartLogDirs       Part = "log_dirs"
-	PartReplicas      Part = "replicas" // a broker has replicas of topics that ballast cannot see
+	// PartTopic is whether one topic exists, and its partitions.
+	PartTopic Part = "topic"
+	// PartTopicList is unread if topics may exist that ballast cannot see.
+	PartTopicList    Part = "topic_list"
+	PartTopicConfig  Part = "topic_config"
+	PartBrokerConfig Part = "broker_config"
+	PartLogDirs      Part = "log_dirs"
+	// PartReplicas is unread if a broker has replicas of topics that ballast cannot see.
+	PartReplicas      Part = "replicas"
 	PartReassignments Part = "reassignments"
-	PartMetadata      Part = "metadata" // the brokers disagree
+	// PartMetadata is unread if the brokers disagree about the metadata.
+	PartMetadata      Part = "metadata"
 	PartFencedBrokers Part = "fenced_brokers"
 	PartELR           Part = "elr"
 	PartGroups        Part = "groups"
@@ -133,17 +153,21 @@ const (
 	PartOffsets       Part = "offsets"
 	PartACLs          Part = "acls"
 	PartQuorum        Part = "quorum"
-	PartValidation    Part = "validation" // whether the brokers would accept some changes
-	PartJournal       Part = "journal"
-	PartLock          Part = "lock"
-	PartPlan          Part = "plan"
+	// PartValidation is whether the brokers would accept the planned changes.
+	PartValidation Part = "validation"
+	PartJournal    Part = "journal"
+	PartLock       Part = "lock"
+	PartPlan       Part = "plan"
 )
 
 // partInfo describes a Part.
 type partInfo struct {
-	noun  string
-	of    string // see Part.Of
-	needs Right  // Wildcard stands for the topic or group of Unread.Name, if it has one
+	// noun and of are the results of Part.Noun and Part.Of.
+	noun string
+	of   string
+	// needs is the right that the read requires. For a part of one topic or group,
+	// Unread.MissingRight replaces Wildcard with its name.
+	needs Right
 }
 
 // parts describes each Part, except those of plain values.
@@ -179,19 +203,24 @@ func (p Part) info() partInfo {
 // ValueKind returns the kind of plain value that the part is, or nil.
 func (p Part) ValueKind() *ValueKind { return ValueKindOf(string(p)) }
 
-// Noun completes "cannot read …". A part from a newer version has its own name.
+// Noun returns the words that complete "cannot read …". For a part that only a newer version of
+// ballast knows, it returns the part's quoted name.
 func (p Part) Noun() string { return cmp.Or(p.info().noun, strconv.Quote(string(p))) }
 
-// Of returns what has the part: "topic", "broker", "group", or "" for the cluster.
+// Of returns what the part belongs to: "topic", "broker", "group", or "" for the cluster.
 func (p Part) Of() string { return p.info().of }
 
 // Unread is a part of a cluster that could not be read.
 type Unread struct {
-	What    Part   `json:"what"`
-	Name    string `json:"name"`              // the topic, the group, the broker's id, or "" for the whole cluster
-	Reason  string `json:"reason"`            // for people, such as "TOPIC_AUTHORIZATION_FAILED: needs Describe on the topic"
-	Cause   Cause  `json:"cause,omitempty"`   // for decisions
-	Address string `json:"address,omitempty"` // where the broker did not answer
+	What Part `json:"what"`
+	// Name is the name of the topic or group, the broker's id, or "" for the whole cluster.
+	Name string `json:"name"`
+	// Reason is a text for people, such as "TOPIC_AUTHORIZATION_FAILED: needs Describe on the
+	// topic". Code makes its decisions by Cause instead.
+	Reason string `json:"reason"`
+	Cause  Cause  `json:"cause,omitempty"`
+	// Address is set if a broker did not answer. It is the address that ballast tried.
+	Address string `json:"address,omitempty"`
 }
 
 // NewUnread records the error of a read.
@@ -202,7 +231,7 @@ func NewUnread(what Part, name string, err error) Unread {
 	}
 	refusal, isRefusal := errors.AsType[*Error](err)
 	switch right, isMissing := u.MissingRight(); {
-	case isRefusal && isMissing: // the broker's message can be a dump of the request
+	case isRefusal && isMissing: // The broker's message is left out, since it can be a dump of the request.
 		u.Reason = fmt.Sprintf("%s: needs %s on the %s", refusal.Name, right.Operation, right.kind())
 	case isRefusal && u.Cause == CauseDown && refusal.Message != "":
 		u.Reason = refusal.Message
@@ -210,7 +239,8 @@ func NewUnread(what Part, name string, err error) Unread {
 	return u
 }
 
-// MissingRight returns the right for lack of which the part is unread, or false.
+// MissingRight returns the right that the read lacked. It returns false if the read failed for
+// another reason.
 func (u Unread) MissingRight() (Right, bool) {
 	right := u.What.info().needs
 	switch u.What.Of() {
@@ -222,13 +252,15 @@ func (u Unread) MissingRight() (Right, bool) {
 	return right, u.Cause == CauseUnauthorized && right.Operation != ""
 }
 
-// Broker returns the broker whose part is unread, or false if it is not that of a broker.
+// Broker returns the broker whose part is unread. It returns false if the part does not belong to a
+// broker.
 func (u Unread) Broker() (BrokerID, bool) {
 	id, err := strconv.ParseInt(u.Name, 10, 32)
 	return BrokerID(id), err == nil && u.What.Of() == "broker"
 }
 
-// UnexpectedUnread returns Unread without the parts of brokers that are down. It is never nil.
+// UnexpectedUnread returns s.Unread without the entries for brokers that are down, whose reads are
+// bound to fail. The result is never nil.
 func (s *Snapshot) UnexpectedUnread() []Unread {
 	return slices.DeleteFunc(append([]Unread{}, s.Unread...), func(u Unread) bool {
 		id, ofBroker := u.Broker()
@@ -265,7 +297,7 @@ func (s *Snapshot) FindUnread(what Part, name string) (Unread, bool) {
 	return Unread{}, false
 }
 
-// IsUnread reports whether one of some parts is unread, of any topic or broker.
+// IsUnread reports whether any of the given parts is unread, for any topic, group or broker.
 func (s *Snapshot) IsUnread(what ...Part) bool {
 	return slices.ContainsFunc(s.Unread, func(u Unread) bool { return slices.Contains(what, u.What) })
 }

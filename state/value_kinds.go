@@ -30,18 +30,19 @@ var Quotas = &ValueKind{
 // ConnectionRate is the only quota that an IP address can have, and that nothing else can have.
 const ConnectionRate = "connection_creation_rate"
 
-// The parts of a QuotaEntity, by the attributes that choose them.
+// These are the parts of a QuotaEntity. Each is also the HCL attribute that selects the part.
 const (
 	QuotaPrincipal = "principal"
 	QuotaClientID  = "client_id"
 	QuotaIP        = "ip"
 )
 
-// QuotaEntity says whom a quota limits: a user, a client id, both, or an IP address. It has the name of each
-// part, and nil for Kafka's default entity. A user's name is without "User:", as Kafka has it.
+// QuotaEntity says whom a quota limits: a user, a client id, both, or an IP address. It maps each
+// part that the entity has to a name, or to nil for Kafka's default entity. As in Kafka, a user's
+// name does not start with "User:".
 type QuotaEntity map[string]*string
 
-// quotaPrefixes begin the parts in the name of a quota.
+// quotaPrefixes has the prefix with which each part appears in the name of a quota.
 var quotaPrefixes = map[string]string{QuotaPrincipal: "User:", QuotaClientID: "client_id:", QuotaIP: "ip:"}
 
 var (
@@ -78,7 +79,8 @@ func ParseQuotaEntity(text string) QuotaEntity {
 	return q
 }
 
-// principal returns "User:app", or "" if the entity is not that of one user.
+// principal returns the entity's user as a principal, such as "User:app". It returns "" if the
+// entity has no user, or has the default user.
 func (q QuotaEntity) principal() string {
 	if user := q[QuotaPrincipal]; user != nil {
 		return quotaPrefixes[QuotaPrincipal] + *user
@@ -86,7 +88,8 @@ func (q QuotaEntity) principal() string {
 	return ""
 }
 
-// selectors returns the attributes that choose the entity, or nil if its name as a label does.
+// selectors returns the HCL attributes that select the entity. It returns nil if the entity is a
+// single user, because the block's label is then enough.
 func (q QuotaEntity) selectors() map[string]string {
 	if q.principal() == q.String() {
 		return nil
@@ -105,8 +108,9 @@ func (q QuotaEntity) selectors() map[string]string {
 	return selectors
 }
 
-// BrokerDefaults are the dynamic configs of the whole cluster (KIP-226): those of the broker resource with an
-// empty name. Secrets, listeners and throttles are not among its keys.
+// BrokerDefaults are the dynamic broker configs that apply to the whole cluster (KIP-226). Kafka
+// keeps them in the broker resource with an empty name. ballast does not manage secrets, listeners
+// or throttles this way.
 var BrokerDefaults = &ValueKind{
 	Block:               "broker_defaults",
 	Noun:                "broker defaults",
@@ -124,8 +128,9 @@ var ThreadCounts = []string{
 	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
 }
 
-// dynamicConfigs are the other configs that brokers take for the whole cluster while they run, and that topics
-// do not inherit (Kafka's class DynamicBrokerConfig, up to 4.4). Those that load Java classes are left out.
+// dynamicConfigs lists the remaining keys of BrokerDefaults by type. These are the cluster-wide
+// dynamic configs that are neither ThreadCounts nor inherited by topics (Kafka's class
+// DynamicBrokerConfig, up to 4.4). Configs that load Java classes are left out.
 var dynamicConfigs = map[ConfigType][]string{
 	TypeInt: {
 		"group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms",

@@ -12,30 +12,43 @@ import (
 
 // ValueKind describes one kind of plain value. Its values belong to entities, such as the quota of one user.
 type ValueKind struct {
-	Block string // the type of its blocks, and the first part of its addresses
-	Noun  string // for all of its values, such as "quotas"
+	// Block is the type of the kind's HCL blocks. It is also the first part of their addresses.
+	Block string
+	// Noun names the kind's values in messages, such as "quotas".
+	Noun string
 
-	Keys     []ValueKey
-	InConfig bool // a block has the keys in its map config, and not as attributes
-	// IsSingle means that the kind has one entity, whose name is "", and whose block has no label. That entity
-	// always exists. So its values stay if its block is removed, while those of other kinds go with their blocks.
+	Keys []ValueKey
+	// InConfig means that a block lists the keys in its config map instead of as attributes.
+	InConfig bool
+	// IsSingle means that the kind has exactly one entity, which always exists. Its name is "", and
+	// its block has no label. If that block is removed, the values stay in the cluster. For other
+	// kinds, removing a block deletes its values.
 	IsSingle bool
-	// Selectors are the attributes of a block that choose its entity. Without them, the label is its name.
+	// Selectors are the attributes with which a block can select its entity. If a block has none of
+	// them, its label is the entity's name.
 	Selectors []string
 
-	APIs                []API // that some clusters lack
-	ToRead, ToWrite     Right
-	PrincipalOf         func(name string) string            // optional: the principal whose entity it is, or ""
-	SelectorsOf         func(name string) map[string]string // with Selectors: those that choose an entity; nil if the label does
-	LeavesUndeclaredKey func(k *ValueKey) bool              // optional: a block does not remove this key
+	// APIs are the requests that the kind needs and that some clusters lack.
+	APIs []API
+	// ToRead and ToWrite are the rights that are needed to read and to change the values.
+	ToRead, ToWrite Right
+	// PrincipalOf returns the principal that the named entity belongs to, or "". It can be nil.
+	PrincipalOf func(name string) string
+	// SelectorsOf returns the attributes that select the named entity, or nil if a label is enough.
+	// A kind with Selectors must set it.
+	SelectorsOf func(name string) map[string]string
+	// LeavesUndeclaredKey reports whether a key stays in the cluster if the block does not declare
+	// it. If the function is nil, all undeclared keys are removed.
+	LeavesUndeclaredKey func(k *ValueKey) bool
 }
 
 // ValueKey describes a key of a kind.
 type ValueKey struct {
-	Name  string
-	Type  ConfigType
-	Unit  Unit
-	Topic string // the topic config that inherits its value, or ""
+	Name string
+	Type ConfigType
+	Unit Unit
+	// Topic is the topic config that inherits this key's value, or "".
+	Topic string
 }
 
 // Unit is what a number counts.
@@ -51,7 +64,7 @@ const (
 	Percent
 )
 
-// ValueKindOf returns the kind with a type of block, or nil.
+// ValueKindOf returns the kind whose HCL blocks have the given type, or nil.
 func ValueKindOf(block string) *ValueKind {
 	if i := slices.IndexFunc(ValueKinds, func(k *ValueKind) bool { return k.Block == block }); i >= 0 {
 		return ValueKinds[i]
@@ -78,19 +91,20 @@ func (k *ValueKind) IsInherited() bool {
 	return slices.ContainsFunc(k.Keys, func(key ValueKey) bool { return key.Topic != "" })
 }
 
-// Part returns the part of a cluster that is unread if the values of the kind are.
+// Part returns the Part under which a failed read of the kind's values is recorded.
 func (k *ValueKind) Part() Part { return Part(k.Block) }
 
-// Entity is something that has plain values.
+// Entity is something that has plain values, such as a user with quotas.
 type Entity struct {
-	Block string `json:"kind"` // see ValueKind
+	// Block is the ValueKind.Block of the entity's kind.
+	Block string `json:"kind"`
 	Name  string `json:"name,omitempty"`
 }
 
 // Kind returns the entity's kind. It is nil only for an entity from a file that was not checked.
 func (e Entity) Kind() *ValueKind { return ValueKindOf(e.Block) }
 
-// Address returns "quota.User:app", or "broker_defaults".
+// Address returns the entity's address in plans, such as "quota.User:app" or "broker_defaults".
 func (e Entity) Address() string {
 	if e.Name == "" {
 		return e.Block
@@ -98,7 +112,7 @@ func (e Entity) Address() string {
 	return e.Block + "." + e.Name
 }
 
-// Words returns the entity for a sentence: `quota "User:app"`, or "broker_defaults".
+// Words describes the entity for use in a message, such as `quota "User:app"` or "broker_defaults".
 func (e Entity) Words() string {
 	if e.Name == "" {
 		return e.Block
@@ -117,12 +131,16 @@ func (e Entity) Principal() string {
 // Compare orders entities by their addresses.
 func (e Entity) Compare(other Entity) int { return strings.Compare(e.Address(), other.Address()) }
 
-// ValueSet is what a cluster has of one kind of plain value.
+// ValueSet holds all plain values of one kind in a cluster.
 type ValueSet struct {
-	NotOffered bool   `json:"not_offered,omitempty"` // the cluster cannot have any
-	Unreadable string `json:"unreadable,omitempty"`  // why their read has failed, or ""
-	Denied     bool   `json:"denied,omitempty"`      // they are unreadable because a right is missing
-	// Entities has the values by name and key, as Kafka writes them. An entity without values is missing.
+	// NotOffered means that the cluster does not support this kind.
+	NotOffered bool `json:"not_offered,omitempty"`
+	// Unreadable says why the values could not be read. It is "" if they were read.
+	Unreadable string `json:"unreadable,omitempty"`
+	// Denied means that the values are unreadable because a right is missing.
+	Denied bool `json:"denied,omitempty"`
+	// Entities has the values by entity name and key, in Kafka's notation. An entity without values
+	// is missing.
 	Entities map[string]map[string]string `json:"entities,omitempty"`
 }
 
@@ -152,7 +170,8 @@ func (s *Snapshot) Entities(kind *ValueKind) (all []Entity) {
 	return all
 }
 
-// shownDefaults returns the cluster's defaults as far as the configs of brokers and topics show them.
+// shownDefaults returns the cluster-wide broker defaults that appear in the configs of brokers and
+// topics. It is the fallback if the defaults themselves were not read.
 func (s *Snapshot) shownDefaults() map[string]string {
 	shown := map[string]string{}
 	for _, key := range BrokerDefaults.Keys {
