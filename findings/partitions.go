@@ -58,7 +58,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR, _ := t.MinISR()
-		minISR = cmp.Or(t.HeldMinISR, minISR)
+		minISR = cmp.Or(t.TemporaryMinISR, minISR)
 		for j := range t.Partitions {
 			for r := range healthRules {
 				if p := &t.Partitions[j]; healthRules[r].holds(c.snapshot, p, minISR) {

@@ -31,7 +31,7 @@ func TestTheHealthOfAPartition(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := lab(holding(test.configs, test.p))
-			s.Topics[0].HeldMinISR = test.held
+			s.Topics[0].TemporaryMinISR = test.held
 			var health []findings.Finding
 			for _, f := range findings.Diagnose(&config.Desired{}, s) {
 				if f.Kind == findings.Risky {

@@ -102,7 +102,7 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	leads := make([]int, len(live.brokers))
 	// For each broker, successors lists who takes over each partition that the broker leads.
 	successors := make([][]int32, len(live.brokers))
-	for p := range live.streams(s, layout) {
+	for p := range live.partitions(s, layout) {
 		leader := p.replicas[0]
 		leads[leader]++
 		if p.electable > 1 {
@@ -137,7 +137,7 @@ func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
 	}
 	t := newTraffic(s, s)
 	out := map[BrokerID]int64{}
-	for at, rate := range t.without(failed) {
+	for at, rate := range t.sendsWithout(failed) {
 		if id := t.brokers[at].ID; !slices.Contains(failed, id) {
 			out[id] = rate
 		}
@@ -164,7 +164,7 @@ func newLiveBrokers(s *Snapshot) *liveBrokers {
 }
 
 // partitionTraffic is the traffic of one partition, with the brokers that can serve it.
-type stream struct {
+type partitionTraffic struct {
 	// write and read are in bytes per second.
 	write, read int64
 	// replicas has the online replicas as indexes into liveBrokers.brokers. The leader comes first.
@@ -176,9 +176,9 @@ type stream struct {
 
 // partitions yields each partition of layout that has a leader, with its rates from measured. All
 // yielded values share one slice of replicas, so a caller must clone it to keep it.
-func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
-	return func(yield func(stream) bool) {
-		var s stream
+func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
+	return func(yield func(partitionTraffic) bool) {
+		var s partitionTraffic
 		unmeasured := &Partition{}
 		for _, topic := range layout.Topics {
 			existing := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
@@ -187,7 +187,7 @@ func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
 				if i < len(existing) {
 					was = &existing[i]
 				}
-				s = stream{write: was.WriteRate.BytesPerSecond, read: was.ReadRate.BytesPerSecond, replicas: s.replicas[:0]}
+				s = partitionTraffic{write: was.WriteRate.BytesPerSecond, read: was.ReadRate.BytesPerSecond, replicas: s.replicas[:0]}
 				live.addReplicas(&s, was, p)
 				if p.Leader != NoLeader && s.electable > 0 && !yield(s) {
 					return
@@ -200,7 +200,7 @@ func (live *liveBrokers) streams(measured, layout *Snapshot) iter.Seq[stream] {
 // addReplicas fills s.replicas with the replicas that p has after any move in flight. was is the
 // same partition at the time of the measurement. A follower that was lagging at that time counts as
 // still lagging, so that a plan gets no credit for its catching up.
-func (live *liveBrokers) addReplicas(s *stream, was, p *Partition) {
+func (live *liveBrokers) addReplicas(s *partitionTraffic, was, p *Partition) {
 	for _, id := range p.Target() {
 		at := live.numberOf.Get(id) - 1
 		if at < 0 {
@@ -226,17 +226,17 @@ type traffic struct {
 	// sends has the bytes per second that each broker sends while no broker has failed.
 	sends []int64
 	// partitionsOn lists, for each broker, the partitions that have a replica on it.
-	carries [][]*stream
+	partitionsOn [][]*partitionTraffic
 }
 
 func newTraffic(measured, layout *Snapshot) *traffic {
 	live := newLiveBrokers(measured)
-	t := &traffic{liveBrokers: live, sends: make([]int64, len(live.brokers)), carries: make([][]*stream, len(live.brokers))}
-	for s := range live.streams(measured, layout) {
+	t := &traffic{liveBrokers: live, sends: make([]int64, len(live.brokers)), partitionsOn: make([][]*partitionTraffic, len(live.brokers))}
+	for s := range live.partitions(measured, layout) {
 		s.replicas = slices.Clone(s.replicas)
 		t.sends[s.replicas[0]] += s.rate(len(s.replicas))
 		for _, at := range s.replicas {
-			t.carries[at] = append(t.carries[at], &s)
+			t.partitionsOn[at] = append(t.partitionsOn[at], &s)
 		}
 	}
 	return t
@@ -244,11 +244,11 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 
 // rate returns the bytes per second that the leader sends if the given number of replicas is
 // online: the reads to consumers, and the writes to each follower.
-func (s *stream) rate(replicas int) int64 { return s.read + s.write*int64(replicas-1) }
+func (s *partitionTraffic) rate(replicas int) int64 { return s.read + s.write*int64(replicas-1) }
 
 // sendsWithout returns the bytes per second that each broker sends after the given brokers have
 // failed. Kafka elects the first replica of a partition that is alive and in sync.
-func (t *traffic) without(failed []BrokerID) []int64 {
+func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 	sends := slices.Clone(t.sends)
 	down := make([]bool, len(t.brokers))
 	for _, id := range failed {
@@ -256,11 +256,11 @@ func (t *traffic) without(failed []BrokerID) []int64 {
 		if at < 0 || down[at] {
 			continue
 		}
-		for _, s := range t.carries[at] {
+		for _, s := range t.partitionsOn[at] {
 			s.addTo(sends, down, -1)
 		}
 		down[at] = true
-		for _, s := range t.carries[at] {
+		for _, s := range t.partitionsOn[at] {
 			s.addTo(sends, down, 1)
 		}
 	}
@@ -269,7 +269,7 @@ func (t *traffic) without(failed []BrokerID) []int64 {
 
 // addTo adds the partition's rate to the entry in sends of the broker that leads it while the
 // brokers marked in down have failed. With a sign of -1, it subtracts the rate instead.
-func (s *stream) addTo(sends []int64, down []bool, sign int64) {
+func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 	leader, left := int32(-1), 0
 	for i, at := range s.replicas {
 		if down[at] {
@@ -288,7 +288,7 @@ func (s *stream) addTo(sends []int64, down []bool, sign int64) {
 // must be left.
 func (t *traffic) peakWithout(failed []BrokerID) *Peak {
 	peak := &Peak{Failed: failed, NetworkOut: -1}
-	for at, rate := range t.without(failed) {
+	for at, rate := range t.sendsWithout(failed) {
 		if id := t.brokers[at].ID; rate > peak.NetworkOut && !slices.Contains(failed, id) {
 			peak.Broker, peak.NetworkOut = id, rate
 		}

@@ -66,6 +66,6 @@ func (t *Topic) FirstLeaderless() int {
 
 // HasDifferentID reports whether both topics have an id (KIP-516) and the ids differ. For two
 // topics with the same name, this means that the topic was deleted and created again.
-func (t *Topic) IsOtherThan(other *Topic) bool {
+func (t *Topic) HasDifferentID(other *Topic) bool {
 	return t.ID != "" && other.ID != "" && t.ID != other.ID
 }

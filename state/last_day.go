@@ -210,7 +210,7 @@ func (l dayLog) writes() writes {
 		return l.sampledWrites()
 	case noneOfDay:
 		if l.sample.isTaken() && !isWritten {
-			return l.noWrites()
+			return l.idleWrites()
 		}
 		return l.sampledWrites()
 	case futureTime:
@@ -245,7 +245,7 @@ func (l dayLog) partialWrites() writes {
 
 // idleWrites returns the writes of a log that has no record of the last day. Usually that is no
 // writes, over the period for which the log is known to have been idle.
-func (l dayLog) noWrites() writes {
+func (l dayLog) idleWrites() writes {
 	switch retention := l.topic.retentionSeconds(); {
 	case l.Earliest < l.Latest:
 		return writes{period: Day}

@@ -49,7 +49,7 @@ func (s *Snapshot) LacksConfig(key string) bool { return slices.Contains(s.NotOf
 
 // MarkNotOffered records that the cluster does not offer a request. It copies the list of requests
 // first, since other snapshots can share it.
-func (s *Snapshot) Withhold(api API) {
+func (s *Snapshot) MarkNotOffered(api API) {
 	if !s.Lacks(api) {
 		s.NotOffered.Requests = append(slices.Clone(s.NotOffered.Requests), api.Name)
 		slices.Sort(s.NotOffered.Requests)
@@ -68,9 +68,9 @@ func (s *Snapshot) Hosted() *Snapshot {
 	for _, u := range s.Unread {
 		switch denied := u.Cause.IsDenial(); {
 		case denied && u.What == PartReassignments:
-			out.Withhold(ListReassignmentsAPI)
+			out.MarkNotOffered(ListReassignmentsAPI)
 		case denied && u.What == PartLogDirs && !hasLogDirs:
-			out.Withhold(DescribeLogDirsAPI)
+			out.MarkNotOffered(DescribeLogDirsAPI)
 		default:
 			out.Unread = append(out.Unread, u)
 		}

@@ -154,7 +154,7 @@ type Topic struct {
 	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. Config then
 	// shows the value that apply will restore. At all other times the field is 0. It is not saved
 	// in snapshot files.
-	HeldMinISR int
+	TemporaryMinISR int
 }
 
 // Partition is a partition as shown by the cluster's metadata.

@@ -170,7 +170,7 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	for tp, p := range s.Partitions {
 		p.WriteRate, p.ReadRate, p.TrafficPeriod = Rate{}, Rate{}, 0
 		topic, was := s.Topic(tp.Topic), earlier.Partition(tp)
-		if was == nil || topic.IsOtherThan(earlier.Topic(tp.Topic)) {
+		if was == nil || topic.HasDifferentID(earlier.Topic(tp.Topic)) {
 			continue
 		}
 		if was.Offsets == nil || p.Offsets == nil || p.Offsets.Latest < was.Offsets.Latest {

@@ -37,7 +37,7 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 // It also returns true if the two differ in the topic's id or in its number of partitions, since
 // gates have not seen a partition that the view lacks.
 func contradictsISRs(viewed, answer *state.Topic) bool {
-	if answer == nil || viewed.IsOtherThan(answer) || len(answer.Partitions) != len(viewed.Partitions) {
+	if answer == nil || viewed.HasDifferentID(answer) || len(answer.Partitions) != len(viewed.Partitions) {
 		return true
 	}
 	for i := range viewed.Partitions {

@@ -47,7 +47,7 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 		viewed := s.topicOf(d.key)
 		return viewed == nil || !slices.ContainsFunc(answers, func(answer *state.Snapshot) bool {
 			t := answer.Topic(viewed.Name)
-			return t != nil && t.IsOtherThan(viewed)
+			return t != nil && t.HasDifferentID(viewed)
 		})
 	})
 }

@@ -64,5 +64,5 @@ func (j *Job) IsRecreated(t *state.Topic) bool {
 		return c.TopicID != t.ID
 	}
 	was := j.Initial.Topic(t.Name)
-	return was != nil && was.IsOtherThan(t)
+	return was != nil && was.HasDifferentID(t)
 }

@@ -230,7 +230,7 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 			prior = &state.ConfigValue{Value: *record.Prior, Source: state.SourceTopic}
 		}
 		if prior != nil && count(prior.Value) > count(t.Config[record.Name].Value) {
-			t.HeldMinISR, _ = t.MinISR()
+			t.TemporaryMinISR, _ = t.MinISR()
 			t.Config = maps.Clone(t.Config)
 			t.Config[record.Name] = *prior
 		}

@@ -112,7 +112,7 @@ func (s Setting) Latest() *string {
 // IsOfEarlier reports whether the setting belongs to a deleted topic with the name of a live one,
 // by their ids (KIP-516). The live topic can be nil.
 func (s Setting) IsOfEarlier(live *state.Topic) bool {
-	return live != nil && live.IsOtherThan(&state.Topic{ID: s.TopicID})
+	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
 }
 
 // IsOurs reports whether ballast has written a value in place of the prior one.

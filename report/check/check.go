@@ -40,7 +40,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
 	seen.Snapshot = d.Cluster.View(seen.Snapshot)
 	if d.Cluster.Hosted && state.CauseOf(seen.VotersErr).IsDenial() {
-		seen.Snapshot.Withhold(state.DescribeQuorumAPI) // in the view, which is a copy
+		seen.Snapshot.MarkNotOffered(state.DescribeQuorumAPI) // in the view, which is a copy
 		seen.VotersErr = nil
 	}
 	unread := seen.Snapshot.UnexpectedUnread()

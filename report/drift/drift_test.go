@@ -154,7 +154,7 @@ func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 	copying := state.Partition{Replicas: []state.BrokerID{1, 2}, Adding: []state.BrokerID{2}, ISR: []state.BrokerID{1}, Leader: 1}
 	for held, want := range map[int]bool{0: true, 1: false} {
 		items := Make("", &plans.Plan{}, &state.Snapshot{Topics: []state.Topic{{
-			Name: "orders", Partitions: []state.Partition{copying}, HeldMinISR: held,
+			Name: "orders", Partitions: []state.Partition{copying}, TemporaryMinISR: held,
 			Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
 		}}}, &config.Desired{}).Transient
 		if slices.ContainsFunc(items, func(i Item) bool { return i.Kind == UnderMinISR }) != want {

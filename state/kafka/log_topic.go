@@ -149,7 +149,7 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 	case t.Partitions[0].Leader == state.NoLeader && len(t.Partitions[0].Offline) > 0:
 		return l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
 	default:
-		if t.IsOtherThan(&state.Topic{ID: l.topicID}) {
+		if t.HasDifferentID(&state.Topic{ID: l.topicID}) {
 			l.runs = runs{}
 		}
 		l.topicID = t.ID
