@@ -11,7 +11,8 @@ import (
 	"ballast/state"
 )
 
-// AbsentPrincipal is a principal that must have no ALLOW rule and no quota. Its DENY rules stay.
+// AbsentPrincipal is an absent_principal block, which retires a principal. The principal must have no ALLOW
+// rule and no quota. Its DENY rules stay.
 type AbsentPrincipal struct {
 	Name   string
 	Source diag.Source `json:"-"`
@@ -43,7 +44,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 			b.fail("locks_out_ballast", "Principal "+phrase.Quote(in.name)+" is ballast's own",
 				"Give ballast other credentials first, or remove the block.", in.nameAt)
 		case isRepeated:
-			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name), in.repeated(earlier), in.nameAt)
+			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name), in.duplicateAdvice(earlier), in.nameAt)
 		}
 		if !*b.failed {
 			first[in.name] = in
@@ -54,8 +55,9 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 	return absent
 }
 
-// ignoreAbsentPrincipals takes the grants and quotas of absent principals out of d. Each is a warning, and not an
-// error, so that no team can keep a principal from being removed.
+// ignoreAbsentPrincipals removes from d the grants and quotas that other blocks declare for an absent
+// principal. It reports each such block as a warning. An error would let any team prevent the removal of a
+// principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {
 		l.Set.Add(diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),

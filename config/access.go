@@ -10,9 +10,11 @@ import (
 
 // This file decides which live ACLs the principal blocks manage.
 
-// Grantee is a principal on the resources of one team, or on all those that no team owns.
-// Plans and drift divide ACLs by it. Only the resource decides the team, not the
-// file that grants the ACL, so no edit of a team can reach beyond its resources.
+// Grantee is the unit in which plans and drift reports group ACLs: one principal on the resources of one team.
+// Team is "" for the resources that no team owns.
+//
+// The resource of an ACL decides its team, no matter which file grants the ACL. An edit in a team's folder can
+// therefore affect only that team's resources.
 type Grantee struct {
 	Principal string `json:"principal"`
 	Team      string `json:"team,omitempty"`
@@ -31,7 +33,8 @@ func (g Grantee) Address() string {
 	return "team." + g.Team + ".principal." + g.Principal
 }
 
-// GranteeOf returns whom an ACL belongs to. A DENY belongs to no team, and neither does an ACL of an absent principal.
+// GranteeOf returns the group that an ACL belongs to. DENY rules and the ACLs of absent principals belong to
+// no team.
 func (d *Desired) GranteeOf(acl state.ACL) Grantee {
 	for i := range d.Teams {
 		if !acl.Deny && d.Teams[i].owns(acl.Resource) && d.AbsentPrincipal(acl.Principal) == nil {
@@ -41,19 +44,27 @@ func (d *Desired) GranteeOf(acl state.ACL) Grantee {
 	return Grantee{Principal: acl.Principal}
 }
 
-// Access is the declared and the live ACLs of a Grantee.
+// Access has the declared and the live ACLs of one Grantee, so that they can be compared.
 type Access struct {
 	Grantee
-	Declared []state.ACL // by all its blocks; sorted
-	Live     []state.ACL // those that CanDeclare accepts; sorted
-	Block    *Principal  // its first block in the team's folder, or else at the top
-	Broken   bool        // one of its blocks has errors, or its team is Broken
-	IsAbsent bool        // Block stands for an absent_principal block, and Live lacks the undeclared DENY rules
+	// Declared has the ACLs that all blocks together declare for the grantee, sorted.
+	Declared []state.ACL
+	// Live has the grantee's ACLs in the cluster, sorted. It leaves out those that CanDeclare rejects.
+	Live []state.ACL
+	// Block is the principal's first block in the team's folder, or else its first block in the top folder.
+	Block *Principal
+	// Broken means that one of the grantee's blocks has errors, or that its team is Broken.
+	Broken bool
+	// IsAbsent means that the principal has an absent_principal block. Block then has only that block's name
+	// and source, and Live leaves out the DENY rules that are not declared.
+	IsAbsent bool
 }
 
-// Access returns what the principal blocks manage, sorted by Grantee. A block at the top
-// manages its principal's ACLs on all resources. A block of a team manages the ALLOW rules on the
-// team's resources. An absent_principal block manages all ALLOW rules, even if other blocks have errors.
+// Access returns an Access for each grantee whose ACLs the configuration manages, sorted by Grantee.
+//
+// A principal block in the top folder manages the principal's ACLs on all resources. A block in a team's
+// folder manages only the ALLOW rules on that team's resources. An absent_principal block manages all ALLOW
+// rules of its principal, even if other blocks have errors.
 func (d *Desired) Access(live []state.ACL) []*Access {
 	all := map[Grantee]*Access{}
 	for _, absent := range d.AbsentPrincipals {
@@ -77,7 +88,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for i := range d.Principals {
 		for _, acl := range d.Principals[i].ACLs {
-			if a := managerOf(acl); a != nil { // it is nil only if teams overlap
+			if a := managerOf(acl); a != nil { // A declared ACL has no manager only if the globs of two teams overlap.
 				a.Declared = append(a.Declared, acl)
 			}
 		}
@@ -100,8 +111,8 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	return slices.SortedFunc(maps.Values(all), func(a, b *Access) int { return a.Compare(b.Grantee) })
 }
 
-// Implies reports whether ALLOW rule a makes b unnecessary, as Read does Describe. Both have the
-// same principal, resource and host. A rule does not imply itself.
+// Implies reports whether the ALLOW rule a makes the rule b unnecessary. For example, Read implies Describe.
+// Both rules must have the same principal, resource and host. A rule does not imply itself.
 func Implies(a, b state.ACL) bool {
 	sameTarget := a.Principal == b.Principal && a.Resource == b.Resource && a.Host == b.Host
 	return sameTarget && a != b && !b.Deny && a.Allows(b.Operation, b.Resource)
@@ -110,12 +121,13 @@ func Implies(a, b state.ACL) bool {
 // Missing returns the ACLs to grant, sorted.
 func (a *Access) Missing() []state.ACL { return state.ACLsWithout(a.Declared, a.Live) }
 
-// Surplus returns the ACLs to revoke, sorted. One that a declared ACL implies can stay.
+// Surplus returns the ACLs to revoke, sorted. It leaves out a live ACL that a declared ACL implies, because
+// revoking it would change nothing.
 func (a *Access) Surplus() []state.ACL {
 	return WithoutImplied(state.ACLsWithout(a.Live, a.Declared), a.Declared)
 }
 
-// WithoutImplied returns the ACLs of a list that none of some others implies, or nil.
+// WithoutImplied returns the ACLs of list that no ACL of others implies. It returns nil if none is left.
 func WithoutImplied(list, others []state.ACL) (left []state.ACL) {
 	targetOf := func(acl state.ACL) state.ACL {
 		acl.Operation = ""

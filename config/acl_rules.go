@@ -15,27 +15,29 @@ import (
 	"ballast/state"
 )
 
-// This file reads the allow and deny blocks of a principal, which can have any ACL.
+// This file reads the allow and deny blocks inside a principal block. They can declare any ACL, while the
+// attributes in principals.go cover only the common ones.
 
-// PatternType says how the names in an allow or deny block are meant.
+// PatternType says whether the resource names in an allow or deny block are whole names or prefixes.
 type PatternType string
 
-// The values of pattern_type. Without it, a name that ends in * is a prefix.
+// These are the values of the attribute pattern_type. If it is not set, a name that ends in * is a prefix.
 const (
 	byLastCharacter PatternType = ""
 	literalPattern  PatternType = "literal"
 	prefixedPattern PatternType = "prefixed"
 )
 
-// CanDeclare reports whether a principal block can have an ACL. That is false only for operations and
-// resources that ballast does not know, and for texts that HCL would change. Plans leave those alone.
+// CanDeclare reports whether a principal block can express an ACL. It cannot if ballast does not know the
+// operation or the kind of resource, or if HCL would change one of the names. Plans leave such ACLs alone.
 func CanDeclare(acl state.ACL) bool {
 	isKnown := slices.Contains(state.Operations, acl.Operation) && slices.Contains(state.ResourceKinds, acl.Kind)
 	hasNames := acl.Name != "" && strings.Contains(acl.Principal, ":")
-	return isKnown && hasNames && isWritable(acl.Principal) && isWritable(acl.Name) && isWritable(acl.Host)
+	return isKnown && hasNames && isRepresentable(acl.Principal) && isRepresentable(acl.Name) && isRepresentable(acl.Host)
 }
 
-// SpellResource returns a resource as an element of resources, and the pattern_type that it needs.
+// SpellResource returns the text of a resource in the attribute resources, such as "topic:orders.*". It also
+// returns the pattern_type that the block needs for the text to mean this resource.
 func SpellResource(r state.Resource) (string, PatternType) {
 	if r == state.WholeCluster {
 		return string(state.OnCluster), byLastCharacter
@@ -75,8 +77,8 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 	return r, nil
 }
 
-// rule is an allow or deny block. It has an ACL for each resource, operation and host.
-type rule struct {
+// aclRule is an allow or deny block. It declares one ACL for each combination of resource, operation and host.
+type aclRule struct {
 	resources  []state.Resource
 	operations []state.Operation
 	hosts      []string
@@ -118,7 +120,7 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 	return acls
 }
 
-// costOf returns what an ACL takes from the budget of a team, or for nil from that of the top folder.
+// costOf returns how much of the evaluation budget an ACL uses. team is nil in the top folder.
 func costOf(acl state.ACL, team *Team) int {
 	if team == nil {
 		return budget.ACLCost
@@ -126,8 +128,9 @@ func costOf(acl state.ACL, team *Team) int {
 	return budget.TeamACLCost + len(acl.Principal) + len(acl.Name) + len(acl.Host)
 }
 
-// checkReadable reports an empty host, and control characters in a principal or a host. Kafka takes
-// them, so the top folder can declare such ACLs of a cluster, with a warning.
+// checkReadable reports an empty principal name or host, and control characters in either. In a team's folder
+// that is an error. In the top folder it is only a warning: Kafka accepts such ACLs, so an imported
+// configuration must be able to declare them.
 func checkReadable(b *block, team *Team, principal string, hosts []string) {
 	isOdd := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
 	const summary = "A name in this block is empty or has control characters"
@@ -142,13 +145,14 @@ func checkReadable(b *block, team *Team, principal string, hosts []string) {
 	}
 }
 
-// isTooLong reports whether a text exceeds a string of Kafka's protocol. A request that has one
-// fails as a whole, with the ACLs of other teams in it.
+// isTooLong reports whether a text is too long for a string in Kafka's protocol. Such a text would make a
+// whole request fail, including the ACLs of other teams in that request.
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
-func readRuleAttributes(b *block) rule {
-	b.lines = map[string]diag.Source{} // there can be several such blocks
-	r := rule{hosts: []string{state.Wildcard}}
+func readRuleAttributes(b *block) aclRule {
+	// A principal can have several such blocks, so each records its own attributes.
+	b.lines = map[string]diag.Source{}
+	r := aclRule{hosts: []string{state.Wildcard}}
 	var pattern PatternType
 	read(b, "pattern_type", &pattern, asOneOf(literalPattern, prefixedPattern))
 	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
@@ -157,7 +161,7 @@ func readRuleAttributes(b *block) rule {
 	}))
 	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
 	for _, name := range []string{"resources", "operations"} {
-		if e := b.expression(name); e != nil && !b.has(name) {
+		if e := b.expression(name); e != nil && !b.isSet(name) {
 			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())
 		}
 	}

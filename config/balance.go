@@ -16,16 +16,20 @@ import (
 
 // ClusterBalance is the balance block: it evens out the load of the brokers.
 type ClusterBalance struct {
-	By        []Measure   // sorted; nil: every measure that is known
-	Tolerance float64     // how far a broker can be from its share, as a fraction: 0.1 is 10 %
-	MaxCopy   *int64      // bytes that one plan can copy for balance; nil: no limit; 0: only leaders change
-	Source    diag.Source `json:"-"`
+	// By has the measures to balance, sorted. Nil means every measure for which figures are known.
+	By []Measure
+	// Tolerance is how far a broker's load can be from its share, as a fraction: 0.1 is 10 %.
+	Tolerance float64
+	// MaxCopy is how many bytes one plan can copy for the sake of balance. Nil means no limit. With 0, only
+	// leaders change.
+	MaxCopy *int64
+	Source  diag.Source `json:"-"`
 }
 
 // Measure is a kind of load that the balance block evens out.
 type Measure string
 
-// The measures.
+// These are the measures that the attribute by can name.
 const (
 	ByDisk     Measure = "disk"     // bytes stored, in proportion to the disk's capacity
 	ByNetwork  Measure = "network"  // bytes per second in and out
@@ -43,13 +47,13 @@ func (b *ClusterBalance) Uses(m Measure) bool {
 
 // readBalance reads the balance block. It returns nil if there is none, or if it has errors.
 func (l *loader) readBalance() *ClusterBalance {
-	b := l.single("balance")
+	b := l.openSingle("balance")
 	out := &ClusterBalance{Tolerance: DefaultTolerance, Source: sourceOf(b.at)}
 	read(b, "by", &out.By, asMeasures)
 	read(b, "tolerance", &out.Tolerance, asTolerance)
 	var maxCopy int64
 	read(b, "max_copy", &maxCopy, asBytes)
-	if b.has("max_copy") {
+	if b.isSet("max_copy") {
 		out.MaxCopy = &maxCopy
 	}
 	if !b.exists() || *b.failed {
@@ -58,7 +62,7 @@ func (l *loader) readBalance() *ClusterBalance {
 	return out
 }
 
-// asMeasures takes a list of measures that is not empty.
+// asMeasures accepts a list of measures that is not empty.
 func asMeasures(v cty.Value) ([]Measure, error) {
 	names, err := asList[string](cty.String, `a list such as ["disk", "network"]`)(v)
 	if err != nil {
@@ -79,7 +83,7 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 	return out, nil
 }
 
-// asTolerance takes a percentage such as "10%", and returns it as a fraction.
+// asTolerance accepts a percentage such as "10%", and returns it as a fraction.
 func asTolerance(v cty.Value) (float64, error) {
 	text, _ := asText(v)
 	number, hasSign := strings.CutSuffix(text, "%")
@@ -91,7 +95,7 @@ func asTolerance(v cty.Value) (float64, error) {
 	return percent / 100, nil
 }
 
-// asBalance takes the balance attribute of a topic's replicas or leaders.
+// asBalance accepts the balance attribute of a topic's replicas or leaders.
 func asBalance(v cty.Value) (Balance, error) {
 	if word, _ := asText(v); word == "cluster" {
 		return "", errors.New(`use "keep" or "topic". ` + habits.UseBalanceBlock)

@@ -14,18 +14,18 @@ import (
 	"ballast/state"
 )
 
-// This file reads the small top-level blocks, with one function for each.
+// This file reads the small top-level blocks: journal, apply, broker, broker_class and unmanaged.
 
 func (l *loader) readJournal() Journal {
-	b := l.single("journal")
+	b := l.openSingle("journal")
 	j := Journal{Backend: LocalJournal, Source: sourceOf(b.at)}
 	topic := DefaultJournalTopic
 	read(b, "backend", &j.Backend, asOneOf(LocalJournal, KafkaJournal))
 	read(b, "topic", &topic, asJournalTopic)
 	if j.Backend == KafkaJournal {
 		j.Topic = topic
-	} else if b.has("topic") && !*b.failed {
-		a := b.find("topic")
+	} else if b.isSet("topic") && !*b.failed {
+		a := b.attribute("topic")
 		b.fail("unused_attribute", "Unused attribute topic",
 			"A local journal is a file. Remove the line, or set backend = \"kafka\".", a.SrcRange)
 	}
@@ -33,7 +33,7 @@ func (l *loader) readJournal() Journal {
 }
 
 func (l *loader) readApply() Apply {
-	b := l.single("apply")
+	b := l.openSingle("apply")
 	a := DefaultApply()
 	read(b, "throttle", &a.Throttle, asThrottle)
 	read(b, "throttle_side", &a.ThrottleSide, asOneOf(FollowerSide, BothSides))
@@ -62,14 +62,14 @@ func (l *loader) readBrokers() []Broker {
 				"Use the broker's number, for instance: broker \"3\" { … }", in.nameAt)
 		}
 		if earlier, isRepeated := first[in.name]; isValid && isRepeated {
-			b.fail("duplicate_broker", "Duplicate broker "+phrase.Quote(in.name), in.repeated(earlier), in.syntax.DefRange)
+			b.fail("duplicate_broker", "Duplicate broker "+phrase.Quote(in.name), in.duplicateAdvice(earlier), in.syntax.DefRange)
 			continue
 		}
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
 		leaders := true
 		read(b, "drain", &broker.Drain, asBool)
-		broker.Undrain = b.has("drain") && !broker.Drain
+		broker.Undrain = b.isSet("drain") && !broker.Drain
 		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
 		read(b, "dead", &broker.Dead, asBool)
@@ -87,7 +87,7 @@ func (l *loader) readBrokers() []Broker {
 
 func (l *loader) readClasses() []BrokerClass {
 	var out []BrokerClass
-	for _, syntax := range l.unique("broker_class") {
+	for _, syntax := range l.uniqueBlocks("broker_class") {
 		b := l.open(syntax, l.ctx)
 		c := BrokerClass{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
 		if c.Name == "" {
@@ -96,12 +96,12 @@ func (l *loader) readClasses() []BrokerClass {
 		}
 		read(b, "brokers", &c.Brokers, asBrokers)
 		read(b, "racks", &c.Racks, asNames)
-		if b.has("brokers") == b.has("racks") {
+		if b.isSet("brokers") == b.isSet("racks") {
 			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name), "Set either brokers or racks.", syntax.DefRange)
 		}
 		if *b.failed {
 			c.Brokers = nil
-			c.Racks = nil // unknown
+			c.Racks = nil // A class with neither brokers nor racks counts as broken.
 		}
 		out = append(out, c)
 	}
@@ -110,7 +110,7 @@ func (l *loader) readClasses() []BrokerClass {
 }
 
 func (l *loader) readUnmanaged() Unmanaged {
-	b := l.single("unmanaged")
+	b := l.openSingle("unmanaged")
 	u := Unmanaged{Source: sourceOf(b.at)}
 	read(b, "replicas", &u.Replicas, asOneOf(UnmanagedKeep, UnmanagedDrain, UnmanagedPlace))
 	read(b, "exclude", &u.Exclude, asStrings)
@@ -118,7 +118,7 @@ func (l *loader) readUnmanaged() Unmanaged {
 	return u
 }
 
-// asJournalTopic takes the name of a topic that is not known to belong to another program.
+// asJournalTopic accepts the name of a topic that is not known to belong to another program.
 func asJournalTopic(v cty.Value) (string, error) {
 	name, err := asText(v)
 	if err != nil {
@@ -130,7 +130,7 @@ func asJournalTopic(v cty.Value) (string, error) {
 	return name, CheckTopicName(name)
 }
 
-// asSeconds takes a duration such as "30m".
+// asSeconds accepts a duration such as "30m".
 func asSeconds(v cty.Value) (Seconds, error) {
 	s, err := asText(v)
 	if err != nil {
@@ -140,7 +140,7 @@ func asSeconds(v cty.Value) (Seconds, error) {
 	return Seconds(d.Seconds()), err
 }
 
-// positive refuses zero.
+// positive returns a converter that works like convert, but rejects zero.
 func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Value) (T, error) {
 	return func(v cty.Value) (T, error) {
 		n, err := convert(v)
@@ -151,7 +151,7 @@ func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Va
 	}
 }
 
-// asThrottle takes a rate or "none".
+// asThrottle accepts a rate or "none".
 func asThrottle(v cty.Value) (Throttle, error) {
 	if !v.Type().IsPrimitiveType() {
 		return Throttle{}, errors.New(`write the highest rate that copies can use, such as throttle = "500MB/s". ` +
@@ -179,11 +179,11 @@ func ParseThrottle(s string) (Throttle, error) {
 	return Throttle{BytesPerSecond: n}, nil
 }
 
-// lowestRate is the lowest throttle in bytes per second. Kafka accepts 0, and
-// then nothing moves.
+// lowestRate is the lowest throttle that ballast accepts, in bytes per second. Kafka also accepts 0, but no
+// copy would ever finish at that rate.
 const lowestRate = 1000
 
-// asWriteDelay takes a duration such as "100ms", or "none", which is 0.
+// asWriteDelay accepts a duration such as "100ms", or "none", which is 0.
 func asWriteDelay(v cty.Value) (Seconds, error) {
 	if s, err := asText(v); err == nil && s == "none" {
 		return 0, nil
@@ -195,7 +195,7 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 	return delay, nil
 }
 
-// asElections takes an object with count and every.
+// asElections accepts an object with count and every.
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
 	fields, err := asFields(v, "count", "every")

@@ -19,34 +19,42 @@ import (
 	"ballast/internal/phrase"
 )
 
-// readCluster reads the block of the chosen cluster. Offline, it accepts values that come from secrets,
-// because ballast does not connect.
+// This file reads the cluster block, which says how to connect: addresses, TLS and SASL. secrets.go decides
+// which of its attributes can use credentials.
+
+// readCluster reads the block of the chosen cluster. With Options.Offline, values that come from secrets stay
+// unknown. That is not an error, because ballast does not connect then.
 func (l *loader) readCluster() Cluster {
-	defer l.budget.SetAside()() // the length of a password must not change what others can do
+	// The block has a separate budget, so that the length of a password cannot change what other blocks can
+	// do.
+	defer l.budget.SetAside()()
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()
 	b := l.open(cmp.Or(l.cluster, &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}), l.ctx)
 	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
-	read(b, "place_replicas", &placeReplicas, asBool) // without env(), since reviews need it, too
+	// Reviews run offline and need place_replicas too, so it is read in a scope without env().
+	read(b, "place_replicas", &placeReplicas, asBool)
 	if c.Hosted = !placeReplicas; c.Hosted {
 		c.HostedSource = b.lines["place_replicas"]
 	}
 
-	b.scope = private // first, so that the other attributes refuse its credentials
-	sasl := b.inner("sasl")
+	// The private attributes are read first. The shown attributes can then refuse the environment variables
+	// that turned out to hold credentials.
+	b.scope = private
+	sasl := b.innerBlock("sasl")
 	c.SASL = l.readSASL(sasl)
 	if e := sasl.expression("username"); e != nil {
 		if name, isPublic := l.plainText(e); isPublic {
 			l.ownPrincipal = "User:" + name
 		}
 	}
-	c.TLS = l.readTLS(b.inner("tls"))
+	c.TLS = l.readTLS(b.innerBlock("tls"))
 	read(b, "properties_file", &c.PropertiesFile, l.asPath)
 	b.scope = shown
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
 	read(b, "cluster_id", &c.ClusterID, asText)
-	if b.has("properties_file") && (c.TLS != nil || c.SASL != nil) {
+	if b.isSet("properties_file") && (c.TLS != nil || c.SASL != nil) {
 		b.fail("unused_attribute", "properties_file cannot be used with tls or sasl blocks",
 			"The file has these settings. Remove the blocks, or the line.", b.expression("properties_file").Range())
 	}
@@ -55,12 +63,13 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	c.Broken = *b.failed || len(l.blocks["cluster"]) > len(l.clusters) // two blocks have one label
+	// There are more blocks than labels if two cluster blocks have the same label.
+	c.Broken = *b.failed || len(l.blocks["cluster"]) > len(l.clusters)
 	return c
 }
 
 func (l *loader) readTLS(b *block) *TLS {
-	b.ownLines()
+	b.useOwnLines()
 	t := &TLS{Source: sourceOf(b.at), Lines: b.lines}
 	read(b, "ca_file", &t.CAFile, l.asPath)
 	read(b, "cert_file", &t.CertFile, l.asPath)
@@ -74,12 +83,12 @@ func (l *loader) readTLS(b *block) *TLS {
 	for _, part := range []string{"ca", "cert", "key"} {
 		file := part + "_file"
 		text := part + "_pem"
-		has[part] = b.has(file) || b.has(text)
-		if b.has(file) && b.has(text) {
+		has[part] = b.isSet(file) || b.isSet(text)
+		if b.isSet(file) && b.isSet(text) {
 			b.fail("unused_attribute", file+" and "+text+" cannot be used together", "Remove one of them.", b.expression(text).Range())
 		}
 	}
-	if has["cert"] != has["key"] || (b.has("key_password") && !has["key"]) {
+	if has["cert"] != has["key"] || (b.isSet("key_password") && !has["key"]) {
 		b.fail("incomplete_certificate", "Incomplete client certificate",
 			"Set both cert_file and key_file, or neither. For text instead of files, use cert_pem and key_pem.", b.at)
 	}
@@ -89,7 +98,7 @@ func (l *loader) readTLS(b *block) *TLS {
 	return t
 }
 
-// asCertificates takes PEM text that is not secret.
+// asCertificates accepts PEM text that is not secret.
 func asCertificates(v cty.Value) (string, error) {
 	text, err := asNonEmptyText(v)
 	if err == nil && (!strings.Contains(text, "BEGIN CERTIFICATE") || strings.Contains(text, "PRIVATE KEY")) {
@@ -98,7 +107,7 @@ func asCertificates(v cty.Value) (string, error) {
 	return text, err
 }
 
-// saslAttributes are the attributes that a SASL mechanism needs. Only region can be left out.
+// saslAttributes lists the attributes that each SASL mechanism uses. All except region are required.
 var saslAttributes = map[string][]string{
 	SASLPlain:       {"username", "password"},
 	SASLScram256:    {"username", "password"},
@@ -108,7 +117,7 @@ var saslAttributes = map[string][]string{
 }
 
 func (l *loader) readSASL(b *block) *SASL {
-	b.ownLines()
+	b.useOwnLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
 	read(b, "mechanism", &s.Mechanism, asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
 	read(b, "username", &s.Username, asNonEmptyText)
@@ -125,29 +134,31 @@ func (l *loader) readSASL(b *block) *SASL {
 	return s
 }
 
-// checkSASLAttributes reports the attributes that a mechanism lacks, and those that it ignores.
+// checkSASLAttributes reports the required attributes that the block lacks, and the attributes that the
+// mechanism would ignore.
 func checkSASLAttributes(b *block, mechanism string) {
 	uses := saslAttributes[mechanism]
-	if b.has("token_file") && mechanism == SASLOAuthBearer {
+	if b.isSet("token_file") && mechanism == SASLOAuthBearer {
 		uses = []string{"token_file"}
 	}
 	for _, name := range []string{"username", "password", "token", "token_file", "region"} {
 		switch needed := slices.Contains(uses, name); {
-		case needed && !b.has(name) && name != "region":
+		case needed && !b.isSet(name) && name != "region":
 			b.fail("missing_attribute", "Missing attribute "+name,
 				fmt.Sprintf("SASL mechanism %s needs %s.", mechanism, english.WordSeries(uses, "and")), b.at)
-		case !needed && b.has(name):
-			a := b.find(name)
+		case !needed && b.isSet(name):
+			a := b.attribute(name)
 			b.fail("unused_attribute", "Unused attribute "+name,
 				fmt.Sprintf("SASL mechanism %s does not use it. Remove the line.", mechanism), a.SrcRange)
 		}
 	}
 }
 
-// readSecret reads a password. Offline it is not even evaluated.
+// readSecret reads an attribute that holds a credential. With Options.Offline, it only records that the
+// attribute is set, and does not evaluate it.
 func readSecret(b *block, name string, to *Secret) {
 	if b.loader.options.Offline {
-		if a := b.find(name); a != nil {
+		if a := b.attribute(name); a != nil {
 			b.lines[name] = sourceOf(a.SrcRange)
 		}
 		return
@@ -155,7 +166,7 @@ func readSecret(b *block, name string, to *Secret) {
 	read(b, name, &to.text, asNonEmptyText)
 }
 
-// asPath takes a path and joins it to the configuration's directory.
+// asPath accepts a path and joins it to the configuration's directory.
 func (l *loader) asPath(v cty.Value) (string, error) {
 	p, err := asNonEmptyText(v)
 	if strings.Contains(p, "\n") || strings.Contains(p, "-----BEGIN") {
@@ -167,7 +178,7 @@ func (l *loader) asPath(v cty.Value) (string, error) {
 	return filepath.Join(l.dir, p), nil
 }
 
-// asAddresses takes a list of HOST:PORT.
+// asAddresses accepts a list of HOST:PORT.
 func asAddresses(v cty.Value) ([]string, error) {
 	list, err := asNames(v)
 	for i, address := range list {

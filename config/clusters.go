@@ -18,8 +18,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// A configuration can describe several clusters, but each load evaluates it for one of them. This
-// file chooses that cluster, and decides which blocks count for it. The others are not evaluated.
+// A configuration can describe several clusters, but each load evaluates it for one of them. This file chooses
+// that cluster, and decides which blocks apply to it. The remaining blocks are not evaluated.
 
 // ClusterNames returns the labels of the cluster blocks in a directory, in the order of its files.
 // It evaluates nothing, and ignores errors.
@@ -32,10 +32,11 @@ func (d *Desired) IsOtherCluster(name string) bool {
 	return name != d.Cluster.Name && slices.Contains(d.Clusters, name)
 }
 
-// chooseCluster finds the cluster block that the options ask for. It returns false if there is none
-// to choose, and then reports why, unless the cluster is new since these files were written.
+// chooseCluster finds the cluster block that the options ask for, and reports whether loading can continue. If
+// it returns false, it has added an error, with two exceptions. An earlier version of the files can lack the
+// cluster (see Options.EarlierThan). And a file that could not be parsed already has its own error.
 func (l *loader) chooseCluster() bool {
-	blocks := l.unique("cluster")
+	blocks := l.uniqueBlocks("cluster")
 	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
 	name, later := l.options.Cluster, l.options.EarlierThan
 	if later != nil {
@@ -53,7 +54,7 @@ func (l *loader) chooseCluster() bool {
 		return false
 	case i >= 0:
 		l.cluster = blocks[i]
-	case later != nil || l.partial:
+	case later != nil || l.isIncomplete:
 		return false
 	case name == "":
 		flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
@@ -76,10 +77,10 @@ func (l *loader) clusterName() string {
 	return l.cluster.Labels[0]
 }
 
-// reportUnknownCluster reports a name that no cluster block has. If a file could not be parsed, the
-// block can be in it: then nothing is reported.
+// reportUnknownCluster reports a name that no cluster block has. It reports nothing if a file could not be
+// parsed, because the block could be in that file.
 func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
-	if l.partial {
+	if l.isIncomplete {
 		return
 	}
 	detail := "The configuration has no cluster block. Declare one: cluster " + phrase.Quote(name) + " { … }"
@@ -90,8 +91,8 @@ func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
 	l.add(diag.ErrorAt("unknown_cluster", "Unknown cluster "+phrase.Quote(name), detail, at))
 }
 
-// dropOtherClusters removes the blocks that do not exist in the chosen cluster. A clusters attribute
-// that uses each is left to instances, which evaluates it for each element.
+// dropOtherClusters removes the blocks whose clusters attribute excludes the chosen cluster. It keeps a block
+// whose attribute refers to the variable each, because expandForEach decides about every element separately.
 func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		l.blocks[kind] = slices.DeleteFunc(l.blocks[kind], func(syntax *hcl.Block) bool {
@@ -104,16 +105,18 @@ func (l *loader) dropOtherClusters() {
 func hasClustersPerElement(syntax *hcl.Block) bool {
 	attributes := syntax.Body.(*hclsyntax.Body).Attributes
 	hasForEach := attributes["for_each"] != nil && schema.HasName(syntax.Type, "for_each")
-	return hasForEach && attributes["clusters"] != nil && uses(attributes["clusters"].Expr, "each")
+	return hasForEach && attributes["clusters"] != nil && usesVariable(attributes["clusters"].Expr, "each")
 }
 
-// existsInCluster evaluates the clusters attribute of a block. If that has an error, it is unknown what
-// the folder declares. The error has no address, so it stops all plans, or those of the team.
+// existsInCluster reports whether the clusters attribute of a block includes the chosen cluster.
+//
+// If the attribute has an error, nobody can know what the folder declares. The error therefore has no address.
+// In the top folder it stops all plans, and in a team's folder it stops the plans of that team.
 func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	b := l.openUnchecked(syntax, ctx)
 	var names []string
 	read(b, "clusters", &names, asClusterNames)
-	if !b.has("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
+	if !b.isSet("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
 		b.fail("missing_attribute", "Missing attribute clusters",
 			fmt.Sprintf("With several clusters, each %s block must say which ones it is for. Add: clusters = [\"NAME\"]", syntax.Type),
 			syntax.DefRange)
@@ -144,7 +147,7 @@ func (b *block) onBlocks() []*hclsyntax.Block {
 	return lists.Filter(b.body.Blocks, func(inner *hclsyntax.Block) bool { return inner.Type == "on" && len(inner.Labels) == 1 })
 }
 
-// asClusterNames takes a list of names that is not empty.
+// asClusterNames accepts a list of names that is not empty.
 func asClusterNames(v cty.Value) ([]string, error) {
 	names, err := asList[string](cty.String, `a list of clusters such as ["prod"]`)(v)
 	if err == nil && len(names) == 0 {
@@ -153,8 +156,8 @@ func asClusterNames(v cty.Value) ([]string, error) {
 	return names, err
 }
 
-// override returns the on block of the chosen cluster, or nil if the block has none. It checks the
-// labels of all on blocks, since one with a typo would count for no cluster.
+// override returns the block's on block for the chosen cluster, or nil if there is none. It checks the labels
+// of all on blocks, because an on block with a misspelled label would silently apply to no cluster.
 func (b *block) override() *block {
 	var chosen *block
 	first := map[string]hcl.Range{}
@@ -168,10 +171,10 @@ func (b *block) override() *block {
 			b.loader.reportUnknownCluster(name, syntax.LabelRanges[0])
 		case isRepeated:
 			*b.failed = true
-			b.loader.add(duplicate("on "+phrase.Quote(name), "duplicate_block", earlier, syntax.DefRange()).About(b.topic))
+			b.loader.add(duplicateError("on "+phrase.Quote(name), "duplicate_block", earlier, syntax.DefRange()).About(b.topic))
 		case name == b.loader.clusterName():
 			chosen = b.openInner(syntax)
-			chosen.ownLines()
+			chosen.useOwnLines()
 		}
 	}
 	return chosen

@@ -15,21 +15,25 @@ import (
 	"ballast/state"
 )
 
-// Pattern is a defaults block with a name. It overrides the plain defaults for the topics
-// that match.
+// This file reads the defaults blocks, and finds the defaults of a topic. layers.go merges them.
+
+// Pattern is a defaults block with a name, such as defaults "dlq". For the topics that match its globs, it
+// overrides the defaults block without a name.
 type Pattern struct {
-	Name       string
-	Topics     []string // globs
-	Undeclared bool     // it also applies to existing topics that are not declared
+	Name string
+	// Topics has the globs of the topic names that the block applies to.
+	Topics []string
+	// Undeclared means that the block also applies to existing topics that are not declared.
+	Undeclared bool
 	layer
 }
 
-// namedDefaults is the key of such blocks in loader.blocks.
+// namedDefaults is the key in loader.blocks of the defaults blocks that have a name.
 const namedDefaults = "named defaults"
 
 // readDefaults reads all defaults blocks.
 func (l *loader) readDefaults(d *Desired) {
-	b := l.single("defaults")
+	b := l.openSingle("defaults")
 	for _, name := range []string{"topics", "undeclared"} {
 		if e := b.expression(name); e != nil {
 			b.fail("invalid_block", "A defaults block with "+name+" needs a name",
@@ -38,14 +42,14 @@ func (l *loader) readDefaults(d *Desired) {
 	}
 	l.defaults = readLayers(b)
 	if !l.options.IgnoreContradictions {
-		for _, diag := range checkTopic(&l.defaults.Settings, d) {
-			l.add(diag)
+		for _, problem := range checkTopic(&l.defaults.Settings, d) {
+			l.add(problem)
 		}
 	}
 	if !*b.failed {
 		d.Defaults = l.defaults.Settings
 	}
-	for _, syntax := range l.unique(namedDefaults) {
+	for _, syntax := range l.uniqueBlocks(namedDefaults) {
 		d.Patterns = append(d.Patterns, l.readPattern(syntax))
 	}
 	slices.SortFunc(d.Patterns, func(a, b Pattern) int { return strings.Compare(a.Name, b.Name) })
@@ -53,12 +57,12 @@ func (l *loader) readDefaults(d *Desired) {
 
 func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	b := l.open(syntax, l.ctx)
-	p := Pattern{Name: syntax.Labels[0], Topics: readPatterns(b)}
+	p := Pattern{Name: syntax.Labels[0], Topics: readTopicGlobs(b)}
 	read(b, "undeclared", &p.Undeclared, asBool)
 	if p.Topics == nil {
-		p.Topics = []string{"*"} // the block is broken, and could be meant for any topic
+		p.Topics = []string{"*"} // The block has an error, and could be meant for any topic.
 	}
-	clear(b.lines) // these two are not settings of topics
+	clear(b.lines) // The attributes read so far are not settings that topics inherit.
 	p.layer = *readLayers(b)
 	if p.Undeclared && !slices.ContainsFunc(slices.Collect(maps.Keys(p.stated)), appliesToUndeclared) {
 		l.add(diag.WarningAt("unused_attribute", "undeclared = true has no effect here",
@@ -82,8 +86,8 @@ func (d *Desired) patternsOf(topic string) patterns {
 	return matches
 }
 
-// over returns settings with the patterns on top.
-func (matches patterns) over(below Topic) Topic {
+// overlayOn returns the settings of below, overridden by those of the patterns.
+func (matches patterns) overlayOn(below Topic) Topic {
 	var layers []*layer
 	for _, p := range matches {
 		layers = append(layers, &p.layer)
@@ -91,9 +95,9 @@ func (matches patterns) over(below Topic) Topic {
 	return overlay(below, layers...)
 }
 
-// breaks reports whether a topic takes something from the patterns that has an error.
-func (matches patterns) breaks(t *Topic) bool {
-	return slices.ContainsFunc(matches, func(p *Pattern) bool { return p.breaks(t) })
+// passesErrorTo reports whether a topic inherits a setting with an error from one of the patterns.
+func (matches patterns) passesErrorTo(t *Topic) bool {
+	return slices.ContainsFunc(matches, func(p *Pattern) bool { return p.passesErrorTo(t) })
 }
 
 // conflict is an attribute for which two patterns have different values.
@@ -128,19 +132,19 @@ func (c conflict) diagnostic(topic string) diag.Diagnostic {
 	return diag.ErrorAt("defaults_conflict", summary, detail, second.Range()).About(topic)
 }
 
-// DefaultsOf returns the settings that an empty block for a topic would get. It also returns
-// the attributes that such a block must set itself because its defaults disagree, by their
-// paths as in Topic.Lines.
+// DefaultsOf returns the settings that an empty block for a topic would inherit. ambiguous has the attributes
+// on which the matching defaults blocks disagree, so that the topic's block must set them itself. They are
+// named like the keys of Topic.Lines.
 func (d *Desired) DefaultsOf(topic string) (defaults Topic, ambiguous []string) {
 	matches := d.patternsOf(topic)
 	for _, c := range matches.conflicts() {
 		ambiguous = append(ambiguous, c.path)
 	}
-	return inheritedBy(topic, matches.over(d.Defaults)), ambiguous
+	return inheritedBy(topic, matches.overlayOn(d.Defaults)), ambiguous
 }
 
-// inheritedBy returns the part of some defaults that a topic takes. Kafka's own topics take
-// neither partitions nor configs, because the brokers have chosen these.
+// inheritedBy returns the part of the defaults that a topic inherits. Kafka's own topics inherit neither
+// partitions nor configs, because the brokers have chosen these.
 func inheritedBy(topic string, defaults Topic) Topic {
 	if specialtopics.IsKafkasOwn(topic) {
 		defaults.Partitions = 0
@@ -149,29 +153,30 @@ func inheritedBy(topic string, defaults Topic) Topic {
 	return defaults
 }
 
-// appliesToUndeclared reports whether undeclared topics take an attribute from patterns.
+// appliesToUndeclared reports whether undeclared topics inherit an attribute from named defaults.
 func appliesToUndeclared(path string) bool {
 	isPlacement := strings.HasPrefix(path, "replicas.") || strings.HasPrefix(path, "leaders.")
 	return (isPlacement && path != "replicas.pin") || path == "replication_factor" || path == "config."+state.MinISRConfig
 }
 
-// governs reports whether a pattern applies to an undeclared topic. Kafka's own topics
-// begin with "__", and match only globs that do so, too.
-func (p *Pattern) governs(topic string) bool {
+// matchesUndeclared reports whether the pattern applies to an undeclared topic. A topic whose name begins with
+// "__" matches only globs that also begin with "__", so that "*" does not include Kafka's own topics.
+func (p *Pattern) matchesUndeclared(topic string) bool {
 	return p.Undeclared && slices.ContainsFunc(p.Topics, func(glob string) bool {
 		accidental := strings.HasPrefix(topic, "__") && !strings.HasPrefix(glob, "__")
 		return !accidental && wildcard.Match(glob, topic)
 	})
 }
 
-// UndeclaredRules returns the rules for an existing topic that is not declared, or nil if
-// there are none. They come from named defaults with undeclared = true, over the placement
-// of the plain defaults if unmanaged has replicas = "place". The rules have no partitions
-// and pins, and ignore all configs but a stated min.insync.replicas.
+// UndeclaredRules returns the rules for an existing topic that is not declared, or nil if there are none.
+//
+// The rules come from the named defaults that have undeclared = true. If the unmanaged block has replicas =
+// "place", the placement of the defaults block without a name applies below those. The rules never have a
+// number of partitions or pins, and their only config can be min.insync.replicas.
 //
 // The diagnostics are errors about this topic, such as defaults that disagree.
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
-	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.governs(topic) })
+	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.matchesUndeclared(topic) })
 	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
 	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) || d.Neighbors.Topics[topic] {
 		return nil, nil
@@ -180,7 +185,7 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if placesAll {
 		below = Topic{Replicas: d.Defaults.Replicas, Leaders: d.Defaults.Leaders, Lines: d.Defaults.Lines}
 	}
-	t := matches.over(below)
+	t := matches.overlayOn(below)
 	t.Name = topic
 	t.Source = d.Unmanaged.Source
 	t.Partitions = 0
@@ -190,8 +195,8 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if len(matches) == 0 {
 		return &t, nil
 	}
-	if matches.breaks(&t) || d.isBrokenClass(t.Replicas.Class) {
-		return nil, nil // loading has reported the error
+	if matches.passesErrorTo(&t) || d.isBrokenClass(t.Replicas.Class) {
+		return nil, nil // Load has already reported the error.
 	}
 	t.Source = matches[0].Settings.Source
 	var errs []diag.Diagnostic
@@ -200,8 +205,8 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 			errs = append(errs, c.diagnostic(topic))
 		}
 	}
-	for _, diag := range checkTopic(&t, d) {
-		errs = append(errs, diag.About(topic))
+	for _, problem := range checkTopic(&t, d) {
+		errs = append(errs, problem.About(topic))
 	}
 	return &t, errs
 }

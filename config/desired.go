@@ -13,37 +13,54 @@ import (
 	"ballast/state"
 )
 
-// Desired is an evaluated configuration: how the cluster should be. It is plain
-// data; topics have the defaults merged in.
+// Desired is an evaluated configuration: how the cluster should be. It is plain data, and its topics already
+// include their defaults. It is encoded as JSON to compute Digest, so a field with the tag json:"-" does not
+// count for the digest.
 type Desired struct {
-	Cluster  Cluster  // the one that the files were evaluated for
-	Clusters []string `json:"-"` // the labels of all cluster blocks, in the order of Files
-	// ClusterIDs has the cluster_id of each label, if there are several, and the files alone decide it.
+	// Cluster is the cluster that the files were evaluated for.
+	Cluster Cluster
+	// Clusters has the labels of all cluster blocks, in the order of Files.
+	Clusters []string `json:"-"`
+	// ClusterIDs maps the label of each cluster to its cluster_id. It is set only if there are several
+	// clusters. An id that depends on the environment is "".
 	ClusterIDs map[string]string `json:"-"`
 	Neighbors  Neighbors         `json:"-"`
 
-	Apply      Apply
-	Journal    Journal
-	Brokers    []Broker      // sorted by id
-	Classes    []BrokerClass // sorted by name
-	Sites      Sites         `json:",omitempty"`
-	Topics     []Topic       // sorted by name
-	Absent     []AbsentTopic // sorted by name
-	Principals []Principal   // in the order of Files
+	Apply   Apply
+	Journal Journal
+	// Brokers are sorted by id. Classes, Sites, Topics and Absent are sorted by name.
+	Brokers []Broker
+	Classes []BrokerClass
+	Sites   Sites `json:",omitempty"`
+	Topics  []Topic
+	Absent  []AbsentTopic
+	// Principals are in the order of Files.
+	Principals []Principal
 	Unmanaged  Unmanaged
-	Balance    *ClusterBalance // nil without a balance block
-	Policies   []Policy        // sorted by name
-	Defaults   Topic           // the defaults block as a topic without a name
-	Patterns   []Pattern       // the defaults blocks with a name, sorted by name
-	Teams      []Team          // sorted by name
-	Broken     []string        // names of topics with errors, which plans must not change
-	Files      []string        // relative to the directory, with slashes; those of teams come last
-	Digest     string          // "sha256:…" over the declared values, but not their files and lines
+	// Balance is nil if there is no balance block.
+	Balance *ClusterBalance
+	// Policies are sorted by name.
+	Policies []Policy
+	// Defaults is the defaults block without a name, in the form of a topic.
+	Defaults Topic
+	// Patterns are the defaults blocks with a name, sorted by name.
+	Patterns []Pattern
+	// Teams are sorted by name.
+	Teams []Team
+	// Broken has the names of the topics with errors. Plans must not change these topics.
+	Broken []string
+	// Files has the paths of the files that were read, relative to the directory and with slashes. The files
+	// of teams come last.
+	Files []string
+	// Digest is "sha256:…" over the declared values. It does not depend on their files and lines.
+	Digest string
 
 	IgnoredWarnings IgnoredWarnings `json:",omitempty"`
 
-	AbsentPrincipals []AbsentPrincipal `json:",omitempty"` // sorted by name. Principals and Values grant them nothing
-	Values           []ValueBlock      `json:",omitempty"` // sorted by entity
+	// AbsentPrincipals are sorted by name. Principals and Values have no grants or quotas for them.
+	AbsentPrincipals []AbsentPrincipal `json:",omitempty"`
+	// Values has the blocks of plain values, such as quotas, sorted by entity.
+	Values []ValueBlock `json:",omitempty"`
 }
 
 // Topic returns the declared topic with a name, or nil.
@@ -55,24 +72,26 @@ func (d *Desired) Topic(name string) *Topic {
 	return &d.Topics[i]
 }
 
-// Mentions reports whether the configuration declares a topic, or can do so in the folder of a Broken team.
+// Mentions reports whether the configuration declares a topic, or might declare it in the unreadable folder of
+// a Broken team.
 func (d *Desired) Mentions(name string) bool { return d.Declares(name) || d.IsOfBrokenTeam(name) }
 
-// Declares reports whether a topic is in the configuration, even with errors or as an absent
-// topic or the journal.
+// Declares reports whether the configuration has a block for a topic. A block with errors counts, and so do an
+// absent_topic block and the topic of the journal.
 func (d *Desired) Declares(name string) bool {
 	isJournal := name != "" && name == d.Journal.Topic
 	isAbsent := slices.ContainsFunc(d.Absent, func(a AbsentTopic) bool { return a.Name == name })
 	return d.Topic(name) != nil || slices.Contains(d.Broken, name) || isJournal || isAbsent
 }
 
-// Expects reports whether a live topic needs no declaration: it is one of Kafka's own or
-// of a neighbor's, or it is in unmanaged.expected.
+// Expects reports whether a live topic needs no declaration. That is true for Kafka's own topics, for those
+// that Neighbors declare, and for those that match unmanaged.expected.
 func (d *Desired) Expects(t *state.Topic) bool {
 	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || d.Neighbors.Topics[t.Name] || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
 }
 
-// IsFromDefaults reports whether a topic has an attribute, such as "config.retention.ms", from a defaults block.
+// IsFromDefaults reports whether a topic inherits an attribute, such as "config.retention.ms", from a defaults
+// block.
 func (d *Desired) IsFromDefaults(t *Topic, attribute string) bool {
 	at, isDeclared := t.Lines[attribute]
 	inPattern := func(p Pattern) bool { return p.Settings.Lines[attribute] == at }
@@ -81,37 +100,52 @@ func (d *Desired) IsFromDefaults(t *Topic, attribute string) bool {
 
 // Cluster says how to reach the cluster. Planning from a snapshot does not need it.
 type Cluster struct {
-	Name           string      // the label of the block
-	Bootstrap      []string    // host:port
-	ClusterID      string      // "" for any
-	PropertiesFile string      // Kafka's client properties, instead of TLS and SASL; "" if none
-	TLS            *TLS        // nil: connections are not encrypted
-	SASL           *SASL       // nil: connections are not authenticated
-	Hosted         bool        `json:",omitempty"` // place_replicas = false: the cluster chooses brokers and leaders
-	Broken         bool        // the block has errors, so it must not be used to connect
-	Source         diag.Source `json:"-"`
-	HostedSource   diag.Source `json:"-"` // the line of place_replicas, if Hosted
+	// Name is the label of the block.
+	Name string
+	// Bootstrap has addresses of the form HOST:PORT.
+	Bootstrap []string
+	// ClusterID is the id that the cluster must have. If it is "", any cluster is accepted.
+	ClusterID string
+	// PropertiesFile is the path of a file with Kafka's client properties, or "". It replaces TLS and SASL.
+	PropertiesFile string
+	// TLS is nil if connections are not encrypted.
+	TLS *TLS
+	// SASL is nil if connections do not authenticate with SASL.
+	SASL *SASL
+	// Hosted means place_replicas = false: the cluster chooses brokers and leaders itself.
+	Hosted bool `json:",omitempty"`
+	// Broken means that the block has errors, so it must not be used to connect.
+	Broken bool
+	Source diag.Source `json:"-"`
+	// HostedSource is the line of place_replicas. It is set only if Hosted is true.
+	HostedSource diag.Source `json:"-"`
 }
 
 // TLS says how connections are encrypted. Relative paths are joined to the
 // configuration's directory.
 type TLS struct {
-	CAFile      string // without it and CAPEM: the authorities of this machine
-	CAPEM       string
-	CertFile    string // without it and CertPEM: no client certificate
-	CertPEM     Secret // such texts often have the key, too
+	// If CAFile and CAPEM are both empty, the certificate authorities of this machine are trusted.
+	CAFile string
+	CAPEM  string
+	// If CertFile and CertPEM are both empty, no client certificate is sent.
+	CertFile string
+	// CertPEM is a Secret because PEM text with a certificate often includes the key.
+	CertPEM     Secret
 	KeyFile     string
 	KeyPEM      Secret
 	KeyPassword Secret
-	ServerName  string                 // expected in the brokers' certificates; "": the host of each address
-	Source      diag.Source            `json:"-"`
-	Lines       map[string]diag.Source `json:"-"` // where each attribute is declared
+	// ServerName is the name that the brokers' certificates must have. If it is "", each certificate must have
+	// the host of the broker's address.
+	ServerName string
+	Source     diag.Source `json:"-"`
+	// Lines says where each attribute is declared.
+	Lines map[string]diag.Source `json:"-"`
 }
 
 // At returns where an attribute is declared, or else where the block begins.
 func (t *TLS) At(attribute string) diag.Source { return lineOf(t.Lines, attribute, t.Source) }
 
-// The SASL mechanisms of the language.
+// These are the values of the attribute sasl.mechanism.
 const (
 	SASLPlain       = "PLAIN"
 	SASLScram256    = "SCRAM-SHA-256"
@@ -123,13 +157,17 @@ const (
 // SASL says how ballast authenticates.
 type SASL struct {
 	Mechanism string
-	Username  string // for PLAIN and SCRAM
-	Password  Secret
-	Token     Secret // for OAUTHBEARER, unless there is a TokenFile
+	// Username and Password are set for PLAIN and SCRAM.
+	Username string
+	Password Secret
+	// Either Token or TokenFile is set for OAUTHBEARER.
+	Token     Secret
 	TokenFile string
-	Region    string                 // for AWS_MSK_IAM; "": that of the addresses or the environment
-	Source    diag.Source            `json:"-"`
-	Lines     map[string]diag.Source `json:"-"` // where each attribute is declared
+	// Region is used by AWS_MSK_IAM. If it is "", the region comes from the addresses or the environment.
+	Region string
+	Source diag.Source `json:"-"`
+	// Lines says where each attribute is declared.
+	Lines map[string]diag.Source `json:"-"`
 }
 
 // At returns where an attribute is declared, or else where the block begins.
@@ -156,18 +194,25 @@ func (s Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, hiddenTex
 // MarshalText encodes (sensitive).
 func (s Secret) MarshalText() ([]byte, error) { return []byte(hiddenText), nil }
 
-// Broker is what is declared about one broker.
+// Broker is a broker block.
 type Broker struct {
-	ID        state.BrokerID
-	Drain     bool        // remove all replicas from it
-	Undrain   bool        // drain = false is declared: also remove its cordon
-	NoLeaders bool        // leaders = false: it keeps its replicas, but leads nothing
-	Dead      bool        // it never comes back: replace all of its replicas
-	Rack      string      // used if it is down and the metadata lacks its rack; "" if not declared
-	Weight    int         // its share of the load, relative to others; 1 if not declared
-	Disk      int64       // its capacity in bytes, used if it does not report one; 0 if not declared
-	LogDirs   LogDirs     `json:",omitempty"`
-	Source    diag.Source `json:"-"`
+	ID state.BrokerID
+	// Drain asks to move all replicas away from the broker.
+	Drain bool
+	// Undrain means that the block explicitly has drain = false, which also removes the broker's cordon.
+	Undrain bool
+	// NoLeaders means leaders = false: the broker keeps its replicas, but should lead no partition.
+	NoLeaders bool
+	// Dead means that the broker will never come back, so all of its replicas are replaced.
+	Dead bool
+	// Rack is used if the broker is down and the metadata lacks its rack. It is "" if not declared.
+	Rack string
+	// Weight is the broker's share of the load, relative to other brokers. The default is 1.
+	Weight int
+	// Disk is the capacity in bytes to assume if the broker reports none. It is 0 if not declared.
+	Disk    int64
+	LogDirs LogDirs     `json:",omitempty"`
+	Source  diag.Source `json:"-"`
 }
 
 // DeclaredBroker returns the block of a broker, or the defaults if it has none.
@@ -180,8 +225,8 @@ func (d *Desired) DeclaredBroker(id state.BrokerID) Broker {
 	return Broker{ID: id, Weight: 1}
 }
 
-// BrokerClass is a named set of brokers: by id, or all in some racks. Both are
-// nil if the block has errors.
+// BrokerClass is a named set of brokers, given either by their ids or by their racks. Brokers and Racks are
+// both nil if the block has errors.
 type BrokerClass struct {
 	Name    string
 	Brokers []state.BrokerID
@@ -191,18 +236,23 @@ type BrokerClass struct {
 
 // Topic is a declared topic.
 type Topic struct {
-	Name              string
-	Partitions        int // 0: not declared, the live value stays
-	ReplicationFactor int // 0: not declared, the live value stays
-	Keyed             bool
-	AllowDataLoss     bool              // changes can delete records, for instance a shorter retention
-	Config            map[string]string // overrides as Kafka's own text, also min.insync.replicas
-	IgnoreConfig      []string          // globs of keys that other tools own
-	Replicas          Replicas
-	Leaders           Leaders
-	Source            diag.Source `json:"-"`
-	// Lines has where each attribute is declared, here or in defaults:
-	// "partitions", "config.retention.ms", "replicas.racks", …
+	Name string
+	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
+	Partitions        int
+	ReplicationFactor int
+	// Keyed means that the topic's records are partitioned by key, so adding partitions changes where keys go.
+	Keyed bool
+	// AllowDataLoss permits changes that delete records, such as a shorter retention.
+	AllowDataLoss bool
+	// Config has the topic's config overrides in Kafka's own units. It includes min.insync.replicas.
+	Config map[string]string
+	// IgnoreConfig has globs of the config keys that other tools manage.
+	IgnoreConfig []string
+	Replicas     Replicas
+	Leaders      Leaders
+	Source       diag.Source `json:"-"`
+	// Lines says where each attribute is declared, in the topic's block or in a defaults block. Its keys are
+	// paths such as "partitions", "config.retention.ms" and "replicas.racks".
 	Lines map[string]diag.Source `json:"-"`
 }
 
@@ -211,45 +261,56 @@ func (t *Topic) At(attribute string) diag.Source { return lineOf(t.Lines, attrib
 
 // Replicas are the placement rules of a topic. Plans list them under their JSON names.
 type Replicas struct {
-	Racks      []string                   `json:"racks,omitempty"`   // nil: all
-	Brokers    []state.BrokerID           `json:"brokers,omitempty"` // nil: all
-	Class      string                     `json:"class,omitempty"`   // "": all
-	RackSpread RackSpread                 `json:"rack_spread,omitempty"`
-	PerRack    map[string]int             `json:"per_rack,omitempty"` // exact numbers; nil: none, a missing rack: 0
-	Pin        map[int32][]state.BrokerID `json:"pin,omitempty"`      // by partition, the preferred leader first
-	Balance    Balance                    `json:"balance,omitempty"`
+	// Racks, Brokers and Class limit where replicas can be. An empty field sets no limit.
+	Racks      []string         `json:"racks,omitempty"`
+	Brokers    []state.BrokerID `json:"brokers,omitempty"`
+	Class      string           `json:"class,omitempty"`
+	RackSpread RackSpread       `json:"rack_spread,omitempty"`
+	// PerRack is nil, or has the exact number of replicas in each rack. A rack that it lacks gets none.
+	PerRack map[string]int `json:"per_rack,omitempty"`
+	// Pin has the exact replicas of some partitions, with the preferred leader first.
+	Pin     map[int32][]state.BrokerID `json:"pin,omitempty"`
+	Balance Balance                    `json:"balance,omitempty"`
 }
 
 // Leaders are the leader preferences of a topic.
 type Leaders struct {
-	Racks    []string         `json:"racks,omitempty"`    // in order of preference
-	Brokers  []state.BrokerID `json:"brokers,omitempty"`  // in order of preference
-	Sites    []string         `json:"sites,omitempty"`    // in order of preference
-	Required bool             `json:"required,omitempty"` // copy replicas to have leaders there
-	Balance  Balance          `json:"balance,omitempty"`
+	// Racks, Brokers and Sites are each in order of preference.
+	Racks   []string         `json:"racks,omitempty"`
+	Brokers []state.BrokerID `json:"brokers,omitempty"`
+	Sites   []string         `json:"sites,omitempty"`
+	// Required allows plans to copy replicas so that leaders can be in the preferred places.
+	Required bool    `json:"required,omitempty"`
+	Balance  Balance `json:"balance,omitempty"`
 }
 
 // Places returns how many brokers, racks and sites the preference names.
 func (l *Leaders) Places() int { return len(l.Brokers) + len(l.Racks) + len(l.Sites) }
 
-// RackSpread is how the replicas of a partition are spread over racks. With sites, all values except
-// none also spread them evenly over the sites, and then apply to the racks within each.
+// RackSpread says how the replicas of a partition are spread over racks. If the configuration has sites, every
+// value except "none" first spreads the replicas evenly over the sites. The value then applies to the racks
+// within each site.
 type RackSpread string
 
-// The rack spreads. SpreadDefault is even if all live brokers have a rack, and
-// none if no broker has one.
+// These are the values of the attribute rack_spread.
 const (
-	SpreadDefault  RackSpread = ""
-	SpreadEven     RackSpread = "even"     // each rack has floor or ceil of RF/racks
-	SpreadDistinct RackSpread = "distinct" // at most one per rack
-	SpreadKeep     RackSpread = "keep"     // even for new replicas; no replica moves because of its rack
-	SpreadNone     RackSpread = "none"
+	// SpreadDefault acts like SpreadEven if all live brokers have a rack, and like SpreadNone if none has one.
+	SpreadDefault RackSpread = ""
+	// SpreadEven gives each rack the replication factor divided by the number of racks, rounded up or down.
+	SpreadEven RackSpread = "even"
+	// SpreadDistinct allows at most one replica per rack.
+	SpreadDistinct RackSpread = "distinct"
+	// SpreadKeep spreads new replicas evenly, but moves no replica because of its rack.
+	SpreadKeep RackSpread = "keep"
+	// SpreadNone ignores racks.
+	SpreadNone RackSpread = "none"
 )
 
-// Balance says whether a topic's replicas or leaders are spread evenly. The zero value is keep.
+// Balance says whether a topic's replicas or leaders are spread evenly over the brokers. The zero value acts
+// like BalanceKeep.
 type Balance string
 
-// The balances.
+// These are the values of the attributes replicas.balance and leaders.balance.
 const (
 	BalanceKeep  Balance = "keep"
 	BalanceTopic Balance = "topic"
@@ -257,36 +318,43 @@ const (
 
 // AbsentTopic is a topic that must not exist.
 type AbsentTopic struct {
-	Name             string
-	MaxBytes         int64       // do not delete it if it holds more
-	AllowRemote      bool        // delete it even if it has data in tiered storage
-	AllowUnknownSize bool        `json:",omitempty"` // delete it even if the cluster offers no sizes
+	Name string
+	// MaxBytes is the most data that the topic can hold and still be deleted.
+	MaxBytes int64
+	// AllowRemote permits the deletion even if the topic has data in tiered storage.
+	AllowRemote bool
+	// AllowUnknownSize permits the deletion even if the cluster does not report sizes.
+	AllowUnknownSize bool        `json:",omitempty"`
 	Source           diag.Source `json:"-"`
 }
 
 // Unmanaged is the block for topics that nobody declared.
 type Unmanaged struct {
 	Replicas UnmanagedReplicas
-	Exclude  []string    // globs of topics that are never moved
-	Expected []string    // globs of topics that applications create; drift and import skip them
+	// Exclude has globs of the topics that are never moved.
+	Exclude []string
+	// Expected has globs of the topics that applications create themselves. Drift and import skip them.
+	Expected []string
 	Source   diag.Source `json:"-"`
 }
 
-// UnmanagedReplicas says what happens to topics that nobody declared. The zero
-// value is keep.
+// UnmanagedReplicas says what happens to the replicas of topics that nobody declared. The zero value acts like
+// UnmanagedKeep.
 type UnmanagedReplicas string
 
-// The values of unmanaged.replicas.
+// These are the values of the attribute unmanaged.replicas.
 const (
-	UnmanagedKeep  UnmanagedReplicas = "keep"
-	UnmanagedDrain UnmanagedReplicas = "drain" // leave draining brokers, nothing else
-	UnmanagedPlace UnmanagedReplicas = "place" // follow the defaults block
+	UnmanagedKeep UnmanagedReplicas = "keep"
+	// UnmanagedDrain moves replicas only to take them off draining brokers.
+	UnmanagedDrain UnmanagedReplicas = "drain"
+	// UnmanagedPlace places replicas as the defaults block says.
+	UnmanagedPlace UnmanagedReplicas = "place"
 )
 
 // JournalBackend is where a run records what it does.
 type JournalBackend string
 
-// The backends of journals.
+// These are the values of the attribute journal.backend.
 const (
 	LocalJournal JournalBackend = "local" // a file in the configuration's directory
 	KafkaJournal JournalBackend = "kafka" // a topic of the cluster itself
@@ -295,27 +363,35 @@ const (
 // DefaultJournalTopic is the topic of a journal in the cluster.
 const DefaultJournalTopic = "ballast-journal"
 
-// Journal is where runs record what they do and hold their lock. A plan has it, so that
-// whoever applies the plan takes the same lock.
+// Journal says where runs record what they do and hold their lock. A saved plan includes it, so that whoever
+// applies the plan takes the same lock.
 type Journal struct {
 	Backend JournalBackend `json:"backend"`
-	Topic   string         `json:"topic,omitempty"` // set for the backend kafka
-	Source  diag.Source    `json:"-"`               // zero without a journal block
+	// Topic is set only for KafkaJournal.
+	Topic string `json:"topic,omitempty"`
+	// Source is the zero value if there is no journal block.
+	Source diag.Source `json:"-"`
 }
 
-// Apply is how a plan is carried out. The plan document has it under these names, since
-// `apply PLAN_FILE` needs it.
+// Apply is the apply block, which says how a plan is carried out. A saved plan includes it under these JSON
+// names, because `apply PLAN_FILE` needs it. docs/language.md describes each attribute.
 type Apply struct {
 	Throttle
-	ThrottleSide       ThrottleSide `json:"throttle_side"`
-	MaxWriteDelay      Seconds      `json:"max_write_delay_seconds"` // by which copies can raise the write delay of a broker; 0 for no limit
-	MaxMovesPerBroker  int          `json:"max_moves_per_broker"`    // replicas copied to one broker, and from one broker, at a time
-	MaxBatchPartitions int          `json:"max_batch_partitions"`    // partitions that move at a time
-	MaxBatchBytes      int64        `json:"max_batch_bytes"`         // bytes copied to one broker, and from one broker, at a time
-	DiskHeadroom       float64      `json:"disk_headroom"`           // free space needed, as a multiple of what arrives
-	GateTimeout        Seconds      `json:"gate_timeout_seconds"`
-	GateSettle         Seconds      `json:"gate_settle_seconds"`
-	StallTimeout       Seconds      `json:"stall_timeout_seconds"`
+	ThrottleSide ThrottleSide `json:"throttle_side"`
+	// MaxWriteDelay is how much copying can add to the write delay of a broker. 0 means no limit.
+	MaxWriteDelay Seconds `json:"max_write_delay_seconds"`
+	// MaxMovesPerBroker limits the replicas that are copied to one broker at a time, and also those that are
+	// copied from one broker.
+	MaxMovesPerBroker int `json:"max_moves_per_broker"`
+	// MaxBatchPartitions limits the partitions that move at a time.
+	MaxBatchPartitions int `json:"max_batch_partitions"`
+	// MaxBatchBytes is like MaxMovesPerBroker, but limits the total size of those replicas.
+	MaxBatchBytes int64 `json:"max_batch_bytes"`
+	// DiskHeadroom is the free space that a disk needs, as a multiple of the bytes that are copied to it.
+	DiskHeadroom float64 `json:"disk_headroom"`
+	GateTimeout  Seconds `json:"gate_timeout_seconds"`
+	GateSettle   Seconds `json:"gate_settle_seconds"`
+	StallTimeout Seconds `json:"stall_timeout_seconds"`
 	Elections
 	ReclaimFirst bool         `json:"reclaim_first"`
 	OnFailedGate OnFailedGate `json:"on_failed_gate"`
@@ -329,32 +405,37 @@ func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * fl
 
 // Throttle is the ceiling for the rate at which one broker copies.
 type Throttle struct {
-	BytesPerSecond int64 `json:"throttle_bytes_per_second"` // 0 for none
+	// BytesPerSecond is 0 if copies are not throttled.
+	BytesPerSecond int64 `json:"throttle_bytes_per_second"`
 }
 
 // ThrottleSide says whose traffic is throttled.
 type ThrottleSide string
 
-// The sides of a throttle.
+// These are the values of the attribute throttle_side.
 const (
-	FollowerSide ThrottleSide = "follower" // only the replicas that copy
-	BothSides    ThrottleSide = "both"     // these, and the leaders that they copy from
+	// FollowerSide throttles only the new replicas, which fetch the data.
+	FollowerSide ThrottleSide = "follower"
+	// BothSides also throttles the leaders that the new replicas fetch from.
+	BothSides ThrottleSide = "both"
 )
 
 // Elections limits leader changes, so that they do not disturb all clients at
 // once.
 type Elections struct {
-	Count int     `json:"elections_count"` // partitions at a time
+	// Count is how many partitions change their leader at a time, and Every is the time between two such
+	// groups.
+	Count int     `json:"elections_count"`
 	Every Seconds `json:"elections_every_seconds"`
 }
 
 // OnFailedGate says what apply does with a copy that makes no progress for stall_timeout.
 type OnFailedGate string
 
-// The values of on_failed_gate.
+// These are the values of the attribute on_failed_gate.
 const (
 	StopOnFailedGate   OnFailedGate = "stop"
-	CancelOnFailedGate OnFailedGate = "cancel" // cancel moves that make no progress
+	CancelOnFailedGate OnFailedGate = "cancel"
 )
 
 // DefaultApply returns the values of a configuration without an apply block.

@@ -16,7 +16,7 @@ func digest(d Desired) string {
 	d.Digest = ""
 	h := sha256.New()
 	if err := json.NewEncoder(h).Encode(d); err != nil {
-		panic(err) // the type has nothing that JSON cannot hold
+		panic(err) // Desired has no field that JSON cannot encode.
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }

@@ -10,13 +10,14 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.
 //
-// clusters.go chooses one of several clusters, and shared_cluster.go compares those on one Kafka cluster.
-// instances.go evaluates name and for_each.
-// team_folders.go reads the folders of teams, and defaults.go the rules by pattern. rules.go reports
-// settings that contradict each other.
+// clusters.go chooses one of several clusters. shared_cluster.go compares cluster blocks that name the same
+// Kafka cluster. instances.go evaluates name and for_each. team_folders.go reads the folders of teams, and
+// defaults.go reads the defaults blocks. topic_checks.go reports settings that contradict each other. read.go
+// and convert.go have the tools with which every block is read.
 //
-// A configuration can come from a stranger's pull request. Package hclfile keeps it inside its
-// directory, secrets.go keeps passwords out of its reach, and internal/budget limits its work.
+// A configuration can come from a stranger's pull request, so it is not trusted. Package hclfile lets it read
+// only files inside its directory. secrets.go hides passwords from its expressions, and internal/budget limits
+// the time and memory that they can use.
 //
 // Package importer does the reverse: it writes the topics of a cluster as HCL.
 package config

@@ -19,24 +19,30 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file evaluates single expressions. It keeps them within the budget, and turns their errors into
+// diagnostics.
+
 // scope says what an expression sees, and how its errors are reported.
 type scope struct {
-	ctx               *hcl.EvalContext
-	topic             string // the topic that diagnostics are about, or ""
-	reach             reach
-	seesOutsideValues bool // see Options.Commit
-	allowsUnknown     bool // an unknown value is expected, and not an error
+	ctx *hcl.EvalContext
+	// topic is the topic that diagnostics are about, or "".
+	topic   string
+	secrets secretAccess
+	// seesOutsideValues allows variables whose values are not in the commit. See Options.Commit.
+	seesOutsideValues bool
+	// allowsUnknown means that an unknown value is expected here, and is not an error.
+	allowsUnknown bool
 }
 
-// value evaluates an expression, and reports its errors. It returns false unless the
-// whole value is known.
-func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
+// evaluate returns the value of an expression, and reports its errors. It returns false unless the whole value
+// is known.
+func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	if l.budget.Err != nil {
 		l.reportBudget(e.Range())
 		return cty.NilVal, false
 	}
 	references := e.Variables()
-	if !l.checkReach(e, references, in) || !l.checkReferences(references, in.topic) {
+	if !l.checkSecretAccess(e, references, in) || !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
 	}
 	v, diags := l.budget.Evaluate(e, in.ctx)
@@ -45,7 +51,7 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	for _, d := range diag.FromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
-		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && in.reach != allSecrets {
+		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && in.secrets != allSecrets {
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}
 		l.add(d.About(in.topic))
@@ -54,7 +60,7 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
-	// A variable or local with an error is unknown, too, but one message about it is enough.
+	// A variable or local with an error also makes the value unknown. That error is already reported.
 	if !known && !in.allowsUnknown && !l.HasGeneralError {
 		const detail = "It passes null to a function. Give that input a value."
 		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
@@ -62,8 +68,8 @@ func (l *loader) value(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	return v, known
 }
 
-// checkReferences reports variables and locals that are not declared. If a file
-// could not be parsed, they can be in it: then nothing is reported.
+// checkReferences reports whether all variables and locals in references are declared, and adds an error for
+// each that is not. It adds none if a file could not be parsed, because the declaration could be in that file.
 func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool {
 	ok := true
 	for _, t := range references {
@@ -90,9 +96,10 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			}
 		}
 		if missing != nil {
-			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16)) // pays for the search for a suggestion
+			// Searching for a similar name to suggest takes work, which counts against the budget.
+			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16))
 		}
-		if missing != nil && !l.partial {
+		if missing != nil && !l.isIncomplete {
 			l.add(missing.About(topic))
 		}
 		ok = ok && missing == nil
@@ -110,19 +117,20 @@ func unknownName[V any](names map[string]V, what, block, name string, at hcl.Ran
 	return &d
 }
 
-// condition evaluates the condition and, if that is false, the error_message of
-// a block. It returns the message, or "" if the condition holds.
-func (l *loader) condition(condition, message hclsyntax.Expression, in scope) string {
-	if condition == nil {
-		return "" // reported as missing
+// evaluateCondition evaluates the condition of a policy or validation block. If it is false, the result is the
+// block's error_message. The result is "" if the condition is true, and also if it has an error, which is then
+// reported as a diagnostic.
+func (l *loader) evaluateCondition(evaluateCondition, message hclsyntax.Expression, in scope) string {
+	if evaluateCondition == nil {
+		return "" // checkNames has reported the missing attribute.
 	}
-	v, ok := l.value(condition, in)
+	v, ok := l.evaluate(evaluateCondition, in)
 	if !ok {
 		return ""
 	}
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
-		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
+		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", evaluateCondition.Range()).About(in.topic))
 		return ""
 	}
 	if holds.True() {
@@ -132,7 +140,7 @@ func (l *loader) condition(condition, message hclsyntax.Expression, in scope) st
 	if message == nil {
 		return otherwise
 	}
-	v, ok = l.value(message, in)
+	v, ok = l.evaluate(message, in)
 	if !ok || v.IsNull() {
 		return otherwise
 	}
@@ -150,7 +158,8 @@ func inOrder(attributes hclsyntax.Attributes) []*hclsyntax.Attribute {
 	})
 }
 
-// reportBudget reports, once, that the budget was used up at a place.
+// reportBudget reports that the evaluation budget ran out at a place in the files. Only the first call adds an
+// error.
 func (l *loader) reportBudget(at hcl.Range) {
 	if !l.budget.Reported {
 		l.Set.Add(diag.ErrorAt("too_expensive", "The configuration is too large to evaluate",
@@ -159,20 +168,21 @@ func (l *loader) reportBudget(at hcl.Range) {
 	l.budget.Reported = true
 }
 
-// functions returns all functions of the language but env, which only the cluster block has.
-// file reads within a folder, as in fileFunction.
+// functions returns all functions of the language except env, which only the cluster block has. The function
+// file can read only within folder.
 func (l *loader) functions(folder string) map[string]function.Function {
 	out := pureFunctions(l.budget)
 	out["file"] = l.fileFunction(folder, noSecrets)
 	return out
 }
 
-// fileFunction reads a text file within a folder, such as "teams/a/", or "" for the whole
-// configuration. Paths are always relative to the configuration's directory.
-func (l *loader) fileFunction(folder string, r reach) function.Function {
+// fileFunction returns the language's function file, which reads a text file. It reads only within folder,
+// which is "teams/NAME/" for a team and "" for the whole configuration. Paths are always relative to the
+// configuration's directory.
+func (l *loader) fileFunction(folder string, r secretAccess) function.Function {
 	dir := l.source
 	if r == allSecrets && !l.options.Offline {
-		dir = hclfile.Disk(l.dir) // a commit has no credentials, or only encrypted ones
+		dir = hclfile.Disk(l.dir) // Credentials come from the disk, because a commit has none, or only encrypted ones.
 	}
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
@@ -183,7 +193,7 @@ func (l *loader) fileFunction(folder string, r reach) function.Function {
 			}
 			src, err := hclfile.ReadWithin(dir, folder, args[0].AsString())
 			if err != nil && r == allSecrets && l.options.Offline && l.options.Commit != nil {
-				return cty.UnknownVal(cty.String), nil // the machine that connects can have it
+				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
 			}
 			if err = cmp.Or(err, l.budget.Spend(len(src)/2)); err != nil {
 				return cty.NilVal, err

@@ -13,8 +13,12 @@ import (
 	"ballast/config/internal/budget"
 )
 
-// functionCosts are paid before a call, by functions whose result or work can be far
-// larger than their arguments.
+// This file limits the functions with which a hostile configuration could use up memory or time. functions.go
+// attaches the limits to the functions.
+
+// functionCosts estimates the cost of a call from its arguments, in the units of package budget. It covers the
+// functions whose result or work can be far larger than their arguments. The cost is charged before the call,
+// so a call that is too expensive never runs.
 var functionCosts = map[string]func(args []cty.Value) int{
 	"replace": func(args []cty.Value) int {
 		return strings.Count(budget.TextOf(args[0]), budget.TextOf(args[1])) * len(budget.TextOf(args[2])) / budget.BytesPerUnit
@@ -68,11 +72,12 @@ func conversionCost(args []cty.Value) int {
 // setCost is the cost of combining sets: cty hashes and sorts each element several times.
 func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countElements(args...) }
 
-// formatCost is the cost of format: each verb can repeat the largest argument, or pad it.
+// formatCost is the cost of the function format. Each verb, such as %s, can repeat the largest argument or pad
+// it.
 func formatCost(args []cty.Value) int {
 	layout := budget.TextOf(args[0])
 	verbCost := budget.CostOf(largestElement(cty.TupleVal(args[1:])))
-	if len(layout) > maxPadding { // the padding of a short layout is paid with its result
+	if len(layout) > maxPadding { // A short layout cannot add much padding, so it is enough to charge for its result.
 		verbCost += maxPadding / budget.BytesPerUnit
 	}
 	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost
@@ -103,10 +108,11 @@ func largestElement(v cty.Value) cty.Value {
 	return largest
 }
 
-// Limits of single functions.
 const (
-	maxPadding      = 1000    // spaces, of format and indent
-	maxCombinations = 100_000 // the limit for setproduct
+	// maxPadding is the most spaces that format and indent can add at one place.
+	maxPadding = 1000
+	// maxCombinations is the most elements that setproduct can return.
+	maxCombinations = 100_000
 )
 
 var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
@@ -133,7 +139,7 @@ func checkJSON(args []cty.Value) error {
 	for {
 		token, err := decoder.Token()
 		if err != nil {
-			return nil // the function reports it
+			return nil // The text has ended, or it has a syntax error that jsondecode will report.
 		}
 		switch t := token.(type) {
 		case json.Delim:

@@ -15,8 +15,8 @@ import (
 	"ballast/config/units"
 )
 
-// standardFunctions come from cty. Those that could exhaust the memory or the
-// stack are limited.
+// standardFunctions are the functions of the language that come from the libraries cty and hcl. Those that
+// could exhaust the memory or the stack first check their arguments, as function_limits.go says.
 var standardFunctions = map[string]function.Function{
 	"abs":             stdlib.AbsoluteFunc,
 	"can":             tryfunc.CanFunc,
@@ -84,7 +84,7 @@ var standardFunctions = map[string]function.Function{
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
 }
 
-// pureFunctions returns all functions of the language but file and env. Their calls are paid from a budget.
+// pureFunctions returns all functions of the language except file and env. Expensive calls are charged to b.
 func pureFunctions(b *budget.Budget) map[string]function.Function {
 	out := map[string]function.Function{
 		"partitions_for": partitionsFor,
@@ -112,8 +112,8 @@ func stringPredicate(test func(s, part string) bool) function.Function {
 	})
 }
 
-// partitionsFor returns how many partitions a target throughput needs. The slower one of
-// producer and consumer limits each partition.
+// partitionsFor is the language's function partitions_for. It returns how many partitions a target throughput
+// needs. One partition carries the producer's or the consumer's rate, whichever is lower.
 var partitionsFor = function.New(&function.Spec{
 	Params: []function.Parameter{
 		{Name: "target", Type: cty.DynamicPseudoType},
@@ -133,7 +133,7 @@ var partitionsFor = function.New(&function.Spec{
 			}
 			rates[i] = rate
 		}
-		const roundingError = 1e-9 // must not add a partition
+		const roundingError = 1e-9 // Without it, an imprecise division could add a partition.
 		const maxExactInteger = 1 << 53
 		perPartition := min(rates[1], rates[2])
 		partitions := math.Ceil(rates[0]/perPartition - roundingError)
@@ -141,7 +141,7 @@ var partitionsFor = function.New(&function.Spec{
 	},
 })
 
-// asRate takes a number, or a rate such as "50MB/s", which it returns in bytes per second.
+// asRate accepts a number, or a rate such as "50MB/s", which it returns in bytes per second.
 func asRate(v cty.Value) (float64, error) {
 	if number, err := convertValue[float64](v, cty.Number, "a number"); err == nil {
 		return number, nil
@@ -169,7 +169,8 @@ var sum = function.New(&function.Spec{
 	},
 })
 
-// withCheck returns a function that checks its arguments first.
+// withCheck returns a function that calls check on its arguments before it calls f. cty can run the check more
+// than once per call, because it is part of finding the result's type.
 func withCheck(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),
@@ -184,7 +185,8 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 	})
 }
 
-// withCost is withCheck for a check that is expensive itself: it runs once per call.
+// withCost is like withCheck, but calls pay exactly once per call. It is meant for checks that are expensive
+// themselves.
 func withCost(f function.Function, pay func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),

@@ -7,9 +7,11 @@ import (
 	"ballast/state"
 )
 
-// This file has the rules of place_replicas = false.
+// This file has the rules for hosted clusters, which are declared with place_replicas = false. Such a cluster
+// chooses brokers and leaders itself, so a declaration that asks for a placement is an error.
 
-// View returns a snapshot as it counts for this cluster: see state.Snapshot.Hosted.
+// View returns the snapshot that plans and reports should use. For a hosted cluster that is
+// state.Snapshot.Hosted, and for any other it is s itself.
 func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
 	if c.Hosted {
 		return s.Hosted()
@@ -17,7 +19,7 @@ func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
-// HostedLine names the setting and its line, for the errors that follow from it.
+// HostedLine returns "place_replicas = false" with its file and line, for errors that this setting causes.
 func (c *Cluster) HostedLine() string {
 	if c.HostedSource.File == "" {
 		return "place_replicas = false"
@@ -25,7 +27,8 @@ func (c *Cluster) HostedLine() string {
 	return "place_replicas = false (" + c.HostedSource.Place() + ")"
 }
 
-// NotHostedAdvice follows HostedLine: import writes that line also if only a right was missing.
+// NotHostedAdvice is the advice that ends such errors. The setting can be wrong, because import also writes it
+// if ballast only lacked a permission.
 const NotHostedAdvice = "If the cluster lets ballast place replicas, remove that line instead."
 
 // needsPlacement returns the error for a declaration that needs a move, an election or a cordon.
@@ -49,8 +52,8 @@ func (l *loader) checkHosted(d *Desired) {
 	}
 }
 
-// hosted reports the first rule of a topic that asks for placement.
-func (c *topicCheck) hosted() {
+// checkHosted reports the first rule of a topic that asks for placement on a hosted cluster.
+func (c *topicCheck) checkHosted() {
 	r, l := &c.Replicas, &c.Leaders
 	for _, rule := range []struct {
 		attribute string

@@ -13,21 +13,24 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file evaluates name and for_each, which every block has that names something in Kafka.
+// This file evaluates the attributes name and for_each. Every block that names something in Kafka, such as a
+// topic or a principal, can have them.
 
 // maxForEach is how many instances one block can have.
 const maxForEach = 100_000
 
 // instance is one thing that a block declares, such as a topic or a principal.
 type instance struct {
-	name   string // in Kafka
+	// name is the name in Kafka, and nameAt is where the files give it.
+	name   string
 	nameAt hcl.Range
-	// nameUnknown means that name or for_each has an error, which is reported without an address.
-	// Such an instance can be read to find the other errors of its block, but declares nothing.
+	// nameUnknown means that name or for_each has an error. That error has no address, so it stops the whole
+	// folder. Such an instance declares nothing, but its block can still be read to find more errors.
 	nameUnknown bool
 
 	syntax *hcl.Block
-	ctx    *hcl.EvalContext // with each, if the block has for_each
+	// ctx includes the variable each if the block has for_each.
+	ctx *hcl.EvalContext
 }
 
 // instances returns what the blocks of a kind declare in the chosen cluster: one instance for each
@@ -36,7 +39,7 @@ func (l *loader) instances(kind string) []instance {
 	var all []instance
 	for _, syntax := range l.blocks[kind] {
 		if forEach := syntax.Body.(*hclsyntax.Body).Attributes["for_each"]; forEach != nil {
-			all = append(all, l.repeat(syntax, forEach)...)
+			all = append(all, l.expandForEach(syntax, forEach)...)
 		} else {
 			all = append(all, l.instanceOf(syntax, l.ctx))
 		}
@@ -44,8 +47,9 @@ func (l *loader) instances(kind string) []instance {
 	return all
 }
 
-// repeat returns the instances of a block with for_each.
-func (l *loader) repeat(syntax *hcl.Block, forEach *hclsyntax.Attribute) []instance {
+// expandForEach returns the instances of a block with for_each. If for_each has an error, it returns one
+// instance whose name is unknown.
+func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) []instance {
 	body := syntax.Body.(*hclsyntax.Body)
 	elements, ok := l.forEachElements(forEach.Expr)
 	if body.Attributes["name"] == nil {
@@ -74,7 +78,8 @@ func (l *loader) repeat(syntax *hcl.Block, forEach *hclsyntax.Attribute) []insta
 	return all
 }
 
-// instanceOf finds the name that a block declares: its attribute name, or else its label.
+// instanceOf returns the instance that a block declares in a context. Its name is the block's attribute name,
+// or else the block's label.
 func (l *loader) instanceOf(syntax *hcl.Block, ctx *hcl.EvalContext) instance {
 	in := instance{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], syntax: syntax, ctx: ctx}
 	if name := syntax.Body.(*hclsyntax.Body).Attributes["name"]; name != nil {
@@ -95,8 +100,8 @@ func (l *loader) openInstance(in instance) *block {
 	return b
 }
 
-// repeated returns the advice for an instance whose name an earlier one has.
-func (in instance) repeated(first instance) string {
+// duplicateAdvice returns the detail of the error for an instance that has the same name as first.
+func (in instance) duplicateAdvice(first instance) string {
 	if first.syntax == in.syntax {
 		return "for_each declares it for several elements. Use each.key in its name."
 	}
@@ -116,7 +121,7 @@ func (e forEachElement) context(parent *hcl.EvalContext) *hcl.EvalContext {
 
 // forEachElements evaluates a for_each. It reports an invalid one, and returns false.
 func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool) {
-	v, ok := l.value(e, scope{ctx: l.ctx})
+	v, ok := l.evaluate(e, scope{ctx: l.ctx})
 	if !ok {
 		return nil, false
 	}
@@ -128,7 +133,8 @@ func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool
 	return elements, true
 }
 
-// asForEach takes a map, or a list of strings, which are both keys and values.
+// asForEach accepts a map or a list of strings. Each string of a list is both the key and the value of its
+// element.
 func asForEach(v cty.Value) ([]forEachElement, error) {
 	const use = "a map or a list of strings"
 	if v.IsNull() || v.Type().IsPrimitiveType() {

@@ -17,16 +17,17 @@ import (
 	"ballast/state"
 )
 
-// The settings of a topic come in layers: the plain defaults, the named defaults that
-// match, and the topic's own block. Each layer replaces only what it states. An on block
-// is merged into the layer of the block around it.
+// The settings of a topic come in layers. From bottom to top, these are the defaults block without a name, the
+// named defaults that match the topic, and the topic's own block. Each layer replaces only the attributes that
+// it states. An on block, which has the overrides for one cluster, is merged into the layer of the block
+// around it.
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
 var settings = []setting{
 	newSetting("partitions", asInteger(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
 	newSetting("replication_factor", asInteger(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
 	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
-	newSetting("allow_data_loss", asBool, func(t *Topic) *bool { return &t.AllowDataLoss }), // the schema keeps it out of defaults
+	newSetting("allow_data_loss", asBool, func(t *Topic) *bool { return &t.AllowDataLoss }), // Package schema forbids it in defaults.
 	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
 	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),
@@ -47,7 +48,8 @@ var settings = []setting{
 
 // setting connects an attribute with its field of Topic.
 type setting struct {
-	path  string // as in Topic.Lines
+	// path is the attribute's key in Topic.Lines, such as "replicas.racks".
+	path  string
 	read  func(b *block, name string, to *Topic)
 	copy  func(to, from *Topic)
 	equal func(a, b *Topic) bool
@@ -62,14 +64,18 @@ func newSetting[T any](path string, convert func(cty.Value) (T, error), field fu
 	}
 }
 
-// layer is what one block states.
+// layer has the settings that one topic or defaults block states itself.
 type layer struct {
 	Settings Topic
 
-	stated       map[string]diag.Source // like Topic.Lines, but with the attributes that are null
-	invalid      []string               // paths of the attributes with errors
-	clearsConfig bool                   // config = null
-	broken       bool                   // it has an error that could matter to any attribute
+	// stated is like Topic.Lines, but also has the attributes that are set to null.
+	stated map[string]diag.Source
+	// invalid has the paths of the attributes with errors.
+	invalid []string
+	// clearsConfig means that the block has config = null, which discards the configs of lower layers.
+	clearsConfig bool
+	// broken means that the block has an error that could affect any of its attributes.
+	broken bool
 }
 
 // readLayers reads the settings of a topic or defaults block, with those of its on block on top.
@@ -80,7 +86,9 @@ func readLayers(b *block) *layer {
 		return merged
 	}
 	failedBefore := *b.failed
-	*b.failed = false // an invalid value of the block breaks only the topics that inherit it
+	// The on block must not count as broken because of an invalid value in the block around it. Such a value
+	// breaks only the topics that inherit it.
+	*b.failed = false
 	top := readLayer(override)
 	*b.failed = *b.failed || failedBefore
 
@@ -95,7 +103,7 @@ func readLayers(b *block) *layer {
 
 // readLayer reads the settings of one block.
 func readLayer(b *block) *layer {
-	blocks := map[string]*block{"": b, "replicas.": b.inner("replicas"), "leaders.": b.inner("leaders")}
+	blocks := map[string]*block{"": b, "replicas.": b.innerBlock("replicas"), "leaders.": b.innerBlock("leaders")}
 	out := &layer{
 		Settings: Topic{Config: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines},
 		stated:   map[string]diag.Source{},
@@ -110,7 +118,8 @@ func readLayer(b *block) *layer {
 			continue
 		}
 		out.stated[s.path] = sourceOf(e.Range())
-		// A flag per attribute: an invalid default breaks only the topics that inherit it.
+		// Each attribute gets its own failed flag, so that an invalid default breaks only the topics that
+		// inherit it.
 		attempt := *in
 		attempt.failed = new(bool)
 		s.read(&attempt, name, &out.Settings)
@@ -140,7 +149,8 @@ func readLayer(b *block) *layer {
 	return out
 }
 
-// overlay returns the settings of a topic with layers of equal rank on top.
+// overlay returns the settings of below, overridden by those of layers. The layers have equal rank: each hides
+// attributes of below, but none hides those of another layer.
 func overlay(below Topic, layers ...*layer) Topic {
 	t := below
 	t.Config = map[string]string{}
@@ -168,7 +178,7 @@ func (l *layer) states(path string) bool {
 	return ok
 }
 
-// hides reports whether the layers below no longer count for an attribute.
+// hides reports whether this layer discards the value that lower layers give to an attribute.
 func (l *layer) hides(path string) bool {
 	key, isConfig := strings.CutPrefix(path, "config.")
 	if isConfig && (l.clearsConfig || wildcard.MatchAny(l.Settings.IgnoreConfig, key)) {
@@ -188,8 +198,8 @@ func (l *layer) agrees(other *layer, path string) bool {
 	return topicconfig.SameValue(key, l.Settings.Config[key], other.Settings.Config[key])
 }
 
-// breaks reports whether a topic takes something from the layer that has an error.
-func (l *layer) breaks(t *Topic) bool {
+// passesErrorTo reports whether a topic inherits a setting with an error from this layer.
+func (l *layer) passesErrorTo(t *Topic) bool {
 	for _, path := range l.invalid {
 		if t.Lines[path] == l.Settings.Lines[path] {
 			return true
@@ -198,7 +208,7 @@ func (l *layer) breaks(t *Topic) bool {
 	return l.broken
 }
 
-// asPerRack takes a map of numbers of replicas by rack.
+// asPerRack accepts a map of numbers of replicas by rack.
 func asPerRack(v cty.Value) (map[string]int, error) {
 	out, err := convertValue[map[string]int](v, cty.Map(cty.Number), "a map such as { r1 = 2, r2 = 1 }")
 	for _, n := range out {
@@ -212,7 +222,7 @@ func asPerRack(v cty.Value) (map[string]int, error) {
 	return out, err
 }
 
-// asPins takes a map of lists of broker ids by partition. It reports all
+// asPins accepts a map of lists of broker ids by partition. It reports all
 // mistakes at once.
 func asPins(v cty.Value) (map[int32][]state.BrokerID, error) {
 	if !v.Type().IsObjectType() && !v.Type().IsMapType() {

@@ -24,45 +24,51 @@ type Options struct {
 	// Cluster is the label of the cluster block to evaluate the files for. It can be "" unless
 	// there are several.
 	Cluster string
-	// EarlierThan replaces Cluster if the files are an earlier version of a configuration. They are
-	// evaluated for the same cluster, and declare nothing if that is new. If neither version has
-	// several clusters, the label does not matter.
+	// EarlierThan replaces Cluster if the files are an earlier version of a configuration. It points to the
+	// later version. The files are evaluated for the same cluster as that version, and declare nothing if they
+	// lack this cluster. If neither version has several clusters, their labels do not have to match.
 	EarlierThan *Desired
 
-	Vars     []string                         // NAME=VALUE each; the last one of a name counts
-	VarFiles []string                         // paths; a later file wins over an earlier one
-	Env      func(name string) (string, bool) // the environment; nil: empty
+	// Vars has values of variables as NAME=VALUE. If a name occurs twice, the last value wins.
+	Vars []string
+	// VarFiles has the paths of files with values of variables. A later file wins over an earlier one.
+	VarFiles []string
+	// Env looks up an environment variable. Nil stands for an empty environment.
+	Env func(name string) (string, bool)
 
-	// Offline is for commands that never connect. They run on files that nobody
-	// has reviewed, so they evaluate no password, no sensitive variable and no env.
+	// Offline is for commands that never connect. They run on files that nobody has reviewed, so they evaluate
+	// no password, no sensitive variable and no call of env.
 	Offline bool
 
-	// Commit is nil, or has the files of the directory as they are in a commit. Those alone say what is
-	// declared: Vars, VarFiles, Env and the files on the disk then reach only the cluster block.
+	// Commit is nil, or has the files of the directory as they are in a git commit. These files alone then
+	// decide what is declared. Vars, VarFiles, Env and the files on the disk affect only the cluster block.
 	Commit hclfile.Dir
 
-	// Only limits what is read. TopicIndex is nil, or speeds up Only.Topic over several loads.
+	// Only limits which teams and topics are read. TopicIndex is optional. It makes repeated loads with
+	// Only.Topic faster.
 	Only       Part
 	TopicIndex *hclfile.TopicIndex
 
-	// Submodules are the folders that git does not have, such as "teams/payments/". Their files
-	// are unknown, not absent, so their teams are Broken.
+	// Submodules has the folders that are git submodules, such as "teams/payments/". A commit does not include
+	// their files. What their teams declare is therefore unknown, and these teams are Broken.
 	Submodules []string
 
 	// Blocks is nil, or has the only kinds of blocks to read from the top folder, such as "cluster".
 	// Errors in other blocks are then not reported, and cost nothing.
 	Blocks []string
 
-	// Edited has texts that replace files of the directory, or add to them, by names as in Desired.Files.
+	// Edited maps file names, as in Desired.Files, to texts. Each text replaces that file of the directory, or
+	// adds a new file.
 	Edited map[string][]byte
-	// IgnoreContradictions accepts settings of a topic that are each valid, but not together. The result
-	// says what the files state, and must not be planned.
+	// IgnoreContradictions accepts settings of a topic that are each valid, but contradict each other. The
+	// result only shows what the files state, and must not be used to make a plan.
 	IgnoreContradictions bool
 
-	ignoresNeighbors bool // the load is itself that of a neighbor
+	// ignoresNeighbors is set when the files are loaded for one of the Neighbors. It ends the recursion.
+	ignoresNeighbors bool
 }
 
-// Part chooses what is read of a configuration. The zero value is all of it.
+// Part chooses the part of a configuration that is read. The zero value chooses everything.
 type Part struct {
 	// Team is nil, or chooses the teams whose folders are read. The others are Broken, without an error.
 	Team func(*Team) bool
@@ -73,14 +79,19 @@ type Part struct {
 
 // Loaded is a configuration that has been read.
 type Loaded struct {
-	// Desired is nil if a file of the top folder could not be parsed or evaluated. Topics with
-	// errors are not in Topics but in Broken. Principals and teams have a field Broken.
-	Desired     *Desired
-	Diagnostics []diag.Diagnostic // in file order
-	Clusters    []string          // as in Desired, but also if that is nil
+	// Desired is nil if a file of the top folder could not be parsed or evaluated. Otherwise it marks what has
+	// errors: such topics are listed in Desired.Broken, and such principals and teams have their field Broken
+	// set.
+	Desired *Desired
+	// Diagnostics are in the order of the files.
+	Diagnostics []diag.Diagnostic
+	// Clusters is the same as Desired.Clusters, but is also set if Desired is nil.
+	Clusters []string
 
-	files  map[string]*hclfile.File // by the names in diag.Diagnostic.File
-	loader *loader                  // nil if there are no files
+	// files is keyed by the file names that diagnostics use.
+	files map[string]*hclfile.File
+	// loader is nil if the directory has no files.
+	loader *loader
 }
 
 // Empty returns a configuration that declares nothing, and has the default settings.
@@ -94,8 +105,10 @@ func (l *Loaded) Text(name string) []byte {
 	return nil
 }
 
-// Load reads all *.hcl files of a directory and of its teams as one configuration.
-// It reports all errors at once, in the Diagnostics of what it returns.
+// Load reads all *.hcl files of a directory and of its teams' folders as one configuration. It does not stop
+// at the first error, but returns all of them in Loaded.Diagnostics.
+//
+// The comments of this package call dir the top folder, as opposed to the folders of teams.
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
@@ -122,7 +135,8 @@ func Load(dir string, o Options) *Loaded {
 	return l.load(files)
 }
 
-// withEdited adds the new files of Edited to a list of those at the top, or of those in subfolders.
+// withEdited adds to names the files of Edited that it lacks. inSubfolders says whether names lists the files
+// in subfolders, or those in the top folder.
 func (o Options) withEdited(names []string, inSubfolders bool) []string {
 	added := lists.Filter(slices.Collect(maps.Keys(o.Edited)), func(name string) bool {
 		return strings.Contains(name, "/") == inSubfolders && !slices.Contains(names, name)
@@ -149,28 +163,41 @@ func (l *loader) readFile(name string) *hclfile.File {
 	return hclfile.Parse(name, src)
 }
 
-// loader reads the files of the top folder, or those of one team.
+// loader holds the state of reading the top folder, or the folder of one team.
 type loader struct {
 	diag.Set
-	team          *Team                   // whose folder it reads; nil for the top folder
-	address       string                  // the address of the principal block that is being read, or ""
-	blocks        map[string][]*hcl.Block // by type
-	clusters      []string                // the labels of all cluster blocks
-	cluster       *hcl.Block              // the chosen one; nil if there is none
-	locals        map[string]*local
-	hidden        map[string]bool  // variables and locals that it cannot use, such as "var.NAME"
-	ctx           *hcl.EvalContext // the functions, var, local and cluster
-	dir           string
-	source        hclfile.Dir // dir, or Options.Commit
-	options       Options
-	files         map[string]*hclfile.File
-	subfolders    hclfile.Subfolders
-	partial       bool // a file could not be parsed, so declarations can be missing
-	variables     map[string]*variable
-	defaults      *layer                   // the defaults block without a name
-	ownPrincipal  string                   // ballast's principal, if it is known without secrets
-	skipped       map[string]*variable     // those that Options.Blocks do not need
-	policyBudgets map[string]budget.Budget // what is left for the topics of each team
+	// team is the team whose folder is read. It is nil for the top folder.
+	team *Team
+	// address is that of the principal block that is being read, or "". Diagnostics get it by default.
+	address string
+	// blocks has the top-level blocks of all files, keyed by block type.
+	blocks map[string][]*hcl.Block
+	// clusters has the labels of all cluster blocks.
+	clusters []string
+	// cluster is the chosen cluster block, or nil if there is none.
+	cluster *hcl.Block
+	locals  map[string]*local
+	// hidden has the variables and locals that this folder cannot use, as "var.NAME" and "local.NAME".
+	hidden map[string]bool
+	// ctx has the functions, and the objects var, local and cluster.
+	ctx *hcl.EvalContext
+	dir string
+	// source supplies the files. It is Options.Commit if that is set, and otherwise dir on the disk.
+	source     hclfile.Dir
+	options    Options
+	files      map[string]*hclfile.File
+	subfolders hclfile.Subfolders
+	// isIncomplete means that a file could not be read or parsed, so declarations can be missing.
+	isIncomplete bool
+	variables    map[string]*variable
+	// defaults is the defaults block without a name.
+	defaults *layer
+	// ownPrincipal is the principal that ballast connects as. It is "" unless it is known without secrets.
+	ownPrincipal string
+	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them.
+	skippedVariables map[string]*variable
+	// policyBudgets has the budget that is left for evaluating policies on each team's topics.
+	policyBudgets map[string]budget.Budget
 	budget        *budget.Budget
 }
 
@@ -178,7 +205,7 @@ func newLoader(dir string, o Options) *loader {
 	if o.Env == nil {
 		o.Env = func(string) (string, bool) { return "", false }
 	}
-	l := &loader{dir: dir, options: o, files: map[string]*hclfile.File{}, skipped: map[string]*variable{}}
+	l := &loader{dir: dir, options: o, files: map[string]*hclfile.File{}, skippedVariables: map[string]*variable{}}
 	l.source = cmp.Or[hclfile.Dir](o.Commit, hclfile.Disk(dir))
 	l.policyBudgets = map[string]budget.Budget{}
 	l.blocks = map[string][]*hcl.Block{}
@@ -225,9 +252,9 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	l.readTopics(d)
 	l.ignoreAbsentPrincipals(d)
 	if l.budget.Err != nil {
-		l.reportBudget(hcl.Range{}) // unless an expression has done so
+		l.reportBudget(hcl.Range{}) // This adds nothing if an expression has already reported it.
 	}
-	if l.partial || l.budget.Err != nil {
+	if l.isIncomplete || l.budget.Err != nil {
 		return l.result(nil)
 	}
 	l.readNeighbors(d)
@@ -247,14 +274,14 @@ func (l *loader) addFile(f *hclfile.File) {
 		l.add(d)
 	}
 	if f.Body == nil {
-		l.partial = true
+		l.isIncomplete = true
 		return
 	}
 	l.budget.Meter(f.Body)
 	body := *f.Body
 	body.Blocks = nil
 	for _, b := range f.Body.Blocks {
-		if b.Type == "defaults" && len(b.Labels) == 1 { // hcl's schemas have no optional labels
+		if b.Type == "defaults" && len(b.Labels) == 1 { // A schema of hcl cannot have an optional label.
 			l.blocks[namedDefaults] = append(l.blocks[namedDefaults], b.AsHCLBlock())
 		} else {
 			body.Blocks = append(body.Blocks, b)
@@ -272,7 +299,8 @@ func (l *loader) addFile(f *hclfile.File) {
 // text returns the source text at a range.
 func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].Src)) }
 
-// AddFilesOf lets Print quote the files of a load for another cluster, which can have other teams.
+// AddFilesOf adds the files of a load for another cluster, so that Print can quote them. That load can have
+// read the folders of other teams.
 func (l *Loaded) AddFilesOf(other *Loaded) { maps.Copy(l.files, other.files) }
 
 // Print writes diagnostics, each with its source line unless the line could
@@ -283,14 +311,14 @@ func (l *Loaded) Print(w io.Writer, diags []diag.Diagnostic, o hclfile.PrintOpti
 
 // add reports a diagnostic, and takes the work of making it from the budget.
 func (l *loader) add(d diag.Diagnostic) {
-	_ = l.budget.Spend(budget.DiagnosticCost) // the next expression reports it
+	_ = l.budget.Spend(budget.DiagnosticCost) // If the budget runs out here, the next expression reports it.
 	d.Address = cmp.Or(d.Address, l.address)
 	l.Set.Add(d)
 }
 
-// onlyNeeded returns the files with only the blocks of Options.Blocks, and the variables and
-// locals that these use. Commands such as status and cancel must work during an incident, even if
-// somebody has just merged an error.
+// onlyNeeded removes from the files all blocks except those of Options.Blocks, and the variables and locals
+// that these use. Commands such as status and cancel rely on it: they must work during an incident, even if
+// somebody has just merged an error in another block.
 func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 	kinds := l.options.Blocks
 	var all []*hclsyntax.Block
@@ -317,7 +345,7 @@ func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 			case b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0]):
 				return false
 			case b.Type == "variable" && len(b.Labels) == 1:
-				l.skipped[b.Labels[0]] = &variable{name: b.Labels[0], sensitive: b.Body.Attributes["sensitive"] != nil}
+				l.skippedVariables[b.Labels[0]] = &variable{name: b.Labels[0], sensitive: b.Body.Attributes["sensitive"] != nil}
 			}
 			return !hclfile.CouldBeOneOf(kinds, b.Type)
 		})

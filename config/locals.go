@@ -14,13 +14,15 @@ import (
 	"ballast/internal/phrase"
 )
 
-// local is a named expression.
+// local is one attribute of a locals block. Other expressions refer to it as local.NAME.
 type local struct {
-	name    string
-	attr    *hclsyntax.Attribute
+	name string
+	attr *hclsyntax.Attribute
+	// started and done track the evaluation. A reference to a local that is started but not done is a cycle.
 	started bool
 	done    bool
-	value   cty.Value // unknown if it has an error
+	// value is unknown if the expression has an error.
+	value cty.Value
 }
 
 // localOf returns the local for a name such as "local.size", or nil.
@@ -31,7 +33,7 @@ func (l *loader) localOf(name string) *local {
 	return nil
 }
 
-// readLocals evaluates the locals blocks, each local after what it needs.
+// readLocals evaluates the locals blocks, and makes their values available as the object local.
 func (l *loader) readLocals() {
 	for _, b := range l.blocks["locals"] {
 		body := b.Body.(*hclsyntax.Body)
@@ -41,7 +43,7 @@ func (l *loader) readLocals() {
 		}
 		for _, a := range inOrder(body.Attributes) {
 			if first := l.locals[a.Name]; first != nil {
-				l.add(duplicate("local "+a.Name, "duplicate_local", first.attr.SrcRange, a.SrcRange))
+				l.add(duplicateError("local "+a.Name, "duplicate_local", first.attr.SrcRange, a.SrcRange))
 				continue
 			}
 			l.locals[a.Name] = &local{name: a.Name, attr: a, value: cty.DynamicVal}
@@ -55,8 +57,9 @@ func (l *loader) readLocals() {
 	l.ctx.Variables["local"] = l.withoutHidden("local", values)
 }
 
-// evaluateLocal evaluates a local after those that it uses. path has the locals that wait for it.
-// It reports at most one cycle per local, since a few locals can form very many.
+// evaluateLocal evaluates the locals that current uses, and then current itself. path has the chain of locals
+// whose evaluation led here. At most one cycle is reported per local, because a few locals can form very many
+// cycles.
 func (l *loader) evaluateLocal(current *local, path []string) {
 	if current.started || l.budget.Err != nil {
 		return
@@ -66,7 +69,8 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
-		other := l.locals[cmp.Or(hclfile.ReferencedName(t), current.name)] // local as a whole has this one, too
+		// A reference to the whole object local includes the current local, and is therefore a cycle.
+		other := l.locals[cmp.Or(hclfile.ReferencedName(t), current.name)]
 		if t.RootName() != "local" || other == nil {
 			continue
 		}
@@ -81,7 +85,7 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}
-	if v, ok := l.value(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
+	if v, ok := l.evaluate(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		current.value = v
 	}
 }

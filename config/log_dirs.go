@@ -10,16 +10,19 @@ import (
 
 // LogDir is a log_dir block of a broker.
 type LogDir struct {
-	Path   string      // exactly as the broker reports it
-	Drain  bool        // remove all replicas from it
-	Dead   bool        // it has failed for good: rebuild its replicas on other brokers
+	// Path must be exactly as the broker reports it.
+	Path string
+	// Drain asks to move all replicas out of the log dir.
+	Drain bool
+	// Dead means that the log dir has failed permanently, so its replicas are rebuilt on other brokers.
+	Dead   bool
 	Source diag.Source `json:"-"`
 }
 
 // LogDirs are the log_dir blocks of a broker, sorted by path.
 type LogDirs []LogDir
 
-// At returns the block of a path, or an empty one.
+// At returns the block for a path, or the zero value if there is none.
 func (dirs LogDirs) At(path string) LogDir {
 	for _, d := range dirs {
 		if d.Path == path {
@@ -36,16 +39,16 @@ func (d LogDir) Empties() bool { return d.Drain || d.Dead }
 func readLogDirs(broker *block) LogDirs {
 	var dirs []LogDir
 	first := map[string]*block{}
-	for _, b := range broker.all("log_dir") {
+	for _, b := range broker.innerBlocks("log_dir") {
 		dir := LogDir{Source: sourceOf(b.at)}
 		read(b, "drain", &dir.Drain, asBool)
 		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {
-			continue // there is no such block, or checkNames has reported it
+			continue // The broker has no log_dir block, or checkNames has reported the wrong number of labels.
 		}
 		dir.Path = b.labels[0]
 		if earlier := first[dir.Path]; earlier != nil {
-			b.loader.add(duplicate("log_dir "+phrase.Quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
+			b.loader.add(duplicateError("log_dir "+phrase.Quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
 			continue
 		}
 		first[dir.Path] = b

@@ -22,15 +22,18 @@ import (
 	"ballast/state"
 )
 
-// This file reads the blocks of all state.ValueKinds.
+// This file reads the blocks of plain values, such as quota and broker_defaults. A plain value is a setting
+// that is only a key with a value. state.ValueKinds lists the kinds, and state/values.go explains them.
 
 // ValueBlock declares the plain values of one entity, such as a quota.
 type ValueBlock struct {
 	state.Entity
-	Values        map[string]string // by key, in Kafka's units
+	// Values maps each declared key to its value in Kafka's units.
+	Values        map[string]string
 	AllowDataLoss bool
-	Source        diag.Source            `json:"-"`
-	Lines         map[string]diag.Source `json:"-"` // where each key is declared
+	Source        diag.Source `json:"-"`
+	// Lines says where each key is declared.
+	Lines map[string]diag.Source `json:"-"`
 }
 
 // At returns where a key is declared, or else where the block begins.
@@ -53,7 +56,7 @@ func (d *Desired) ValueKinds() []*state.ValueKind {
 	})
 }
 
-// SameValue reports whether two values of a key mean the same to Kafka. Nil is no value.
+// SameValue reports whether two values of a key mean the same to Kafka. Nil means that the key is not set.
 func SameValue(key *state.ValueKey, a, b *string) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -63,11 +66,12 @@ func SameValue(key *state.ValueKey, a, b *string) bool {
 	return *a == *b || (errA == nil && errB == nil && first == second)
 }
 
-// readValues reads the blocks of all kinds, sorted by their entities. It leaves out those with errors.
+// readValues reads the blocks of all kinds of plain values, and sorts them by entity. It leaves out the blocks
+// with errors.
 func (l *loader) readValues() (blocks []ValueBlock) {
 	for _, kind := range state.ValueKinds {
 		if kind.IsSingle {
-			if b := l.single(kind.Block); b.exists() {
+			if b := l.openSingle(kind.Block); b.exists() {
 				blocks = appendValueBlock(blocks, b, state.Entity{Block: kind.Block})
 			}
 			continue
@@ -80,7 +84,7 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 				e.Name = readQuotaEntity(b, in).String()
 			}
 			if earlier, isRepeated := first[e]; isRepeated && !*b.failed {
-				b.fail("duplicate_block", "Duplicate "+e.Words(), in.repeated(earlier), in.nameAt)
+				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
 			first[e] = in
 			blocks = appendValueBlock(blocks, b, e)
@@ -115,12 +119,12 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 	return append(blocks, v)
 }
 
-// asValues takes the value of the block's config attribute. It reports each invalid entry at its own line.
+// asValues accepts the value of the block's config attribute. It reports each invalid entry at its own line.
 func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]string, error) {
 	if !config.Type().IsObjectType() && !config.Type().IsMapType() {
 		return nil, errors.New(`use a map: config = { "KEY" = "VALUE" }`)
 	}
-	attribute := b.find("config")
+	attribute := b.attribute("config")
 	places := b.keyPlaces(attribute.Expr)
 	values := map[string]string{}
 	for it := config.ElementIterator(); it.Next(); {
@@ -143,7 +147,7 @@ func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]st
 			b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key.Name), phrase.Sentence(err), at)
 			continue
 		}
-		written, _ := asConfigText(given) // asValue has read it
+		written, _ := asConfigText(given) // asValue has succeeded, so this cannot fail.
 		if warning := topicconfig.CheckBareNumber(key.Topic, written, at); warning.Code != "" {
 			warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
 			b.loader.add(warning)
@@ -179,7 +183,7 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 		"It refuses a read-only config, and ignores an unknown one.%s", topicconfig.KafkaVersion, phrase.Suggestion(meant))
 }
 
-// asValue takes the value of a key, with or without a unit, and returns it as Kafka takes it.
+// asValue accepts the value of a key, with or without a unit, and returns it in the form that Kafka expects.
 func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (string, error) {
 	text, err := asConfigText(given)
 	if err == nil {
@@ -230,21 +234,21 @@ func withoutUnit(unit state.Unit, text string) (string, error) {
 	return strconv.FormatInt(n, 10), err
 }
 
-// CanDeclareValue reports whether a block can choose an entity, and give a key a value.
+// CanDeclareValue reports whether a block can be written that gives this value to this key of an entity.
 func CanDeclareValue(e state.Entity, key, value string) bool {
 	kind := e.Kind()
-	if kind == nil || kind.Key(key) == nil || !isWritable(value) || !CanDeclareEntity(e) {
+	if kind == nil || kind.Key(key) == nil || !isRepresentable(value) || !CanDeclareEntity(e) {
 		return false
 	}
 	_, err := asValue(kind, kind.Key(key), cty.StringVal(value))
 	return err == nil
 }
 
-// CanDeclareEntity reports whether a block can choose an entity.
+// CanDeclareEntity reports whether a block can be written that names exactly this entity.
 func CanDeclareEntity(e state.Entity) bool {
 	kind := e.Kind()
 	if kind != state.Quotas {
-		return kind != nil && kind.IsSingle == (e.Name == "") && isWritable(e.Name)
+		return kind != nil && kind.IsSingle == (e.Name == "") && isRepresentable(e.Name)
 	}
 	selectors := kind.SelectorsOf(e.Name)
 	if selectors == nil {
@@ -254,7 +258,8 @@ func CanDeclareEntity(e state.Entity) bool {
 	return err == nil && entity.String() == e.Name
 }
 
-// readQuotaEntity reads whom a quota limits. Its label is its principal, unless an attribute chooses the entity.
+// readQuotaEntity reads which clients a quota block limits. The attributes principal, client_id and ip choose
+// them. If the block has none of these, its name is the principal.
 func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	selectors := map[string]string{}
 	for _, attribute := range state.Quotas.Selectors {
@@ -271,7 +276,7 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	}
 	entity, attribute, err := quotaEntityOf(selectors)
 	if at := in.nameAt; err != nil {
-		if b.has(attribute) {
+		if b.isSet(attribute) {
 			at = b.expression(attribute).Range()
 		}
 		b.fail("invalid_name", fmt.Sprintf("Invalid %s %s of a quota", attribute, phrase.Quote(selectors[attribute])), phrase.Sentence(err), at)
@@ -279,7 +284,8 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	return entity
 }
 
-// quotaEntityOf returns the entity that some attributes choose, or the first invalid attribute with its error.
+// quotaEntityOf returns the entity that the attributes principal, client_id and ip choose. selectors has the
+// values of those that are set. With an error, it also returns the name of the invalid attribute.
 func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid string, _ error) {
 	entity := state.QuotaEntity{}
 	for _, attribute := range slices.Sorted(maps.Keys(selectors)) {
@@ -300,7 +306,7 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
 		case name == "<default>":
 			return nil, attribute, errors.New(`to Kafka, that is an ordinary name. For the default entity, write "*"`)
-		case name == "" || name != strings.TrimSpace(name) || !isWritable(name) || strings.HasSuffix(name, state.Wildcard):
+		case name == "" || name != strings.TrimSpace(name) || !isRepresentable(name) || strings.HasSuffix(name, state.Wildcard):
 			return nil, attribute, errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
 		default:
 			entity[attribute] = &name
@@ -315,7 +321,7 @@ func checkQuotaKeys(b *block, v *ValueBlock) {
 	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
 		if isAddress != (key == state.ConnectionRate) {
 			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
-				"A quota with ip has only "+state.ConnectionRate+", and no other quota has that. Remove the line.", b.find(key).SrcRange)
+				"A quota with ip has only "+state.ConnectionRate+", and no other quota has that. Remove the line.", b.attribute(key).SrcRange)
 		}
 	}
 }

@@ -14,15 +14,19 @@ import (
 	"ballast/internal/wildcard"
 )
 
-// Policy is a condition that every plan must meet.
+// Policy is a policy block: a condition that every plan must meet. Load only checks its expressions. The
+// planner calls Evaluate once the changes are known.
 type Policy struct {
-	Name     string
-	Topics   []string      // globs of topic names
-	Severity diag.Severity // applies if the condition is false
-	// OfPlan means that the policy looks at the plan only. One evaluation per plan
-	// is enough then, and the diagnostic has no topic.
-	OfPlan    bool
-	Condition string      // the text of the expression
+	Name string
+	// Topics has globs of the topic names that the policy applies to.
+	Topics []string
+	// Severity is that of the diagnostic for a false condition.
+	Severity diag.Severity
+	// OfPlan means that the policy uses neither the variable topic nor the variable change. It is then
+	// evaluated once per plan, and its diagnostic names no topic.
+	OfPlan bool
+	// Condition is the source text of the expression.
+	Condition string
 	Source    diag.Source `json:"-"`
 
 	usesEdits bool
@@ -39,7 +43,7 @@ func (p *Policy) Evaluate(in PolicyInput) []diag.Diagnostic { return p.evaluate(
 // readPolicies reads the policy blocks.
 func (l *loader) readPolicies() []Policy {
 	var out []Policy
-	for _, syntax := range l.unique("policy") {
+	for _, syntax := range l.uniqueBlocks("policy") {
 		b := l.open(syntax, l.ctx)
 		p := Policy{Name: syntax.Labels[0], Topics: []string{"*"}, Severity: diag.SeverityError, Source: sourceOf(syntax.DefRange)}
 		read(b, "topics", &p.Topics, asTopicGlobs)
@@ -50,7 +54,7 @@ func (l *loader) readPolicies() []Policy {
 			continue
 		}
 		p.Condition = l.text(condition.Range())
-		p.OfPlan = !uses(condition, "topic", "change") && !uses(message, "topic", "change")
+		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
 		p.evaluate = func(in PolicyInput) []diag.Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
 		out = append(out, p)
@@ -69,7 +73,7 @@ func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 	}
 	before := len(l.All)
 	for _, e := range expressions {
-		l.value(e, scope{ctx: ctx, allowsUnknown: true})
+		l.evaluate(e, scope{ctx: ctx, allowsUnknown: true})
 	}
 	return len(l.All) == before
 }
@@ -88,7 +92,8 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	if !known || p.OfPlan {
 		left = budget.Budget{Left: budget.Total}
 	}
-	*l.budget = budget.Budget{Left: left.Left + budget.PolicyAllowance, Err: left.Err} // a policy that cannot be evaluated never passes
+	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
+	*l.budget = budget.Budget{Left: left.Left + budget.PolicyAllowance, Err: left.Err}
 	defer func() {
 		if !p.OfPlan {
 			l.policyBudgets[in.Topic.Team] = *l.budget
@@ -96,19 +101,21 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		*l.budget = outer
 	}()
 	if p.usesEdits && in.Plan.Edits != nil {
-		l.budget.Slack = in.Plan.Edits.AddTo(ctx.Variables) // a large drain has more edits than any declared value
+		// The limits grow with the list, because a large drain has more edits than any declared value has
+		// elements.
+		l.budget.Slack = in.Plan.Edits.AddTo(ctx.Variables)
 		l.budget.Left += l.budget.Slack
 	}
-	evaluation := *l // a copy, so that it collects only the diagnostics of this evaluation
+	evaluation := *l // The copy collects only the diagnostics of this evaluation.
 	evaluation.Set = diag.Set{}
-	if text := evaluation.condition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
+	if text := evaluation.evaluateCondition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
 		violation := diag.New(p.Severity, "policy", "Policy "+phrase.Quote(p.Name), text, condition.Range())
 		evaluation.add(violation.About(topic).Evaluating(condition, ctx))
 	}
 	return evaluation.All
 }
 
-// uses reports whether an expression has a variable of one of the names.
-func uses(e hclsyntax.Expression, names ...string) bool {
+// usesVariable reports whether an expression refers to one of the named top-level variables, such as "each".
+func usesVariable(e hclsyntax.Expression, names ...string) bool {
 	return slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool { return slices.Contains(names, t.RootName()) })
 }

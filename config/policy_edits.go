@@ -9,7 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// PolicyEdit is an element of plan.edits: one value that a plan changes.
+// PolicyEdit is one value that a plan changes. Policies see it as an element of the list plan.edits.
 type PolicyEdit struct{ Address, Field, Item, Before, After string }
 
 // PolicyEdits is the list plan.edits. It can be very long, so it is built once, and only if a
@@ -26,7 +26,8 @@ var editType = cty.Object(map[string]cty.Type{
 	"address": cty.String, "field": cty.String, "item": cty.String, "before": cty.String, "after": cty.String,
 })
 
-// AddTo puts the list into the variables of a policy, and returns the budget for reading it.
+// AddTo sets plan.edits in the variables of a policy. It returns the extra budget that the policy gets for
+// reading the list.
 func (e *PolicyEdits) AddTo(variables map[string]cty.Value) (allowance int) {
 	if e.list == nil {
 		var elements []cty.Value
@@ -54,7 +55,8 @@ func setEdits(variables map[string]cty.Value, list cty.Value) {
 	variables["plan"] = cty.ObjectVal(plan)
 }
 
-// usesEdits reports whether an expression can read plan.edits, also through plan as a whole.
+// usesEdits reports whether an expression can read plan.edits, either directly or by using the whole object
+// plan.
 func usesEdits(e hclsyntax.Expression) bool {
 	return slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool {
 		if t.RootName() != "plan" || len(t) == 1 {

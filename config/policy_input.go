@@ -5,8 +5,8 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// PolicyInput is what the expressions of a policy see. The names in the language
-// are the cty tags.
+// PolicyInput is what the expressions of a policy see. The cty tags give the names that the fields have in the
+// language. docs/language.md describes them.
 type PolicyInput struct {
 	Topic  PolicyTopic  `cty:"topic"`
 	Change PolicyChange `cty:"change"`
@@ -15,37 +15,47 @@ type PolicyInput struct {
 
 // PolicyTopic is a topic as it will be after the plan.
 type PolicyTopic struct {
-	Name              string            `cty:"name"`
-	Team              string            `cty:"team"` // "" if it has none
-	Partitions        int               `cty:"partitions"`
-	ReplicationFactor int               `cty:"replication_factor"`  // the largest of any partition
-	MinInsyncReplicas int               `cty:"min_insync_replicas"` // the effective value
-	Keyed             bool              `cty:"keyed"`
-	Config            map[string]string `cty:"config"`            // effective values, if known
-	ReplicasPerRack   map[string]int    `cty:"replicas_per_rack"` // summed over all partitions
+	Name string `cty:"name"`
+	// Team is "" if the topic belongs to no team.
+	Team       string `cty:"team"`
+	Partitions int    `cty:"partitions"`
+	// ReplicationFactor is the largest of any of the topic's partitions.
+	ReplicationFactor int `cty:"replication_factor"`
+	// MinInsyncReplicas is the effective value, which can be the brokers' default.
+	MinInsyncReplicas int  `cty:"min_insync_replicas"`
+	Keyed             bool `cty:"keyed"`
+	// Config has the effective values of the configs, as far as they are known.
+	Config map[string]string `cty:"config"`
+	// ReplicasPerRack counts the replicas of all partitions together.
+	ReplicasPerRack map[string]int `cty:"replicas_per_rack"`
 }
 
 // PolicyChange is what the plan does to the topic.
 type PolicyChange struct {
-	Action          string   `cty:"action"` // "create", "update", "delete" or "none"
-	Bytes           int64    `cty:"bytes"`  // the bytes to copy, without unknown sizes
-	PartitionsAdded int      `cty:"partitions_added"`
-	ReplicasAdded   int      `cty:"replicas_added"`
-	ReplicasRemoved int      `cty:"replicas_removed"`
-	LeadersMoved    int      `cty:"leaders_moved"`
-	Configs         []string `cty:"configs"` // keys that change
-	// The topic before the change. All are zero for a new one.
+	// Action is "create", "update", "delete" or "none".
+	Action string `cty:"action"`
+	// Bytes is how much data is copied. Partitions of unknown size do not count.
+	Bytes           int64 `cty:"bytes"`
+	PartitionsAdded int   `cty:"partitions_added"`
+	ReplicasAdded   int   `cty:"replicas_added"`
+	ReplicasRemoved int   `cty:"replicas_removed"`
+	LeadersMoved    int   `cty:"leaders_moved"`
+	// Configs has the config keys that change.
+	Configs []string `cty:"configs"`
+	// The next three fields describe the topic before the change. They are zero for a new topic.
 	PartitionsBefore        int               `cty:"partitions_before"`
 	ReplicationFactorBefore int               `cty:"replication_factor_before"`
-	ConfigBefore            map[string]string `cty:"config_before"` // effective values, if known
-	Risks                   []string          `cty:"risks"`         // codes, as in the plan document
-	DeletesRecords          bool              `cty:"deletes_records"`
+	ConfigBefore            map[string]string `cty:"config_before"`
+	// Risks has the codes of the change's risks, as in the plan document.
+	Risks          []string `cty:"risks"`
+	DeletesRecords bool     `cty:"deletes_records"`
 }
 
 // PolicyPlan is the plan as a whole.
 type PolicyPlan struct {
-	BytesToCopy     int64 `cty:"bytes_to_copy"`
-	Seconds         int64 `cty:"seconds"` // estimated
+	BytesToCopy int64 `cty:"bytes_to_copy"`
+	// Seconds is the estimated duration of the apply.
+	Seconds         int64 `cty:"seconds"`
 	TopicsCreate    int   `cty:"topics_create"`
 	TopicsUpdate    int   `cty:"topics_update"`
 	TopicsDelete    int   `cty:"topics_delete"`
@@ -59,16 +69,18 @@ type PolicyPlan struct {
 	LogDirMoves     int   `cty:"log_dir_moves"`
 	ValuesChanged   int   `cty:"values_changed"`
 
-	Risks []string `cty:"risks"` // the codes of all its warnings, also of those that are turned off
+	// Risks has the codes of all warnings of the plan, including those that ignore_warning turns off.
+	Risks []string `cty:"risks"`
 
-	Edits *PolicyEdits // plan.edits; nil for none
+	// Edits supplies the list plan.edits. Nil stands for an empty list.
+	Edits *PolicyEdits
 }
 
 // Values returns the variables of a policy's expressions.
 func (in PolicyInput) Values() map[string]cty.Value {
 	t, err := gocty.ImpliedType(in)
 	if err != nil {
-		panic(err) // a field without a tag
+		panic(err) // The struct types above are fixed, so this is a bug in them.
 	}
 	v, err := gocty.ToCtyValue(in, t)
 	if err != nil {

@@ -15,18 +15,23 @@ import (
 	"ballast/state"
 )
 
-// Principal is one principal block. Blocks of one principal add up: see Desired.Access.
+// Principal is one principal block. A principal can have several blocks, whose ACLs Desired.Access adds up.
 type Principal struct {
-	Name    string      // such as "User:app"
-	Folder  string      // the team whose files have the block; "" at the top
-	ACLs    []state.ACL // in the order of the block, those of allow and deny blocks last
-	InRules int         `json:"-"` // how many are from allow and deny blocks
-	Broken  bool        // it has errors, so its ACLs are unknown
-	Source  diag.Source `json:"-"`
+	// Name includes the type of the principal, as in "User:app".
+	Name string
+	// Folder is the name of the team whose folder has the block. It is "" for the top folder.
+	Folder string
+	// ACLs has the ACLs from the block's attributes, followed by those from its allow and deny blocks.
+	ACLs []state.ACL
+	// InRules is how many of the ACLs come from allow and deny blocks.
+	InRules int `json:"-"`
+	// Broken means that the block has errors, so its ACLs are unknown.
+	Broken bool
+	Source diag.Source `json:"-"`
 }
 
-// Activity is an attribute of a principal block. Each name in it is one ACL. Describe needs
-// no ACL of its own, since Kafka allows it with each of these operations.
+// Activity is an attribute of a principal block, such as writes. Each name in its list grants one ACL.
+// Describe needs no ACL of its own, since Kafka allows it with each of these operations.
 type Activity struct {
 	Attribute string
 	Operation state.Operation
@@ -48,7 +53,7 @@ var (
 	nameOrPrefix  = regexp.MustCompile(`^[^*\pC]*\*?$`)
 )
 
-// acl returns the ACL for a name in the attribute, or false if the name is invalid.
+// acl returns the ACL that one name in the attribute grants. It returns false if the name is invalid.
 func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	resource := state.Resource{Kind: a.Kind, Name: name}
 	if name != state.Wildcard {
@@ -61,19 +66,20 @@ func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	return state.ACL{Principal: principal, Resource: resource, Operation: a.Operation, Host: state.Wildcard}, isName(name, syntax)
 }
 
-// isName reports whether a name has a syntax, and stays the same when HCL reads it.
+// isName reports whether a name matches syntax, is not too long, and stays the same when HCL reads it.
 func isName(name string, syntax *regexp.Regexp) bool {
 	const longest = 1000
-	return name != "" && len(name) <= longest && name == strings.TrimSpace(name) && isWritable(name) && syntax.MatchString(name)
+	return name != "" && len(name) <= longest && name == strings.TrimSpace(name) && isRepresentable(name) && syntax.MatchString(name)
 }
 
-// isWritable reports whether HCL can have a text, and does not normalize it to another.
-func isWritable(text string) bool {
+// isRepresentable reports whether a text can be written in HCL and read back unchanged. HCL normalizes
+// Unicode, and package budget rejects some texts.
+func isRepresentable(text string) bool {
 	return budget.CheckText(text) == nil && text == cty.NormalizeString(text)
 }
 
-// AttributeOf returns the attribute of a principal block in which acl.Glob() grants exactly
-// this ACL. It returns "" for ACLs that need an allow or deny block.
+// AttributeOf returns the attribute of a principal block, such as "writes", that grants exactly this ACL if it
+// lists acl.Glob(). It returns "" for an ACL that needs an allow or deny block.
 func AttributeOf(acl state.ACL) string {
 	i := slices.IndexFunc(Activities, func(a Activity) bool { return a.Operation == acl.Operation && a.Kind == acl.Kind })
 	if i < 0 || !isName(acl.Principal, principalName) {
@@ -85,7 +91,7 @@ func AttributeOf(acl state.ACL) string {
 	return Activities[i].Attribute
 }
 
-// readPrincipals reads the principal blocks of a team's loader, or of the top one if the team is nil.
+// readPrincipals reads the principal blocks of the loader's folder. team is nil for the top folder.
 func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 	defer func() { l.address = "" }()
 	for _, in := range l.instances("principal") {
@@ -101,7 +107,7 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 		for _, activity := range Activities {
 			p.ACLs = append(p.ACLs, readActivity(b, p.Name, activity, team)...)
 		}
-		for _, rule := range slices.Concat(b.all("allow"), b.all("deny")) {
+		for _, rule := range slices.Concat(b.innerBlocks("allow"), b.innerBlocks("deny")) {
 			acls := readRule(rule, p.Name, team)
 			p.ACLs = append(p.ACLs, acls...)
 			p.InRules += len(acls)
@@ -113,11 +119,12 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 	return principals
 }
 
-// checkPrincipal reports a name that the block cannot have.
+// checkPrincipal reports an invalid principal name, and a principal that a team is not allowed to declare.
 func checkPrincipal(b *block, p *Principal, label hcl.Range) {
-	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.find(a.Attribute) != nil })
+	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.attribute(a.Attribute) != nil })
 	switch {
-	// Kafka takes any name, and so do allow and deny blocks. For attributes, an unusual one is a mistake.
+	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as writes, an
+	// unusual name is more likely a mistake.
 	case !strings.Contains(p.Name, ":") || (hasActivity && !isName(p.Name, principalName)):
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
@@ -150,8 +157,8 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 	return acls
 }
 
-// checkResource reports whether the files of a team, or of the top folder for nil, can grant access
-// to a resource. It adds an error if not.
+// checkResource reports whether a folder can grant access to a resource, and adds an error if not. team is nil
+// for the top folder, which can grant anything.
 func checkResource(b *block, team *Team, r state.Resource, at hcl.Range) bool {
 	if team == nil || team.owns(r) {
 		return true

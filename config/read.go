@@ -16,18 +16,25 @@ import (
 	"ballast/state"
 )
 
-// block is a block of the configuration from which Go code reads attributes by
-// their names. Package schema declares which names it can have.
+// block is an HCL block that is being read. The functions that read each type of block use it to get
+// attributes by name (see read), to open inner blocks and to report errors. Package schema declares which
+// names a block can have.
 type block struct {
 	scope
 	loader *loader
 	body   *hclsyntax.Body
-	at     hcl.Range              // where its header is; empty if there is no such block
-	labels []string               // set for a block inside of another
-	path   string                 // for instance "topic.replicas"
-	prefix string                 // begins its keys in lines, such as "replicas."
-	lines  map[string]diag.Source // where each attribute is that was read and is not null
-	failed *bool                  // it has an error; shared with the blocks inside it
+	// at is the range of the block's header. It is empty if the configuration lacks the block.
+	at hcl.Range
+	// labels is set only for an inner block.
+	labels []string
+	// path has the types of the block and of the blocks around it, such as "topic.replicas".
+	path string
+	// prefix begins the keys that this block adds to lines, such as "replicas.".
+	prefix string
+	// lines records the place of each attribute that was read and is not null.
+	lines map[string]diag.Source
+	// failed is true after an error. A block shares it with its inner blocks.
+	failed *bool
 }
 
 // open starts to read a top-level block.
@@ -37,7 +44,7 @@ func (l *loader) open(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 	return b
 }
 
-// openUnchecked is open without the errors for unknown and missing names.
+// openUnchecked is like open, but does not report unknown and missing attributes.
 func (l *loader) openUnchecked(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 	return &block{
 		scope:  scope{ctx: ctx},
@@ -50,8 +57,9 @@ func (l *loader) openUnchecked(syntax *hcl.Block, ctx *hcl.EvalContext) *block {
 	}
 }
 
-// single opens the only block of a type. If there is none, it is empty.
-func (l *loader) single(name string) *block {
+// openSingle opens the top-level block of a type that can occur only once, and reports further ones. If there
+// is none, it returns an empty block.
+func (l *loader) openSingle(name string) *block {
 	all := l.blocks[name]
 	if len(all) == 0 {
 		return l.open(&hcl.Block{Type: name, Body: &hclsyntax.Body{}}, l.ctx)
@@ -64,14 +72,14 @@ func (l *loader) single(name string) *block {
 	return b
 }
 
-// unique returns the blocks of a type and reports those with the same label as
-// an earlier one.
-func (l *loader) unique(name string) []*hcl.Block {
+// uniqueBlocks returns the top-level blocks of a type. It reports and leaves out a block that has the same
+// label as an earlier one.
+func (l *loader) uniqueBlocks(name string) []*hcl.Block {
 	var out []*hcl.Block
 	first := map[string]*hcl.Block{}
 	for _, syntax := range l.blocks[name] {
 		if before := first[syntax.Labels[0]]; before != nil {
-			l.add(duplicate(syntax.Type+" "+phrase.Quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
+			l.add(duplicateError(syntax.Type+" "+phrase.Quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
 			continue
 		}
 		first[syntax.Labels[0]] = syntax
@@ -80,14 +88,15 @@ func (l *loader) unique(name string) []*hcl.Block {
 	return out
 }
 
-// duplicate is the error for something that is declared twice.
-func duplicate(what, code string, first, second hcl.Range) diag.Diagnostic {
+// duplicateError returns the error for something that is declared twice.
+func duplicateError(what, code string, first, second hcl.Range) diag.Diagnostic {
 	return diag.ErrorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first)), second)
 }
 
-// inner returns a block inside of the block. If there is none, it is empty.
-func (b *block) inner(name string) *block {
-	all := b.all(name)
+// innerBlock opens the inner block of a type that can occur only once, and reports further ones. If there is
+// none, it returns an empty block.
+func (b *block) innerBlock(name string) *block {
+	all := b.innerBlocks(name)
 	for _, extra := range all[1:] {
 		b.fail("duplicate_block", "Duplicate "+name+" block",
 			fmt.Sprintf("Only one is possible here. The first is at %s.", place(all[0].at)), extra.at)
@@ -95,8 +104,9 @@ func (b *block) inner(name string) *block {
 	return all[0]
 }
 
-// all returns the blocks of a type inside of the block, or an empty one.
-func (b *block) all(name string) []*block {
+// innerBlocks opens the inner blocks of a type. If there is none, it returns a list of one empty block, for
+// which exists is false.
+func (b *block) innerBlocks(name string) []*block {
 	var out []*block
 	for _, syntax := range b.body.Blocks {
 		if syntax.Type == name {
@@ -128,8 +138,8 @@ func (b *block) child(name string, body *hclsyntax.Body) *block {
 	return &in
 }
 
-// ownLines makes an inner block record the lines of its attributes apart from those of its parent.
-func (b *block) ownLines() {
+// useOwnLines makes an inner block record the lines of its attributes separately from those of its parent.
+func (b *block) useOwnLines() {
 	b.prefix = ""
 	b.lines = map[string]diag.Source{}
 }
@@ -143,33 +153,33 @@ func (b *block) fail(code, summary, detail string, at hcl.Range) {
 	b.loader.add(diag.ErrorAt(code, summary, detail, at).About(b.topic))
 }
 
-// find returns an attribute, or nil.
-func (b *block) find(name string) *hclsyntax.Attribute {
+// attribute returns the attribute with a name, or nil.
+func (b *block) attribute(name string) *hclsyntax.Attribute {
 	return b.body.Attributes[name]
 }
 
-// has reports whether an attribute was read and is not null.
-func (b *block) has(name string) bool {
+// isSet reports whether an attribute has been read and is not null. An invalid value counts as set.
+func (b *block) isSet(name string) bool {
 	_, ok := b.lines[b.prefix+name]
 	return ok
 }
 
 // expression returns the expression of an attribute, or nil.
 func (b *block) expression(name string) hclsyntax.Expression {
-	if a := b.find(name); a != nil {
+	if a := b.attribute(name); a != nil {
 		return a.Expr
 	}
 	return nil
 }
 
-// read sets a Go value from an attribute, unless that is missing, null or invalid. It reports
-// an invalid one, and marks the block as failed.
+// read evaluates an attribute, converts its value, and stores the result in *to. It leaves *to unchanged if
+// the attribute is missing, null or invalid. It reports an invalid value, and marks the block as failed.
 func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error)) {
-	a := b.find(name)
+	a := b.attribute(name)
 	if a == nil {
 		return
 	}
-	v, ok := b.loader.value(a.Expr, b.scope)
+	v, ok := b.loader.evaluate(a.Expr, b.scope)
 	if ok && v.IsNull() {
 		return
 	}
@@ -182,7 +192,7 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	if err != nil {
 		*b.failed = true
 		invalid := diag.ErrorAt("invalid_value", "Invalid value for "+name, phrase.Sentence(err), a.Expr.Range())
-		if b.reach == noSecrets {
+		if b.secrets == noSecrets {
 			invalid = invalid.Evaluating(a.Expr, b.ctx)
 		}
 		b.loader.add(invalid.About(b.topic))
@@ -227,7 +237,7 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		d.Detail = "ballast does not manage the configs of single brokers. For all brokers, use a broker_defaults block. For one, use kafka-configs."
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
-	case strings.HasPrefix(path, "cluster."): // hcl suggests the right name, such as username for user
+	case strings.HasPrefix(path, "cluster."): // The message of hcl already suggests the right name, such as username for user.
 	case hint != "":
 		d.Detail = hint
 	case hasConfig && state.ValueKindOf(path) != nil:

@@ -13,17 +13,21 @@ import (
 	"ballast/config/hclfile"
 )
 
-// This file finds the edits of a pull request that change no topic, but that a reviewer must see.
+// Some edits in a pull request change no topic, but a reviewer must still see them: for instance, a removed
+// policy or another bootstrap address. This file finds such edits, and describes them without secrets.
 
-// reviewedBlocks decide where and how changes are applied, or which ones are allowed.
+// reviewedBlocks are the types of blocks that decide where and how changes are applied, or which changes are
+// allowed.
 var reviewedBlocks = []string{"cluster", "journal", "apply", "policy", "ignore_warning", "team", "unmanaged", "balance", "site"}
 
 // BlockChange is a block before and after a pull request, as HCL with evaluated values and
 // without secrets.
 type BlockChange struct {
-	Block  string `json:"block"`  // such as `apply` or `policy "naming"`
-	Before string `json:"before"` // "" for a new block
-	After  string `json:"after"`  // "" for a removed block
+	// Block is the header of the block, such as `apply` or `policy "naming"`.
+	Block string `json:"block"`
+	// Before is "" for a new block, and After is "" for a removed block.
+	Before string `json:"before"`
+	After  string `json:"after"`
 }
 
 // ChangedBlocks compares the blocks that control how ballast works, such as cluster and
@@ -93,7 +97,7 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string, inCluster bool) []reviewLine {
 	lines := []reviewLine{{shown: indent + header + " {"}}
 	for _, name := range slices.Sorted(maps.Keys(body.Attributes)) {
-		if name == "clusters" { // the block exists in this cluster, and the others do not matter
+		if name == "clusters" { // The block applies to this cluster, and the other clusters do not matter here.
 			continue
 		}
 		e := body.Attributes[name].Expr
@@ -113,10 +117,11 @@ func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string
 	return append(lines, reviewLine{shown: indent + "}"})
 }
 
-// publicAttributes are those of the cluster block that are neither secrets nor files.
+// publicAttributes are the attributes of the cluster block that are neither secrets nor files.
 var publicAttributes = []string{"bootstrap", "cluster_id", "mechanism", "username", "region", "server_name"}
 
-// maxShownPath is the length from which a path could be a key that was pasted by mistake.
+// maxShownPath is the longest path that a review shows. A longer one could be a key that was pasted by
+// mistake.
 const maxShownPath = 120
 
 // hideCredentials hides an attribute of the cluster block, unless it is known to be harmless.
@@ -129,7 +134,7 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	path, isText := l.plainText(e)
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		content, _ := hclfile.ReadWithin(l.source, "", path) // connecting reports a file that cannot be read
+		content, _ := hclfile.ReadWithin(l.source, "", path) // If the file cannot be read, connecting will report that.
 		lines[0].hidden = string(content)
 		return lines
 	}
@@ -172,7 +177,7 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	return lines
 }
 
-// quietValue evaluates an expression. It returns an unknown value instead of errors.
+// quietValue evaluates an expression without reporting its errors. After an error, the value is unknown.
 func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
 	v, diags := l.budget.Evaluate(e, l.ctx)
 	if diags.HasErrors() {
@@ -181,7 +186,8 @@ func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
 	return v
 }
 
-// plainText returns the value of an expression if it is a text that can be shown.
+// plainText returns the value of an expression if it is a string that is known without secrets. Otherwise it
+// returns false.
 func (l *loader) plainText(e hclsyntax.Expression) (string, bool) {
 	v := l.quietValue(e)
 	if !v.IsWhollyKnown() || v.IsNull() || v.Type() != cty.String {

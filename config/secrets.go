@@ -19,17 +19,20 @@ import (
 	"ballast/internal/phrase"
 )
 
-// An expression that can see a secret can reveal it, for instance letter by letter with can and
-// regex. So secrets are out of reach: only the contexts of the cluster block, which this file
-// makes, have the environment, sensitive variables and files with credentials.
+// An expression that can see a secret can reveal it, for instance letter by letter with the functions can and
+// regex. So most expressions cannot see secrets at all. Only the cluster block has access to the environment,
+// to sensitive variables and to files with credentials. This file makes the scopes of that block, and keeps
+// secrets out of diagnostics.
 
-// reach is which secrets an expression can use.
-type reach int
+// secretAccess says which secrets an expression can use.
+type secretAccess int
 
 const (
-	noSecrets   reach = iota
-	environment       // env, but no credentials: messages show the value
-	allSecrets        // messages show neither the value nor why it has an error
+	noSecrets secretAccess = iota
+	// environmentOnly allows env(), except for variables with credentials, because messages show the value.
+	environmentOnly
+	// allSecrets allows everything. Messages then show neither the value nor the reason for an error.
+	allSecrets
 )
 
 // credentialText matches files with credentials: keys, and Kafka's client properties.
@@ -38,11 +41,12 @@ var credentialText = regexp.MustCompile(`PRIVATE KEY-----|sasl\.jaas\.config|ssl
 // credentialName matches the usual names of variables with credentials.
 var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCESS_KEY|API_KEY|PRIVATE_KEY)$`)
 
-// credentialAttributes are the attributes of the tls and sasl blocks that are a Secret.
+// credentialAttributes are the attributes of the tls and sasl blocks whose values have the type Secret.
 var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", "key_password"}
 
-// clusterScopes returns the scopes of the cluster block: for the attributes that messages show,
-// and for the others. The first refuses the environment variables that the second has read.
+// clusterScopes returns the two scopes of the cluster block. shown is for the attributes whose values appear
+// in messages, such as bootstrap. private is for the others. An environment variable that private has read
+// counts as a credential, and shown refuses it.
 func (l *loader) clusterScopes() (shown, private scope) {
 	isCredential := map[string]bool{}
 	variables := map[string]cty.Value{}
@@ -50,7 +54,7 @@ func (l *loader) clusterScopes() (shown, private scope) {
 		variables[name] = v.value
 		isCredential[variablePrefix+name] = v.sensitive
 	}
-	for _, e := range l.credentialExpressions() { // also those of other clusters, which are not evaluated
+	for _, e := range l.credentialExpressions() { // This includes the clusters that are not evaluated.
 		for _, call := range callsOf(e, "env") {
 			if len(call.Args) > 0 {
 				name, _ := l.plainText(call.Args[0])
@@ -58,7 +62,7 @@ func (l *loader) clusterScopes() (shown, private scope) {
 			}
 		}
 	}
-	private = scope{ctx: l.ctx.NewChild(), reach: allSecrets, seesOutsideValues: true, allowsUnknown: l.options.Offline}
+	private = scope{ctx: l.ctx.NewChild(), secrets: allSecrets, seesOutsideValues: true, allowsUnknown: l.options.Offline}
 	private.ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(variables)}
 	private.ctx.Functions = map[string]function.Function{
 		"file": l.fileFunction("", allSecrets),
@@ -67,7 +71,7 @@ func (l *loader) clusterScopes() (shown, private scope) {
 			return nil
 		}),
 	}
-	shown = scope{ctx: l.ctx.NewChild(), reach: environment, seesOutsideValues: true, allowsUnknown: l.options.Offline}
+	shown = scope{ctx: l.ctx.NewChild(), secrets: environmentOnly, seesOutsideValues: true, allowsUnknown: l.options.Offline}
 	shown.ctx.Variables = l.publicVariables()
 	shown.ctx.Functions = map[string]function.Function{
 		"env": l.envFunction(func(name string) error {
@@ -80,8 +84,8 @@ func (l *loader) clusterScopes() (shown, private scope) {
 	return shown, private
 }
 
-// envFunction returns env(name) or env(name, default). It calls check before it reads a variable.
-// Offline it reads none, and the result is the default or unknown.
+// envFunction returns the language's function env(name) or env(name, default). It calls check before it reads
+// a variable. With Options.Offline it reads no variable, and its result is the default or else unknown.
 func (l *loader) envFunction(check func(name string) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   []function.Parameter{{Name: "name", Type: cty.String}},
@@ -112,16 +116,17 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 	})
 }
 
-// checkReach reports whether an expression asks for no secret beyond its reach. It does not
-// protect them, since the context lacks them anyway. It gives a clear error that try cannot hide.
-func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
+// checkSecretAccess reports whether an expression uses only the secrets that its scope allows, and adds an
+// error if not. This is not what protects the secrets, because the scope's context lacks them anyway. Its
+// purpose is a clear error that the function try cannot hide.
+func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
 	ok := true
 	refuse := func(code, summary, detail string, at hcl.Range) {
 		ok = false
 		l.add(diag.ErrorAt(code, summary, detail, at).About(in.topic))
 	}
 	for _, call := range callsOf(e, "env") {
-		if in.reach == noSecrets {
+		if in.secrets == noSecrets {
 			refuse("env_not_allowed", "env() works only in the cluster block",
 				"The environment holds credentials. Use a variable instead: declare it with a variable block, and set it in a -var-file.",
 				call.Range())
@@ -131,7 +136,7 @@ func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, 
 		name := t.RootName() + "." + hclfile.ReferencedName(t)
 		v := l.variables[hclfile.ReferencedName(t)]
 		switch {
-		case in.reach != allSecrets && t.RootName() == "var" && v != nil && v.sensitive:
+		case in.secrets != allSecrets && t.RootName() == "var" && v != nil && v.sensitive:
 			refuse("sensitive_value", "Sensitive variable "+phrase.Quote(v.name)+" cannot be used here",
 				"Only the credentials in the cluster block can use it. Use a variable that is not sensitive.",
 				t.SourceRange())
@@ -147,10 +152,9 @@ func (l *loader) checkReach(e hclsyntax.Expression, references []hcl.Traversal, 
 
 const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
-// withoutSecrets removes what the diagnostics of hcl say about the values in an expression that
-// can have secrets.
+// withoutSecrets removes the values and details from the diagnostics of an expression that can see secrets.
 func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, in scope) hcl.Diagnostics {
-	if len(diags) == 0 || (in.reach != allSecrets && len(callsOf(e, "env")) == 0) {
+	if len(diags) == 0 || (in.secrets != allSecrets && len(callsOf(e, "env")) == 0) {
 		return diags
 	}
 	out := make(hcl.Diagnostics, len(diags))
@@ -166,8 +170,9 @@ func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, i
 	return out
 }
 
-// namesOnlyItsInput reports whether d is the error of a call of env or file, and the name of
-// the variable or file is known without secrets.
+// namesOnlyItsInput reports whether d is safe to show because it reveals only the name of an environment
+// variable or a file. That is true for the error of a call of env or file whose argument is known without
+// secrets.
 func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	call, ok := d.Expression.(*hclsyntax.FunctionCallExpr)
 	if !ok || (call.Name != "env" && call.Name != "file") {
@@ -194,8 +199,8 @@ func (l *loader) credentialExpressions() (found []hclsyntax.Expression) {
 	return found
 }
 
-// credentialInputs returns the variables and locals, as "var.NAME" and "local.NAME", that the
-// credentials of any cluster are made from, and the locals that use one of these.
+// credentialInputs returns the variables and locals that the credentials of any cluster are made from, as
+// "var.NAME" and "local.NAME". It includes the locals that use one of these, since they could reveal it.
 func (l *loader) credentialInputs() map[string]bool {
 	inputs := map[string]bool{}
 	var add func(e hclsyntax.Expression)
@@ -212,6 +217,7 @@ func (l *loader) credentialInputs() map[string]bool {
 	for _, e := range l.credentialExpressions() {
 		add(e)
 	}
+	// Repeat until a pass over all locals finds no new one.
 	for known := 0; known < len(inputs); {
 		known = len(inputs)
 		for name, other := range l.locals {
@@ -223,8 +229,8 @@ func (l *loader) credentialInputs() map[string]bool {
 	return inputs
 }
 
-// valueReferences returns the references of an expression, except those that only choose a value:
-// in a condition, an index, or the name that env or file gets.
+// valueReferences returns the references whose values can become part of an expression's result. It leaves out
+// those that only choose a value: in a condition, in an index, or in the name that is passed to env or file.
 func valueReferences(e hclsyntax.Expression) []hcl.Traversal {
 	var choices []hcl.Range
 	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
@@ -273,9 +279,9 @@ func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.V
 // variable is sensitive, is named like a password, or goes into credentials. Nor can it if the
 // top folder cannot be read, because its uses are then unknown.
 func (l *Loaded) CanShowVariable(name string) bool {
-	if l.loader == nil || l.loader.partial {
+	if l.loader == nil || l.loader.isIncomplete {
 		return false
 	}
-	v := cmp.Or(l.loader.variables[name], l.loader.skipped[name])
+	v := cmp.Or(l.loader.variables[name], l.loader.skippedVariables[name])
 	return v != nil && !v.sensitive && !credentialName.MatchString(name) && !l.loader.credentialInputs()["var."+name]
 }

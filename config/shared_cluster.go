@@ -15,19 +15,23 @@ import (
 	"ballast/state"
 )
 
-// Environments such as dev and test can share one Kafka cluster. Their cluster blocks then state the same
-// cluster_id. If they declared one thing differently, each would undo the other's changes.
+// Environments such as dev and test can share one Kafka cluster. Their cluster blocks then have different
+// labels, but the same cluster_id. This file calls them neighbors. If two neighbors declared the same thing
+// differently, each would undo the other's changes, so that is an error.
 
-// Neighbors are the other labels on the same Kafka cluster, with what they declare.
+// Neighbors describes the other cluster blocks that name the same Kafka cluster, and what is declared for
+// them.
 type Neighbors struct {
 	Labels []string
-	Topics map[string]bool // also those with errors
+	// Topics includes the topics with errors.
+	Topics map[string]bool
 	ACLs   map[state.ACL]bool
-	Values map[state.Entity]bool // those that have a block
+	// Values has the entities, such as quotas, that have a block.
+	Values map[state.Entity]bool
 }
 
-// readClusterIDs returns the cluster_id that each label states, or "". It counts only if the files alone decide
-// it, without env, so that a review and all jobs agree on it.
+// readClusterIDs returns the cluster_id of each cluster block, keyed by label. An id that depends on the
+// environment is returned as "", because a review and all jobs must agree on who the neighbors are.
 func (l *loader) readClusterIDs() map[string]string {
 	ids := map[string]string{}
 	for _, b := range l.blocks["cluster"] {
@@ -36,7 +40,8 @@ func (l *loader) readClusterIDs() map[string]string {
 			continue
 		}
 		evaluator := l
-		if label := b.Labels[0]; label != l.clusterName() && len(stated.Expr.Variables()) > 0 { // it can depend on cluster.name
+		// The expression can depend on cluster.name, so it is evaluated for the cluster that it belongs to.
+		if label := b.Labels[0]; label != l.clusterName() && len(stated.Expr.Variables()) > 0 {
 			evaluator = l.loadOther(label, []string{"cluster"}).loader
 			if evaluator == nil || evaluator.cluster == nil {
 				continue
@@ -48,14 +53,16 @@ func (l *loader) readClusterIDs() map[string]string {
 	return ids
 }
 
-// loadOther evaluates the same files for another label, without its secrets. blocks is as in Options.
+// loadOther evaluates the same files for another cluster block, without secrets. blocks is as in
+// Options.Blocks.
 func (l *loader) loadOther(label string, blocks []string) *Loaded {
 	o := l.options
 	o.Cluster, o.EarlierThan, o.Offline, o.Blocks, o.ignoresNeighbors = label, nil, true, blocks, true
 	return Load(l.dir, o)
 }
 
-// readNeighbors finds the other labels on the chosen cluster. What one of them declares differently is an error.
+// readNeighbors sets d.ClusterIDs and d.Neighbors. It reports an error for everything that a neighbor declares
+// differently.
 func (l *loader) readNeighbors(d *Desired) {
 	if len(l.clusters) < 2 || l.options.ignoresNeighbors {
 		return
@@ -71,11 +78,11 @@ func (l *loader) readNeighbors(d *Desired) {
 	if l.options.Blocks != nil {
 		return
 	}
-	own := *d // the comparisons change d
+	own := *d // The comparisons mark parts of d as Broken, so they read this copy.
 	for _, label := range labels {
 		other := l.loadOther(label, nil).Desired
 		if other == nil {
-			continue // its own commands report why
+			continue // The commands for that cluster report its errors.
 		}
 		for _, name := range slices.Concat(other.Broken, lists.Map(other.Topics, func(t Topic) string { return t.Name })) {
 			d.Neighbors.Topics[name] = true
@@ -88,7 +95,8 @@ func (l *loader) readNeighbors(d *Desired) {
 	}
 }
 
-// differentlyDeclared returns the error for something, such as `topic "orders"`, that two labels disagree on.
+// differentlyDeclared returns the error for something, such as `topic "orders"`, that two neighbors disagree
+// on.
 func differentlyDeclared(what string, own, other *Desired, at hcl.Range) diag.Diagnostic {
 	return diag.ErrorAt("shared_cluster_conflict",
 		fmt.Sprintf("Clusters %s and %s declare %s differently", phrase.Quote(own.Cluster.Name), phrase.Quote(other.Cluster.Name), what),
@@ -96,7 +104,8 @@ func differentlyDeclared(what string, own, other *Desired, at hcl.Range) diag.Di
 			"or put cluster.name into its name.", at)
 }
 
-// compareTopics makes the topics of d Broken that own, its original, and a neighbor declare differently.
+// compareTopics reports the topics that own and other declare differently, and moves them to d.Broken. own is
+// d as it was before any comparison.
 func (l *loader) compareTopics(d, own, other *Desired) {
 	theirs := other.topicTexts()
 	differing := map[string]bool{}
@@ -122,7 +131,7 @@ type declaredText struct {
 func (d *Desired) topicTexts() map[string]declaredText {
 	texts := map[string]declaredText{}
 	add := func(name string, declared any, at diag.Source) {
-		text, _ := json.Marshal(declared) // it cannot fail for these types
+		text, _ := json.Marshal(declared) // Topics and absent topics can always be encoded.
 		texts[name] = declaredText{text: string(text), at: at}
 	}
 	for _, t := range d.Topics {
@@ -134,8 +143,9 @@ func (d *Desired) topicTexts() map[string]declaredText {
 	return texts
 }
 
-// comparePrincipals makes the access in d Broken that own, its original, and a neighbor both manage, but with
-// other ACLs. A block at the top also manages the ACLs that only the neighbor's teams grant.
+// comparePrincipals reports the grantees for which own and other declare different ACLs, and marks their
+// blocks in d as Broken. own is d as it was before any comparison. A block in the top folder also manages the
+// ACLs that only the neighbor's teams grant, so these count as differences.
 func (l *loader) comparePrincipals(d, own, other *Desired) {
 	all := slices.Concat(own.declaredACLs(), other.declaredACLs())
 	theirs := map[Grantee]*Access{}
@@ -147,7 +157,8 @@ func (l *loader) comparePrincipals(d, own, other *Desired) {
 		if a == nil || a.Broken || ours.Broken || slices.Equal(a.Declared, ours.Declared) {
 			continue
 		}
-		// Only this grantee stops, so that a team cannot stop the principal's block at the top.
+		// Only the blocks of this grantee become Broken, so that a team cannot stop the principal's block in
+		// the top folder.
 		d.Principals = slices.Clone(d.Principals)
 		hasBlock := false
 		for i, p := range d.Principals {
@@ -164,7 +175,8 @@ func (l *loader) comparePrincipals(d, own, other *Desired) {
 	}
 }
 
-// compareValues reports the plain values that a neighbor declares differently, or removes with their principal.
+// compareValues reports the plain values that a neighbor declares differently. It also reports a quota whose
+// principal is declared absent on the other side. It adds the neighbor's entities to d.Neighbors.
 func (l *loader) compareValues(d, other *Desired) {
 	for _, theirs := range other.Values {
 		d.Neighbors.Values[theirs.Entity] = true

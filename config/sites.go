@@ -11,8 +11,9 @@ import (
 
 // Site is a group of racks that can fail together, such as a data center of a stretch cluster.
 type Site struct {
-	Name   string
-	Racks  []string    // sorted; no other site has them
+	Name string
+	// Racks are sorted. A rack belongs to at most one site.
+	Racks  []string
 	Source diag.Source `json:"-"`
 }
 
@@ -46,10 +47,11 @@ func (all Sites) Names() (names []string) {
 	return names
 }
 
-// readSites reads the site blocks. Only a plan can find racks that are in no site, since it knows the cluster.
+// readSites reads the site blocks. It cannot report racks that are in no site, because only a plan knows the
+// cluster's racks.
 func (l *loader) readSites() (sites Sites) {
 	siteOf := map[string]*Site{}
-	for _, syntax := range l.unique("site") {
+	for _, syntax := range l.uniqueBlocks("site") {
 		b := l.open(syntax, l.ctx)
 		site := &Site{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
 		if site.Name == "" {

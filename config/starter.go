@@ -9,9 +9,9 @@ import (
 	"ballast/config/hclfile"
 )
 
-// Starter returns a first configuration with comments. It is valid and declares
-// no topic, so a plan of it changes nothing. It takes the name, addresses, id and
-// properties file of the cluster, and has examples for those that are empty.
+// Starter returns the text of the first configuration, which `ballast init` writes. The configuration is valid
+// and declares no topic, so its plan changes nothing. It uses the name, addresses, id and properties file of
+// c, and has examples in place of those that are empty.
 func Starter(c Cluster) []byte {
 	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 	var addresses []string

@@ -13,12 +13,13 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
-// A team's folder is evaluated alone, by a loader of its own. That loader gets the values of the
-// top folder, and has its own locals, budget and diagnostics. So nothing that a team writes
-// changes what others declare, or whether their files can be read.
+// Each team's folder is evaluated alone, by a separate loader. That loader sees the variables and locals of
+// the top folder, and has its own locals, budget and diagnostics. So nothing that a team writes changes what
+// others declare, or whether their files can be read.
 
 // teamBlocks are the blocks that the files of a team can have.
 var teamBlocks = []string{"topic", "absent_topic", "principal", "locals"}
@@ -26,8 +27,11 @@ var teamBlocks = []string{"topic", "absent_topic", "principal", "locals"}
 // maxTeamErrors is how many errors are reported for a folder that cannot be read.
 const maxTeamErrors = 20
 
-// readTeamFolder returns the topics that a team's files declare, and adds their principals to d.
-// An error that is not about one topic or principal makes the team Broken: it then declares nothing.
+// readTeamFolder returns the topics that a team's files declare, and adds the team's principals to d. hidden
+// has the variables and locals that the team cannot use.
+//
+// An error that is not about one topic or principal makes the whole team Broken. The team then declares
+// nothing.
 func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) []*declaration {
 	if reads := l.options.Only.Team; reads != nil && !reads(team) {
 		team.Broken = true
@@ -44,19 +48,19 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	l.dropSyntax(names, topics)
 
 	found := own.Sorted()
-	if own.budget.Err != nil { // the other errors can be its consequences
+	if own.budget.Err != nil { // The exhausted budget can have caused the other errors, so only it is reported.
 		own.reportBudget(team.Source.Range())
 		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
 	}
-	team.Broken = own.partial || own.budget.Err != nil || slices.ContainsFunc(found, diag.IsGeneralError)
+	team.Broken = own.isIncomplete || own.budget.Err != nil || slices.ContainsFunc(found, diag.IsGeneralError)
 	if team.Broken {
 		found = firstErrors(found)
 	}
-	for _, diag := range found {
-		if diag.Address == "" || team.Broken {
-			diag.Address = team.Address()
+	for _, problem := range found {
+		if problem.Address == "" || team.Broken {
+			problem.Address = team.Address()
 		}
-		l.Set.Add(diag) // the team has paid for it
+		l.Set.Add(problem) // Unlike l.add, this does not charge the top folder's budget.
 	}
 	if team.Broken {
 		return nil
@@ -65,8 +69,8 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	return topics
 }
 
-// dropSyntax frees the syntax trees of a team's files once they are evaluated. For hundreds of teams, they
-// would take more memory than all that is declared.
+// dropSyntax frees the syntax trees of a team's files once they are evaluated. With hundreds of teams, the
+// trees would take more memory than the evaluated configuration.
 func (l *loader) dropSyntax(files []string, topics []*declaration) {
 	for _, name := range files {
 		l.files[name].DropBody()
@@ -76,7 +80,8 @@ func (l *loader) dropSyntax(files []string, topics []*declaration) {
 	}
 }
 
-// firstErrors returns up to maxTeamErrors errors, with those that are about no address first.
+// firstErrors returns up to maxTeamErrors errors. The errors without an address come first, because they are
+// what makes the team Broken.
 func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 	var general, others []diag.Diagnostic
 	for _, d := range diags {
@@ -112,14 +117,14 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 // addTeamFiles reads the files in a team's folder, and returns their names.
 func (l *loader) addTeamFiles(team *Team) (names []string) {
 	l.checkTeamFolder(team.Folder())
-	const bytesPerFile = 200 // so that there cannot be any number of empty ones
+	const bytesPerFile = 200 // Each file counts for at least this size, which also limits the number of empty files.
 	size := 0
 	for _, name := range l.subfolders.Files {
 		if !strings.HasPrefix(name, team.Folder()) {
 			continue
 		}
 		if size > hclfile.MaxFileBytes {
-			l.partial = true
+			l.isIncomplete = true
 			l.add(diag.ErrorAt("file_too_large", "The folder "+phrase.Quote(team.Folder())+" is too large",
 				fmt.Sprintf("The files of a team can have %d bytes in all. Use for_each, or split the team.", hclfile.MaxFileBytes),
 				hclfile.Start(name)))
@@ -143,15 +148,16 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 	return names
 }
 
-// checkTeamFolder reports all that lets a folder look different in a commit and on a disk. A team could
-// use that to hide a change from its reviewers.
+// checkTeamFolder reports everything that can make a folder differ between a commit and a checkout:
+// submodules, symbolic links and .gitattributes files. A team could use these to hide a change from its
+// reviewers.
 func (l *loader) checkTeamFolder(folder string) {
 	refuse := func(names []string, summary, detail string) {
 		i := slices.IndexFunc(names, func(name string) bool {
 			return strings.HasPrefix(name, folder) || strings.HasPrefix(folder, strings.TrimSuffix(name, "/")+"/")
 		})
 		if i >= 0 {
-			l.partial = true
+			l.isIncomplete = true
 			l.add(diag.ErrorAt("unreadable", fmt.Sprintf(summary, phrase.Quote(names[i])), detail, hcl.Range{}))
 		}
 	}
@@ -161,10 +167,10 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error
-// has no Topic, because it must stop this team and not the owner.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error does not name the
+// topic as its subject, because it must stop this team and not the topic's owner.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
-	if team.Topics == nil { // the team block has the error
+	if team.Topics == nil { // The team block has an error, which is already reported.
 		t.broken = true
 		return true
 	}
@@ -185,8 +191,8 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	return false
 }
 
-// WithoutTeams returns a copy of the configuration in which some teams are Broken, with all of
-// their topics. It keeps the Digest.
+// WithoutTeams returns a copy of the configuration in which the named teams and all of their topics are
+// Broken, so that plans leave them alone. The copy has the same Digest.
 func (d *Desired) WithoutTeams(names []string) *Desired {
 	out := *d
 	out.Teams, out.Broken = slices.Clone(d.Teams), slices.Clone(d.Broken)
@@ -200,16 +206,11 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 		}
 		return !isLeftOut
 	}
-	out.Topics = filter(d.Topics, func(t Topic) bool { return keeps(t.Name) })
-	out.Absent = filter(d.Absent, func(t AbsentTopic) bool { return keeps(t.Name) })
-	out.Principals = filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
+	out.Topics = lists.Filter(d.Topics, func(t Topic) bool { return keeps(t.Name) })
+	out.Absent = lists.Filter(d.Absent, func(t AbsentTopic) bool { return keeps(t.Name) })
+	out.Principals = lists.Filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
 	out.sortTopics()
 	return &out
-}
-
-// filter returns a new list with the items for which keep is true.
-func filter[T any](items []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
 // warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team of any cluster.

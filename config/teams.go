@@ -20,14 +20,17 @@ import (
 // Team owns the topics whose names match its globs, and declares them in its own folder.
 // No name matches the globs of two teams.
 type Team struct {
-	Name   string
-	Topics []string // globs; nil if they have errors
+	Name string
+	// Topics has the team's globs. It is nil if they have errors.
+	Topics []string
 	// Broken means that the team's folder cannot be read. It is then unknown what the team
 	// declares, so plans must not change its topics and ACLs.
 	Broken bool        `json:",omitempty"`
 	Source diag.Source `json:"-"`
 
-	journals []string // names of topics and groups that belong to no team
+	// journals has the names that ballast's journal can use for its topic and for the group of its lock. They
+	// belong to no team.
+	journals []string
 }
 
 // Address returns "team.NAME", the address of diagnostics about the team's folder as a whole.
@@ -38,7 +41,7 @@ func (t *Team) OwnsTopic(name string) bool {
 	return wildcard.MatchAny(t.Topics, name) && !slices.Contains(t.journals, name)
 }
 
-// owns reports whether every name of a resource belongs to the team.
+// owns reports whether every name that an ACL resource covers belongs to the team.
 func (t *Team) owns(r state.Resource) bool {
 	if !slices.Contains([]state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}, r.Kind) || t.reachesJournal(r) {
 		return false
@@ -68,8 +71,8 @@ func (d *Desired) IsBrokenTeam(name string) bool {
 // Folder returns the team's folder within the configuration, such as "teams/payments/".
 func (t *Team) Folder() string { return hclfile.TeamsFolder + t.Name + "/" }
 
-// TeamOf returns the name of the team that owns a topic, or "". Only the topic's name
-// counts: it need not be declared, or be declared in the team's folder.
+// TeamOf returns the name of the team that owns a topic, or "". Only the topic's name counts. It does not
+// matter whether or where the topic is declared.
 func (d *Desired) TeamOf(topic string) string {
 	for i := range d.Teams {
 		if d.Teams[i].OwnsTopic(topic) {
@@ -92,9 +95,9 @@ func (d *Desired) Team(name string) (*Team, error) {
 	return nil, fmt.Errorf("the configuration has no team %s.%s", phrase.Quote(name), advice)
 }
 
-// ExpandTargets replaces each target "team.NAME" with the globs of the addresses that
-// the team owns. "principal.NAME" also selects that principal within each team. It keeps
-// other targets. An unknown team is an error.
+// ExpandTargets turns the values of -target into globs of addresses. For "team.NAME", it adds the addresses of
+// the team's topics and principals. For "principal.NAME", it adds that principal within each team. It returns
+// an error for a team that is unknown or has invalid globs.
 func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 	var expanded []string
 	for _, target := range targets {
@@ -126,14 +129,15 @@ var (
 	topicGlob = regexp.MustCompile(`^[A-Za-z0-9._*?-]{1,249}$`)
 )
 
-// maxPatterns limits the globs of one block, since blocks are compared with each other.
-const maxPatterns = 1000
+// maxGlobs limits the globs of one block, because the globs of all teams are compared pairwise.
+const maxGlobs = 1000
 
-// asPatterns takes one or more globs that can match topic names.
-func asPatterns(v cty.Value) ([]string, error) {
+// asValidTopicGlobs is like asTopicGlobs, but also rejects globs that cannot match a topic name, and more than
+// maxGlobs.
+func asValidTopicGlobs(v cty.Value) ([]string, error) {
 	globs, err := asTopicGlobs(v)
-	if len(globs) > maxPatterns {
-		return nil, fmt.Errorf("use at most %d globs", maxPatterns)
+	if len(globs) > maxGlobs {
+		return nil, fmt.Errorf("use at most %d globs", maxGlobs)
 	}
 	for _, glob := range globs {
 		if !topicGlob.MatchString(glob) {
@@ -143,11 +147,11 @@ func asPatterns(v cty.Value) ([]string, error) {
 	return globs, err
 }
 
-// readPatterns reads the topics attribute of a block that needs it.
-func readPatterns(b *block) []string {
+// readTopicGlobs reads the required attribute topics of a team block or a named defaults block.
+func readTopicGlobs(b *block) []string {
 	var globs []string
-	read(b, "topics", &globs, asPatterns)
-	if !b.has("topics") {
+	read(b, "topics", &globs, asValidTopicGlobs)
+	if !b.isSet("topics") {
 		b.fail("missing_attribute", "Missing attribute topics", `Say which topics the block is for, such as topics = ["payments.*"].`, b.at)
 	}
 	return globs
@@ -155,11 +159,12 @@ func readPatterns(b *block) []string {
 
 // readTeams reads the team blocks, and sorts them by name.
 func (l *loader) readTeams(j Journal) []Team {
-	journals := []string{DefaultJournalTopic, cmp.Or(j.Topic, DefaultJournalTopic)} // another configuration can use the default
+	// The default name is always reserved, because another configuration on the same cluster can use it.
+	journals := []string{DefaultJournalTopic, cmp.Or(j.Topic, DefaultJournalTopic)}
 	var teams []Team
-	for _, syntax := range l.unique("team") {
+	for _, syntax := range l.uniqueBlocks("team") {
 		b := l.open(syntax, l.ctx)
-		team := Team{Name: syntax.Labels[0], Topics: readPatterns(b), Source: sourceOf(syntax.DefRange), journals: journals}
+		team := Team{Name: syntax.Labels[0], Topics: readTopicGlobs(b), Source: sourceOf(syntax.DefRange), journals: journals}
 		if !teamName.MatchString(team.Name) {
 			b.fail("invalid_name", "Invalid team name "+phrase.Quote(team.Name),
 				"It is also the name of the team's folder. Use letters, digits, '_' and '-'.", syntax.LabelRanges[0])

@@ -18,9 +18,13 @@ import (
 	"ballast/state"
 )
 
+// This file reads Kafka's topic configs from a topic or defaults block. Package topicconfig knows the keys and
+// their valid values.
+
 // configValue is the value of a Kafka config in one block.
 type configValue struct {
-	text    string // "" if it is null
+	// text is "" if the value is null.
+	text    string
 	invalid bool
 	at      hcl.Range
 }
@@ -29,14 +33,14 @@ type configValue struct {
 // is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
 	b := *original
-	b.lines = map[string]diag.Source{} // Topic.Lines has each key, not these two attributes
+	b.lines = map[string]diag.Source{} // Topic.Lines gets an entry for each config key, but none for these two attributes.
 	read(&b, "config", &configs, b.asConfigs)
-	keysKnown = configs != nil || !b.has("config")
+	keysKnown = configs != nil || !b.isSet("config")
 	if configs == nil {
 		configs = map[string]configValue{}
 	}
 
-	attribute := b.find("min_insync_replicas")
+	attribute := b.attribute("min_insync_replicas")
 	if attribute == nil {
 		return configs, keysKnown
 	}
@@ -46,7 +50,7 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 		b.fail("duplicate_config", "Duplicate min.insync.replicas",
 			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
 	}
-	c := configValue{at: attribute.SrcRange, invalid: minISR == 0 && b.has("min_insync_replicas")}
+	c := configValue{at: attribute.SrcRange, invalid: minISR == 0 && b.isSet("min_insync_replicas")}
 	if minISR > 0 {
 		c.text = strconv.Itoa(minISR)
 	}
@@ -54,13 +58,13 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 	return configs, keysKnown
 }
 
-// asConfigs takes the value of the block's config attribute. It reports each invalid entry
+// asConfigs accepts the value of the block's config attribute. It reports each invalid entry
 // at its own line.
 func (b *block) asConfigs(v cty.Value) (map[string]configValue, error) {
 	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
 		return nil, errors.New(`use a map such as { "retention.ms" = "7d" }`)
 	}
-	attribute := b.find("config")
+	attribute := b.attribute("config")
 	places := b.keyPlaces(attribute.Expr)
 	configs := map[string]configValue{}
 	for it := v.ElementIterator(); it.Next(); {
@@ -77,8 +81,8 @@ func (b *block) asConfigs(v cty.Value) (map[string]configValue, error) {
 	return configs, nil
 }
 
-// keyPlaces returns the range of each entry of an object, and reports duplicate keys. It finds
-// none if the object is computed, as by merge.
+// keyPlaces returns the range of each entry of an object literal, and reports duplicate keys. It returns no
+// ranges if the object is computed, for instance by the function merge.
 func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	out := map[string]hcl.Range{}
 	object, ok := e.(*hclsyntax.ObjectConsExpr)
@@ -101,7 +105,8 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	return out
 }
 
-// configText returns the value of a config as Kafka takes it, and reports its problems.
+// configText returns the value of a config in the form that Kafka expects, and reports its errors and
+// warnings.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
 	info, known := topicconfig.KnownKey(key)
 	if !known && !topicconfig.IsVendorKey(key) && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
@@ -132,12 +137,12 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 		return text, true
 	}
 	if info.Type != state.TypeList {
-		text, _ = topicconfig.Canonical(info.Type, text) // " 5" as "5", so that others can compare numbers
+		text, _ = topicconfig.Canonical(info.Type, text) // For instance, " 5" becomes "5", so that callers can parse numbers.
 	}
 	return text, false
 }
 
-// asConfigText takes a single value, or a list, which it joins with commas.
+// asConfigText accepts a single value, or a list, which it joins with commas.
 func asConfigText(v cty.Value) (string, error) {
 	if t := v.Type(); t.IsTupleType() || t.IsListType() || t.IsSetType() {
 		items, err := convertValue[[]string](v, cty.List(cty.String), "a list of strings")

@@ -12,17 +12,20 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file reads the topic and absent_topic blocks, and checks their names.
+
 const (
 	maxPartitions = 1_000_000
 	maxReplicas   = 32_767
 )
 
-// declaration is a topic or an absent topic with its name in Kafka.
+// declaration is one topic or absent topic while it is being read.
 type declaration struct {
 	instance
-	block  *block
-	topic  *Topic       // nil for an absent topic
-	absent *AbsentTopic // nil for a topic
+	block *block
+	// Exactly one of topic and absent is set.
+	topic  *Topic
+	absent *AbsentTopic
 	broken bool
 }
 
@@ -60,8 +63,8 @@ func (l *loader) openTopic(in instance) *declaration {
 	return t
 }
 
-// readTopics reads the topics and deletions of all files. The names of those with errors
-// go to d.Broken.
+// readTopics reads the topics and absent topics of all folders into d. The names of those with errors go to
+// d.Broken.
 func (l *loader) readTopics(d *Desired) {
 	all := l.readDeclarations(d)
 	hidden := l.credentialInputs()
@@ -71,7 +74,7 @@ func (l *loader) readTopics(d *Desired) {
 	l.checkTopicNames(all, d)
 	for _, t := range all {
 		switch {
-		case CheckTopicName(t.name) != nil: // reported, and no live topic has such a name
+		case CheckTopicName(t.name) != nil: // The error is reported. No live topic has such a name, so none needs protection.
 		case t.broken:
 			d.Broken = append(d.Broken, t.name)
 		case t.topic != nil:
@@ -90,7 +93,7 @@ func (d *Desired) sortTopics() {
 	d.Broken = slices.Compact(d.Broken)
 }
 
-// readTopic reads the block of a topic, and puts it over its defaults.
+// readTopic reads the block of a topic, merges it with its defaults, and checks the result.
 func (l *loader) readTopic(t *declaration, d *Desired) {
 	own := readLayers(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
@@ -98,7 +101,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	}
 	matches := d.patternsOf(t.name)
 
-	topic := overlay(inheritedBy(t.name, matches.over(l.defaults.Settings)), own)
+	topic := overlay(inheritedBy(t.name, matches.overlayOn(l.defaults.Settings)), own)
 	topic.Name = t.name
 	topic.Source = own.Settings.Source
 	t.topic = &topic
@@ -112,10 +115,10 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	if l.options.IgnoreContradictions {
 		errs = nil
 	}
-	for _, diag := range errs {
-		l.add(diag.About(t.name))
+	for _, problem := range errs {
+		l.add(problem.About(t.name))
 	}
-	inheritsError := l.defaults.breaks(&topic) || matches.breaks(&topic) || d.isBrokenClass(topic.Replicas.Class)
+	inheritsError := l.defaults.passesErrorTo(&topic) || matches.passesErrorTo(&topic) || d.isBrokenClass(topic.Replicas.Class)
 	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
 }
 
@@ -136,9 +139,11 @@ func CheckTopicName(name string) error {
 	return nil
 }
 
-// checkTopicNames reports names that Kafka refuses, names that are declared twice,
-// and the journal's topic. Two topics cannot differ only in '.' and '_', since
-// Kafka's metrics could not tell them apart. A team can cause these errors, so they cost no budget.
+// checkTopicNames reports names that Kafka refuses, names that are declared twice, and a declaration of the
+// journal's topic. Kafka also refuses two names that differ only in '.' and '_', because their metrics would
+// collide.
+//
+// These errors are not charged to the top folder's budget, since a team could otherwise exhaust that budget.
 func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 	j := d.Journal
 	byName := map[string]*declaration{}
@@ -161,7 +166,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true
-			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), t.repeated(first.instance))
+			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), t.duplicateAdvice(first.instance))
 			continue
 		}
 		byName[t.name] = t
@@ -191,8 +196,8 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 // comparisonCost is the cost of checking the lists of a topic against each other.
 func comparisonCost(t *Topic) int {
 	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
-	const inherited = 100 // bytes of keys and racks from defaults
-	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
+	const inherited = 100                                            // bytes of keys and racks from defaults
+	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited // This estimates the bytes of keys and racks that come from defaults.
 	racks := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {

@@ -20,26 +20,38 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file reads the variable blocks, and decides their values from defaults, -var, -var-file and the
+// environment.
+
 // variable is a variable block.
 type variable struct {
-	name         string
-	at           hcl.Range
-	declaredType cty.Type // any if the block has no type
-	defaults     *typeexpr.Defaults
-	defaultExpr  hclsyntax.Expression // the expression of default, or nil
-	sensitive    bool
-	validations  []*block
-	input        *input // nil if only the default gives a value
-	failed       bool
-	unset        bool      // it has no value, which only other clusters need
-	value        cty.Value // unknown if there is an error
+	name string
+	at   hcl.Range
+	// declaredType is cty.DynamicPseudoType if the block has no type.
+	declaredType cty.Type
+	// defaults has the default values of the type's optional attributes.
+	defaults *typeexpr.Defaults
+	// defaultExpr is the expression of the attribute default, or nil.
+	defaultExpr hclsyntax.Expression
+	sensitive   bool
+	validations []*block
+	// input is nil unless a value is given from outside of the block.
+	input  *input
+	failed bool
+	// unset means that the variable has no value, but only the blocks of other clusters use it. That is an
+	// error only if an expression refers to it.
+	unset bool
+	// value is unknown if there is an error.
+	value cty.Value
 }
 
-// input is a value for a variable: an expression of a file, or a text.
+// input is a value that is given for a variable. It is either an expression from a file, or a text from -var
+// or the environment.
 type input struct {
 	expr hclsyntax.Expression
 	text string
-	from string // where the value came from, for messages
+	// from says where the value came from, for messages.
+	from string
 }
 
 // variablePrefix begins the names of the environment variables that give values to variables.
@@ -51,7 +63,7 @@ func (l *loader) readVariables() {
 	for _, b := range l.blocks["variable"] {
 		v := l.readVariable(b)
 		if first := l.variables[v.name]; first != nil {
-			l.add(duplicate("variable "+phrase.Quote(v.name), "duplicate_variable", first.at, v.at))
+			l.add(duplicateError("variable "+phrase.Quote(v.name), "duplicate_variable", first.at, v.at))
 			continue
 		}
 		l.variables[v.name] = v
@@ -78,8 +90,9 @@ func (l *loader) readVariables() {
 	l.validateVariables()
 }
 
-// readSensitiveVariables decides the values that only the cluster block sees. Offline they
-// stay unknown. So do those of other clusters: a job has only its own secrets.
+// readSensitiveVariables decides the values of the sensitive variables, which only the cluster block sees.
+// With Options.Offline they stay unknown. A variable that only other clusters use also stays unknown, because
+// a CI job has only the secrets of its own cluster.
 func (l *loader) readSensitiveVariables() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		if v := l.variables[name]; v.sensitive && !l.options.Offline && !l.isForOtherClusters(v) {
@@ -116,13 +129,15 @@ func (v *variable) missing() diag.Diagnostic {
 		fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at)
 }
 
-// isOutsideOfCommit reports whether the files are those of a commit that does not decide the value of a variable.
+// isOutsideOfCommit reports whether a commit is being loaded, and the variable's value is not in that commit.
+// That is the case if the value is given from outside, or if the variable has no default.
 func (l *loader) isOutsideOfCommit(v *variable) bool {
 	return l.options.Commit != nil && !v.sensitive && (v.input != nil || v.defaultExpr == nil)
 }
 
-// evaluateOutsideOfCommit decides the value that the cluster block sees. It returns the default, which is
-// all that other blocks could see, so that they mean the same in every job.
+// evaluateOutsideOfCommit handles a variable whose value is not in the commit. It sets v.value, which only the
+// cluster block sees. It returns the default, which is the most that other blocks can see, so that they mean
+// the same in every job.
 func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	if v.defaultExpr != nil {
 		inCommit = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
@@ -138,7 +153,7 @@ func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	return inCommit
 }
 
-// outsideOfCommit is the error for a use of a variable whose value no diff shows.
+// outsideOfCommit returns the error for the use of a variable whose value is not in the commit.
 func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 	origin, fix := "It has no default.", "Give it a default."
 	if v.input != nil {
@@ -148,8 +163,9 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 		origin+" In a review and a merge, such values reach only the cluster block, since no diff shows them. "+fix, at)
 }
 
-// checkInCommit reports whether a block other than cluster can use a variable. Whether a team can be read
-// must depend on the commit alone, so a team gets the default with a warning.
+// checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the
+// variable's value is not in the commit. In a team's folder, a variable with a default causes only a warning.
+// Otherwise, the flags of a job could decide whether the team is Broken.
 func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if !l.isOutsideOfCommit(v) {
 		return true
@@ -158,7 +174,7 @@ func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if l.team != nil && v.defaultExpr != nil {
 		d.Severity = diag.SeverityWarning
 	}
-	l.Set.Add(d) // without an address, so that it stops the whole folder
+	l.Set.Add(d) // Unlike l.add, this sets no address, so an error stops the whole folder.
 	return d.Severity == diag.SeverityWarning
 }
 
@@ -183,7 +199,7 @@ func (l *loader) validateVariables() {
 		}
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
-			if message := l.condition(condition, b.expression("error_message"), in); message != "" {
+			if message := l.evaluateCondition(condition, b.expression("error_message"), in); message != "" {
 				l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(name), message, condition.Range()))
 			}
 		}
@@ -212,13 +228,13 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 			v.defaults = defaults
 		}
 	}
-	v.validations = b.all("validation")
+	v.validations = b.innerBlocks("validation")
 	v.failed = *b.failed
 	return v
 }
 
-// inputs returns the values that are given for variables, without defaults. -var
-// wins over files, and these over the environment.
+// inputs returns the values that are given for variables from outside of their blocks. -var wins over
+// -var-file, and -var-file wins over the environment.
 func (l *loader) inputs() map[string]*input {
 	out := map[string]*input{}
 	for name, v := range l.variables {
@@ -277,7 +293,7 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 
 // reportUndeclared reports a value for a variable that has no block.
 func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Range) {
-	if !l.partial && l.skipped[name] == nil {
+	if !l.isIncomplete && l.skippedVariables[name] == nil {
 		detail := cmp.Or(phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
 		l.add(diag.New(severity, "undeclared_variable", "Undeclared variable "+phrase.Quote(name), detail, at))
 	}
@@ -294,7 +310,7 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	case in.expr != nil:
 		at = in.expr.Range()
 		value, err = constantValue(in.expr)
-	case v.textType().IsPrimitiveType(): // -var env=prod needs no quotes
+	case v.textType().IsPrimitiveType(): // The text is taken literally, so -var env=prod needs no quotes.
 		wanted = v.textType()
 		value = cty.StringVal(in.text)
 		err = budget.CheckText(in.text)
@@ -322,8 +338,8 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	return cty.DynamicVal
 }
 
-// textType is the type of values that are given as text. If the block has no
-// type, it is that of the default, or string.
+// textType returns the type that a value from -var or the environment is converted to. It is the declared
+// type, or else the type of the default, or else string.
 func (v *variable) textType() cty.Type {
 	if v.declaredType != cty.DynamicPseudoType {
 		return v.declaredType

@@ -8,8 +8,8 @@ import (
 	"ballast/internal/wildcard"
 )
 
-// IgnoredWarnings has the globs of topics for each warning that is turned off, by its code. A
-// warning without globs is turned off everywhere.
+// IgnoredWarnings has the ignore_warning blocks. It maps the code of each warning to globs of the topics for
+// which the warning is turned off. A code without globs is turned off everywhere.
 type IgnoredWarnings map[string][]string
 
 // Has reports whether a warning is turned off. The topic is "" if the warning is not about one.
@@ -21,7 +21,7 @@ func (ignored IgnoredWarnings) Has(code, topic string) bool {
 // readIgnoredWarnings reads the ignore_warning blocks.
 func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 	ignored := IgnoredWarnings{}
-	for _, syntax := range l.unique("ignore_warning") {
+	for _, syntax := range l.uniqueBlocks("ignore_warning") {
 		b := l.open(syntax, l.ctx)
 		code := syntax.Labels[0]
 		var topics []string
@@ -33,11 +33,11 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		case !diag.CanIgnore(code):
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
 				"ballast always shows lost records, failures, unread facts and incomplete plans. Remove the block.", syntax.LabelRanges[0])
-		case b.has("topics") && !diag.CanIgnoreByTopic(code):
+		case b.isSet("topics") && !diag.CanIgnoreByTopic(code):
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
 				"To turn it off everywhere, remove topics.", syntax.LabelRanges[0])
 		}
-		if matchesNothing := b.has("topics") && len(topics) == 0; !*b.failed && !matchesNothing {
+		if matchesNothing := b.isSet("topics") && len(topics) == 0; !*b.failed && !matchesNothing {
 			ignored[code] = topics
 		}
 	}

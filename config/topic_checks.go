@@ -13,23 +13,25 @@ import (
 	"ballast/state"
 )
 
-// topicChecks find settings of a topic that contradict each other. To add one, write a
-// method here and add it to the list.
+// topicChecks find settings of a topic that contradict each other. They need no cluster. To add a check, write
+// a method of topicCheck and add it to this list.
 var topicChecks = []func(c *topicCheck){
-	(*topicCheck).values,
-	(*topicCheck).hosted,
-	(*topicCheck).brokers,
-	(*topicCheck).racks,
-	(*topicCheck).pins,
-	(*topicCheck).leaders,
+	(*topicCheck).checkValues,
+	(*topicCheck).checkHosted,
+	(*topicCheck).checkBrokers,
+	(*topicCheck).checkRacks,
+	(*topicCheck).checkPins,
+	(*topicCheck).checkLeaders,
 }
 
-// topicCheck is a topic with the brokers that its brokers and class attributes allow.
+// topicCheck holds one topic while it is checked, and collects the errors.
 type topicCheck struct {
 	*Topic
-	desired   *Desired
-	allowed   []state.BrokerID // nil: all
-	allowedBy string           // names the attributes that allow these, for messages
+	desired *Desired
+	// allowed has the brokers that the attributes replicas.brokers and replicas.class allow. Nil means all.
+	allowed []state.BrokerID
+	// allowedBy names these attributes with their lines, for messages.
+	allowedBy string
 	found     []diag.Diagnostic
 }
 
@@ -44,8 +46,9 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// rulesFor returns what the block of a topic is checked against. In a commit, a drain does not break the
-// topics that it cannot move: the merge leaves them in place, and the planner checks those that change.
+// rulesFor returns the configuration that a topic's block is checked against. For a commit, it leaves out the
+// broker blocks, so that a drain does not break the topics that cannot leave the broker. A merge leaves such
+// topics in place, and the planner still checks the topics that change.
 func (l *loader) rulesFor(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d
@@ -64,7 +67,7 @@ func (c *topicCheck) cite(attribute string) string {
 	return fmt.Sprintf("%s (%s)", strings.TrimPrefix(attribute, "config."), c.At(attribute).Place())
 }
 
-func (c *topicCheck) values() {
+func (c *topicCheck) checkValues() {
 	// With min.insync.replicas above the replication factor, producers with
 	// acks=all cannot write.
 	rf := c.ReplicationFactor
@@ -82,7 +85,7 @@ func (c *topicCheck) values() {
 	}
 }
 
-func (c *topicCheck) brokers() {
+func (c *topicCheck) checkBrokers() {
 	class := c.Replicas.Class
 	rf := c.ReplicationFactor
 	if class != "" && !slices.ContainsFunc(c.desired.Classes, func(x BrokerClass) bool { return x.Name == class }) {
@@ -107,7 +110,7 @@ func (c *topicCheck) brokers() {
 	}
 }
 
-func (c *topicCheck) racks() {
+func (c *topicCheck) checkRacks() {
 	r := &c.Replicas
 	rf := c.ReplicationFactor
 	allPinned := c.Partitions > 0 && len(r.Pin) >= c.Partitions
@@ -131,7 +134,7 @@ func (c *topicCheck) racks() {
 	}
 }
 
-func (c *topicCheck) pins() {
+func (c *topicCheck) checkPins() {
 	var errs []error
 	rf := c.ReplicationFactor
 	for _, p := range slices.Sorted(maps.Keys(c.Replicas.Pin)) {
@@ -156,7 +159,7 @@ func (c *topicCheck) pins() {
 	}
 }
 
-func (c *topicCheck) leaders() {
+func (c *topicCheck) checkLeaders() {
 	leaders := &c.Leaders
 	racks := c.Replicas.Racks
 	if leaders.Required && leaders.Places() == 0 {
@@ -182,8 +185,8 @@ func (c *topicCheck) leaders() {
 	}
 }
 
-// allowedBrokers returns the brokers that both brokers and class allow, and cites these
-// attributes. The list is nil if neither names any brokers.
+// allowedBrokers returns the brokers that both replicas.brokers and replicas.class allow, and a text that
+// cites these attributes. The list is nil if neither attribute names any brokers.
 func (c *topicCheck) allowedBrokers() (allowed []state.BrokerID, allowedBy string) {
 	var ofClass []state.BrokerID
 	for _, class := range c.desired.Classes {

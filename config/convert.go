@@ -17,8 +17,11 @@ import (
 	"ballast/state"
 )
 
-// convertValue converts a value to a type of the language and then to a Go type. If that
-// is not possible, the error says what to use.
+// This file has the converters that read passes the value of an attribute to. Each is named asX, and turns a
+// cty value into a Go value. Its error tells the user what to write instead.
+
+// convertValue converts a value to the cty type t, and then to the Go type T. If that fails, the error is "use
+// " followed by use.
 func convertValue[T any](v cty.Value, t cty.Type, use string) (out T, err error) {
 	v, err = convert.Convert(v, t)
 	if err == nil {
@@ -30,13 +33,13 @@ func convertValue[T any](v cty.Value, t cty.Type, use string) (out T, err error)
 	return out, nil
 }
 
-// asText takes a string, or a number or a bool as text.
+// asText accepts a string, or a number or a bool as text.
 func asText(v cty.Value) (string, error) { return convertValue[string](v, cty.String, "a string") }
 
-// asBool takes true or false.
+// asBool accepts true or false.
 func asBool(v cty.Value) (bool, error) { return convertValue[bool](v, cty.Bool, "true or false") }
 
-// asNonEmptyText takes a text that is not empty.
+// asNonEmptyText accepts a text that is not empty.
 func asNonEmptyText(v cty.Value) (string, error) {
 	s, err := asText(v)
 	if err == nil && s == "" {
@@ -45,7 +48,7 @@ func asNonEmptyText(v cty.Value) (string, error) {
 	return s, err
 }
 
-// asInteger takes whole numbers of a range.
+// asInteger returns a converter for whole numbers from low to high.
 func asInteger(low, high int) func(cty.Value) (int, error) {
 	return func(v cty.Value) (int, error) {
 		use := fmt.Sprintf("a whole number from %d to %d", low, high)
@@ -57,7 +60,7 @@ func asInteger(low, high int) func(cty.Value) (int, error) {
 	}
 }
 
-// asDecimal takes numbers of a range.
+// asDecimal returns a converter for numbers from low to high.
 func asDecimal(low, high float64) func(cty.Value) (float64, error) {
 	return func(v cty.Value) (float64, error) {
 		use := fmt.Sprintf("a number from %v to %v", low, high)
@@ -69,7 +72,7 @@ func asDecimal(low, high float64) func(cty.Value) (float64, error) {
 	}
 }
 
-// asOneOf takes one of some words.
+// asOneOf returns a converter that accepts only the given words.
 func asOneOf[T ~string](words ...T) func(cty.Value) (T, error) {
 	return func(v cty.Value) (T, error) {
 		s, err := asText(v)
@@ -85,7 +88,7 @@ func asOneOf[T ~string](words ...T) func(cty.Value) (T, error) {
 	}
 }
 
-// asBytes takes a number of bytes, or a size with its unit.
+// asBytes accepts a number of bytes, or a size with its unit.
 func asBytes(v cty.Value) (int64, error) {
 	if v.Type() == cty.String {
 		return units.ParseBytes(v.AsString())
@@ -98,7 +101,8 @@ func asBytes(v cty.Value) (int64, error) {
 	return n, err
 }
 
-// asList takes a list without duplicates, which can be empty.
+// asList returns a converter for lists without duplicates, whose elements have the type t. A list can be
+// empty.
 func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) ([]T, error) {
 		list, err := convertValue[[]T](v, cty.List(t), use)
@@ -113,10 +117,10 @@ func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 	}
 }
 
-// asStrings takes a list of strings, which can be empty.
+// asStrings accepts a list of strings, which can be empty.
 var asStrings = asList[string](cty.String, `a list of strings such as ["a", "b"]`)
 
-// asNames takes a list of names that is not empty.
+// asNames accepts a list of names that is not empty.
 func asNames(v cty.Value) ([]string, error) {
 	list, err := asStrings(v)
 	if err == nil && (len(list) == 0 || slices.Contains(list, "")) {
@@ -125,7 +129,7 @@ func asNames(v cty.Value) ([]string, error) {
 	return list, err
 }
 
-// asTopicGlobs takes a list of globs, or one.
+// asTopicGlobs accepts a list of globs, or a single glob as a string.
 func asTopicGlobs(v cty.Value) ([]string, error) {
 	if v.Type() == cty.String {
 		v = cty.ListVal([]cty.Value{v})
@@ -133,7 +137,7 @@ func asTopicGlobs(v cty.Value) ([]string, error) {
 	return asNames(v)
 }
 
-// asBrokers takes a list of broker ids that is not empty.
+// asBrokers accepts a list of broker ids that is not empty.
 func asBrokers(v cty.Value) ([]state.BrokerID, error) {
 	list, err := asList[state.BrokerID](cty.Number, "a list of broker ids such as [1, 2]")(v)
 	if err != nil {
@@ -167,7 +171,8 @@ func joinFirstErrors(errs []error) error {
 	return errors.New(phrase.Lines(lines, 5))
 }
 
-// asFields takes an object that has only these attributes, and returns those that are not null.
+// asFields accepts an object that has no attributes other than names. It returns the values that are not null,
+// as text.
 func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	out, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+english.WordSeries(names, "and"))
 	if err != nil {
@@ -185,7 +190,7 @@ func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	return texts, nil
 }
 
-// asEach takes a list of strings that is not empty, and converts each.
+// asEach returns a converter for lists of strings that are not empty. It calls convert on each string.
 func asEach[T any](convert func(string) (T, error)) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) (out []T, err error) {
 		texts, err := asStrings(v)
