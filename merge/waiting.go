@@ -80,7 +80,9 @@ func deferACLs(changes []*change) (deferred bool) {
 		if c.Field != plans.FieldACL || !isDue {
 			continue
 		}
-		first := slices.IndexFunc(waiting, func(other *change) bool { return (other.Since == c.Since || !c.fresh) && c.needs(other) })
+		first := slices.IndexFunc(waiting, func(other *change) bool {
+			return (other.Since == c.Since || !c.fresh) && c.aclChange().Needs(other.aclChange())
+		})
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())
 			deferred = true
@@ -89,14 +91,8 @@ func deferACLs(changes []*change) (deferred bool) {
 	return deferred
 }
 
-// needs reports whether the change of an ACL must wait for another one. A revocation needs the rule that
-// replaces it. A DENY stays until the ALLOW that it hides is gone, and a new ALLOW needs the DENY that limits it.
-func (c *change) needs(other *change) bool {
-	acl, first := c.acl(), other.acl()
-	isReplaced := c.revokes() && !other.revokes() && acl.Deny == first.Deny
-	uncovers := c.revokes() && acl.Deny && other.revokes() && !first.Deny
-	lacksDenial := !c.revokes() && !acl.Deny && !other.revokes() && first.Deny
-	return (isReplaced || uncovers || lacksDenial) && acl.Overlaps(first)
+func (c *change) aclChange() plans.ACLChange {
+	return plans.ACLChange{ACL: c.acl(), Revokes: c.revokes()}
 }
 
 func (c *change) revokes() bool { return c.Field == plans.FieldACL && !c.target.isDeclared() }

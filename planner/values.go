@@ -1,14 +1,12 @@
 package planner
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"ballast/config"
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
@@ -111,7 +109,7 @@ func checkRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r
 		fail := func(summary, detail string) {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name), summary, detail)
 		}
-		switch before, after := numberOf(v.Before), numberOf(v.After); {
+		switch before, after := v.NumberBefore(), v.NumberAfter(); {
 		case v.Name == state.MinISRConfig && v.After == nil:
 			fail("The cluster's min.insync.replicas cannot be reset",
 				fmt.Sprintf("Kafka refuses that with eligible leader replicas, and the value below it is unknown. Declare it in %s: %q = %d",
@@ -126,9 +124,6 @@ func checkRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r
 			refusal+"\nChange the block accordingly.")
 	}
 }
-
-// numberOf returns a value as a whole number, or 0 if it is not set or is no such number.
-func numberOf(value *string) int { return topicconfig.IntValue(*cmp.Or(value, new(""))) }
 
 // checkOverridesFirst refuses a loss in topics that declare their own value, but do not have it yet. The consent
 // of the block is for the topics that are meant to inherit.
@@ -208,13 +203,13 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 	for i := range p.Values {
 		c := &p.Values[i]
 		v := c.InheritedAs(state.MinISRConfig)
-		if v == nil || numberOf(v.After) <= numberOf(v.Before) || after.NotOffered.Replicas {
+		if v == nil || v.NumberAfter() <= v.NumberBefore() || after.NotOffered.Replicas {
 			continue
 		}
 		var short []string
 		for j := range after.Topics {
 			t := &after.Topics[j]
-			hasFewer := slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.Target()) < numberOf(v.After) })
+			hasFewer := slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.Target()) < v.NumberAfter() })
 			if hasFewer && t.Config[state.MinISRConfig].Source != state.SourceTopic {
 				short = append(short, t.Name)
 			}

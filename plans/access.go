@@ -69,6 +69,29 @@ func checkAccess(changes []AccessChange) error {
 	return nil
 }
 
+// ACLChange is the grant or the revocation of one ACL.
+type ACLChange struct {
+	ACL     state.ACL
+	Revokes bool
+}
+
+// Needs reports whether c must not be applied until first has succeeded. In the other order, a
+// client would for a while have a right, or lack one, against both the old and the new configuration.
+//
+// The steps of a plan are always in such an order. Call Needs before leaving a change out of a plan.
+func (c ACLChange) Needs(first ACLChange) bool {
+	var needs bool
+	switch {
+	case c.Revokes && !first.Revokes:
+		needs = c.ACL.Deny == first.ACL.Deny // An ACL stays until the one that replaces it exists.
+	case c.Revokes && first.Revokes:
+		needs = c.ACL.Deny && !first.ACL.Deny // A DENY stays until the ALLOW that it limits is revoked.
+	case !c.Revokes && !first.Revokes:
+		needs = !c.ACL.Deny && first.ACL.Deny // A new ALLOW waits for the DENY that limits it.
+	}
+	return needs && c.ACL.Overlaps(first.ACL)
+}
+
 // SplitDenials returns the ALLOW rules and the DENY rules of a list.
 func SplitDenials(acls []state.ACL) (allowed, denied []state.ACL) {
 	for _, acl := range acls {

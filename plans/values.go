@@ -10,6 +10,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -33,6 +34,19 @@ type ValueEdit struct {
 	StepConfig
 	Topics []string        `json:"topics,omitempty"` // that inherit it, sorted
 	Losses []InheritedLoss `json:"losses,omitempty"`
+}
+
+// NumberBefore returns the old value as an integer, or 0 if it is not set or is not an integer.
+func (v ValueEdit) NumberBefore() int { return intValue(v.Before) }
+
+// NumberAfter returns the new value as an integer, or 0 if it is not set or is not an integer.
+func (v ValueEdit) NumberAfter() int { return intValue(v.After) }
+
+func intValue(value *string) int {
+	if value == nil {
+		return 0
+	}
+	return topicconfig.IntValue(*value)
 }
 
 // The codes of errors about a change that the plan still lists. They hide no difference.

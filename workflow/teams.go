@@ -158,9 +158,12 @@ func (s *separation) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 		if !slices.Contains(s.teams, a.Team) {
 			continue
 		}
-		comesFirst := map[bool][]state.ACL{false: a.Missing(), true: a.Surplus()} // by whether a DENY is revoked
+		leftOut := slices.Concat(
+			lists.Map(a.Missing(), func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl} }),
+			lists.Map(a.Surplus(), func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl, Revokes: true} }),
+		)
 		for _, revoked := range revocations {
-			if slices.ContainsFunc(comesFirst[revoked.Deny], revoked.Overlaps) {
+			if slices.ContainsFunc(leftOut, plans.ACLChange{ACL: revoked, Revokes: true}.Needs) {
 				errs = append(errs, diag.FromError(diag.Fail(
 					fmt.Sprintf("Cannot revoke %s from %q while team %q has errors", revoked, revoked.Principal, a.Team),
 					"The team's ACLs must change first. Correct its errors, or select other changes with -target."), "revocation_waits"))

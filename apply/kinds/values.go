@@ -13,7 +13,6 @@ import (
 	"ballast/apply/health"
 	"ballast/apply/session"
 	"ballast/apply/step"
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
@@ -182,7 +181,7 @@ func (k *SetValues) Gate(t *step.Task) *event.Blocker {
 	if v == nil {
 		return nil
 	}
-	return k.health.DefaultMinISRGate(topicconfig.IntValue(*cmp.Or(v.After, new(""))))
+	return k.health.DefaultMinISRGate(v.NumberAfter())
 }
 
 func (k *SetValues) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
