@@ -350,6 +350,27 @@ func TestLabelsOnOneKafkaClusterMustAgree(t *testing.T) {
 	}
 }
 
+func TestWhatTheErrorsOfANeighborHideIsNotChanged(t *testing.T) {
+	const deletion = "absent_topic \"shop.a\" { clusters = [\"dev\"] }\n"
+	inTest := func(head, line string) string { return head + " {\n clusters = [\"test\"]\n " + line + "\n}\n" }
+	for _, c := range []struct{ top, team, want string }{
+		{team: deletion + inTest(`topic "shop.a"`, "partitions = 0"), want: "[topic.shop.a]"},
+		{team: deletion + inTest(`topic "a"`, "name = []"), want: "[team.shop]"},
+		{team: inTest(`principal "User:app"`, `reads = ["shop. a"]`), want: "[team.shop.principal.User:app]"},
+		{top: inTest(`topic "a"`, "name = []"), want: "[]"},
+		{team: inTest(`topic "shop.b"`, "partitions = 0")},
+		{top: "variable \"host\" {}\ncluster \"qa\" {\n cluster_id = \"lab\"\n bootstrap = [var.host]\n}"},
+	} {
+		top := strings.Replace(sharedKafka, `prod = "other"`, `prod = "other", qa = "lab"`, 1)
+		l := Load(write(t, "clusters.hcl", top, "main.hcl", c.top, "teams/shop/main.hcl", c.team), Options{Cluster: "dev"})
+		errs := lists.Map(l.Diagnostics, func(d diag.Diagnostic) string { return "[" + d.Address + "]" })
+		managesAccess := slices.ContainsFunc(l.Desired.Access(nil), func(a *Access) bool { return !a.Broken })
+		if strings.Join(errs, " ") != c.want || len(l.Desired.Absent) > 0 || managesAccess {
+			t.Errorf("%s%s\ndeletes %v, with\n%s", c.top, c.team, l.Desired.Absent, printed(t, l))
+		}
+	}
+}
+
 func TestTheTopicsOfANeighborAreNotUndeclared(t *testing.T) {
 	dir := write(t, "main.hcl", sharedKafka+`
 topic "a" { name = "a-${cluster.name}" }

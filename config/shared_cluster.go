@@ -30,6 +30,11 @@ type Neighbors struct {
 	Values map[state.Entity]bool
 }
 
+// SeparateClusters returns the other labels that do not state the cluster_id of the chosen one.
+func (d *Desired) SeparateClusters() []string {
+	return lists.Filter(d.Clusters, func(label string) bool { return d.IsOtherCluster(label) && !slices.Contains(d.Neighbors.Labels, label) })
+}
+
 // readClusterIDs returns the cluster_id of each cluster block, keyed by label. An id that depends on the
 // environment is returned as "", because a review and all jobs must agree on who the neighbors are.
 func (l *loader) readClusterIDs() map[string]string {
@@ -80,9 +85,11 @@ func (l *loader) readNeighbors(d *Desired) {
 	}
 	own := *d // The comparisons mark parts of d as Broken, so they read this copy.
 	for _, label := range labels {
-		other := l.loadOther(label, nil).Desired
+		loaded := l.loadOther(label, nil)
+		l.adoptErrors(d, label, loaded)
+		other := loaded.Desired
 		if other == nil {
-			continue // The commands for that cluster report its errors.
+			continue
 		}
 		for _, name := range slices.Concat(other.Broken, lists.Map(other.Topics, func(t Topic) string { return t.Name })) {
 			d.Neighbors.Topics[name] = true
@@ -92,6 +99,64 @@ func (l *loader) readNeighbors(d *Desired) {
 		l.comparePrincipals(d, &own, other)
 		l.compareValues(d, other)
 		l.compareAbsentPrincipals(d, other)
+	}
+}
+
+// adoptErrors makes the errors that a neighbor has count for d, too. They hide what the neighbor declares, so
+// d could otherwise delete the neighbor's topics and revoke its ACLs unnoticed.
+func (l *loader) adoptErrors(d *Desired, label string, neighbor *Loaded) {
+	errs := lists.Filter(neighbor.Diagnostics, func(e diag.Diagnostic) bool { return e.Severity == diag.SeverityError })
+	if len(errs) == 0 {
+		return
+	}
+	// An error in the neighbor's connection hides nothing. A job usually lacks the variables for it.
+	ofConnection := lists.Set(lists.Map(l.loadOther(label, []string{"cluster"}).Diagnostics, diag.Diagnostic.Key))
+	addresses := map[string]bool{}
+	for _, e := range errs {
+		isOnlyTheirs := e.Topic != "" && e.Address == "topic."+e.Topic && !d.Mentions(e.Topic)
+		if !ofConnection[e.Key()] && !isOnlyTheirs {
+			e.Clusters, addresses[e.Address] = []string{label}, true
+			l.Set.Add(e)
+		}
+	}
+	other := neighbor.Desired
+	if other == nil {
+		return
+	}
+	var teams []string
+	for _, team := range d.Teams {
+		if !team.Broken && addresses[team.Address()] && other.IsBrokenTeam(team.Name) {
+			teams = append(teams, team.Name)
+		}
+	}
+	*d = *d.WithoutTeams(teams)
+	d.breakTopics(lists.Set(lists.Filter(other.Broken, d.Mentions)))
+	for _, p := range other.Principals {
+		if p.Broken {
+			d.breakPrincipal(Grantee{Principal: p.Name, Team: p.Folder}, p.Source)
+		}
+	}
+}
+
+// breakTopics moves some declared or absent topics to d.Broken.
+func (d *Desired) breakTopics(names map[string]bool) {
+	d.Topics = lists.Filter(d.Topics, func(t Topic) bool { return !names[t.Name] })
+	d.Absent = lists.Filter(d.Absent, func(t AbsentTopic) bool { return !names[t.Name] })
+	d.Broken = lists.SortedUnique(slices.Concat(d.Broken, slices.Collect(maps.Keys(names))))
+}
+
+// breakPrincipal marks the blocks of a grantee as Broken, and adds such a block if it has none. Other grantees
+// of the principal go on, so that a team cannot stop the principal's block at the top.
+func (d *Desired) breakPrincipal(g Grantee, at diag.Source) {
+	d.Principals = slices.Clone(d.Principals)
+	hasBlock := false
+	for i, p := range d.Principals {
+		if p.Name == g.Principal && p.Folder == g.Team {
+			d.Principals[i].Broken, hasBlock = true, true
+		}
+	}
+	if !hasBlock {
+		d.Principals = append(d.Principals, Principal{Name: g.Principal, Folder: g.Team, Broken: true, Source: at})
 	}
 }
 
@@ -112,13 +177,10 @@ func (l *loader) compareTopics(d, own, other *Desired) {
 	for name, ours := range own.topicTexts() {
 		if declared, exists := theirs[name]; exists && declared.text != ours.text {
 			differing[name] = true
-			d.Broken = append(d.Broken, name)
 			l.Set.Add(differentlyDeclared("topic "+phrase.Quote(name), own, other, ours.at.Range()).About(name))
 		}
 	}
-	d.Topics = lists.Filter(d.Topics, func(t Topic) bool { return !differing[t.Name] })
-	d.Absent = lists.Filter(d.Absent, func(t AbsentTopic) bool { return !differing[t.Name] })
-	d.Broken = lists.SortedUnique(d.Broken)
+	d.breakTopics(differing)
 }
 
 // declaredText is a declaration in a form that can be compared.
@@ -157,18 +219,7 @@ func (l *loader) comparePrincipals(d, own, other *Desired) {
 		if a == nil || a.Broken || ours.Broken || slices.Equal(a.Declared, ours.Declared) {
 			continue
 		}
-		// Only the blocks of this grantee become Broken, so that a team cannot stop the principal's block in
-		// the top folder.
-		d.Principals = slices.Clone(d.Principals)
-		hasBlock := false
-		for i, p := range d.Principals {
-			if p.Name == ours.Principal && p.Folder == ours.Team {
-				d.Principals[i].Broken, hasBlock = true, true
-			}
-		}
-		if !hasBlock {
-			d.Principals = append(d.Principals, Principal{Name: ours.Principal, Folder: ours.Team, Broken: true, Source: ours.Block.Source})
-		}
+		d.breakPrincipal(ours.Grantee, ours.Block.Source)
 		conflict := differentlyDeclared("principal "+phrase.Quote(ours.Principal), own, other, ours.Block.Source.Range())
 		conflict.Address = ours.Address()
 		l.Set.Add(conflict)

@@ -141,20 +141,16 @@ func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cur
 	return "", c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 }
 
-// checkNeighbors refuses a merge if another label of the configuration is on the connected Kafka cluster, and
-// the two do not state its id. Nothing would keep them from undoing each other's changes.
+// checkNeighbors refuses a merge if the journal shows that another label of the configuration, which states no
+// cluster_id, has merged into the connected Kafka cluster. Nothing would keep the two labels from undoing each
+// other's changes. Dial checks the labels that state an id.
 func (m *Merge) checkNeighbors(cursors map[string]journal.Cursor) error {
-	d, id := m.ws.Loaded.Desired, m.ws.Client.ClusterID()
-	for _, label := range d.Clusters {
-		if !d.IsOtherCluster(label) || slices.Contains(d.Neighbors.Labels, label) {
-			continue
-		}
+	d := m.ws.Loaded.Desired
+	for _, label := range d.SeparateClusters() {
 		_, c := cursorOf(cursors, label, "")
 		hasMergedHere := c.Dir != "" && (c.Dir == m.history.Dir || c.Dir == m.cursor.Dir)
-		if stated := d.ClusterIDs[label]; (stated != "" && stated == id) || (stated == "" && hasMergedHere) {
-			return diag.FailAt(d.Cluster.Source, "shared_cluster", fmt.Sprintf("Clusters %q and %q are one Kafka cluster", d.Cluster.Name, label),
-				"Nothing was written. If they should share it, add to both cluster blocks: cluster_id = %q\n"+
-					"Otherwise correct the addresses, and give each block its own cluster_id.", id)
+		if hasMergedHere && d.ClusterIDs[label] == "" {
+			return sharedClusterError(d, label, m.ws.Client.ClusterID())
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -25,7 +26,21 @@ func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 	if err != nil {
 		return nil, connectError(ctx, f, d, o.Bootstrap, err)
 	}
+	for _, label := range d.SeparateClusters() {
+		if id := d.ClusterIDs[label]; id != "" && id == client.ClusterID() {
+			client.Close()
+			return nil, sharedClusterError(d, label, id)
+		}
+	}
 	return client, nil
+}
+
+// sharedClusterError is the error for a connection that has reached the Kafka cluster of another label,
+// although the two cluster blocks do not state the same id. Most often an address is wrong.
+func sharedClusterError(d *config.Desired, label, id string) error {
+	return diag.FailAt(d.Cluster.Source, "shared_cluster", fmt.Sprintf("Clusters %q and %q are one Kafka cluster", d.Cluster.Name, label),
+		"Nothing was written. Check -cluster and the addresses, and give each cluster block its own cluster_id.\n"+
+			"If they really share one Kafka cluster, add to both blocks: cluster_id = %q", id)
 }
 
 // CodeUnreachable is the code of the failure if no bootstrap address answers.

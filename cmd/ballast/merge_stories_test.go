@@ -211,6 +211,8 @@ func TestLabelsThatShareAKafkaClusterMustSaySo(t *testing.T) {
 	b.declareLabels(map[string]string{"test": id}, "lab", "test")
 	b.commit("")
 	b.job(exitError, refusal, "-cluster", "lab")
+	b.ballast(exitError, refusal, "apply", "-auto-approve", "-cluster", "lab")
+	b.ballast(exitError, refusal, "check", "-cluster", "lab")
 	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
 
 	b.declareLabels(map[string]string{"lab": id, "test": id}, "lab", "test")
@@ -242,6 +244,8 @@ func TestLabelsThatShareAKafkaClusterDoNotUndoEachOther(t *testing.T) {
 	mergeBoth(exitDone, "", reader("null"), 1)
 	mergeBoth(exitDone, "", reader(`["lab"]`), 1)
 	mergeBoth(exitDone, "", reader(`["test"]`), 1)
+	mergeBoth(exitDone, "", reader("null"), 1)
+	mergeBoth(exitPartWay, "Invalid name", strings.Replace(reader(`["test"]`), `"a"`, `"a", "b c"`, 1), 1)
 	mergeBoth(exitDone, "", "", 0)
 
 	mergeBoth(exitPartWay, `declare topic "a" differently`, topicWith("a", `on "test" { `+segmentOf("1h")+" }"), 0)
