@@ -94,7 +94,7 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 		return
 	}
 	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves. "+
-		"`ballast apply` corrects declared topics", phrase.List("%s", partitions))
+		"`"+phrase.ApplyCommand+"` corrects declared topics", phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 

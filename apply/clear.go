@@ -84,7 +84,7 @@ func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.
 		}
 	}
 	if kept > 0 {
-		s.Warn("Kept %s of an unfinished apply. To restore the values from before, run `ballast apply -resume` or `ballast cancel`",
+		s.Warn("Kept %s of an unfinished apply. To restore the values from before, run `"+phrase.ResumeCommand+"` or `"+phrase.CancelCommand+"`",
 			phrase.Count(kept, "throttle"))
 	}
 	return chosen, nil
@@ -132,7 +132,7 @@ func checkUnused(throttles []status.Throttle, v *session.View) error {
 	}
 	return session.RefuseIfAny(uses, "throttle_in_use",
 		"Moves in progress need these throttles. Without them, they would copy at full speed",
-		"Wait for the moves (`ballast status` shows them), or cancel them: ballast cancel -all")
+		"Wait for the moves (`"+phrase.StatusCommand+"` shows them), or cancel them: "+phrase.CancelAllCommand)
 }
 
 // removeThrottles removes throttles, unless they have changed since they were chosen. It
@@ -161,7 +161,7 @@ func removeThrottles(s *session.Session, temp *settings.Settings, chosen []statu
 	}
 	temp.ReportRestored(removed)
 	if left := len(chosen) - len(removed); left > 0 {
-		return settings.KeysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: ballast status -full",
+		return settings.KeysOf(removed), fmt.Errorf("%s could not be removed. To see what is left: "+phrase.FullStatusCommand,
 			phrase.Count(left, "throttle"))
 	}
 	return settings.KeysOf(removed), temp.Forget(settings.KeysOf(removed))

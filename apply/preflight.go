@@ -29,7 +29,7 @@ type preflight struct {
 	kinds   []step.Kind
 }
 
-const planAgain = "Plan again, review the new plan, and apply it: ballast plan"
+const planAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
 
 func (p preflight) check() error {
 	for _, check := range []func() error{
@@ -73,7 +73,7 @@ func (p preflight) sameCluster() error {
 	}
 	return &Refusal{
 		Code: "other_cluster",
-		Next: "Check the bootstrap addresses, or plan again: ballast plan",
+		Next: "Check the bootstrap addresses, or plan again: " + phrase.PlanCommand,
 		Summary: fmt.Sprintf("This plan is for another cluster: it is for %s, but the brokers belong to %s",
 			p.job.Plan.Cluster.ID, p.session.View.ClusterID),
 	}
@@ -150,7 +150,7 @@ func (p preflight) noContradictingMoves() error {
 		}
 	}
 	return session.RefuseIfAny(items, "moves_in_flight", "Moves of an earlier run are in progress to other brokers than in this plan",
-		"Finish them with `ballast apply -resume`, or cancel them with `ballast cancel`. Then plan again.")
+		"Finish them with `"+phrase.ResumeCommand+"`, or cancel them with `"+phrase.CancelCommand+"`. Then plan again.")
 }
 
 // notStale refuses a plan whose assumptions no longer hold. A min ISR that ballast holds is not
@@ -301,7 +301,7 @@ func (p preflight) warnOfLeftovers() {
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // such a cluster can throttle its own moves
 		return
 	}
-	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: ballast throttle clear",
+	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: "+phrase.ClearThrottlesCommand,
 		english.Plural(len(throttles), "throttle is", "throttles are"), phrase.Fold(throttles, 2, temporary.Key.String))
 	low, inherited := temporary.LowMinISRs(live)
 	for _, t := range low {

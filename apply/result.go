@@ -42,7 +42,7 @@ func conclude(l *loop, stop error) Result {
 	res.listUnfinished(l, stop != nil)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
-		l.session.Warn("%s of an earlier run still in progress, with temporary settings. See `ballast status`",
+		l.session.Warn("%s of an earlier run still in progress, with temporary settings. See `"+phrase.StatusCommand+"`",
 			phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move"))
 		res.InFlight = nil
 		res.LogDirMoves = nil

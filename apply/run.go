@@ -72,7 +72,7 @@ func resume(s *session.Session, o *Options) (err error) {
 			Code:    "nothing_to_resume",
 			Summary: "Nothing to resume: this journal has no apply",
 			Items:   where,
-			Next:    "If it ran elsewhere, resume it there. To see what is in progress: ballast status",
+			Next:    "If it ran elsewhere, resume it there. To see what is in progress: " + phrase.StatusCommand,
 		}
 	}
 	if !s.Recorded.Unfinished() {
@@ -80,14 +80,14 @@ func resume(s *session.Session, o *Options) (err error) {
 			Code:    "nothing_to_resume",
 			Summary: "Nothing to resume: the last apply has finished or was cancelled",
 			Items:   where,
-			Next:    "To see what is left: ballast plan",
+			Next:    "To see what is left: " + phrase.PlanCommand,
 		}
 	}
 	if o.Plan, err = begin.DecodePlan(s.Journal.Name()); err != nil {
 		return &Refusal{
 			Code:    "journal_plan",
 			Summary: err.Error(),
-			Next:    "To cancel the moves in progress: ballast cancel\nTo plan again: ballast apply",
+			Next:    "To cancel the moves in progress: " + phrase.CancelCommand + "\nTo plan again: " + phrase.ApplyCommand,
 		}
 	}
 	if o.Settings != nil {

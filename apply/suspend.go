@@ -7,6 +7,7 @@ import (
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -87,6 +88,6 @@ func recordEnd(s *session.Session) error {
 	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	s.Warn("An earlier apply is not finished. To continue it: ballast apply -resume")
+	s.Warn("An earlier apply is not finished. To continue it: " + phrase.ResumeCommand)
 	return nil
 }

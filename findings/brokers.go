@@ -217,7 +217,7 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 				Kind:    Risky,
 				Address: plans.BrokerAddress(b.ID),
 				Summary: fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
-				Detail: "`ballast elect` does not change that. " +
+				Detail: "`" + phrase.ElectCommand + "` does not change that. " +
 					"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.",
 				subject: fmt.Sprint(b.ID),
 			})

@@ -48,7 +48,7 @@ var healthRules = []struct {
 		},
 	}, {
 		code: NotPreferred, kind: Degraded, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
-		advice: ". To elect those that are in sync, run `ballast elect`.",
+		advice: ". To elect those that are in sync, run `" + phrase.ElectCommand + "`.",
 		holds:  func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
 	},
 }

@@ -53,7 +53,7 @@ func (r *reviewer) checkSites() {
 	if !regroups(before, after) {
 		if added := lists.Filter(racks, func(rack string) bool { return before.Of(rack) == "" }); len(added) > 0 {
 			r.warn("", "racks_added", "The merge moves no replicas to "+phrase.NounAndList("rack", "%q", added),
-				"Later changes can use new racks. To spread existing topics there, run `ballast apply` once their brokers have joined.")
+				"Later changes can use new racks. To spread existing topics there, run `"+phrase.ApplyCommand+"` once their brokers have joined.")
 		}
 		return
 	}

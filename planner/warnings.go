@@ -163,7 +163,7 @@ func warnExistingThrottles(c *clusterModel, _ []*topicModel, p *plans.Plan, r *d
 			phrase.List("%s", found)+". Apply replaces them while it copies. "+
 				"Afterwards it removes those that an earlier apply has left, and restores the others. "+
 				"With throttle = \"none\" they stay, and the estimate counts with them. "+
-				"`ballast throttle clear` removes what is left over.")
+				"`"+phrase.ClearThrottlesCommand+"` removes what is left over.")
 	}
 }
 

@@ -296,7 +296,8 @@ func (ws *Workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 	case o.Update || (len(r.Files) > 0 && !onlyConnects):
 		return nil
 	case len(snap.Topics) == 0:
-		return diag.Fail("The cluster has no topics yet", "To create some, declare them and run `ballast apply`. `ballast init` shows how.")
+		return diag.Fail("The cluster has no topics yet",
+			"To create some, declare them and run `"+phrase.ApplyCommand+"`. `ballast init` shows how.")
 	}
 	return diag.Fail("No topics to import", "All topics are declared already, managed by Kafka or applications, or not selected.\n"+
 		"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")

@@ -9,6 +9,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/merge"
 	"ballast/merge/git"
 	"ballast/planner"
@@ -119,7 +120,7 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 // planWithoutCluster returns a plan that only lists the keys.
 func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 	r.warn("no_snapshot", "This cluster has no snapshot yet",
-		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: ballast plan")
+		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: "+phrase.PlanCommand)
 	if err := r.readBase(ctx, nil); err != nil {
 		return Planned{}, err
 	}

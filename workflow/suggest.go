@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -44,10 +43,11 @@ func (ws *Workspace) inheritedFlags(command string) (words []string) {
 		}
 	}
 	inherit("cluster", o.Config.Cluster)
+	beforeSource := len(words)
 	// After a rehearsal, apply rehearses again, and plan reads its snapshot.
 	inherit("sandbox", o.Sandbox)
 	inherit("snapshot", cmp.Or(o.Snapshot, o.Sandbox))
-	if isLive := len(words) == 0; isLive {
+	if isLive := len(words) == beforeSource; isLive {
 		inherit("bootstrap", strings.Join(o.Connect.Bootstrap, ","))
 		inherit("command-config", o.Connect.CommandConfig)
 		inherit("local-journal", o.LocalJournal)
@@ -72,19 +72,12 @@ func targetFlags(addresses []string) (words []string) {
 	return words
 }
 
-// bareCommand matches a command without a directory, at the end of a line or before a backtick.
-var bareCommand = regexp.MustCompile(
-	"(?m)ballast (apply|cancel|drift|elect|plan|status|throttle)((?: clear| -target (?:balance|broker\\.[0-9]+)| -[a-z]+)*)(`|$)")
-
-// CompleteCommands adds the inherited flags and the directory to the commands in advice. Other
-// packages write such advice, but know nothing of the command line. Until a configuration is
-// loaded, the advice stays as it is.
-func (ws *Workspace) CompleteCommands(advice string) string {
+// CompleteCommand is Suggest for a command that another package suggests, such as phrase.ResumeCommand.
+// No word of the command can contain a space. Until a configuration is loaded, the command stays as it is.
+func (ws *Workspace) CompleteCommand(command string) string {
 	if ws.Loaded == nil {
-		return advice
+		return command
 	}
-	return bareCommand.ReplaceAllStringFunc(advice, func(command string) string {
-		parts := bareCommand.FindStringSubmatch(command)
-		return ws.Suggest(parts[1], strings.Fields(parts[2])...) + parts[3]
-	})
+	words := strings.Fields(command)
+	return ws.Suggest(words[1], words[2:]...)
 }

@@ -5,6 +5,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/step"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -69,6 +70,6 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 
 // ForeignMove returns the blocker for a partition that another tool is moving.
 func ForeignMove(tp state.TopicPartition, p *state.Partition) *event.Blocker {
-	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: ballast cancel -all",
+	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelAllCommand,
 		"another tool is moving it to %v", p.Target())
 }

@@ -11,6 +11,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 )
 
 // Log holds the text of a journal: a checkpoint and the records after it. It also has a lock
@@ -298,6 +299,6 @@ func (e *DamagedError) Error() string {
 		line = "record"
 		remove = fmt.Sprintf("delete the topic %q with kafka-topics", e.Topic)
 	}
-	return fmt.Sprintf("%s, %s %d: %s. Nothing was written. Wait until `ballast status` shows no moves. "+
-		"Then %s and plan again. `ballast status -full` lists leftover throttles", e.Name, line, e.Line, e.Why, remove)
+	return fmt.Sprintf("%s, %s %d: %s. Nothing was written. Wait until `"+phrase.StatusCommand+"` shows no moves. "+
+		"Then %s and plan again. `"+phrase.FullStatusCommand+"` lists leftover throttles", e.Name, line, e.Line, e.Why, remove)
 }

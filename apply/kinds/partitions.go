@@ -76,7 +76,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 		if _, ours := k.session.Recorded.Moves[tp]; !ours {
 			return health.ForeignMove(tp, p)
 		}
-		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: ballast cancel",
+		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: "+phrase.CancelCommand,
 			"it is moving to %v, and new partitions have to wait for that", p.Target())
 	}
 	has := len(topic.Partitions[0].Replicas)

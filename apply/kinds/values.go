@@ -14,6 +14,7 @@ import (
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -89,7 +90,7 @@ func (k *SetValues) Precondition() error {
 	if err != nil {
 		return err
 	}
-	const planAgain = "Plan again, review the new plan, and apply it: ballast plan"
+	const planAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
 	var unknown, losses []string
 	for i := range k.job.Plan.Values {
 		c := &k.job.Plan.Values[i]

@@ -102,7 +102,7 @@ func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.Top
 func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
 	why := fmt.Sprintf("broker %d does not confirm the cancel. Check that it runs", m.Broker)
 	if errors.Is(err, kerr.InvalidReplicaAssignment) {
-		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: ballast cancel",
+		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: "+phrase.CancelCommand,
 			m.From, state.CordonConfig, m.Broker)
 	} else if err != nil {
 		why = fmt.Sprintf("broker %d refuses the cancel: %v", m.Broker, err)

@@ -14,6 +14,7 @@ import (
 	"ballast/apply/step"
 	"ballast/apply/throttle"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -121,7 +122,7 @@ func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.Br
 			Brokers: []state.BrokerID{id},
 			Message: fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, because its write delay stays high: %d ms now, and %d ms "+
 				"before the copies. Check its load, network and disks. To copy faster anyway, stop the run, "+
-				"raise max_write_delay (now %s), and run `ballast apply -resume`",
+				"raise max_write_delay (now %s), and run `"+phrase.ResumeCommand+"`",
 				id, lowestRateFor.Minutes(), readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds(), p.job.Limits.MaxWriteDelay.Duration()),
 		})
 	}

@@ -184,7 +184,7 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	for _, r := range lists.Filter(copies, func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
 			g.warned[g.disks.Claims[r].Dir] = true
-			g.session.Warn("Another tool is moving %s, and %s. Free space, or stop apply and run: ballast cancel -all", r.TopicPartition, why)
+			g.session.Warn("Another tool is moving %s, and %s. Free space, or stop apply and run: "+phrase.CancelAllCommand, r.TopicPartition, why)
 		}
 	}
 	return reasons, nil

@@ -13,6 +13,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -117,7 +118,8 @@ func (s *Session) lockRefusal(held *journal.LockedError) error {
 		Code:    "locked",
 		Summary: "Another run holds the lock of this cluster's journal",
 		Items:   []string{held.Holder.String(), "journal: " + s.Journal.Name()},
-		Next:    wait + ", or interrupt that run and continue with `ballast apply -resume`. `ballast status` shows its moves.",
+		Next: wait + ", or interrupt that run and continue with `" + phrase.ResumeCommand + "`. " +
+			"`" + phrase.StatusCommand + "` shows its moves.",
 	}
 }
 

@@ -74,7 +74,7 @@ func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapsh
 		return 0, err
 	case len(electable) == 0:
 		return 0, fail("No preferred leader can be elected now",
-			"Nothing was written. Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again.")
+			"Nothing was written. Start the brokers that are down, wait until their replicas are in sync, and run `"+phrase.ElectCommand+"` again.")
 	case c.Bool("auto-approve"):
 		return len(electable), nil
 	}

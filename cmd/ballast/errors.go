@@ -9,6 +9,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/internal/phrase"
 	"ballast/workflow"
 )
 
@@ -46,8 +47,8 @@ func printError(app *cli.App, err error) int {
 		loaded = ws.Loaded
 	}
 	d := diag.FromError(err, "")
-	d.Summary = completeCommands(app, d.Summary)
-	d.Detail = completeCommands(app, d.Detail)
+	d.Summary = phrase.CompleteCommands(d.Summary, commandCompleter(app))
+	d.Detail = phrase.CompleteCommands(d.Detail, commandCompleter(app))
 	// Lines are not wrapped: they can have commands to copy.
 	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError

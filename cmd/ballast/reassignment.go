@@ -10,6 +10,7 @@ import (
 	"ballast/config"
 	"ballast/config/hclfile"
 	"ballast/internal/files"
+	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -45,7 +46,7 @@ func runReassignment(c *cli.Context) error {
 	}
 	if len(p.LogDirMoves) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: log_dirs has only the targets of copies between brokers. "+
-			"The plan's moves between log dirs are left out: use `ballast apply` for them.")
+			"The plan's moves between log dirs are left out: use `"+phrase.ApplyCommand+"` for them.")
 	}
 	return plans.ReassignmentOf(p).Encode(c.App.Writer)
 }

@@ -20,11 +20,11 @@ func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.
 
 func streamOptions(c *cli.Context, stream io.Writer) layout.Options {
 	return layout.Options{
-		Width:            terminalWidth(stream),
-		Color:            usesColor(stream),
-		Full:             c.Bool("full"),
-		Quiet:            c.Bool("quiet"),
-		CompleteCommands: func(advice string) string { return completeCommands(c.App, advice) },
+		Width:           terminalWidth(stream),
+		Color:           usesColor(stream),
+		Full:            c.Bool("full"),
+		Quiet:           c.Bool("quiet"),
+		CompleteCommand: commandCompleter(c.App),
 	}
 }
 

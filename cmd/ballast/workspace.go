@@ -74,12 +74,14 @@ func openWorkspace(c *cli.Context, dir string, kinds ...string) (*workflow.Works
 	return ws, nil
 }
 
-// completeCommands adds this run's flags and directory to the commands in advice.
-func completeCommands(app *cli.App, advice string) string {
-	if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok {
-		return ws.CompleteCommands(advice)
+// commandCompleter returns the function that adds this run's flags and directory to a suggested command.
+func commandCompleter(app *cli.App) func(command string) string {
+	return func(command string) string {
+		if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok {
+			return ws.CompleteCommand(command)
+		}
+		return command
 	}
-	return advice
 }
 
 // view is the workflow.View on standard error.

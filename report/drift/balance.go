@@ -27,7 +27,7 @@ func imbalance(p *plans.Plan) []Item {
 			does = "move leaders"
 		}
 	}
-	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `ballast apply -target balance` would " + does}}
+	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `" + phrase.BalanceCommand + "` would " + does}}
 }
 
 func movesLeadersForBalance(c plans.Change) bool {

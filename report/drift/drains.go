@@ -50,7 +50,8 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		}
 		detail := fmt.Sprintf("broker %d %s: %s%s of %s must still change", b.ID, problem,
 			phrase.Count(w.partitions, "partition"), size, phrase.Count(len(w.topics), "topic"))
-		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, Detail: detail, Fix: "ballast apply -target " + string(address)})
+		fix := phrase.ApplyCommand + " -target " + string(address)
+		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, Detail: detail, Fix: fix})
 	}
 	return items
 }
@@ -59,7 +60,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		if item.Kind == Drain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
-			r.Durable[i].Fix = "ballast apply -resume"
+			r.Durable[i].Fix = phrase.ResumeCommand
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"ballast/config"
 	"ballast/findings"
+	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -116,7 +117,7 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 	}
 	for _, id := range o.Brokers {
 		if s.Broker(id) == nil && s.Loads()[id].Replicas == 0 {
-			return fmt.Errorf("the cluster has no broker %d\n`ballast status` lists the brokers", id)
+			return fmt.Errorf("the cluster has no broker %d\n`"+phrase.StatusCommand+"` lists the brokers", id)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 		}
 		t.Line("  %s%s", name, t.CompleteAdvice(item.Detail))
 		if item.Fix != "" {
-			t.Advice("    ", "To finish: "+item.Fix)
+			t.Command("    To finish: ", item.Fix)
 		}
 	}
 	t.Folded("  ", len(items)-n, "item")
@@ -63,7 +63,7 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 
 var leftoverTitles = map[drift.Kind]string{
 	drift.Cordon:    "Leftover cordons (for a whole broker, declare drain = false)",
-	drift.Throttle:  "Leftover throttles (to remove them, run `ballast throttle clear`)",
+	drift.Throttle:  "Leftover throttles (to remove them, run `" + phrase.ClearThrottlesCommand + "`)",
 	drift.LowMinISR: "Undeclared topics with a low min ISR (declare them, or delete the config with kafka-configs)",
 }
 
@@ -123,7 +123,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	if len(keys) == 0 {
 		return
 	}
-	t.Line("%s:", t.CompleteAdvice("Merged, but pending (`ballast apply -changed` continues)"))
+	t.Line("Merged, but pending (`%s` continues):", t.Complete(phrase.ApplyChangedCommand))
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
 		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))

@@ -75,7 +75,7 @@ func outsideWords(p *plans.Plan) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: ballast drift"
+	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: " + phrase.DriftCommand
 }
 
 // writeReview writes what comes before the changes of a pull request.

@@ -124,15 +124,15 @@ func writeNextCommands(t *layout.Writer, r apply.Result) {
 	switch {
 	case !r.CanResume:
 	case r.JournalLost:
-		t.Advice("", "To check the lock:   ballast status")
-		t.Advice("", "If nobody has it:    ballast apply -resume")
+		t.Command("To check the lock:   ", phrase.StatusCommand)
+		t.Command("If nobody has it:    ", phrase.ResumeCommand)
 	case r.Outdated:
-		t.Advice("", "To plan again:       ballast plan")
+		t.Command("To plan again:       ", phrase.PlanCommand)
 	default:
-		t.Advice("", "To continue:         ballast apply -resume")
+		t.Command("To continue:         ", phrase.ResumeCommand)
 	}
 	if r.CanCancel {
-		t.Advice("", "To cancel the moves: ballast cancel")
+		t.Command("To cancel the moves: ", phrase.CancelCommand)
 	}
 }
 
@@ -226,11 +226,11 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
 		if n := len(r.Throttles); n > 0 {
 			t.Wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
-				t.CompleteAdvice(", because a move continues or a broker is down. Run `ballast cancel` again afterwards."))
+				", because a move continues or a broker is down. Run `"+t.Complete(phrase.CancelCommand)+"` again afterwards.")
 		}
 		if n := len(r.Others); n > 0 {
-			t.Advice("", english.Plural(n, "move of another tool continues", "moves of other tools continue")+
-				". To cancel them, too: ballast cancel -all")
+			t.Command(english.Plural(n, "move of another tool continues", "moves of other tools continue")+
+				". To cancel them, too: ", phrase.CancelAllCommand)
 		}
 		if n := len(r.Unordered); n > 0 {
 			t.Wrapped("", english.Plural(n, "partition can have", "partitions can have")+
@@ -248,7 +248,8 @@ func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 		t.Line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
 		writeUndone(t, "Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
-			t.Wrapped("", t.CompleteAdvice("Start the brokers that are down, wait until their replicas are in sync, and run `ballast elect` again."))
+			t.Wrapped("", "Start the brokers that are down, wait until their replicas are in sync, "+
+				"and run `"+t.Complete(phrase.ElectCommand)+"` again.")
 		}
 		writeReason(t, r.Reason)
 	})
@@ -282,7 +283,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.O
 		result.WriteString(phrase.Safe(o.CompleteAdvice(failed.Error())) + "\n\n")
 	}
 	if failed == nil || r.Exit != apply.ExitRefused {
-		if err := Result(&result, r, layout.Options{Width: 120, CompleteCommands: o.CompleteCommands}); err != nil {
+		if err := Result(&result, r, layout.Options{Width: 120, CompleteCommand: o.CompleteCommand}); err != nil {
 			return err
 		}
 	}

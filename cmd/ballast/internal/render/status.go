@@ -120,11 +120,11 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
-		warn(summary, "To continue: ballast apply -resume", "To cancel its moves: ballast cancel")
+		warn(summary, "To continue: "+phrase.ResumeCommand, "To cancel its moves: "+phrase.CancelCommand)
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",
-			o.List(d.HeldMinISR), "It restores the value when the copy has ended. `ballast cancel` does so, too.")
+			o.List(d.HeldMinISR), "It restores the value when the copy has ended. `"+phrase.CancelCommand+"` does so, too.")
 	}
 	if d.JournalError != "" {
 		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)

@@ -3,7 +3,6 @@ package layout
 import (
 	"bufio"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -37,17 +36,22 @@ type Options struct {
 	// with the lines of the configuration.
 	ErrorsElsewhere bool
 
-	// CompleteCommands adds the flags and the directory that the commands in a piece of advice
-	// need, such as "To continue: ballast apply -resume". If it is nil, they get none.
-	CompleteCommands func(advice string) string
+	// CompleteCommand adds the flags and the directory of this run to a command such as
+	// "ballast apply -resume". If it is nil, commands are shown as they are.
+	CompleteCommand func(command string) string
 }
 
-// CompleteAdvice applies CompleteCommands, if it is set.
-func (o Options) CompleteAdvice(advice string) string {
-	if o.CompleteCommands == nil {
-		return advice
+// Complete returns a command in the form that the user can paste.
+func (o Options) Complete(command string) string {
+	if o.CompleteCommand == nil {
+		return command
 	}
-	return o.CompleteCommands(advice)
+	return o.CompleteCommand(command)
+}
+
+// CompleteAdvice completes the commands in a text that another package has written.
+func (o Options) CompleteAdvice(advice string) string {
+	return phrase.CompleteCommands(advice, o.Complete)
 }
 
 // LineWidth returns the columns of a line: Width or its default, and at least 40.
@@ -124,6 +128,9 @@ func (t *Writer) Advice(indent, advice string) {
 	t.Verbatim("%s%s", indent, t.CompleteAdvice(advice))
 }
 
+// Command writes a completed command after a label. The line is not wrapped, so that it can be copied.
+func (t *Writer) Command(label, command string) { t.Verbatim("%s%s", label, t.Complete(command)) }
+
 // Wrapped writes a message of any length behind an indent or a mark, and its further
 // lines below its start.
 func (t *Writer) Wrapped(mark, message string) {
@@ -163,16 +170,14 @@ func (t *Writer) Folded(indent string, n int, noun string) {
 	}
 }
 
-// suggestedCommand matches a command in backticks, or from a colon to the end of the line.
-var suggestedCommand = regexp.MustCompile("`ballast [^`\n]*`|: ballast (apply|cancel|plan|status|throttle)\\b.*")
-
 // wrap breaks escaped text at spaces into lines of at most width columns. A suggested command
 // stays on one line, so that it can be copied.
 func wrap(text string, width int) []string {
 	const keptSpace = "\x00" // escaped text has no control characters
-	text = suggestedCommand.ReplaceAllStringFunc(text, func(command string) string {
+	text = phrase.ReplaceCommands(text, func(command string) string {
 		return strings.ReplaceAll(command, " ", keptSpace)
 	})
+	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace) // A command stays with its label.
 	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
 	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
 }

@@ -1,0 +1,60 @@
+package phrase
+
+import (
+	"slices"
+	"strings"
+)
+
+// These are the commands that advice can suggest without knowing the command line. Before advice is
+// shown, CompleteCommands adds the directory and the flags of the present run to them. JSON
+// documents keep the short form.
+//
+// Advice must put a command in backticks, or after a colon at the end of a line.
+const (
+	ApplyCommand          = "ballast apply"
+	ApplyChangedCommand   = "ballast apply -changed"
+	BalanceCommand        = "ballast apply -target balance"
+	ResumeCommand         = "ballast apply -resume"
+	CancelCommand         = "ballast cancel"
+	CancelAllCommand      = "ballast cancel -all"
+	ClearThrottlesCommand = "ballast throttle clear"
+	DriftCommand          = "ballast drift"
+	ElectCommand          = "ballast elect"
+	PlanCommand           = "ballast plan"
+	StatusCommand         = "ballast status"
+	FullStatusCommand     = "ballast status -full"
+)
+
+var adviceCommands = []string{
+	ApplyCommand, ApplyChangedCommand, BalanceCommand, ResumeCommand, CancelCommand, CancelAllCommand,
+	ClearThrottlesCommand, DriftCommand, ElectCommand, PlanCommand, StatusCommand, FullStatusCommand,
+}
+
+// CompleteCommands replaces each of the constants above in advice with the result of complete. Other
+// commands stay as they are, because they are examples or already have their arguments.
+func CompleteCommands(advice string, complete func(command string) string) string {
+	return ReplaceCommands(advice, func(command string) string {
+		if slices.Contains(adviceCommands, command) {
+			return complete(command)
+		}
+		return command
+	})
+}
+
+// ReplaceCommands replaces each ballast command in advice with the result of replace. A command is in
+// backticks, or reaches from a colon to the end of its line.
+func ReplaceCommands(advice string, replace func(command string) string) string {
+	lines := strings.Split(advice, "\n")
+	for i, line := range lines {
+		parts := strings.Split(line, "`") // The parts with odd indexes are in backticks.
+		for j, part := range parts {
+			if j%2 == 1 && strings.HasPrefix(part, "ballast ") {
+				parts[j] = replace(part)
+			} else if sentence, args, found := strings.Cut(part, ": ballast "); found && j == len(parts)-1 {
+				parts[j] = sentence + ": " + replace("ballast "+args)
+			}
+		}
+		lines[i] = strings.Join(parts, "`")
+	}
+	return strings.Join(lines, "\n")
+}

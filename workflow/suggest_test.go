@@ -1,0 +1,21 @@
+package workflow
+
+import (
+	"testing"
+
+	"ballast/config"
+)
+
+func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
+	ws := &Workspace{Options: Options{
+		Dir:          "kafka",
+		Config:       config.Options{Cluster: "prod"},
+		Connect:      ConnectFlags{Bootstrap: []string{"localhost:9092"}},
+		LocalJournal: "repair",
+		HasFlag:      func(string, string) bool { return true },
+	}}
+	const want = "ballast apply -resume -cluster prod -bootstrap localhost:9092 -local-journal repair kafka"
+	if got := ws.Suggest("apply", "-resume"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
