@@ -18,15 +18,16 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// Access reads all ACLs, which needs Describe on the cluster. If that fails, the result
-// says why. The error is only that of the context.
+// Access reads all ACLs, which needs Describe on the cluster. If that fails, the result's field
+// Unreadable says why. Access returns an error only if ctx has ended.
 func (c *Client) Access(ctx context.Context) (*state.Access, error) {
 	var s state.Snapshot
 	err := c.AddAccess(ctx, &s)
 	return s.Access, err
 }
 
-// AddAccess is Access for a snapshot. If the ACLs cannot be read, it lists them as unread, too.
+// AddAccess reads all ACLs into s.Access. If they cannot be read, it also lists them in s.Unread.
+// It returns an error only if ctx has ended.
 func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 	switch acls, err := describeACLs(ctx, c.readFromAny()); {
 	case errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion):
@@ -37,7 +38,8 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		s.Unread = append(s.Unread, unread)
 	default:
 		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
-		groups, unread, _ := c.ListGroups(ctx) // the warning about a group's first ACL needs them
+		// The warning about the first ACL on a group needs to know which groups exist.
+		groups, unread, _ := c.ListGroups(ctx)
 		s.AddUnread(unread...)
 		for _, g := range groups {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
@@ -51,7 +53,8 @@ func (c *Client) ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.A
 	return describeACLs(ctx, c.readFrom(broker))
 }
 
-// describeACLs reads all ACLs, with their principals as they were granted.
+// describeACLs reads all ACLs. Some hosted clusters report an internal number instead of the
+// principal that an ACL was granted to. describeACLs then sends a second request for the names.
 func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 	acls, err := describeACLsOf(ctx, from, nil)
 	if err != nil || !slices.ContainsFunc(acls, isNumbered) {
@@ -64,16 +67,19 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 	return withNames(acls, named), nil
 }
 
-// namedUsers is the filter for which some clusters return "UserV2:sa-x1" instead of "User:1234".
-// To Kafka, it is a principal like any other.
+// namedUsers is a principal filter that makes some hosted clusters return names such as
+// "UserV2:sa-x1" instead of numbers such as "User:1234". Apache Kafka treats it as an ordinary
+// principal, so the filter does no harm there.
 const namedUsers = "UserV2:*"
 
 var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// withNames replaces numbered principals by their names. Nothing links the two but the rule, so
-// a rule keeps its numbers unless each of them has a name. acls is sorted.
+// withNames merges the two answers of a cluster that numbers its principals: acls, which is sorted
+// and has the numbers, and named, which has the names. The answers do not say which number belongs
+// to which name. So withNames compares rules, that is, ACLs without their principals. It drops the
+// numbered ACLs of a rule only if the rule has at least as many new names as numbers.
 func withNames(acls, named []state.ACL) []state.ACL {
 	rule := func(acl state.ACL) state.ACL {
 		acl.Principal = ""
@@ -84,7 +90,8 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	}
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	added := state.ACLsWithout(named, acls)
-	names := map[state.ACL]int{} // by rule: its new names, less its numbers
+	// For each rule, names holds the count of its new names minus the count of its numbers.
+	names := map[state.ACL]int{}
 	for _, acl := range added {
 		names[rule(acl)]++
 	}
@@ -96,7 +103,7 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	return state.SortedACLs(state.ACLsWithout(acls, replaced), added)
 }
 
-// describeACLsOf reads the ACLs of a principal, or of all for nil.
+// describeACLsOf reads the ACLs of one principal, or all ACLs if principal is nil.
 func describeACLsOf(ctx context.Context, from requester, principal *string) ([]state.ACL, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.Principal = principal
@@ -145,7 +152,8 @@ func sendCreateACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 		return nil, err
 	}
 	errs := map[state.ACL]error{}
-	for i := range min(len(acls), len(resp.Results)) { // results are in the order of the request
+	// The results are in the order of the request.
+	for i := range min(len(acls), len(resp.Results)) {
 		errs[acls[i]] = kafkaError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
 	}
 	return errs, nil
@@ -211,19 +219,20 @@ func encodeACL(acl state.ACL) kmsg.CreateACLsRequestCreation {
 	if acl.Deny {
 		out.PermissionType = kmsg.ACLPermissionTypeDeny
 	}
-	out.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // an error leaves UNKNOWN
+	// A name that cannot be parsed gives UNKNOWN, which checkACL refuses.
+	out.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind))
 	out.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
 	return out
 }
 
-// Principals returns the principals that our credentials usually map to (Kafka's class
-// DefaultKafkaPrincipalBuilder), the most likely first. It returns nil if they do not show a
-// name.
+// Principals returns the principals that the client's credentials usually map to (Kafka's class
+// DefaultKafkaPrincipalBuilder), the most likely first. It returns nil if the credentials contain
+// no name.
 func (c *Client) Principals(ctx context.Context) []string {
 	var names []string
 	switch s := c.opts.SASL; {
 	case s != nil && s.Mechanism == connection.OAuthBearer:
-		token, _ := s.Token(ctx) // without a token, the name is unknown
+		token, _ := s.Token(ctx) // Without a token, the name stays unknown.
 		names = []string{connection.TokenSubject(token)}
 	case s != nil:
 		names = []string{s.Username}
@@ -249,7 +258,7 @@ func subjectNames(c *x509.Certificate) []string {
 	if c == nil {
 		return nil
 	}
-	var subject pkix.RDNSequence // pkix.Name would reorder its parts
+	var subject pkix.RDNSequence // Parsing it as a pkix.Name would reorder its parts.
 	_, _ = asn1.Unmarshal(c.RawSubject, &subject)
 	return []string{subject.String(), c.Subject.CommonName}
 }

@@ -12,17 +12,18 @@ import (
 	"ballast/state"
 )
 
-// AddressError says that the addresses which the brokers advertise are of no use from this machine:
-// no broker answers at its own, or some lead to another broker.
+// AddressError says that the addresses which the brokers advertise do not work from this machine.
+// Either no broker answers at its address, or some addresses lead to the wrong broker.
 type AddressError struct {
-	Failures []state.Unread // one per broker
+	// Failures has one entry for each broker whose address does not work.
+	Failures []state.Unread
 
-	// Snapshot has what the bootstrap address has returned. It is nil if addresses lead to other
-	// brokers, since their answers are then in the wrong places.
+	// Snapshot has what could be read through the bootstrap address. It is nil if addresses lead to
+	// the wrong brokers, since it would then show one broker's data as another's.
 	Snapshot *state.Snapshot
 }
 
-// Error returns a summary, a line for each of the first brokers, and what to try.
+// Error returns a summary, one line for each of the first six brokers, and advice.
 func (e *AddressError) Error() string {
 	const shownBrokers = 6
 	summary := "no broker answers at its advertised address"
@@ -33,7 +34,8 @@ func (e *AddressError) Error() string {
 	return summary + ":\n" + phrase.Lines(reasons, shownBrokers) + "\n" + e.Failures[0].Cause.Advice()
 }
 
-// checkAddresses returns an *AddressError if a snapshot shows that the advertised addresses are of no use.
+// checkAddresses returns an *AddressError if the failed reads in a snapshot show that the
+// advertised addresses do not work.
 func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	live := lists.Filter(s.Brokers, func(b state.Broker) bool { return b.Alive })
 	failures := make([]state.Unread, len(live))
@@ -53,8 +55,9 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	return nil
 }
 
-// checkIdentity returns an error if another broker answers at the address of b. A broker returns
-// only its own configs, and most other answers do not say who has sent them.
+// checkIdentity returns an error if another broker answers at the address of b. Most answers do not
+// say who sent them, but a broker describes only its own configs. So if the address refused to
+// describe b's configs, checkIdentity asks it for those of the other brokers.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {
@@ -66,12 +69,14 @@ func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []st
 	}
 	others := lists.Filter(live, func(other state.Broker) bool { return other.ID != b.ID })
 	if unread.Cause == state.CauseRejected && len(others) > 0 {
-		results, _ := describeConfigs(ctx, c.readFrom(b.ID), brokerResources(others), brokerConfigs) // without an answer, nothing is proven
+		// A failed request proves nothing about the address, so its error is ignored.
+		results, _ := describeConfigs(ctx, c.readFrom(b.ID), brokerResources(others), brokerConfigs)
 		if i := slices.IndexFunc(results, func(r configResult) bool { return r.err == nil }); i >= 0 {
 			return misrouted("this address leads to broker %d", others[i].ID)
 		}
 	}
-	// Services without disks can serve all of their brokers at one address.
+	// Hosted services without local disks can serve all of their brokers at one address. So a
+	// shared address is an error only for a broker that reports log dirs.
 	sharesAddress := func(other state.Broker) bool { return other.Host == b.Host && other.Port == b.Port }
 	if i := slices.IndexFunc(others, sharesAddress); i >= 0 && b.LogDirs != nil {
 		return misrouted("broker %d advertises the same address", others[i].ID)

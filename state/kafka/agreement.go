@@ -11,15 +11,20 @@ import (
 	"ballast/state"
 )
 
+// Each broker has its own copy of the cluster's metadata, and that copy can be stale. This file
+// compares the answers of several brokers, so that one stale broker cannot mislead a plan.
+
 const (
-	agreementTimeout  = 10 * time.Second // how long brokers have to show the same metadata
-	slowBrokerTimeout = 5 * time.Second  // how long to wait for a broker whose response is not needed
+	// agreementTimeout is how long ballast waits for brokers to show the same metadata.
+	agreementTimeout = 10 * time.Second
+	// slowBrokerTimeout is how long ballast waits for a broker whose answer it can do without.
+	slowBrokerTimeout = 5 * time.Second
 )
 
-// agreedTopics reads all topics from two brokers until both show the same. A busy broker shows
-// a change a second late, and one that is cut off from the controller never does. Each attempt
-// picks brokers at random, to get past a stale one. If they still differ after
-// agreementTimeout, Unread says so.
+// agreedTopics reads all topics from two brokers, and repeats that until both show the same. A busy
+// broker can show a change a second late, and a broker that is cut off from the controller never
+// shows it. Each attempt picks the brokers at random, to get past a stale one. If the answers still
+// differ after agreementTimeout, the result lists the metadata as unread.
 func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
 	differedAt := map[string]bool{}
 	began := time.Now()
@@ -29,8 +34,8 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 			return s, err
 		}
 		place := firstDifference(s, other, moves)
-		// If leaders change all the time, no two responses are equal. But a stale broker would
-		// differ in the same place each time.
+		// If leaders change all the time, no two answers are ever equal. A stale broker would
+		// differ in the same place each time, so a third difference in a new place is accepted.
 		keepsChanging := len(differedAt) >= 2 && !differedAt[place]
 		if place == "" || keepsChanging {
 			return s, nil
@@ -48,9 +53,10 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 	}
 }
 
-// topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is
-// much slower. second is nil if only one responds. Unlike MetadataFromTwo, it does not cancel
-// a slow request, since all topics of a large cluster can take long.
+// topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is much
+// slower. from is the broker that sent first. second is nil if only one broker answers. Unlike
+// MetadataFromTwo, it does not cancel a slow request, since reading all topics of a large cluster
+// can take a long time.
 func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
 	if _, _, err := c.liveBrokers(ctx); err != nil {
 		return nil, 0, nil, err
@@ -87,7 +93,8 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 		case a := <-answers:
 			pending--
 			switch {
-			case first == nil && state.CauseOf(a.err) == state.CauseTimeout: // the other has had as long
+			case first == nil && state.CauseOf(a.err) == state.CauseTimeout:
+				// The other broker has had the same time, so waiting for it would not help.
 				return nil, 0, nil, a.err
 			case a.err != nil:
 				askNext()
@@ -104,15 +111,16 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 			}
 		}
 	}
-	if first == nil { // the bootstrap address can still answer
+	if first == nil { // The bootstrap address may still answer.
 		first, err = c.topicsFrom(ctx, anyBroker, nil)
 	}
 	return first, from, nil, err
 }
 
-// MetadataFromTwo returns the named topics as two of the brokers show them, or as the only one
-// does, without the moves in flight. It asks another broker for each that fails or is slow,
-// and returns nil if too few answer.
+// MetadataFromTwo returns two snapshots of the named topics, each from a different one of the given
+// brokers. If only one broker is given, it returns one snapshot. The snapshots do not have the
+// moves in flight. For each broker that fails or is slow, it asks another. It returns nil if too
+// few brokers answer.
 func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot {
 	unasked := make(chan state.BrokerID, len(brokers))
 	for _, i := range rand.Perm(len(brokers)) {
@@ -131,7 +139,7 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 			if answers[i] != nil {
 				return
 			}
-			timeout = c.opts.Timeout // all brokers may be slow
+			timeout = c.opts.Timeout // All brokers may be slow, so the next one gets more time.
 		}
 	})
 	if slices.Contains(answers, nil) {
@@ -141,8 +149,8 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 }
 
 // AwaitAgreement waits until all brokers that answer show the same partitions and configs of the
-// named topics, for ten seconds at most. Brokers learn of changes one after another, with
-// ZooKeeper within seconds.
+// named topics, for ten seconds at most. Brokers learn of a change one after another. With
+// ZooKeeper, that can take seconds.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
 	defer cancel()
@@ -152,7 +160,7 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 		}
 	}
 	for batch := range slices.Chunk(topics, configBatchSize) {
-		live, _, _ := c.liveBrokers(ctx) // if that fails, there is nobody to wait for
+		live, _, _ := c.liveBrokers(ctx) // After an error, there is no broker to wait for.
 		for !c.overridesAgree(ctx, live, batch) {
 			if sleep(ctx, 50*time.Millisecond) != nil {
 				return
@@ -178,8 +186,8 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	return !slices.ContainsFunc(shown, func(s *state.Snapshot) bool { return firstDifference(shown[0], s, nil) != "" })
 }
 
-// overridesAgree reports whether all brokers that respond show the same config overrides of
-// some topics. Inherited values can differ permanently.
+// overridesAgree reports whether all brokers that answer show the same config overrides for the
+// topics. It ignores inherited values, because those can differ between brokers permanently.
 func (c *Client) overridesAgree(ctx context.Context, brokers []state.BrokerID, topics []string) bool {
 	resources := make([]state.ConfigResource, len(topics))
 	for i, name := range topics {
@@ -202,8 +210,9 @@ func sameOverrides(a, b configResult) bool {
 	return maps.Equal(first.Overrides(), second.Overrides())
 }
 
-// firstDifference names the first place where two responses differ in brokers, topics, replicas
-// or leaders, or returns "". It skips moving partitions, whose replicas the controller lists.
+// firstDifference names the first place where two answers differ in brokers, topics, replicas or
+// leaders, or returns "". It skips moving partitions, because their replicas are taken from the
+// controller's list of moves anyway.
 func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) string {
 	sameBroker := func(x, y state.Broker) bool { return x.ID == y.ID && x.Rack == y.Rack }
 	if !slices.EqualFunc(a.Brokers, b.Brokers, sameBroker) {
@@ -227,7 +236,8 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) st
 
 func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool) string {
 	if a.Name != b.Name || a.ID != b.ID || len(a.Partitions) != len(b.Partitions) {
-		return fmt.Sprintf("topic %q", min(a.Name, b.Name)) // the lists are sorted, so the other one lacks it
+		// Both lists are sorted, so the smaller name is the one that the other list lacks.
+		return fmt.Sprintf("topic %q", min(a.Name, b.Name))
 	}
 	for i := range a.Partitions {
 		p := &a.Partitions[i]

@@ -14,20 +14,24 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// directory has the brokers of a cluster, as its latest metadata lists them.
+// directory keeps a connection.Broker for each broker of a cluster, and follows the latest metadata
+// as brokers come and go. Requests use it to find the broker to send to.
 type directory struct {
 	dialer    *connection.Dialer
 	clusterID string
-	bootstrap *connection.Broker // the address that answered first
+	// bootstrap is the bootstrap address that answered first.
+	bootstrap *connection.Broker
 
-	mu     sync.Mutex
-	byID   map[state.BrokerID]*connection.Broker // includes those that are no longer alive
+	mu sync.Mutex
+	// byID also has the brokers that are no longer alive.
+	byID   map[state.BrokerID]*connection.Broker
 	live   []*connection.Broker
 	closed bool
 }
 
-// update takes the live brokers from an answer. It connects to new ones at once, so that a command
-// waits for all silent brokers at the same time.
+// update replaces the list of live brokers with the one in a metadata answer. It starts to connect
+// to each new broker at once. If several brokers are silent, a command then waits for all of them
+// at the same time instead of one after another.
 func (d *directory) update(m *kmsg.MetadataResponse) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -78,8 +82,9 @@ func (d *directory) withID(id state.BrokerID) *connection.Broker {
 	return d.find(func(b *connection.Broker) bool { return b.ID == id })
 }
 
-// ranked returns the live brokers and the bootstrap address, those that answer first. Equal brokers
-// are in random order, so that one stale broker does not answer every read.
+// ranked returns the live brokers and the bootstrap address in the order in which to ask them:
+// first those that are known to answer, then untried ones, then failing ones. Within each class the
+// brokers are in random order, so that one stale broker does not answer every read.
 func (d *directory) ranked() []*connection.Broker {
 	live := d.alive()
 	byHealth := map[connection.Health][]*connection.Broker{}
@@ -95,7 +100,8 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// probe checks all brokers at the same time, after a request has waited for long.
+// probe starts a check of every broker's connection. Callers use it when a request is slow, so that
+// the waits for several silent brokers overlap.
 func (d *directory) probe() {
 	for _, b := range d.ranked() {
 		b.Probe()

@@ -21,12 +21,19 @@ import (
 
 // Options say how to reach a cluster.
 type Options struct {
-	Bootstrap []string            // HOST:PORT; every one is tried
-	ClusterID string              // refuse any other cluster; "" accepts the one that answers
-	Timeout   time.Duration       // limits Dial; a read waits three times as long for a slow broker; 0 is 30 s
-	TLS       *tls.Config         // nil: no encryption; without a ServerName, the address's host is used
-	SASL      *connection.SASL    // nil: no authentication
-	Proxy     connection.DialFunc // nil: connect directly
+	// Bootstrap lists addresses as HOST:PORT. Dial tries all of them.
+	Bootstrap []string
+	// ClusterID makes Dial refuse any other cluster. If it is "", Dial accepts any cluster.
+	ClusterID string
+	// Timeout limits Dial. A read waits three times as long for a slow broker. If it is 0,
+	// DefaultTimeout applies.
+	Timeout time.Duration
+	// TLS is nil for no encryption. If it has no ServerName, the host of each address is used.
+	TLS *tls.Config
+	// SASL is nil for no authentication.
+	SASL *connection.SASL
+	// Proxy is nil for direct connections.
+	Proxy connection.DialFunc
 }
 
 // DefaultTimeout is the default of Options.Timeout.
@@ -36,11 +43,14 @@ const DefaultTimeout = 30 * time.Second
 type Client struct {
 	opts      Options
 	clusterID string
-	versions  connection.Versions // the versions of the broker that answered first
-	brokers   *directory
-	addresses []string // the HOST:PORT with which the journal begins
+	// versions has the API versions of the broker that answered first.
+	versions connection.Versions
+	brokers  *directory
+	// addresses has the HOST:PORT pairs that kafka-go bootstraps from for the journal.
+	addresses []string
 
-	coordinators sync.Map // has the state.BrokerID that has listed a group, by the group's name
+	// coordinators maps the name of a group to the state.BrokerID of the broker that listed it.
+	coordinators sync.Map
 }
 
 // Dial connects to a cluster: it tries all bootstrap addresses at once and takes
@@ -64,14 +74,16 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	c := &Client{opts: o, clusterID: orEmpty(m.ClusterID), versions: bootstrap.Versions()}
 	c.brokers = &directory{dialer: dialer, clusterID: c.clusterID, bootstrap: bootstrap, byID: map[state.BrokerID]*connection.Broker{}}
 	c.brokers.update(m)
-	// kafka-go's groups use the first address that accepts a connection.
+	// kafka-go's consumer groups use the first address that accepts a connection, so the address
+	// that is known to work goes first.
 	advertised := slices.DeleteFunc(lists.Map(m.Brokers, addressOf), func(address string) bool { return address == bootstrap.Address })
 	c.addresses = append([]string{bootstrap.Address}, advertised...)
 	return c, nil
 }
 
 // findCluster returns the first bootstrap address that answers, with its list of brokers. The other
-// addresses are not used again: they could lead to another cluster, and most answers have no id to check.
+// addresses are not used again. They could lead to another cluster, and most answers have no
+// cluster id that would reveal that.
 func findCluster(ctx context.Context, dialer *connection.Dialer, o Options) (found *connection.Broker, _ *kmsg.MetadataResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -131,14 +143,14 @@ func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kms
 	return m, checkCluster(m, o.ClusterID)
 }
 
-// supports reports whether the brokers know the request with an API key.
+// supports reports whether the brokers support the request with the given API key.
 func (c *Client) supports(key int16) bool {
 	_, ok := c.versions[key]
 	return ok
 }
 
-// capsMinISR returns state.Snapshot.MinISRCapped. Brokers report neither that nor their release. But
-// the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
+// capsMinISR returns the value for state.Snapshot.MinISRCapped. Brokers report neither the cap nor
+// their release. However, the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
 func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
 
 // dialResponsive returns a dial function for kafka-go. It fails at once for a broker that is known
@@ -165,7 +177,8 @@ func (c *Client) Close() error {
 
 // OtherClusterError says that a different cluster answers.
 type OtherClusterError struct {
-	Want, Found string // cluster ids
+	// Want and Found are cluster ids.
+	Want, Found string
 }
 
 func (e *OtherClusterError) Error() string {
@@ -174,8 +187,10 @@ func (e *OtherClusterError) Error() string {
 
 // UnreachableError says that no bootstrap address answers, and why.
 type UnreachableError struct {
-	Reasons []string // "HOST:PORT: why", one per address
-	Denied  bool     // all of them answer, and refuse our credentials
+	// Reasons has one line per address, in the form "HOST:PORT: reason".
+	Reasons []string
+	// Denied means that every address answered, and refused the credentials.
+	Denied bool
 }
 
 func (e *UnreachableError) Error() string { return strings.Join(e.Reasons, "\n") }

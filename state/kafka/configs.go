@@ -13,13 +13,13 @@ import (
 	"ballast/state"
 )
 
-// configBatchSize is how many resources one DescribeConfigs asks for. A topic has
-// some 40 keys, and Kafka took 4 s for the first 200 on a slow machine.
+// configBatchSize is how many resources one DescribeConfigs request asks for. A topic has about 40
+// keys, and on a slow machine Kafka took 4 s for 200 topics.
 const configBatchSize = 250
 
-// Configs reads the effective configs of each resource: the named keys, or all for nil. It
-// leaves out those that Kafka marks as sensitive. Each resource that cannot be read has an error.
-// The last error is set if a request failed that any broker could have served.
+// Configs reads the effective configs of each resource: the named keys, or all keys if keys is nil.
+// It leaves out the configs that Kafka marks as sensitive. It returns the configs and an error for
+// each resource. The last result is set if a request failed that any broker could have served.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
 ) ([]map[string]state.ConfigValue, []error, error) {
@@ -45,8 +45,8 @@ func (c *Client) Configs(
 	return values, errs, cmp.Or(failures...)
 }
 
-// configBatches returns the indexes of the resources for each request. A broker has a request
-// of its own.
+// configBatches splits the resources into requests, and returns their indexes for each request.
+// Each broker resource gets a request of its own, because only that broker can answer it.
 func configBatches(resources []state.ConfigResource) [][]int {
 	var batches [][]int
 	var forAnyBroker []int
@@ -60,9 +60,9 @@ func configBatches(resources []state.ConfigResource) [][]int {
 	return slices.AppendSeq(batches, slices.Chunk(forAnyBroker, configBatchSize))
 }
 
-// ConfigsFrom reads the named configs of resources as one broker shows them. Brokers learn of a
-// change one after another, on Kafka 4.3 within 245 ms. If the broker does not answer within
-// five seconds, each resource that is left has that error.
+// ConfigsFrom reads the named configs of resources as one broker shows them. Callers use it to
+// check that a change has reached that broker, which took up to 245 ms on Kafka 4.3. If a request
+// fails or takes over five seconds, all remaining resources get its error.
 func (c *Client) ConfigsFrom(
 	ctx context.Context, id state.BrokerID, resources []state.ConfigResource, keys []string,
 ) (values []map[string]state.ConfigValue, errs []error) {
@@ -133,8 +133,8 @@ func describeConfigs(ctx context.Context, from requester, resources []state.Conf
 	return out, nil
 }
 
-// valuesOf returns configs by name, without those that are null (secret or unset).
-// Thousands of topics share one copy of each string.
+// valuesOf returns configs by name, without those that are null (secret or unset). It interns the
+// strings, because thousands of topics have the same names and values.
 func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]state.ConfigValue {
 	out := make(map[string]state.ConfigValue, len(list))
 	for i := range list {
@@ -163,7 +163,7 @@ func sourceOf(config *kmsg.DescribeConfigsResponseResourceConfig) state.ConfigSo
 	return state.SourceDefault
 }
 
-// checkValueLength refuses a value that is too long.
+// checkValueLength returns an error if a config value is longer than Kafka can store.
 func checkValueLength(name, value string) error {
 	if n := len(value); n > state.MaxConfigBytes {
 		return invalidRequest("%s has %d bytes; Kafka stores at most %d", name, n, state.MaxConfigBytes)

@@ -1,8 +1,9 @@
 // Package kafka reads and changes a real cluster. Client implements apply.Cluster, and Log
 // keeps a journal in a topic.
 //
-// It uses two libraries. kafka-go authenticates every connection, writes the journal's records
-// and holds its lock. All other requests are franz-go's messages, which package connection sends.
+// It uses two libraries. kafka-go authenticates every connection, and writes the journal's records
+// and holds the journal's lock. All other requests are built with franz-go's package kmsg, and sent
+// by package connection.
 //
 // A read ends with an answer, a refusal or a *state.NoAnswerError. To add one, send it with a
 // requester of read.go, and check the error codes in its answer. If a snapshot can do without it,

@@ -12,10 +12,11 @@ import (
 	"ballast/state"
 )
 
-// UncertainError says that a write got no answer: it may have been carried out
-// in full, in part or not at all. Read before you repeat it.
+// UncertainError says that a write got no answer. The cluster may have carried it out in full, in
+// part or not at all. The caller must read the cluster before it repeats the write.
 type UncertainError struct {
-	Request string // Kafka's name of it, e.g. "CreateTopics"
+	// Request is Kafka's name of the request, such as "CreateTopics".
+	Request string
 	Err     error
 }
 
@@ -51,8 +52,8 @@ func fromKafkaGo(err error) error {
 	return kafkaError(int16(code), &message)
 }
 
-// invalidRequest returns the error of an item that is not sent, since a broker would
-// misread it.
+// invalidRequest returns the error for an item that the client refuses to send, because a broker
+// would misinterpret it.
 func invalidRequest(format string, args ...any) error {
 	return kafkaError(kerr.InvalidRequest.Code, new(fmt.Sprintf(format, args...)))
 }
@@ -73,7 +74,7 @@ func orEmpty(s *string) string {
 // lacksRight reports whether Kafka refused a request because a right is missing.
 func lacksRight(err error) bool { return state.CauseOf(err) == state.CauseUnauthorized }
 
-// isAny reports whether an error matches one of some others.
+// isAny reports whether an error matches any of the given errors.
 func isAny(err error, kinds []error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }

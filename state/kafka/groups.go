@@ -15,8 +15,8 @@ import (
 )
 
 // ListGroups lists the groups of all brokers, sorted by name. Without Describe on the cluster,
-// Kafka lists only those that we can describe. A broker that does not respond is returned as
-// unread. The error is that of ctx.
+// Kafka lists only the groups that the client can describe. The second result lists the brokers
+// whose groups could not be read. ListGroups returns an error only if ctx has ended.
 func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.Unread, error) {
 	live, _, err := c.liveBrokers(ctx)
 	if err != nil {
@@ -56,9 +56,10 @@ func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.
 	return list, kafkaError(resp.ErrorCode, nil)
 }
 
-// DescribeGroups reads groups and their members from their coordinators. A listing needs only
-// a name, except that share and streams groups also need their type. The error of a group can
-// be kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last error is that of ctx.
+// DescribeGroups reads groups and their members from their coordinators. Each listing needs only a
+// name, except that share and streams groups also need their type. There is an error for each
+// group, such as kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last result is set only
+// if ctx has ended.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
 	mayExist := c.mayHaveGroups(ctx)
 	out := make([]state.Group, len(list))
@@ -80,7 +81,8 @@ func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) 
 	return out, errs, ctx.Err()
 }
 
-// describeGroup reads a group from its coordinator. One of unknown type is first tried as a classic one.
+// describeGroup reads a group from its coordinator. If the group's type is unknown, it tries the
+// request for classic groups first, and then the one for consumer groups (KIP-848).
 func (c *Client) describeGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
 	switch listing.Type {
 	case state.ConsumerGroup:
@@ -96,7 +98,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 		return classicGroup(group), nil
 	}
 	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
-		// Brokers on which that type is turned off refuse the request.
+		// Brokers that have the new protocol turned off refuse this request. The first error is
+		// then the better one.
 		if other, otherErr := describeConsumerGroup(ctx, from, listing.Name); otherErr == nil || isUnanswered(otherErr) {
 			return other, otherErr
 		}
@@ -112,7 +115,8 @@ func readClassicGroup(ctx context.Context, from requester, name string) (*kmsg.D
 		return nil, cmp.Or(err, errGroupNotMentioned)
 	}
 	g := &resp.Groups[0]
-	if g.ErrorCode == 0 && g.State == "Dead" && len(g.Members) == 0 { // older versions have no error for this
+	// Older brokers report a group that does not exist as "Dead", without an error code.
+	if g.ErrorCode == 0 && g.State == "Dead" && len(g.Members) == 0 {
 		return nil, noSuchGroup(name)
 	}
 	return g, kafkaError(g.ErrorCode, g.ErrorMessage)
@@ -151,9 +155,9 @@ func describeShareGroup(ctx context.Context, from requester, listing state.Group
 	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
 }
 
-// describeStreamsGroup reads a group whose coordinator assigns the tasks of Kafka Streams (KIP-1071). A task
-// reads the partition with its number of each source topic. If one source has fewer partitions than
-// another, Assigned also has partitions that do not exist.
+// describeStreamsGroup reads a group whose coordinator assigns the tasks of Kafka Streams
+// (KIP-1071). Task N reads partition N of each source topic of its subtopology. If one source topic
+// has fewer partitions than another, Assigned therefore includes partitions that do not exist.
 func describeStreamsGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
 	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{listing.Name}}).RequestWith(ctx, from)
 	if err != nil || len(resp.Groups) == 0 {
@@ -162,7 +166,8 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 	answer := &resp.Groups[0]
 	g := state.Group{GroupListing: listing}
 	g.State = answer.State
-	sources := map[string][]string{} // by subtopology
+	// sources lists the source topics of each subtopology.
+	sources := map[string][]string{}
 	var topics []string
 	if answer.Topology != nil {
 		for _, part := range answer.Topology.Subtopologies {
@@ -192,8 +197,9 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
 }
 
-// mayHaveGroups reports false if the cluster has never had a group. A request for a
-// coordinator would then create __consumer_offsets, and reads must not change the cluster.
+// mayHaveGroups returns false if the cluster is known never to have had a group. Callers must then
+// not ask for a coordinator. That request would create the topic __consumer_offsets, and a read
+// must not change the cluster.
 func (c *Client) mayHaveGroups(ctx context.Context) bool {
 	m, err := c.metadata(ctx, anyBroker, []string{"__consumer_offsets"})
 	topicIsMissing := err == nil && len(m.Topics) == 1 && m.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
@@ -209,8 +215,8 @@ func noSuchGroup(name string) error {
 	return kafkaError(kerr.GroupIDNotFound.Code, new("Group "+name+" not found."))
 }
 
-// classicGroup converts a group whose members assign among themselves. If its
-// members are not consumers, only their names are known.
+// classicGroup converts a group whose members assign partitions among themselves. It decodes their
+// subscriptions and assignments only if the members are consumers and the group is stable.
 func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 	g := state.Group{
 		GroupListing: state.GroupListing{Name: a.Group, Type: state.ClassicGroup, ProtocolType: a.ProtocolType, State: a.State},
@@ -228,8 +234,8 @@ func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 	return g
 }
 
-// readMember reads a consumer's subscription and assignment. These bytes come from
-// other clients: anything can be in them.
+// readMember decodes a consumer's subscription and assignment into m. These bytes come from other
+// clients, so they can be malformed.
 func readMember(m *state.GroupMember, subscription, assignment []byte) {
 	var s kmsg.ConsumerMemberMetadata
 	if err := s.ReadFrom(subscription); err != nil || s.Version < 0 {
@@ -239,7 +245,7 @@ func readMember(m *state.GroupMember, subscription, assignment []byte) {
 	m.Topics = sortedSet(s.Topics)
 	m.Rack = orEmpty(s.Rack)
 	if len(assignment) == 0 {
-		return // it has no partitions
+		return // The member has no partitions.
 	}
 	var a kmsg.ConsumerMemberAssignment
 	if err := a.ReadFrom(assignment); err != nil || a.Version < 0 {
@@ -251,7 +257,7 @@ func readMember(m *state.GroupMember, subscription, assignment []byte) {
 	}
 }
 
-// consumerGroup converts a group whose coordinator assigns (KIP-848).
+// consumerGroup converts a group whose coordinator assigns the partitions (KIP-848).
 func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 	g := state.Group{
 		GroupListing: state.GroupListing{Name: a.Group, Type: state.ConsumerGroup, ProtocolType: state.ConsumerProtocol, State: a.State},
@@ -281,8 +287,7 @@ func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 	return g
 }
 
-// addPartitions adds a topic's partitions to a list, which stays sorted and has
-// each once.
+// addPartitions adds partitions of one topic to a list. The result is sorted and has no duplicates.
 func addPartitions(list []state.TopicPartition, topic string, numbers []int32) []state.TopicPartition {
 	for _, n := range numbers {
 		list = append(list, state.TopicPartition{Topic: topic, Partition: n})

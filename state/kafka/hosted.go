@@ -7,7 +7,8 @@ import (
 	"ballast/state"
 )
 
-// This file finds out what a cluster does not offer. It asks the cluster, and knows no vendor.
+// This file finds out which features of Kafka a hosted cluster does not offer. It does so by asking
+// the cluster, and has no rules for particular vendors.
 
 // missingRequests returns the names of the optional requests that the brokers do not know.
 func (c *Client) missingRequests() (names []string) {
@@ -19,7 +20,8 @@ func (c *Client) missingRequests() (names []string) {
 	return names
 }
 
-// missingConfigs returns the optional configs that no topic shows, if any shows configs at all.
+// missingConfigs returns the state.OptionalConfigs that no topic shows. If no topic shows any
+// configs at all, nothing can be concluded, and it returns nil.
 func missingConfigs(s *state.Snapshot) []string {
 	if !slices.ContainsFunc(s.Topics, func(t state.Topic) bool { return len(t.Config) > 0 }) {
 		return nil
@@ -33,7 +35,8 @@ func missingConfigs(s *state.Snapshot) []string {
 	return missing
 }
 
-// standInForReplicas gives each partition a replica if the metadata lists none at all.
+// addPlaceholderReplicas handles clusters whose metadata lists no replicas at all. A snapshot needs
+// at least one replica per partition, so each partition gets its leader, or else the first broker.
 func standInForReplicas(s *state.Snapshot) {
 	for _, p := range s.Partitions {
 		if len(p.Replicas) > 0 || len(s.Brokers) == 0 {
@@ -42,7 +45,8 @@ func standInForReplicas(s *state.Snapshot) {
 	}
 	for _, p := range s.Partitions {
 		s.NotOffered.Replicas = true
-		s.MinISRCapped = new(true) // so that no min ISR is compared with the stand-in
+		// With the cap, the single placeholder replica never counts as below the min ISR.
+		s.MinISRCapped = new(true)
 		p.Replicas, p.ISR, p.Offline = []state.BrokerID{s.Brokers[0].ID}, nil, nil
 		if p.Leader != state.NoLeader {
 			p.Replicas, p.ISR = []state.BrokerID{p.Leader}, []state.BrokerID{p.Leader}
@@ -50,8 +54,9 @@ func standInForReplicas(s *state.Snapshot) {
 	}
 }
 
-// inferMoves is for clusters that do not list their moves. If the metadata shows only a move's
-// target as its replicas, the brokers that it leaves are still in sync or lead.
+// inferMoves finds moves in flight on clusters that do not list them. Some of these clusters show
+// only the target of a move as the replicas. A broker that leads or is in sync without being a
+// replica is then one that the move is removing.
 func inferMoves(s *state.Snapshot) {
 	for _, p := range s.Partitions {
 		serving := p.ISR
@@ -66,9 +71,10 @@ func inferMoves(s *state.Snapshot) {
 	}
 }
 
-// ReassignmentDenial returns the refusal of a cluster that denies reassignments regardless of our
-// rights, or nil. Kafka cannot validate one, so it sends a request without any. That changes nothing.
-// err says why the result is unknown.
+// ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
+// rights. If so, denial is the cluster's refusal. If the answer is unknown, err says why. Kafka
+// cannot validate a reassignment without starting it, so ReassignmentDenial sends an empty request,
+// which changes nothing.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	denial = c.readFromController(ctx, func(from requester) error {
 		_, err := c.sendReassignments(ctx, from, nil)
@@ -83,15 +89,16 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	switch allowed, err := c.clusterOperations(ctx); {
 	case err != nil && !state.CauseOf(err).IsDenial():
 		return nil, err
-	case allowed != nil && allowed.has(state.OpAlter): // plain Kafka would accept it
+	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka would have accepted it.
 		return denial, nil
 	}
 	return nil, nil
 }
 
-// AddFixedOverrides sets NotOffered.ConfigResets, and reports whether it has found any. These are
-// the overrides that all topics have, and whose removal the brokers refuse in a trial. The trial
-// needs AlterConfigs on a topic.
+// AddFixedOverrides finds the overrides that a hosted cluster sets on every topic and does not let
+// anybody remove. It stores them in s.NotOffered.ConfigResets, and reports whether there are any.
+// For each override that all topics have, it asks the brokers to validate the removal. That needs
+// AlterConfigs on a topic.
 func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool {
 	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t state.Topic) bool { return t.Internal || t.Config == nil })
 	if len(topics) == 0 {
@@ -104,7 +111,8 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		}
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
-		// Kafka refuses some resets of retention only because they conflict with other configs.
+		// Apache Kafka also refuses to remove some retention configs, because the result would
+		// conflict with other configs. So a refusal proves nothing for these keys.
 		_, isKafkas := state.TopicConfigNamed(key)
 		if isKafkas && state.IsRetentionKey(key) {
 			continue

@@ -12,69 +12,94 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// Log keeps a journal in a compacted topic with one partition, so that any machine can resume
-// a run. It implements journal.Log, and is not safe for concurrent use. Its lock is a consumer
-// group with the topic's name: a dead holder loses it when its session expires.
+// Log keeps a journal in a compacted topic with one partition, so that any machine can resume a
+// run. It implements journal.Log, and is not safe for concurrent use. Its lock is a consumer group
+// with the topic's name. A holder that dies loses the lock when its session expires.
 //
-// A group does not fence producers: a holder that was paused can still write after it has lost
-// the lock. So each holder writes under a new run number, higher than any that an earlier holder
-// can use, and its first record names the one that it follows. Readers take the last record of the
-// highest run, and all that it follows. Late messages are not among those. See startRun.
+// A consumer group does not fence producers, so a holder that was paused can still write after it
+// has lost the lock. To make such late messages harmless, each holder writes in a new epoch, whose
+// number is higher than any that an earlier holder can use. The first record of an epoch names the
+// record that it follows. Readers start at the last record of the highest epoch and follow this
+// chain backwards, which leaves out late messages. See startEpoch.
 //
-// A checkpoint follows no record, and tombstones delete the messages before it. Kafka can keep those
-// for weeks, so each message names the offset at which readers can start. See findStart.
+// A checkpoint is a record that starts a new chain. After writing one, the holder deletes all
+// earlier messages with tombstones. Kafka can take weeks to compact them away, so each message also
+// names the offset at which readers can start. See findStart.
 type Log struct {
-	opts        LogOptions
-	client      *Client
-	topicClient *kafka.Client   // writes the topic
-	knownLeader *state.BrokerID // the topic's leader; nil before the first fetch, and after an error
-	batchBytes  int             // how much of a record one request carries
+	opts   LogOptions
+	client *Client
+	// topicClient produces to the topic.
+	topicClient *kafka.Client
+	// knownLeader is the topic's leader. It is nil before the first fetch, and after an error.
+	knownLeader *state.BrokerID
+	// batchBytes is the most record data that one request carries. It shrinks if the brokers refuse
+	// a request as too large.
+	batchBytes int
 
-	avoid  []state.BrokerID // see PlaceTopic
+	// avoid, siteOf and hosted are the arguments of PlaceTopic.
+	avoid  []state.BrokerID
 	siteOf func(rack string) string
 	hosted bool
 
-	topicID string // the topic that runs was read from; "" if it is unknown
+	// contents holds the messages that were read or written so far. topicID is the id of the topic
+	// that they are from, or "" if that is unknown.
+	topicID string
 	runs    runs
 
-	lock       *groupLock // nil while we do not have it
-	member     string     // our id in the group when the lock was last confirmed
-	generation int64      // the group's generation at that time
-	newestRun  int64      // the highest number of a run before Lock, or of our own
+	// lock is nil while this Log does not hold the lock.
+	lock *groupLock
+	// member and generation are this Log's member id and the group's generation at the time when
+	// the lock was last confirmed.
+	member     string
+	generation int64
+	// newestEpoch is the highest epoch number that this Log expects in the topic: the highest
+	// before Lock, or its own. A higher one means that another holder has written.
+	newestRun int64
 
-	run       runID    // the last one that we have started
-	runIsOpen bool     // the next record can be added to it
-	start     int64    // the offset that our messages name
-	last      recordID // the record that the next one follows; zero if there is none, or it is unknown
+	// epoch is the last epoch that this Log has started.
+	run runID
+	// epochIsOpen means that the next record can be written in epoch. Otherwise it needs a new one.
+	runIsOpen bool
+	// start is the offset that new messages name as the place for readers to start.
+	start int64
+	// last is the record that the next record follows. It is zero if there is none, or if it is
+	// unknown.
+	last recordID
 }
 
 // LogOptions configure a Log.
 type LogOptions struct {
-	Topic   string
-	Session time.Duration // after which a dead holder loses the lock; 0 is 15 s
-	Advice  string        // what to do if the topic or its lock is unavailable; it ends such errors
+	Topic string
+	// Session is the time after which a dead holder loses the lock. If it is 0, DefaultSession
+	// applies.
+	Session time.Duration
+	// Advice is appended to the errors that say that the topic or its lock is unavailable.
+	Advice string
 }
 
 // DefaultSession is the default of LogOptions.Session.
 const DefaultSession = 15 * time.Second
 
-// failoverSessions is how many sessions it can take to confirm the lock if its broker hangs: one
-// until Kafka fails over, one until our old membership expires, and the requests that time out.
+// failoverSessions is how many session timeouts it can take to confirm the lock if the group's
+// coordinator hangs. Kafka needs one to fail over, and one more until the old membership expires.
+// The rest is for requests that time out.
 const failoverSessions = 4
 
-// answerTimeout returns how long one broker has for an answer, before the log looks for another.
+// answerTimeout returns how long the log waits for one broker before it tries another.
 func answerTimeout(session time.Duration) time.Duration { return session / 3 }
 
-// attempt limits one of several tries of a request, counted from 1. The first ends soon, since its
-// broker can hang. Later ones get longer, for large records on slow links.
+// attemptContext returns the context for attempt n of a request, counted from 1. The first attempt
+// has a short timeout, since its broker may hang. Later attempts get more time, so that large
+// records can pass over slow links.
 func (l *Log) attempt(ctx context.Context, n int) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Duration(n)*answerTimeout(l.opts.Session))
 }
 
 // LogHeldError says that another run holds the lock.
 type LogHeldError struct {
-	Topic  string
-	Holder []byte // as the holder gave it to Lock; empty if it is not known yet
+	Topic string
+	// Holder is the description that the holder passed to Lock. It is empty if it is not known yet.
+	Holder []byte
 }
 
 func (e *LogHeldError) Error() string {
@@ -85,7 +110,8 @@ func (e *LogHeldError) Error() string {
 // importing this package.
 func (e *LogHeldError) HeldBy() []byte { return e.Holder }
 
-// OpenLog opens a log. It writes nothing: Lock does.
+// OpenLog returns the Log for a topic. It sends no request. Lock creates the topic if it is
+// missing.
 func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	if o.Topic == "" {
 		return nil, errors.New("a journal in the cluster needs the name of a topic")
@@ -117,8 +143,8 @@ func (l *Log) Topic() string { return l.opts.Topic }
 // Session returns how long a dead holder keeps the lock.
 func (l *Log) Session() time.Duration { return l.opts.Session }
 
-// Lock creates the topic if it is missing, and takes the lock without waiting. If another run
-// has it, the error is a *LogHeldError. holder describes us to other runs.
+// Lock creates the topic if it is missing, and takes the lock without waiting. If another run holds
+// the lock, the error is a *LogHeldError. holder describes this run to other runs.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	if err := l.prepareTopic(ctx); err != nil {
 		return err
@@ -131,12 +157,12 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	l.member = member
 	l.newestRun = l.runs.newest
 	l.runIsOpen = false
-	l.last = recordID{} // the earlier holder can have written since it was read
+	l.last = recordID{} // The previous holder may have written more since Records was called.
 	return nil
 }
 
-// Held returns an error if the lock is no longer ours. It asks the group's
-// coordinator.
+// Held asks the group's coordinator whether this Log still holds the lock, and returns an error if
+// it does not.
 func (l *Log) Held(ctx context.Context) error {
 	if l.lock == nil {
 		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
@@ -160,7 +186,9 @@ func (l *Log) Held(ctx context.Context) error {
 		l.lock.markLost(errUsedByAnother)
 	}
 	l.member = generation.MemberID
-	l.runIsOpen = false // a late message of that run would have a higher number
+	// The other run may still have a message in transit, with a higher epoch than the current one.
+	// So the next record needs a new epoch.
+	l.runIsOpen = false
 	return l.lock.knownLoss()
 }
 

@@ -17,8 +17,9 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// fetch returns the messages at an offset, or none and the ends of the topic for kafka.LastOffset. It
-// retries for twice the client's timeout while the topic can still get a leader that answers.
+// fetch returns the messages of the journal's topic from an offset on. For kafka.LastOffset, it
+// returns no messages, but only the first and last offsets of the topic. While a failover may still
+// give the topic a leader that answers, fetch retries, for up to twice the client's timeout.
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
 	for began := time.Now(); ; {
 		leader, err := l.leader(ctx)
@@ -41,8 +42,9 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 	}
 }
 
-// isLasting reports whether a failover will not end an error. Kafka replaces a dead leader within nine
-// seconds, but never one behind a firewall. Only a run that holds the lock keeps trying then.
+// isPermanent reports whether waiting for a failover will not end an error. Kafka replaces a dead
+// leader within nine seconds. It never replaces a leader that only this machine cannot reach, for
+// example because of a firewall. After such an error, fetch retries only if it holds the lock.
 func (l *Log) isLasting(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {
@@ -53,7 +55,7 @@ func (l *Log) isLasting(err error) bool {
 	return !isFailingOver
 }
 
-// leader returns the leader of the topic. It asks again after each error.
+// leader returns the leader of the topic. The result is cached until a fetch fails.
 func (l *Log) leader(ctx context.Context) (state.BrokerID, error) {
 	if l.knownLeader != nil {
 		return *l.knownLeader, nil
@@ -95,8 +97,9 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 	if err != nil {
 		return nil, err
 	}
-	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // as Kafka answers while a quota is exceeded
-		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // the caller checks ctx
+	// Kafka sends an empty answer while the client exceeds a quota.
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // The caller checks ctx.
 		return nil, errors.New("the answer to Fetch is empty")
 	}
 	p := &resp.Topics[0].Partitions[0]
@@ -107,7 +110,8 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 	return &kafka.FetchResponse{LogStartOffset: p.LogStartOffset, HighWatermark: p.HighWatermark, Records: records}, err
 }
 
-// decodeRecords reads the record batches of an answer. kafka-go expects their length before them.
+// decodeRecords decodes the record batches of a fetch. It puts their length in front of them,
+// because kafka-go expects that.
 func decodeRecords(batches []byte) (kafka.RecordReader, error) {
 	var set protocol.RecordSet
 	_, err := set.ReadFrom(bytes.NewBuffer(append(binary.BigEndian.AppendUint32(nil, uint32(len(batches))), batches...)))

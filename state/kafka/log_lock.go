@@ -17,29 +17,34 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// groupLock is a lock made of a consumer group: the member that is assigned the topic's only
-// partition holds it. It is also the group's assignor, since the usual ones could give the
-// partition to a member that has just joined.
+// groupLock is the journal's lock, built from a consumer group. The member that is assigned the
+// topic's only partition holds the lock. groupLock is also the group's assignor, since the usual
+// assignors could move the partition to a member that has just joined.
 type groupLock struct {
 	topic  string
 	holder []byte
 	group  *kafka.ConsumerGroup
 
-	mu         sync.Mutex
-	generation *kafka.Generation // in which we have the partition, or nil
-	lost       error             // why it is not ours any more
-	changed    chan struct{}     // closed and replaced when generation or lost changes
-	done       chan struct{}     // closed when the group was left
+	mu sync.Mutex
+	// generation is the generation of the group in which this member has the partition, or nil.
+	generation *kafka.Generation
+	// lost is the reason why the lock was lost, or nil.
+	lost error
+	// changed is closed and replaced whenever generation or lost changes.
+	changed chan struct{}
+	// done is closed once this member has left the group.
+	done chan struct{}
 }
 
-// claim is the user data of a member, which all members can read.
+// claim is the user data that each member sends when it joins the group. It says whether the member
+// holds the lock, and describes the member's run.
 type claim struct {
 	Holds  bool   `json:"holds"`
 	Holder []byte `json:"holder"`
 }
 
 func readClaim(userData []byte) (c claim) {
-	_ = json.Unmarshal(userData, &c) // a member that is not ours claims nothing
+	_ = json.Unmarshal(userData, &c) // A member that is not ballast claims nothing.
 	return c
 }
 
@@ -71,7 +76,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 		var assignment kmsg.ConsumerMemberAssignment
 		var subscription kmsg.ConsumerMemberMetadata
 		if assignment.ReadFrom(m.MemberAssignment) == nil && len(assignment.Topics) > 0 {
-			_ = subscription.ReadFrom(m.ProtocolMetadata) // a member that is not ours claims nothing
+			_ = subscription.ReadFrom(m.ProtocolMetadata) // A member that is not ballast claims nothing.
 			return readClaim(subscription.UserData).Holder, true, nil
 		}
 	}
@@ -81,12 +86,13 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	return nil, false, nil
 }
 
-// takeLock joins the group, and returns the lock with our member id. It returns a
-// *LogHeldError if another member has the partition. It looks first, since joining causes a
-// rebalance.
+// takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if
+// another member has the partition. It checks for a holder before it joins, because joining causes
+// a rebalance that would disturb the holder.
 func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, error) {
 	who, held, err := l.Holder(ctx)
-	if err != nil && !errors.Is(err, errHolderUnknown) { // joining the group finds it out
+	// If the holder is unknown, joining the group shows whether there is one.
+	if err != nil && !errors.Is(err, errHolderUnknown) {
 		return nil, "", err
 	}
 	if held {
@@ -131,7 +137,7 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, 
 	return nil, "", fmt.Errorf("taking the lock of topic %q: %w", l.opts.Topic, err)
 }
 
-// Why a lock is not ours.
+// These errors say why a lock is not held.
 var (
 	errHeldByAnother = errors.New("another run has it")
 	errUsedByAnother = errors.New("another run has written to the journal since")
@@ -152,7 +158,7 @@ func (g *groupLock) watchGenerations() {
 			g.markLost(errExpired)
 		case lacksRight(err):
 			g.markLost(err)
-		case err != nil: // kafka-go has left the group, and joins again
+		case err != nil: // kafka-go has left the group, and will join it again.
 			g.setGeneration(nil)
 		case len(gen.Assignments[g.topic]) == 0:
 			g.markLost(errHeldByAnother)
@@ -180,7 +186,8 @@ func (g *groupLock) knownLoss() error {
 	return nil
 }
 
-// markLost records that the lock is lost. That is final, since another run may have had it.
+// markLost records that the lock is lost. The loss is final, since another run may have held the
+// lock in the meantime.
 func (g *groupLock) markLost(why error) {
 	g.mu.Lock()
 	g.lost = cmp.Or(g.lost, why)
@@ -188,9 +195,9 @@ func (g *groupLock) markLost(why error) {
 	g.setGeneration(nil)
 }
 
-// confirm checks that we hold the lock, and returns the group's generation. It commits an offset,
-// which the coordinator accepts only from members of the current generation. During a rebalance it
-// waits.
+// confirm checks that this member holds the lock, and returns the group's generation. It does so by
+// committing an offset, which the coordinator accepts only from members of the current generation.
+// During a rebalance it waits.
 func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	lastErr := errors.New("no answer from the group's coordinator")
 	for {
@@ -232,14 +239,15 @@ func (g *groupLock) release() {
 // ProtocolName implements kafka.GroupBalancer.
 func (g *groupLock) ProtocolName() string { return "ballast-lock" }
 
-// UserData returns our claim, which the other members read.
+// UserData returns this member's claim, which AssignGroups and Log.Holder read.
 func (g *groupLock) UserData() ([]byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return json.Marshal(claim{Holds: g.generation != nil && g.lost == nil, Holder: g.holder})
 }
 
-// AssignGroups gives the partition to the member that has it, or to any.
+// AssignGroups gives the partition to the member that already holds the lock, or else to the first
+// member.
 func (g *groupLock) AssignGroups(members []kafka.GroupMember, _ []kafka.Partition) kafka.GroupMemberAssignments {
 	out := kafka.GroupMemberAssignments{}
 	winner := members[0].ID

@@ -17,22 +17,31 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// The sizes of requests, in bytes. Brokers accept batches of 1 MB by default.
+// This file reads and writes the Kafka messages of the journal's topic. One record of the journal
+// consists of one or more messages; see log_records.go.
+
+// These limits are in bytes. By default, brokers accept batches of up to 1 MB.
 const (
-	maxBatchBytes   = 512 << 10
-	minBatchBytes   = 1 << 10
-	messageOverhead = 128 // about what a key and its headers take
+	maxBatchBytes = 512 << 10
+	minBatchBytes = 1 << 10
+	// messageOverhead is the approximate size of a message's key and headers.
+	messageOverhead = 128
 )
 
-// message is one message of the topic.
+// message is one Kafka message of the journal's topic.
 type message struct {
-	key    string
-	value  []byte // nil in a tombstone
-	offset int64  // set once it was read or written
+	key string
+	// value is nil in a tombstone.
+	value []byte
+	// offset is set once the message has been read or written.
+	offset int64
 
-	// These are headers. The messages of journal version 3 have neither.
-	start   int64 // the offset from which a reader finds all that counts
-	follows runID // the run of the record before, or the zero value if that is the same run
+	// start is the offset from which a reader finds every message that still counts. start and
+	// follows are stored as headers. Messages of journal version 3 have neither.
+	start int64
+	// follows is the epoch of the previous record. It is the zero value if that is the message's
+	// own epoch.
+	follows runID
 }
 
 // The names of the headers.
@@ -41,15 +50,15 @@ const (
 	followsHeader = "follows"
 )
 
-// catchUp reads the messages that are new. The first time, it starts at the offset that the last message names.
-// It refuses the topic of another program.
+// catchUp reads the new messages of the topic into l.contents. The first call starts at the offset
+// that the last message names. It returns an error if the topic belongs to another program.
 func (l *Log) catchUp(ctx context.Context) error {
 	bounds, err := l.fetch(ctx, kafka.LastOffset)
 	if err != nil {
 		return err
 	}
 	if l.runs.end < bounds.LogStartOffset || l.runs.end > bounds.HighWatermark {
-		l.runs = runs{} // the topic was truncated, or created again
+		l.runs = runs{} // The topic was truncated, or created again.
 	}
 	from := l.runs.end
 	if from == 0 {
@@ -61,7 +70,8 @@ func (l *Log) catchUp(ctx context.Context) error {
 		l.runs.end = from
 		return nil
 	}
-	// A stray message does not ruin a journal, and another program's topic can be huge.
+	// A few foreign messages must not make a journal unusable. But another program's topic can be
+	// huge, so the read gives up if its first messages are all foreign.
 	const maxForeignMessages = 100
 	messages := 0
 	end, err := l.read(ctx, from, func(m message) bool {
@@ -77,8 +87,9 @@ func (l *Log) catchUp(ctx context.Context) error {
 	return err
 }
 
-// findStart returns the offset that the last message names, or else the first offset of the topic.
-// That message can be a late one of an earlier holder. Its offset is then lower than necessary.
+// findStart returns the offset at which to start reading: the one that the last message names, or
+// else the first offset of the topic. The last message can be a late one from an earlier holder. It
+// then names a lower offset than necessary, which does no harm.
 func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 	start := first
 	if first == end {
@@ -93,9 +104,9 @@ func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 	return start, err
 }
 
-// read calls visit for each message from an offset on, until that returns false or the topic
-// ends. It returns the offset of the next message. Only each fetch has a time limit, so a read
-// that makes progress continues.
+// read calls visit for each message from an offset on, until visit returns false or the topic ends.
+// It returns the offset of the next message. Each fetch has a time limit, but the read as a whole
+// has none, so a slow read that makes progress continues.
 func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (int64, error) {
 	for {
 		resp, err := l.fetch(ctx, from)
@@ -106,11 +117,12 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 		if err != nil || stopped || next >= resp.HighWatermark {
 			return next, err
 		}
-		from = max(next, from+1) // compaction can leave a batch without messages
+		from = max(next, from+1) // Compaction can leave a batch without messages.
 	}
 }
 
-// visitMessages is read for one response. stopped reports whether visit returned false.
+// visitMessages calls visit for the messages of one fetch, from an offset on. It returns the offset
+// of the next message, and whether visit returned false.
 func visitMessages(records kafka.RecordReader, from int64, visit func(message) bool) (next int64, stopped bool, err error) {
 	next = from
 	for !stopped {
@@ -125,7 +137,7 @@ func visitMessages(records kafka.RecordReader, from int64, visit func(message) b
 		if err != nil {
 			return 0, false, err
 		}
-		if record.Offset >= from { // Kafka returns whole batches, which can begin earlier
+		if record.Offset >= from { // Kafka returns whole batches, which can begin before from.
 			next = record.Offset + 1
 			stopped = !visit(m)
 		}
@@ -143,7 +155,7 @@ func messageOf(r *kafka.Record) (m message, err error) {
 	for _, h := range r.Headers {
 		switch h.Key {
 		case startHeader:
-			m.start, _ = strconv.ParseInt(string(h.Value), 10, 64) // with 0, readers read the whole topic
+			m.start, _ = strconv.ParseInt(string(h.Value), 10, 64) // An error gives 0, so the whole topic is read.
 		case followsHeader:
 			m.follows = parseRunID(string(h.Value))
 		}
@@ -151,7 +163,8 @@ func messageOf(r *kafka.Record) (m message, err error) {
 	return m, err
 }
 
-// record returns the message as kafka-go sends it. It can be sent once.
+// record converts the message for kafka-go. Sending consumes the result, so each attempt needs a
+// new one.
 func (m message) record() kafka.Record {
 	r := kafka.Record{
 		Key:     kafka.NewBytes([]byte(m.key)),
@@ -190,12 +203,15 @@ func (l *Log) write(ctx context.Context, messages []message) error {
 		err = l.Held(ctx)
 	}
 	if err != nil {
-		l.runIsOpen = false // the run can end in half a record, or in one that arrives later
+		// The epoch may now end in half a record, or in a record that is still in transit. Nothing
+		// more must be written in it.
+		l.runIsOpen = false
 	}
 	return err
 }
 
-// batchLength returns how many of the first messages fit into one request: one at least.
+// batchLength returns how many messages from the start of the list fit into one request. The result
+// is at least 1.
 func (l *Log) batchLength(messages []message) int {
 	size := 0
 	for i, m := range messages {
@@ -207,8 +223,8 @@ func (l *Log) batchLength(messages []message) int {
 	return len(messages)
 }
 
-// writeBatch appends messages in one request. If it gets no answer, it reads
-// whether they have arrived before it sends them again.
+// writeBatch appends messages in one request. If it gets no answer, it reads the topic to see
+// whether the messages have arrived before it sends them again.
 func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
 	defer cancel()
@@ -223,7 +239,8 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if err == nil {
 			err = r.Error
 		}
-		// At any other offset, somebody else has written in between.
+		// If the batch landed at another offset, somebody else has written in between. haveArrived
+		// then reads those messages.
 		if err == nil && r.BaseOffset == l.runs.end {
 			for _, m := range messages {
 				m.offset = l.runs.end
@@ -247,9 +264,9 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	}
 }
 
-// haveArrived reads what was written since our last message, and reports whether all of the
-// messages are there. It returns an error if a later holder has written. What earlier
-// holders still write does not matter.
+// haveArrived reads the new messages of the topic, and reports whether all of the given messages
+// are among them. It returns an error if a later holder has written. Late messages from earlier
+// holders do not matter.
 func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error) {
 	end, err := l.read(ctx, l.runs.end, func(m message) bool {
 		l.runs.add(m)

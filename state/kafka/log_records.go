@@ -12,8 +12,11 @@ import (
 	"ballast/state"
 )
 
-// Records returns the last checkpoint and the records after it, or none if there is no topic. It
-// fetches only the messages that it has not seen.
+// This file has the operations on the journal's records: reading them, appending one, and replacing
+// all by a checkpoint. The comment on Log explains epochs and checkpoints.
+
+// Records returns the last checkpoint and the records after it, or none if the topic does not
+// exist. It fetches only the messages that it has not read before.
 func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 	l.last = recordID{}
 	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
@@ -24,7 +27,8 @@ func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 		return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
 	}
 	t := s.Topic(l.opts.Topic)
-	if t == nil && l.lock == nil { // under the lock it exists, whatever one broker shows
+	// While the lock is held, the topic exists, even if one broker does not show it yet.
+	if t == nil && l.lock == nil {
 		return nil, nil
 	}
 	if err := l.readTopic(ctx, t); err != nil {
@@ -35,8 +39,9 @@ func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 	return records, nil
 }
 
-// Append adds a record after the last one that Records has returned, or that was written since. Call
-// Records first after Lock, and after an error. If Append succeeds, the next holder reads the record.
+// Append adds a record after the last one that Records returned or that this Log has written since.
+// After Lock and after an error, the caller must call Records first. If Append succeeds, the next
+// holder of the lock will read the record.
 func (l *Log) Append(ctx context.Context, record []byte) error {
 	if l.last == (recordID{}) {
 		return fmt.Errorf("the journal's topic %q has no record to add to", l.opts.Topic)
@@ -44,27 +49,31 @@ func (l *Log) Append(ctx context.Context, record []byte) error {
 	return l.writeRecord(ctx, l.last, record)
 }
 
-// Checkpoint replaces all records by one, all or nothing.
+// Checkpoint atomically replaces all records with one.
 func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
-	l.runIsOpen = false // each run has at most one record 1
+	// A checkpoint is record 1 of its epoch, so it needs a new epoch.
+	l.runIsOpen = false
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
-	// The lock was ours after the checkpoint had arrived. So every later holder builds on it, and the
-	// tombstones do no harm, however late they arrive.
+	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
+	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
 	replaced := len(l.runs.messages)
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
 		return err
 	}
 	l.start = l.runs.start()
 	if replaced > maxItems+len(record)/messageOverhead {
-		return l.Checkpoint(ctx, record) // readers would otherwise fetch far more tombstones than records
+		// Readers start at the checkpoint, so they would have to fetch all these tombstones. A
+		// second checkpoint after the tombstones saves them that.
+		return l.Checkpoint(ctx, record)
 	}
 	return nil
 }
 
-// tombstones returns those of all messages but the last record's. Only the last tombstone lets readers
-// start at that record. If it never arrives, the next holder still finds what is left to delete.
+// tombstones returns a tombstone for every message that is not part of the last record. Only the
+// final tombstone names that record as the place for readers to start. If the final tombstone never
+// arrives, the next holder still reads the older messages, and can delete them.
 func (l *Log) tombstones() (list []message) {
 	start := l.runs.end
 	for p, m := range l.runs.messages {
@@ -80,11 +89,13 @@ func (l *Log) tombstones() (list []message) {
 	return list
 }
 
-// errRejoined says that the lock was held by a new member of the group after a write. Another run can
-// have held it in between. That has written nothing so far, but its first record can still arrive.
+// errRejoined says that this Log had rejoined the group as a new member when it confirmed a write.
+// Another run may have held the lock in between. The topic shows no record of that run so far, but
+// one can still arrive. So the write must be repeated in a higher epoch.
 var errRejoined = errors.New("the lock was taken again")
 
-// writeRecord writes the record that follows another, or a checkpoint if that is the zero value.
+// writeRecord writes a record that follows previous. If previous is the zero value, the record is a
+// checkpoint.
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	l.last = recordID{}
 	return l.retry(func() error {
@@ -105,8 +116,8 @@ func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte)
 	})
 }
 
-// retry repeats a write in a new run if it needs a higher number, or smaller messages. Hosted
-// clusters do not always show max.message.bytes, so only a refusal shows the limit.
+// retry repeats a write if it needs a higher epoch or smaller messages. Hosted clusters do not
+// always show max.message.bytes, so retry finds the limit by halving the size after each refusal.
 func (l *Log) retry(write func() error) error {
 	for {
 		err := write()
@@ -122,15 +133,18 @@ func (l *Log) retry(write func() error) error {
 	}
 }
 
-// startRun chooses the run for the next records. The first of them follows the given record.
+// startEpoch starts a new epoch, whose first record will follow previous.
 //
-// The run's number is a fencing token. A later holder has read at least the same runs, and
-// has a later generation of the group, so its number is higher.
+// The epoch's number is a fencing token: the highest number in the topic plus the group's
+// generation. A later holder has read at least the same epochs and has a later generation, so its
+// number is higher.
 func (l *Log) startRun(ctx context.Context, previous recordID) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
-	if err := l.Held(ctx); err != nil { // so nothing that was read is from a later holder
+	// Confirming the lock after the read proves that no message that was read is from a later
+	// holder.
+	if err := l.Held(ctx); err != nil {
 		return err
 	}
 	if previous.run.number > l.runs.newest {
@@ -143,7 +157,8 @@ func (l *Log) startRun(ctx context.Context, previous recordID) error {
 	return nil
 }
 
-// split cuts a record into messages. The record before it is of the run that it follows.
+// split cuts a record into messages that each fit into a request. follows is the epoch of the
+// previous record.
 func (l *Log) split(id recordID, follows runID, record []byte) []message {
 	pieces := slices.Collect(slices.Chunk(record, l.batchBytes))
 	if len(pieces) == 0 {

@@ -9,8 +9,12 @@ import (
 	"strings"
 )
 
-// runID names records that one holder of the lock has written in a row. The run with the highest
-// number counts. The random nonce keeps the keys of all runs apart.
+// This file rebuilds the journal's records from the messages in its topic, and decides which
+// records count. It sends no requests. The comment on Log explains the design.
+
+// epochID identifies an epoch: a series of records that one holder of the lock has written without
+// interruption. The epoch with the highest number counts. The random nonce keeps the message keys
+// of two epochs apart, even if their numbers are equal.
 type runID struct {
 	number int64
 	nonce  string
@@ -18,7 +22,7 @@ type runID struct {
 
 func (r runID) String() string { return fmt.Sprintf("%d/%s", r.number, r.nonce) }
 
-// parseRunID reads what String has returned. Any other text gives the zero value.
+// parseEpochID is the inverse of epochID.String. It returns the zero value for any other text.
 func parseRunID(text string) (r runID) {
 	if _, err := fmt.Sscanf(text, "%d/%s", &r.number, &r.nonce); err != nil {
 		return runID{}
@@ -26,42 +30,47 @@ func parseRunID(text string) (r runID) {
 	return r
 }
 
-// recordID names a record. Record 1 is a checkpoint. Each later one follows the record with the
-// number before its own, which can be of an earlier run.
+// recordID identifies a record by its epoch and its sequence number. The record with seq 1 is a
+// checkpoint. Every other record follows the record with seq-1, which can be in an earlier epoch.
 type recordID struct {
 	run runID
 	seq int64
 }
 
-// part identifies one message. A record consists of one or more parts.
+// messageID identifies one message. A record consists of one or more messages.
 type part struct {
 	recordID
-	index int // the part's position in its record, from 0
-	count int // the number of parts that the record has
+	// index is the message's position in its record, from 0.
+	index int
+	// count is the number of messages that the record has.
+	count int
 }
 
-// key returns the message's key. Each is used once, so that compaction deletes only
-// what a tombstone names.
+// key returns the message's Kafka key. No two messages share a key, so compaction deletes a message
+// only if there is a tombstone for it.
 func (p part) key() string {
 	return fmt.Sprintf("%s/%d/%d/%d", p.run, p.seq, p.index, p.count)
 }
 
-// parseKey reads a key, and reports whether it is one of ours.
+// parseKey is the inverse of messageID.key. It returns false for a key that ballast did not write.
 func parseKey(key string) (p part, ok bool) {
 	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.run.number, &p.run.nonce, &p.seq, &p.index, &p.count)
 	return p, err == nil && p.key() == key
 }
 
-// runs holds the messages of a log that were read or written, and that no tombstone has deleted.
-// The zero value has none.
+// logContents holds the messages of the topic that were read or written, and that no tombstone has
+// deleted. The zero value is empty.
 type runs struct {
 	messages map[part]message
-	newest   int64 // the highest number of any run
-	end      int64 // the offset of the next message
+	// newest is the highest epoch number that was seen.
+	newest int64
+	// end is the offset of the next message.
+	end int64
 }
 
-// add takes one message, in the order of offsets. Of two with the same key the first counts.
-// A message with an unknown key is skipped, and so it is never deleted.
+// add records a message or applies a tombstone. Callers must add messages in the order of their
+// offsets. If two messages have the same key, the first counts. A message with a foreign key is
+// skipped, so ballast never deletes it.
 func (r *runs) add(m message) {
 	r.end = m.offset + 1
 	p, ok := parseKey(m.key)
@@ -95,7 +104,7 @@ func (r *runs) start() int64 {
 	return start
 }
 
-// isFenced reports whether another run has a number that is at least as high.
+// isFenced reports whether another epoch has a number that is at least as high as that of id.
 func (r *runs) isFenced(id runID) bool {
 	for p := range r.messages {
 		if p.run != id && p.run.number >= id.number {
@@ -105,14 +114,16 @@ func (r *runs) isFenced(id runID) bool {
 	return false
 }
 
-// latest returns the last record of the highest run, and the texts of all records from the checkpoint
-// up to it. A record counts only if it and all that it follows are complete.
+// latest returns the last record of the highest epoch, and the contents of the chain of records
+// from the checkpoint up to that record. A record counts only if it is complete, and so are all
+// records before it in its chain.
 func (r *runs) latest() (last recordID, texts [][]byte) {
 	type record struct {
 		pieces   [][]byte
 		previous recordID
 	}
-	// Two runs have the same number only if Kafka has lost the group. The first to write counts then.
+	// Two epochs have the same number only if Kafka has lost the group and its generation. In that
+	// case, the epoch that wrote first counts.
 	began := map[runID]int64{}
 	for p, m := range r.messages {
 		if offset, ok := began[p.run]; !ok || m.offset < offset {
@@ -141,7 +152,8 @@ func (r *runs) latest() (last recordID, texts [][]byte) {
 	return last, texts
 }
 
-// pieces returns the values of all parts of a record, given the first. It returns nil if one is missing.
+// pieces returns the values of all messages of a record, given the id of the first. It returns nil
+// if a message is missing.
 func (r *runs) pieces(p part) (values [][]byte) {
 	for ; p.index < p.count; p.index++ {
 		m, ok := r.messages[p]

@@ -15,15 +15,17 @@ import (
 	"ballast/state"
 )
 
+// This file creates the journal's topic, and checks that an existing topic can hold a journal.
+
 // logReplicas is the replication factor of a new log, if there are enough brokers.
 const logReplicas = 3
 
 // logMinISR is the min.insync.replicas of a new log, if it has more replicas than that.
 const logMinISR = 2
 
-// PlaceTopic says how Lock creates the topic if it is missing. The topic gets no replicas on the brokers
-// to avoid, unless no others are alive. siteOf returns the site of a rack, or "". A hosted cluster
-// chooses the brokers itself.
+// PlaceTopic configures how Lock creates the topic if it is missing. The topic gets no replicas on
+// the brokers in avoid, unless no others are alive. siteOf returns the site of a rack, or "". If
+// hosted is set, the cluster chooses the brokers itself.
 func (l *Log) PlaceTopic(avoid []state.BrokerID, siteOf func(rack string) string, hosted bool) {
 	l.avoid = avoid
 	l.siteOf = siteOf
@@ -47,8 +49,9 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	return l.checkConfigs(ctx, t)
 }
 
-// chooseBrokers returns the replicas of a new topic: in different sites and racks, and not on
-// brokers that are being emptied. Two sites get two replicas each, so that either can fail.
+// chooseBrokers returns the replicas of a new topic. It spreads them over sites and racks, and
+// skips the brokers in l.avoid. With exactly two sites, each gets two replicas, so that the topic
+// stays writable if either site fails.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
 	alive := slices.DeleteFunc(brokers, func(b state.Broker) bool { return !b.Alive })
 	candidates := slices.DeleteFunc(slices.Clone(alive), func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) })
@@ -88,8 +91,8 @@ func (l *Log) isUnsuitable(ctx context.Context, id state.BrokerID) bool {
 	return state.CauseOf(err).IsConnectionFailure() || (err == nil && state.AllCordoned(dirs.Dirs))
 }
 
-// newTopics returns the requests that can create the topic, the best first. Hosted clusters
-// refuse a choice of brokers, a min ISR or a replication factor.
+// newTopics returns the requests that can create the topic, the best first. The later ones ask for
+// less, because a hosted cluster may refuse a choice of brokers, a min ISR or a replication factor.
 func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
 	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, min(logMinISR, len(replicas)-1)))}
@@ -111,7 +114,8 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return fmt.Errorf("%w. Nothing was written", l.missingRight(ctx, state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}))
 	}
-	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another run was faster
+	// If the topic already exists, another run has just created it.
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("creating the journal's topic %q: %w", l.opts.Topic, err)
 	}
 	return nil
@@ -139,8 +143,8 @@ func (l *Log) checkConfigs(ctx context.Context, t *state.Topic) error {
 	return nil
 }
 
-// readTopic checks the topic's metadata, and reads the messages that are new. t is nil if brokers do
-// not show the topic yet.
+// readTopic checks the topic's metadata, and reads its new messages. t is nil if the brokers do not
+// show the topic yet.
 func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 	switch {
 	case t == nil:
@@ -161,7 +165,7 @@ func (l *Log) notAJournal(why string) error {
 	return fmt.Errorf("topic %q is not a journal: %s. In the journal block, name a topic that does not exist yet", l.opts.Topic, why)
 }
 
-// unavailable returns the error for a log whose brokers do not serve it now.
+// unavailable returns the error for a journal whose brokers cannot serve it at the moment.
 func (l *Log) unavailable(why error) error {
 	return fmt.Errorf("the journal's topic %q is unavailable: %w. %s", l.opts.Topic, why, l.opts.Advice)
 }

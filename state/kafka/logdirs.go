@@ -14,7 +14,7 @@ import (
 )
 
 // LogDirs reads the log dirs and replica sizes of brokers, with an error per broker. It needs
-// Describe on the cluster. The last error is that of ctx.
+// Describe on the cluster. The last result is set only if ctx has ended.
 func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
 	out := make([]state.BrokerLogDirs, len(brokers))
 	errs := make([]error, len(brokers))
@@ -22,8 +22,9 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 	return out, errs, ctx.Err()
 }
 
-// ReplicaSizes reads the disks of brokers, with the sizes of only the given partitions there.
-// A broker that does not answer within Options.Timeout is missing from the result.
+// ReplicaSizes reads the log dirs of each broker in partitions, with the sizes of only the
+// partitions that are listed for it. A broker that does not answer within Options.Timeout is
+// missing from the result.
 func (c *Client) ReplicaSizes(
 	ctx context.Context,
 	partitions map[state.BrokerID][]state.TopicPartition,
@@ -47,7 +48,8 @@ func (c *Client) ReplicaSizes(
 func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state.TopicPartition) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
-		// Callers take an answer as proof that the broker runs, so it must still give one.
+		// Callers take UnsupportedVersion as proof that the broker is running, but the client
+		// returns that error without sending anything. So check first that the broker answers.
 		if _, err := c.metadata(ctx, id, []string{}); err != nil {
 			return out, err
 		}
@@ -60,7 +62,8 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 	if err == nil {
 		err = kafkaError(resp.ErrorCode, nil)
 	}
-	if err == nil && len(resp.Dirs) == 0 { // older versions have no error code for a missing right
+	// Older brokers report a missing right as an empty list, without an error code.
+	if err == nil && len(resp.Dirs) == 0 {
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
 	}
 	if err != nil {
@@ -68,7 +71,8 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 	}
 	for i := range resp.Dirs {
 		dir := &resp.Dirs[i]
-		if strings.Contains(dir.Dir, "://") { // such as remote://bucket
+		// Some hosted clusters list remote storage as a log dir, such as remote://bucket.
+		if strings.Contains(dir.Dir, "://") {
 			out.Remote = append(out.Remote, topicsWithData(dir)...)
 			continue
 		}
@@ -103,7 +107,7 @@ func topicsWithData(dir *kmsg.DescribeLogDirsResponseDir) (topics []string) {
 	return topics
 }
 
-// sizeOf converts a size that is -1 if it is not known.
+// sizeOf converts a size from Kafka's protocol, in which -1 means unknown.
 func sizeOf(n int64) state.Size {
 	if n < 0 {
 		return state.Size{}
@@ -112,8 +116,8 @@ func sizeOf(n int64) state.Size {
 }
 
 // AlterLogDirs asks brokers to keep replicas in certain log dirs, and returns an error per item.
-// For a replica that does not exist yet, Kafka returns kerr.ReplicaNotAvailable, but uses
-// the log dir when it creates the replica, unless the broker restarts first.
+// For a replica that does not exist yet, Kafka returns kerr.ReplicaNotAvailable. The broker still
+// remembers the log dir and creates the replica there, unless it restarts first.
 func (c *Client) AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) ([]error, error) {
 	writer := batchWriter[state.AlterLogDir, state.TopicPartition]{
 		name: state.AlterLogDirsAPI.Name,

@@ -15,13 +15,13 @@ import (
 	"ballast/state"
 )
 
-// anyBroker stands for a broker's id if any broker will do.
+// anyBroker is passed instead of a broker's id if any broker can serve the request.
 const anyBroker state.BrokerID = -1
 
-// Metadata reads the brokers, dead ones included, and the partitions of the
-// named topics (nil: all), with moves in flight. Topics that do not exist are
-// missing from it. Parts that the brokers refuse are listed in Unread. A part without
-// an answer is an error, so that a caller who polls asks again.
+// Metadata reads all brokers, including dead ones, and the partitions of the named topics with
+// their moves in flight. If topics is nil, it reads all topics. Topics that do not exist are left
+// out. A part that the brokers refuse is listed in Unread. If a part gets no answer, Metadata
+// returns an error instead, so that a caller who polls tries again.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot, error) {
 	s, errs, err := c.withMoves(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
 		return c.topicsFrom(ctx, anyBroker, topics)
@@ -32,23 +32,24 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot
 	return s, nil
 }
 
-// topicReader reads live brokers and topics. It gets the moves that were in flight just before.
+// topicReader reads the live brokers and the topics. Its second argument lists the moves that were
+// in flight just before the call.
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
-// withMoves reads topics, and adds the moves in flight and the dead brokers. While the topics
-// contradict the moves, it reads again, for about three seconds. The errors of these additions are
-// in the snapshot's Unread, and in partErrs.
+// withMoves calls read, and adds the moves in flight and the dead brokers to its snapshot. If the
+// topics contradict the moves, it reads again, for up to about three seconds. If the moves or the
+// dead brokers cannot be read, the errors are both in the snapshot's Unread and in partErrs.
 func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snapshot, partErrs []error, _ error) {
 	before, movesErr := c.movesIfOffered(ctx)
 	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
-		taken := time.Now().UTC().Truncate(time.Second) // the read itself is not more exact
+		taken := time.Now().UTC().Truncate(time.Second) // The read itself is no more precise.
 		s, err := read(ctx, before)
 		if err != nil {
 			return nil, nil, err
 		}
 		s.TakenAt = taken
 		var after []state.OngoingReassignment
-		if state.CauseOf(movesErr) != state.CauseTimeout { // do not wait for it twice
+		if state.CauseOf(movesErr) != state.CauseTimeout { // One timeout is enough to wait for.
 			after, movesErr = c.movesIfOffered(ctx)
 		}
 		if movesErr != nil {
@@ -73,8 +74,8 @@ func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snap
 	}
 }
 
-// topicsFrom returns the live brokers and the named topics (nil: all) as one
-// broker shows them.
+// topicsFrom returns the live brokers and the named topics as one broker shows them. If topics is
+// nil, it returns all topics.
 func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []string) (*state.Snapshot, error) {
 	m, err := c.metadata(ctx, id, topics)
 	if err != nil {
@@ -103,7 +104,8 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	return s, nil
 }
 
-// metadata asks one broker for the brokers and the named topics (nil: all).
+// metadata asks one broker for the live brokers and the named topics. If topics is nil, it asks for
+// all topics.
 func (c *Client) metadata(ctx context.Context, id state.BrokerID, topics []string) (*kmsg.MetadataResponse, error) {
 	m, err := metadataRequest(topics).RequestWith(ctx, c.readFrom(id))
 	if err != nil {
@@ -112,7 +114,9 @@ func (c *Client) metadata(ctx context.Context, id state.BrokerID, topics []strin
 	if err := checkCluster(m, c.clusterID); err != nil {
 		return nil, err
 	}
-	if id == anyBroker { // a chosen broker can be one that has lost its controller
+	// A broker that the caller chose may be cut off from the controller, so its list of brokers is
+	// not trusted.
+	if id == anyBroker {
 		c.brokers.update(m)
 	}
 	return m, nil
@@ -143,8 +147,8 @@ func checkCluster(m *kmsg.MetadataResponse, want string) error {
 	return nil
 }
 
-// liveBrokers returns the live brokers and the one that accepts writes. With ZooKeeper that is
-// the controller. With KRaft it is any broker, which forwards them.
+// liveBrokers returns the live brokers and the broker that accepts writes. With ZooKeeper, that is
+// the controller. With KRaft, it is a random broker, which forwards writes to the controller.
 func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, controller state.BrokerID, err error) {
 	m, err := c.metadata(ctx, anyBroker, []string{})
 	if err != nil {
@@ -156,8 +160,8 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 	return live, state.BrokerID(m.ControllerID), nil
 }
 
-// addTopic adds a topic of a metadata answer. It leaves out a topic that does not
-// exist, and one that may not be described, which it lists as unread.
+// addTopic adds one topic of a metadata answer to a snapshot. It leaves out a topic that does not
+// exist. A topic that the client has no right to describe is listed as unread.
 func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 	name := orEmpty(t.Topic)
 	switch t.ErrorCode {
@@ -189,9 +193,10 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 	return nil
 }
 
-// addDeadBrokers adds the brokers that are not alive: those that are registered, with
-// their racks (from Kafka 4.0 on, KIP-1073), and others that replicas name. The error says why
-// it has added only those.
+// addDeadBrokers adds the brokers that are not alive to a snapshot. Since Kafka 4.0, the cluster
+// lists those that are still registered, with their racks (KIP-1073). All others are found in the
+// replica lists. If the cluster's list cannot be read, addDeadBrokers uses the replica lists alone
+// and returns the error.
 func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	known := map[state.BrokerID]bool{}
 	for i := range s.Brokers {

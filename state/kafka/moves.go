@@ -16,7 +16,7 @@ import (
 // Describe on the cluster.
 func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.Topics = nil // all; an empty list would be none
+	req.Topics = nil // Nil asks for all topics. An empty list would ask for none.
 	var resp *kmsg.ListPartitionReassignmentsResponse
 	err := c.readFromController(ctx, func(from requester) (err error) {
 		if resp, err = req.RequestWith(ctx, from); err != nil {
@@ -32,7 +32,7 @@ func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment
 		for _, p := range t.Partitions {
 			out = append(out, state.OngoingReassignment{
 				TopicPartition: state.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-				// Some clusters list only the target.
+				// Some clusters list only the target as the replicas, without those being removed.
 				Replicas: state.Union(state.BrokerIDs(p.Replicas), state.BrokerIDs(p.RemovingReplicas)...),
 				Adding:   state.BrokerIDs(p.AddingReplicas),
 				Removing: state.BrokerIDs(p.RemovingReplicas),
@@ -43,7 +43,8 @@ func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment
 	return out, nil
 }
 
-// movesIfOffered is Reassignments, but a cluster without that request has no error.
+// movesIfOffered is like Reassignments, but returns no moves and no error if the cluster lacks that
+// request.
 func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignment, error) {
 	if !c.Supports(state.ListReassignmentsAPI) {
 		return nil, nil
@@ -51,9 +52,10 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 	return c.Reassignments(ctx)
 }
 
-// addMoves adds the moves in flight to a snapshot, given the controller's lists from before
-// and after its metadata was read. The controller is ahead of the brokers, so its replicas
-// win. It reports whether the metadata was consistent with the lists.
+// addMoves adds the moves in flight to a snapshot. before and after are the controller's lists of
+// moves from before and after the snapshot's metadata was read. The controller is ahead of the
+// brokers, so its replica lists replace those of the metadata. addMoves reports whether the
+// metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
 	listed := make(map[state.TopicPartition]bool, len(after))
@@ -67,7 +69,7 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 		p.Adding = m.Adding
 		p.Removing = m.Removing
 	}
-	// With ZooKeeper, brokers can show an ISR that does not belong to the replicas.
+	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas.
 	for _, p := range s.Partitions {
 		if dropNonReplicas(p) {
 			consistent = false
@@ -85,8 +87,8 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	return consistent
 }
 
-// dropNonReplicas removes a leader and members of the ISR that are not replicas. It reports
-// whether there were any.
+// dropNonReplicas removes the brokers that are not replicas from a partition's ISR, and clears its
+// leader if that is not a replica. It reports whether it changed anything.
 func dropNonReplicas(p *state.Partition) bool {
 	notReplica := func(id state.BrokerID) bool { return !slices.Contains(p.Replicas, id) }
 	inSync := len(p.ISR)
@@ -174,7 +176,8 @@ func (c *Client) sendElections(ctx context.Context, to requester, batch []state.
 	return errs, nil
 }
 
-// idsByTopic groups partitions as requests list them. The topics are sorted.
+// idsByTopic yields each topic with the ids of its partitions, as requests list them. The topics
+// are sorted.
 func idsByTopic(partitions []state.TopicPartition) iter.Seq2[string, []int32] {
 	ids := map[string][]int32{}
 	for _, tp := range partitions {

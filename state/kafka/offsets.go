@@ -17,23 +17,26 @@ import (
 	"ballast/state"
 )
 
-// The timestamps with which ListOffsets asks for the ends of a log.
+// ListOffsets takes these special timestamps to ask for a position in a log.
 const (
-	latestOffset        = -1
-	earliestOffset      = -2
-	earliestLocalOffset = -4 // KIP-405
-	pendingUploadOffset = -6 // the first that is not in tiered storage (KIP-1023)
+	latestOffset   = -1
+	earliestOffset = -2
+	// earliestLocalOffset is the first offset on the leader's disk (KIP-405).
+	earliestLocalOffset = -4
+	// pendingUploadOffset is the first offset that is not yet in tiered storage (KIP-1023).
+	pendingUploadOffset = -6
 )
 
 // PartitionOffsets reads the earliest and latest offsets of partitions, with up to three requests
-// per leader. A partition whose offsets cannot be read is missing from the result. The error is
-// that of ctx.
+// per leader. A partition whose offsets cannot be read is missing from the result. PartitionOffsets
+// returns an error only if ctx has ended.
 func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
 	offsets, _ := c.partitionOffsets(ctx, queries)
 	return offsets, ctx.Err()
 }
 
-// partitionOffsets is PartitionOffsets, with the error of each leader that has not returned all.
+// partitionOffsets is like PartitionOffsets, but returns an error for each leader that did not
+// return all of its offsets.
 func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, map[state.BrokerID]error) {
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
 	var mu sync.Mutex
@@ -43,9 +46,11 @@ func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQue
 		if err == nil {
 			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
-		// A new replica asks for offset 0, and skips only if the leader's disk no longer has it.
+		// A new replica first asks for offset 0. It skips the tiered records only if that offset is
+		// no longer on the leader's disk.
 		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0 })
-		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset) // then copies count in full
+		// If this request fails, CopyFrom stays 0, and a copy counts with its full size.
+		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, first := range earliest {
@@ -58,8 +63,8 @@ func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQue
 	return offsets, errs
 }
 
-// askLeaders calls ask with the sorted queries of each leader, for several at the same time. It
-// returns the errors by leader.
+// askLeaders groups the queries by leader, and calls ask with the sorted queries of each leader.
+// The calls run in parallel. It returns their errors by leader.
 func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error) map[state.BrokerID]error {
 	led := lists.Filter(queries, func(q state.OffsetQuery) bool { return q.Leader != state.NoLeader })
 	byLeader := lists.GroupBy(led, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
@@ -85,15 +90,16 @@ func missingOffsets(err error, answered, asked int) error {
 	return cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", asked-answered, asked))
 }
 
-// addUnreadOffsets lists the leaders that have not returned all offsets.
+// addUnreadOffsets lists each leader that has an error in the snapshot's Unread.
 func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
 	for _, leader := range slices.Sorted(maps.Keys(errs)) {
 		s.AddUnread(state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
 	}
 }
 
-// FirstRecords looks up the first record since the time of each query, with one request per leader.
-// Leaders that do not answer for all are listed in the snapshot's Unread.
+// FirstRecords looks up the first record at or after each query's Since, with one request per
+// leader. Leaders that do not answer for all of their partitions are listed in the snapshot's
+// Unread.
 func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) state.FirstRecords {
 	found := make(state.FirstRecords, len(queries))
 	var mu sync.Mutex
@@ -107,7 +113,7 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 				found[tp] = state.FirstRecord{}
 			case a.Timestamp > 0:
 				found[tp] = state.FirstRecord{Offset: a.Offset, At: time.UnixMilli(a.Timestamp)}
-			default: // some clusters that are not Apache Kafka return no timestamp
+			default: // Some clusters that are not Apache Kafka return no timestamp.
 				delete(answers, tp)
 			}
 		}
@@ -145,20 +151,22 @@ func (c *Client) ReadLogs(ctx context.Context, s *state.Snapshot, queries []stat
 	return logs
 }
 
-// The replica ids with which ListOffsets asks. A consumer only sees committed records.
+// ListOffsets takes these special replica ids. With consumerReplica, the latest offset is the high
+// watermark. With debugReplica, it is the end of the leader's log.
 const (
 	consumerReplica = -1
 	debugReplica    = -2
 )
 
-// LogEnds reads from their leader the end of each partition's log, including records that
-// followers have not fetched yet. It needs Describe on the topics. Partitions that the leader
-// does not report are missing, and it returns an error if all are.
+// LogEnds reads the end of each partition's log from their leader, including records that followers
+// have not fetched yet. It needs Describe on the topics. Partitions that the leader does not report
+// are missing from the result. If it reports none, LogEnds returns an error.
 func (c *Client) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return c.listOffsets(ctx, queriesOf(leader, partitions), debugReplica, latestOffset)
 }
 
-// HighWatermarks is like [Client.LogEnds] for the records that all replicas in sync have.
+// HighWatermarks is like [Client.LogEnds], but counts only the records that all in-sync replicas
+// have.
 func (c *Client) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return c.listOffsets(ctx, queriesOf(leader, partitions), consumerReplica, latestOffset)
 }
@@ -170,8 +178,9 @@ func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (querie
 	return queries
 }
 
-// listOffsets returns the offsets that one leader reports, or why it reports none. The queries
-// are sorted by topic.
+// listOffsets returns the offsets that one leader reports for a special timestamp. It returns an
+// error only if the leader reports none. All queries must have the same leader, and be sorted by
+// topic.
 func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64) (map[state.TopicPartition]int64, error) {
 	if len(queries) == 0 {
 		return map[state.TopicPartition]int64{}, nil
@@ -194,10 +203,11 @@ func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, r
 	return offsets, nil
 }
 
-// offsetAnswers are the answers to a ListOffsets request that have no error.
+// offsetAnswers holds the answers to a ListOffsets request for the partitions without an error.
 type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
 
-// requestOffsets sends one ListOffsets request. It returns the answers, and the first error of the others.
+// requestOffsets sends one ListOffsets request. It returns the answers that have no error, and the
+// first error of any other partition.
 func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64) (offsetAnswers, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = replica
@@ -227,7 +237,8 @@ func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery
 	return answers, err
 }
 
-// addSkipped finds out how much of each tiered partition a new replica does not copy.
+// addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not
+// copy.
 func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	if !s.SkipsTiered() {
 		return
@@ -236,18 +247,19 @@ func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	for i := range queries {
 		queries[i].SkipsTiered = true
 	}
-	offsets, _ := c.PartitionOffsets(ctx, queries) // without them, copies count in full
+	// A partition without offsets keeps Skipped at 0, so its copies count with their full size.
+	offsets, _ := c.PartitionOffsets(ctx, queries)
 	for tp, o := range offsets {
 		p := s.Partition(tp)
 		p.Skipped = state.LogReading{Offsets: o, Size: p.Size}.BytesBefore(o.CopyFrom)
 	}
 }
 
-// AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets its
-// time to that of this reading. It reads no records. Offsets that cannot be read stay unknown,
-// and are listed in Unread. The error is that of ctx.
+// AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets TakenAt
+// to the time of this reading. It reads no records. Offsets that cannot be read stay unknown, and
+// are listed in Unread. AddOffsets returns an error only if ctx has ended.
 func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
-	// A rate compares sizes with offsets, so both must be of the same moment.
+	// A rate compares sizes with offsets, so both must be read at the same moment.
 	start := time.Now()
 	var reading sync.WaitGroup
 	reading.Go(func() { c.updateSizes(ctx, s) })
@@ -270,13 +282,13 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	return ctx.Err()
 }
 
-// updateSizes reads the sizes of the partitions again, from the leaders that reported them.
+// updateSizes reads the sizes of the partitions again, from the leaders that reported them before.
 func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 	inParallel(len(s.Brokers), func(i int) {
 		if s.Brokers[i].LogDirs == nil {
 			return
 		}
-		dirs, _ := c.logDirsOf(ctx, s.Brokers[i].ID) // without an answer, the older sizes stay
+		dirs, _ := c.logDirsOf(ctx, s.Brokers[i].ID) // After an error, the older sizes stay.
 		for _, r := range dirs.Replicas {
 			if p := s.Partition(r.TopicPartition); p != nil && p.Leader == r.Broker && !r.Future {
 				p.Size = sizeOf(r.Bytes)
@@ -285,10 +297,11 @@ func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 	})
 }
 
-// committedOffsets reads the offsets of all consumer groups, by partition and group. If one
-// group cannot be read, it returns only why: that group could be reading any partition.
+// committedOffsets reads the offsets of all consumer groups, by partition and group. If any group
+// cannot be read, it returns no offsets and only the reason, because that group could be reading
+// any partition.
 func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, []state.Unread) {
-	// Without this right, Kafka lists only some of the groups, and does not say so.
+	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
 	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
 	if len(missing) > 0 {
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
@@ -296,7 +309,7 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 	if err != nil {
 		return nil, []state.Unread{state.NewUnread(state.PartGroups, "", err)}
 	}
-	groups, unread, _ := c.ListGroups(ctx) // the caller checks ctx
+	groups, unread, _ := c.ListGroups(ctx) // The caller checks ctx.
 	if len(unread) > 0 {
 		return nil, unread
 	}
@@ -353,7 +366,8 @@ func (c *Client) groupOffsets(ctx context.Context, group string) (map[state.Topi
 }
 
 // Offsets reads the earliest and latest offset of every partition of a topic. Unlike
-// PartitionOffsets, it returns all or an error: some of them could look like an empty topic.
+// PartitionOffsets, it returns an error if any partition is missing, because the others could make
+// the topic look empty.
 func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Offsets, error) {
 	s, err := c.topicsFrom(ctx, anyBroker, []string{topic})
 	if err != nil {
@@ -366,7 +380,8 @@ func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Off
 	if t == nil {
 		return nil, kafkaError(kerr.UnknownTopicOrPartition.Code, nil)
 	}
-	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries()) // without the topic's configs, they include tiered records
+	// s has no configs, so no query is marked as tiered, and the offsets include tiered records.
+	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	if len(offsets) < len(t.Partitions) {
 		why := cmp.Or(cmp.Or(slices.Collect(maps.Values(errs))...), errors.New("a partition has no leader"))
 		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, why)

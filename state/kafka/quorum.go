@@ -40,18 +40,20 @@ func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
 	return votersOf(log), nil
 }
 
-// maxVoterLag is how long ago a working voter had the leader's whole log. It is the default
-// of controller.quorum.fetch.timeout.ms.
+// maxVoterLag is how long a voter can be behind the quorum's leader and still count as caught up.
+// It is the default of controller.quorum.fetch.timeout.ms.
 const maxVoterLag = 2 * time.Second
 
 func votersOf(log *kmsg.DescribeQuorumResponseTopicPartition) (voters []state.Voter) {
-	var now int64 // by the clock of the leader, which is always caught up
+	// The quorum's leader is always caught up, so the latest timestamp is the current time on its
+	// clock.
+	var now int64
 	for _, v := range log.CurrentVoters {
 		now = max(now, v.LastCaughtUpTimestamp)
 	}
 	for _, v := range log.CurrentVoters {
 		caughtUp := now-v.LastCaughtUpTimestamp <= maxVoterLag.Milliseconds()
-		if now == 0 { // Kafka before 3.3 has no timestamps (KIP-836)
+		if now == 0 { // Kafka before 3.3 has no timestamps (KIP-836).
 			caughtUp = v.LogEndOffset >= log.HighWatermark
 		}
 		voters = append(voters, state.Voter{ID: state.BrokerID(v.ReplicaID), CaughtUp: caughtUp})

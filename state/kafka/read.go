@@ -15,8 +15,9 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// This file chooses the broker of a read. Every read uses readFrom, readFromAny, readFromController
-// or readFromCoordinator. Their errors are refusals or of type *state.NoAnswerError.
+// This file chooses the broker for each read. Every read goes through readFrom, readFromAny,
+// readFromController or readFromCoordinator. Their errors are either refusals or of type
+// *state.NoAnswerError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -29,14 +30,14 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 // readTimeout returns how long a read waits for a broker that answers other requests.
 func (c *Client) readTimeout() time.Duration { return 3 * c.opts.Timeout }
 
-// readFrom returns a requester for reads from one broker, or from any for anyBroker. A dead broker
-// gives kerr.BrokerNotAvailable.
+// readFrom returns a requester that reads from one broker, or from any broker if id is anyBroker.
+// If the broker is not alive, the requester returns kerr.BrokerNotAvailable.
 func (c *Client) readFrom(id state.BrokerID) requester {
 	if id == anyBroker {
 		return c.readFromAny()
 	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if c.brokers.withID(id) == nil { // it may have started since the last metadata
+		if c.brokers.withID(id) == nil { // The broker may have started since the last metadata.
 			if _, _, err := c.liveBrokers(ctx); err != nil {
 				return nil, err
 			}
@@ -48,7 +49,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		probe := time.AfterFunc(hedgeAfter, c.brokers.probe)
 		resp, err := b.Read(ctx, req, c.readTimeout())
 		probe.Stop()
-		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b { // it has a new address
+		// directory.update closes and replaces a broker whose address has changed.
+		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}
 		if isUnanswered(err) && ctx.Err() == nil {
@@ -60,13 +62,13 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 	}
 }
 
-// hedgeAfter is how long a read that any broker can serve waits before it asks a second one, too.
-// Each further broker is asked four times as late.
+// hedgeAfter is how long readFromAny waits for the first broker before it also asks a second one.
+// The wait before each further broker is four times as long as the one before.
 const hedgeAfter = 3 * time.Second
 
 // readFromAny returns a requester for reads that any broker can serve. It asks the next broker if
-// one fails or is slow, and takes the first answer. A refusal counts once two brokers agree on it,
-// or no other answers.
+// one fails or is slow, and takes the first answer. It returns a refusal only if a second broker
+// also refuses, or if no other broker answers.
 func (c *Client) readFromAny() requester {
 	type result struct {
 		resp kmsg.Response
@@ -74,7 +76,7 @@ func (c *Client) readFromAny() requester {
 	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		var reading sync.WaitGroup
-		defer reading.Wait() // the caller can change req afterwards
+		defer reading.Wait() // The caller can change req once this function has returned.
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		unasked := c.brokers.ranked()
@@ -108,7 +110,7 @@ func (c *Client) readFromAny() requester {
 					return r.resp, r.err
 				case cause.IsDenial():
 					refusal = r.err
-				case cause == state.CauseTimeout: // others were asked meanwhile
+				case cause == state.CauseTimeout: // Other brokers were asked during the wait.
 					return nil, cmp.Or(refusal, r.err)
 				default:
 					noAnswer = cmp.Or(noAnswer, r.err)
@@ -120,8 +122,9 @@ func (c *Client) readFromAny() requester {
 	}
 }
 
-// readFromController runs a read that only the controller can serve. With KRaft, any broker forwards
-// it, so one broker that cannot be reached does not matter. With ZooKeeper, the others refuse it.
+// readFromController runs a read that only the controller can serve. It asks any broker first,
+// since with KRaft every broker forwards such a read. With ZooKeeper, the other brokers answer
+// NotController, and the retry goes to the controller itself.
 func (c *Client) readFromController(ctx context.Context, read func(requester) error) error {
 	from := c.readFromAny()
 	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
@@ -153,13 +156,15 @@ func (c *Client) readFromCoordinator(ctx context.Context, group string, read fun
 	})
 }
 
-// findCoordinator returns the broker that has listed a group, or else asks for its coordinator.
+// findCoordinator returns a group's coordinator. That is the broker that last listed the group, if
+// there is one. Otherwise findCoordinator asks the cluster.
 func (c *Client) findCoordinator(ctx context.Context, group string) (state.BrokerID, error) {
 	if id, listed := c.coordinators.Load(group); listed {
 		return id.(state.BrokerID), nil
 	}
 	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group} // the list replaces the key in version 4
+	// From version 4 on, the request has a list of keys instead of a single key.
+	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group}
 	resp, err := req.RequestWith(ctx, c.readFromAny())
 	if err != nil {
 		return 0, err
@@ -175,7 +180,7 @@ func (c *Client) findCoordinator(ctx context.Context, group string) (state.Broke
 // cluster meanwhile, and has its own retries.
 const resendTimeout = 5 * time.Second
 
-// retryOn repeats a request while it has one of some temporary errors, for resendTimeout at most.
+// retryOn repeats send while it fails with one of the temporary errors, for resendTimeout at most.
 func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) error) error {
 	began := time.Now()
 	for pause := time.Duration(0); ; pause = min(2*pause+50*time.Millisecond, time.Second) {
@@ -192,7 +197,7 @@ func isUnanswered(err error) bool { return errors.As(err, new(*state.NoAnswerErr
 // maxParallel is how many requests are sent at the same time.
 const maxParallel = 32
 
-// inParallel calls f with 0 to n-1, several at the same time.
+// inParallel calls f for each i from 0 to n-1, with up to maxParallel calls at the same time.
 func inParallel(n int, f func(i int)) {
 	var g errgroup.Group
 	g.SetLimit(maxParallel)

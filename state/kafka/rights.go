@@ -18,8 +18,9 @@ import (
 // Supports reports whether the brokers support a request.
 func (c *Client) Supports(api state.API) bool { return c.supports(api.Key) }
 
-// MissingRights returns the needed rights that we do not have. A right that the cluster does
-// not report on is not missing: a request will show that.
+// MissingRights returns those of the needed rights that the client does not have. If the cluster
+// does not report on a right, the right does not count as missing. The request that needs it will
+// then fail instead.
 func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
 	onCluster, err := c.clusterOperations(ctx)
 	if err != nil && !state.CauseOf(err).IsDenial() {
@@ -57,11 +58,12 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
-// deniedCreations returns the topics that we have no right to create. Metadata has no operations for
-// a topic that does not exist, so it validates their creation. It asks for an invalid number of
-// partitions: Kafka checks the right first, and charges a valid trial to the quota for new partitions.
+// deniedCreations reports for each topic whether the client lacks the right to create it. Metadata
+// reports no rights for a topic that does not exist, so deniedCreations asks the brokers to
+// validate the creation. It deliberately asks for an invalid number of partitions. Kafka checks the
+// right first, and would charge a valid request to the quota for new partitions.
 func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
-	const invalidCount = -2 // -1 is the brokers' default
+	const invalidCount = -2 // -1 would be valid: it stands for the brokers' default.
 	trial := lists.Map(names, func(name string) state.NewTopic { return state.NewTopic{Name: name, Partitions: invalidCount} })
 	errs, err := c.createTopics(ctx, trial, validateOnly)
 	if err != nil && !state.CauseOf(err).IsDenial() {
@@ -90,7 +92,8 @@ func (set operationSet) has(op state.Operation) bool {
 	return err == nil && set&(1<<bit) != 0
 }
 
-// clusterOperations returns our operations on the cluster, or nil if they are unknown.
+// clusterOperations returns the operations that the client is allowed on the cluster, or nil if
+// they are unknown.
 func (c *Client) clusterOperations(ctx context.Context) (*operationSet, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
@@ -101,7 +104,8 @@ func (c *Client) clusterOperations(ctx context.Context) (*operationSet, error) {
 	return reportedOperations(resp.ClusterAuthorizedOperations), nil
 }
 
-// topicOperations returns our operations by topic. They are nil if Kafka does not report them.
+// topicOperations returns the operations that the client is allowed on each topic. An entry is nil
+// if Kafka does not report them.
 func (c *Client) topicOperations(ctx context.Context, names []string) (map[string]*operationSet, error) {
 	req := metadataRequest(state.NotNil(names))
 	req.IncludeTopicAuthorizedOperations = true
@@ -121,8 +125,9 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 	return operations, nil
 }
 
-// hiddenTopics lists the topics that we have no right to describe. Metadata leaves them out,
-// but log dirs show them. onDisk has the topics that only log dirs show, with their brokers.
+// hiddenTopics returns Unread entries for the topics that the client has no right to describe, and
+// for the brokers that hold their replicas. Metadata leaves such topics out, but log dirs show
+// them. onDisk maps each topic that only the log dirs show to its brokers.
 func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) []state.Unread {
 	names := slices.Sorted(maps.Keys(onDisk))
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })
@@ -137,7 +142,7 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map
 	hiddenOn := map[state.BrokerID][]string{}
 	for _, t := range m.Topics {
 		if t.ErrorCode != kerr.TopicAuthorizationFailed.Code {
-			continue // it was created or deleted just now
+			continue // The topic was created or deleted just now.
 		}
 		name := orEmpty(t.Topic)
 		unread = append(unread, hiddenTopic(name))
@@ -157,8 +162,9 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map
 	return unread
 }
 
-// mayHideTopics lists all topics as unread if we lack the right to describe any name. Without log dirs,
-// nothing else shows that the metadata leaves topics out.
+// unreadTopicList marks the list of topics as unread unless the client can describe topics of any
+// name, which it tests with a made-up name. It is for clusters whose log dirs cannot be read, where
+// nothing else would reveal that the metadata leaves topics out.
 func (c *Client) mayHideTopics(ctx context.Context) []state.Unread {
 	const anyName = "any-topic-that-ballast-may-describe"
 	m, err := c.metadata(ctx, anyBroker, []string{anyName})
@@ -175,8 +181,8 @@ func hiddenTopic(name string) state.Unread {
 	return state.NewUnread(state.PartTopic, name, kafkaError(kerr.TopicAuthorizationFailed.Code, nil))
 }
 
-// CheckTopics asks by name for topics that are missing from a snapshot. Those that
-// may not be described are listed as unread: whether they exist is not known.
+// CheckTopics asks by name for the given topics if they are missing from a snapshot. If the client
+// has no right to describe one of them, CheckTopics lists it as unread, because it may exist.
 func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []string) error {
 	var missing []string
 	for _, name := range names {

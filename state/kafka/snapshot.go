@@ -15,15 +15,16 @@ import (
 	"ballast/state"
 )
 
-// Snapshot reads the whole cluster: brokers, topics, moves in flight, configs and
-// sizes. Parts that cannot be read stay unknown, and are listed in Unread. If the
-// advertised addresses are of no use, the error is an *AddressError.
+// Snapshot reads the whole cluster: brokers, topics, moves in flight, configs and sizes. Parts that
+// cannot be read stay unknown, and are listed in Unread. If the advertised addresses do not work
+// from this machine, the error is an *AddressError.
 func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	s, _, err := c.withMoves(ctx, c.agreedTopics)
 	if err != nil {
 		return nil, err
 	}
-	// Each of these fills in different fields, and returns what it could not read.
+	// The readers run in parallel. Each fills in different fields, and returns what it could not
+	// read.
 	readers := []func(context.Context, *state.Snapshot) []state.Unread{
 		c.addTopicConfigs, c.addBrokerConfigs, c.addLogDirs, c.addELR,
 	}
@@ -55,7 +56,7 @@ func normalized(s *state.Snapshot) (*state.Snapshot, error) {
 	return s, nil
 }
 
-// unreadable lists the resources that have an error.
+// unreadable returns an Unread entry for each resource that has an error.
 func unreadable(what state.Part, resources []state.ConfigResource, errs []error) (list []state.Unread) {
 	for i, err := range errs {
 		if err != nil {
@@ -78,12 +79,14 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state
 	return unreadable(state.PartTopicConfig, resources, errs)
 }
 
-// brokerConfigs are the configs of a broker that a snapshot holds: throttles, cordons, where
-// copies start, and the retention and min ISR that a topic gets if its own setting is removed.
+// brokerConfigs are the broker configs that a snapshot always holds: throttles, cordons, whether
+// new replicas skip tiered records, and the retention and min ISR that a topic gets if its own
+// setting is removed.
 var brokerConfigs = append(state.RetentionDefaults(),
 	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
-// addBrokerConfigs reads the brokerConfigs of all brokers, and each value of their own that hides a default of the cluster.
+// addBrokerConfigs reads the brokerConfigs of all brokers. It also keeps the other keys of
+// state.BrokerDefaults that are set on a broker itself, since these hide the cluster-wide default.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
 	keys := lists.SortedUnique(append(lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name }), brokerConfigs...))
@@ -99,7 +102,8 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 
 func brokerResources(brokers []state.Broker) []state.ConfigResource {
 	out := make([]state.ConfigResource, len(brokers))
-	for i := range brokers { // not by value: other fields are being filled in
+	// Copying a whole Broker would race with the goroutines that fill in its other fields.
+	for i := range brokers {
 		out[i] = state.ConfigResource{Type: state.BrokerResource, Name: strconv.Itoa(int(brokers[i].ID))}
 	}
 	return out
@@ -147,18 +151,20 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unre
 // brokers have the same limit by default (max.request.partition.size.limit).
 const partitionsPerPage = 2000
 
-// addELR reads the eligible leader replicas (KIP-966). Only a replica out of the
-// ISR can be one, so nothing is asked of a healthy cluster.
+// addELR reads the eligible leader replicas (KIP-966). Only a replica outside of the ISR can be
+// one, so addELR sends no request if all replicas are in sync.
 func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionsPerPage
-	for i := range s.Topics { // not by value: other fields are being filled in
+	// Copying a whole Topic would race with the goroutines that fill in its other fields.
+	for i := range s.Topics {
 		if outOfSync(s.Topics[i].Partitions) {
 			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: s.Topics[i].Name})
 		}
 	}
 	var unread []state.Unread
-	for len(req.Topics) > 0 && c.supports(req.Key()) { // older brokers have no eligible leaders
+	// Brokers that lack this request have no eligible leader replicas.
+	for len(req.Topics) > 0 && c.supports(req.Key()) {
 		r, err := req.RequestWith(ctx, c.readFromAny())
 		if err != nil {
 			for _, t := range req.Topics {
@@ -186,7 +192,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	return unread
 }
 
-// outOfSync reports whether any partition has a replica out of sync.
+// anyOutOfSync reports whether any partition has a replica out of sync.
 func outOfSync(partitions []state.Partition) bool {
 	for i := range partitions {
 		if len(partitions[i].ISR) < len(partitions[i].Replicas) {

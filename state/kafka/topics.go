@@ -15,16 +15,18 @@ import (
 	"ballast/state"
 )
 
-// CreateTopics creates topics. Brokers show them a moment later. Those that exceed the quota for new
-// partitions get kerr.ThrottlingQuotaExceeded (KIP-599). A trial with Refusals spends that quota, too.
+// CreateTopics creates topics. Brokers show them a moment later. A topic that exceeds the quota for
+// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Validating topics with Refusals also
+// uses up that quota.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
 }
 
-// createWithinQuota creates one topic. It waits for the quota as long as a write waits for its answer.
+// createWithinQuota creates one topic. While the quota for new partitions is exceeded, it retries,
+// for up to writeTimeout.
 func (c *Client) createWithinQuota(ctx context.Context, topic state.NewTopic) error {
 	for began := time.Now(); ; {
-		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // the item has the request's error
+		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // errs[0] also has the error of the whole request.
 		if !errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) || time.Since(began) >= c.writeTimeout() || sleep(ctx, time.Second) != nil {
 			return errs[0]
 		}
@@ -81,8 +83,9 @@ func (c *Client) sendCreateTopics(ctx context.Context, to requester, topics []st
 	return errs, nil
 }
 
-// checkFactor returns an error if a cluster would replace the replication factor of a new topic.
-// Brokers report the one that they give since Kafka 2.4 (KIP-525).
+// checkFactor returns an error if the cluster would give a new topic another replication factor
+// than the requested one. given is the factor in the broker's answer, which brokers report since
+// Kafka 2.4 (KIP-525).
 func checkFactor(t state.NewTopic, given int16) error {
 	wanted := t.ReplicationFactor
 	if len(t.Assignments) > 0 {
@@ -97,7 +100,7 @@ func checkFactor(t state.NewTopic, given int16) error {
 func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	out := kmsg.NewCreateTopicsRequestTopic()
 	out.Topic = t.Name
-	// With -1, both follow from the assignments, or else from the brokers' defaults.
+	// With -1, Kafka takes both numbers from the assignments, or else from the brokers' defaults.
 	out.NumPartitions = -1
 	out.ReplicationFactor = -1
 	if len(t.Assignments) == 0 {
@@ -116,7 +119,7 @@ func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	return out
 }
 
-// AddPartitions adds partitions.
+// AddPartitions adds partitions to existing topics.
 func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error) {
 	return c.addPartitions(ctx, adds, execute)
 }
@@ -156,7 +159,7 @@ func (c *Client) sendCreatePartitions(ctx context.Context, to requester, adds []
 	return errs, nil
 }
 
-// DeleteTopics deletes topics. Kafka does not protect its internal ones.
+// DeleteTopics deletes topics. Kafka also deletes internal topics, so the caller must protect them.
 func (c *Client) DeleteTopics(ctx context.Context, topics []string) ([]error, error) {
 	writer := batchWriter[string, string]{name: "DeleteTopics", key: identity[string], send: c.sendDeleteTopics}
 	return writer.write(ctx, c, anyBroker, topics)

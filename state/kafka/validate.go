@@ -16,19 +16,21 @@ const (
 	validateOnly
 )
 
-// Trial has the changes that Refusals asks about.
+// Trial lists changes that the brokers should validate without carrying them out; see Refusals.
 type Trial struct {
 	Topics     []state.NewTopic
 	Partitions []state.NewPartitions
-	Configs    []state.AlterConfigs // changes of topics' configs
+	// Configs must contain only changes to topics.
+	Configs []state.AlterConfigs
 }
 
-// Refusals asks the brokers whether they would accept some changes. It changes nothing
-// (validate_only). It returns Kafka's error by topic for what is invalid or against the
+// Refusals asks the brokers whether they would accept some changes, without making them
+// (validate_only). It returns Kafka's error for each topic whose change is invalid or against the
 // cluster's policy.
 //
-// A topic that is missing from the result is not proven valid: validation needs the same
-// rights as the change. The error is set if a request got no answer within the client's timeout.
+// A topic that is missing from the result is not proven valid, because validation needs the same
+// rights as the change itself. noAnswer is set if a request got no answer within the client's
+// timeout.
 func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
@@ -41,7 +43,8 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 			noAnswer = err
 		}
 	}
-	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly) // each item has the request's error
+	// If a whole request fails, each of its items has that error, so the last result is not needed.
+	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly)
 	for i, err := range errs {
 		addIfRefused(trial.Topics[i].Name, err)
 	}
@@ -56,7 +59,8 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 	return refusals, noAnswer
 }
 
-// isRefusal reports whether a cluster has refused an item because of what it asks for.
+// isRefusal reports whether the cluster refused an item because of its content, and not because of
+// a missing right or a temporary problem.
 func isRefusal(err error) bool {
 	return isAny(err, []error{
 		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException, kerr.InvalidRequest,

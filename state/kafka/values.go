@@ -16,7 +16,8 @@ import (
 // entityValues has plain values by the name of their entity, and by key.
 type entityValues = map[string]map[string]string
 
-// valueRequests has the requests for each kind of plain value.
+// valueRequests has the functions that read and write each kind of plain value; see
+// state.ValueKind.
 var valueRequests = map[*state.ValueKind]struct {
 	read func(ctx context.Context, from requester) (entityValues, error)
 	// write returns a result for each entity in the response, by its name.
@@ -26,9 +27,10 @@ var valueRequests = map[*state.ValueKind]struct {
 	state.Quotas:         {describeQuotas, sendQuotas},
 }
 
-// AddValues reads the plain values of some kinds into a snapshot. If that fails, the set of the kind says why.
-// Without an answer, it is also listed as unread. A denial is not: it matters only to those who declare such
-// values. The error is only that of the context.
+// AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's
+// state.ValueSet says why. The failure is also listed in Unread, unless it is a denial. A denial
+// matters only to a configuration that declares such values. AddValues returns an error only if ctx
+// has ended.
 func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
 	s.Values = map[string]*state.ValueSet{}
 	for _, kind := range kinds {
@@ -76,12 +78,13 @@ func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([
 	return c.alterValues(ctx, alters, execute)
 }
 
-// ValueRefusals is Refusals for plain values.
+// ValueRefusals is like Refusals, but for plain values.
 func (c *Client) ValueRefusals(ctx context.Context, alters []state.AlterValues) (refusals map[state.Entity]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[state.Entity]error{}
-	errs, _ := c.alterValues(ctx, alters, validateOnly) // each item has the request's error
+	// If a whole request fails, each of its items has that error, so the last result is not needed.
+	errs, _ := c.alterValues(ctx, alters, validateOnly)
 	for i, err := range errs {
 		if isRefusal(err) {
 			refusals[alters[i].Entity] = err
@@ -92,8 +95,8 @@ func (c *Client) ValueRefusals(ctx context.Context, alters []state.AlterValues) 
 	return refusals, noAnswer
 }
 
-// alterValues sends the changes of each kind in requests of their own. If one fails as a whole, only the
-// errors of its items show that.
+// alterValues sends the changes of each kind in separate requests. If a whole request fails, each
+// of its items gets that error. The last result is always nil.
 func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mode requestMode) ([]error, error) {
 	errs := make([]error, len(alters))
 	indexes := make([]int, len(alters))
@@ -144,11 +147,12 @@ func sendDefaults(ctx context.Context, to requester, alters []state.AlterValues,
 	return nil, err
 }
 
-// quotaParts has Kafka's types of entities, with the parts of a state.QuotaEntity that they are.
+// quotaParts maps Kafka's entity types to the parts of a state.QuotaEntity.
 var quotaParts = map[string]string{"user": state.QuotaPrincipal, "client-id": state.QuotaClientID, "ip": state.QuotaIP}
 
 func describeQuotas(ctx context.Context, from requester) (entityValues, error) {
-	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, from) // without a filter, it returns all
+	// A request without a filter returns all quotas.
+	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +162,8 @@ func describeQuotas(ctx context.Context, from requester) (entityValues, error) {
 		for _, part := range entry.Entity {
 			entity[quotaParts[part.Type]] = part.Name
 		}
-		if _, hasOtherType := entity[""]; hasOtherType { // vendors have their own
+		// Some vendors have entity types of their own, which quotaParts maps to "".
+		if _, hasOtherType := entity[""]; hasOtherType {
 			continue
 		}
 		values := map[string]string{}
@@ -182,7 +187,8 @@ func sendQuotas(ctx context.Context, to requester, alters []state.AlterValues, m
 			}
 		}
 		for _, change := range alter.Changes {
-			value, _ := strconv.ParseFloat(orEmpty(change.Value), 64) // Kafka refuses the 0 of an invalid one
+			// An invalid value becomes 0, which Kafka refuses.
+			value, _ := strconv.ParseFloat(orEmpty(change.Value), 64)
 			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: change.Name, Value: value, Remove: change.Value == nil})
 		}
 		req.Entries = append(req.Entries, entry)

@@ -17,15 +17,18 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// minWriteTimeout is how long a write waits at least: Kafka 4.3 takes 25 s to
-// answer a CreateTopics if its only controller has just restarted.
+// This file sends writes. It chooses the broker, splits long lists of items into requests, and
+// makes sure that a write is repeated only if it is known to have changed nothing.
+
+// minWriteTimeout is the shortest time that a write waits for its answer. Kafka 4.3 takes 25 s to
+// answer CreateTopics if its only controller has just restarted.
 const minWriteTimeout = 60 * time.Second
 
 // writeTimeout returns how long a write waits for its answer.
 func (c *Client) writeTimeout() time.Duration { return max(c.opts.Timeout, minWriteTimeout) }
 
-// brokerTimeoutMillis returns the timeout to put into a request. It is shorter than ours, so
-// that Kafka responds before we give up.
+// brokerTimeoutMillis returns the timeout to put into a request. It is shorter than writeTimeout,
+// so that Kafka answers before the client gives up.
 func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
@@ -45,8 +48,9 @@ func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(req
 // writeTargets returns the brokers that can get a write, the best first. It reads fresh metadata,
 // which also checks the cluster id before each write.
 //
-// With KRaft, the metadata names a random broker as the controller, and every broker forwards writes.
-// So others can stand in for it, until one says that it is not the controller.
+// With KRaft, the metadata names a random broker as the controller, and every broker forwards
+// writes. So a write for the controller can go to any other broker, too. With ZooKeeper, other
+// brokers answer NotController. The retry then sets controllerOnly.
 func (c *Client) writeTargets(ctx context.Context, broker state.BrokerID, controllerOnly bool) ([]*connection.Broker, error) {
 	_, controller, err := c.liveBrokers(ctx)
 	if err != nil {
@@ -69,8 +73,8 @@ func (c *Client) writeTargets(ctx context.Context, broker state.BrokerID, contro
 	return targets, nil
 }
 
-// writeToFirst returns a requester that sends a request once, to the first of some brokers that
-// answers.
+// writeToFirst returns a requester that sends a request at most once, to the first of the targets
+// that can be reached.
 func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
@@ -92,20 +96,27 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	}
 }
 
-// The limits of one request. Kafka's controller writes at most 10,000 metadata records for a
-// request, and applies only the first part of a longer one.
+// These constants limit the size of one request. Kafka's controller writes at most 10,000 metadata
+// records for a request, and applies only the first part of a longer one.
 const (
-	maxItems  = 1000
-	maxWeight = 5000 // a partition, a config and 100 bytes of config values each weigh 1
+	maxItems = 1000
+	// maxWeight limits the total weight of the items. A partition, a config and 100 bytes of config
+	// values each weigh 1.
+	maxWeight = 5000
 )
 
 // batchWriter sends any number of items, such as new topics, in requests that Kafka accepts.
 type batchWriter[Item any, Key comparable] struct {
-	name   string           // the request's name
-	mode   requestMode      // a request that only validates is sent like a read
-	key    func(Item) Key   // identifies an item in the response
-	check  func(Item) error // optional; an item with an error is not sent
-	weight func(Item) int   // optional, 1 by default; see maxWeight
+	// name is the request's name in errors.
+	name string
+	// mode says whether the request only validates. Such a request is sent like a read.
+	mode requestMode
+	// key identifies an item in the response.
+	key func(Item) Key
+	// check is optional. An item for which it returns an error is not sent.
+	check func(Item) error
+	// weight is optional. Without it, each item weighs 1; see maxWeight.
+	weight func(Item) int
 
 	// send sends one request. Its map has an entry for each item in the response.
 	send func(ctx context.Context, to requester, batch []Item) (map[Key]error, error)
@@ -133,8 +144,9 @@ func (w batchWriter[Item, Key]) write(ctx context.Context, c *Client, broker sta
 	return errs, failure
 }
 
-// writeByBroker is write for items that go to different brokers. If a certain broker fails,
-// only the errors of its items show that.
+// writeByBroker is like write, for items that go to different brokers. If the request to a
+// particular broker fails, only its items get the error. If the request to the controller fails,
+// that error is also returned as controllerErr.
 func (w batchWriter[Item, Key]) writeByBroker(
 	ctx context.Context, c *Client, items []Item, brokerOf func(Item) state.BrokerID,
 ) (errs []error, controllerErr error) {
@@ -162,7 +174,7 @@ func (w batchWriter[Item, Key]) writeBatch(ctx context.Context, c *Client, broke
 	var results map[Key]error
 	send := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)
-		// Some responses have no error of their own, and repeat this one for each item.
+		// Some responses have no top-level error, and repeat NotController for each item instead.
 		if first := results[w.key(batch[0])]; errors.Is(first, kerr.NotController) {
 			return first
 		}
@@ -177,8 +189,8 @@ func (w batchWriter[Item, Key]) writeBatch(ctx context.Context, c *Client, broke
 	return results, err
 }
 
-// checkAll returns an error for each item that must not be sent. Of two items with the same
-// key, Kafka can apply one and report success for both.
+// checkAll returns an error for each item that must not be sent. That includes the second of two
+// items with the same key, because Kafka can apply only one and report success for both.
 func (w batchWriter[Item, Key]) checkAll(items []Item) []error {
 	errs := make([]error, len(items))
 	seen := map[Key]bool{}
@@ -198,7 +210,8 @@ func (w batchWriter[Item, Key]) checkAll(items []Item) []error {
 	return errs
 }
 
-// batches returns the indexes of the items for each request, without those that have an error.
+// batches splits the items into requests, and returns their indexes for each request. It leaves out
+// the items that have an error.
 func (w batchWriter[Item, Key]) batches(items []Item, errs []error) [][]int {
 	var batches [][]int
 	batchWeight := 0

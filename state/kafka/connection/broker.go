@@ -14,19 +14,24 @@ import (
 )
 
 const (
-	maxConnections = 4                // per broker; further requests wait
-	maxIdleTime    = 30 * time.Second // firewalls forget idle connections without closing them
+	// maxConnections limits the connections to one broker. Further requests wait for a free one.
+	maxConnections = 4
+	// maxIdleTime is how long an idle connection is reused. Firewalls drop idle connections without
+	// closing them.
+	maxIdleTime = 30 * time.Second
 
 	// probeAfter is how long a request waits before a new connection checks whether its broker
 	// is slow or silent.
 	probeAfter = 2 * time.Second
 
-	// closesToRefuse is how often a broker must close the connection at a request to refuse it. The
-	// first connection can be an old one, and the second can break by chance.
+	// closesToRefuse is how many times in a row a broker must close the connection at a request
+	// before that counts as a refusal. The first connection can be stale, and the second can break
+	// by chance.
 	closesToRefuse = 3
 
-	// maxMute is the longest time for which a quota of requests mutes a connection. Those of bytes
-	// and of new partitions can take longer.
+	// A broker enforces a quota by muting the connection: it reads no request for a while
+	// (KIP-219). maxMute is the longest mute that a request quota causes. Quotas on bytes and on
+	// new partitions can cause longer ones.
 	maxMute = time.Second
 )
 
@@ -35,11 +40,13 @@ var ErrClientClosed = errors.New("the connection to the cluster was closed by ba
 
 // Broker sends requests to one address. Several goroutines can use it at once.
 //
-// A broker is silent if a new connection fails only after a long wait, and it answers nothing else
-// meanwhile. From then on, requests fail at once with that cause, so a command waits for it only
-// once. In the background, Broker keeps connecting until it answers again.
+// A broker counts as silent if a new connection fails only after a long wait, and the broker
+// answers nothing else during that time. From then on, requests fail at once with the same error,
+// so a command waits for a silent broker only once. In the background, Broker keeps trying to
+// connect until the broker answers again.
 type Broker struct {
-	ID      state.BrokerID // can be state.Bootstrap
+	// ID can be state.Bootstrap.
+	ID      state.BrokerID
 	Address string
 
 	dialer    *Dialer
@@ -47,18 +54,26 @@ type Broker struct {
 	lifetime  context.Context
 	stop      context.CancelFunc
 
-	mu           sync.Mutex
-	changed      chan struct{} // is closed and replaced when a connection is opened, released or fails
-	idle         []*conn       // the last used one is at the end
-	busy         int
-	versions     Versions // nil until it has answered
-	connecting   bool
-	attempts     int       // counts the attempts to connect that have ended
-	failure      error     // why the last attempt failed; nil if the broker has answered since
-	failingSince time.Time // when the first of the failed attempts began
+	mu sync.Mutex
+	// changed is closed and replaced whenever a connection is opened, is released or fails.
+	changed chan struct{}
+	// idle has the unused connections, the most recently used last. busy counts the others.
+	idle []*conn
+	busy int
+	// versions is nil until the broker has answered.
+	versions   Versions
+	connecting bool
+	// attempts counts the attempts to connect that have ended.
+	attempts int
+	// failure is the error of the last attempt. It is nil if the broker has answered since.
+	failure error
+	// failingSince is when the first of the current series of failed attempts began.
+	failingSince time.Time
 	silent       bool
-	heardAt      time.Time      // when it last sent a part of an answer
-	refuses      map[int16]bool // the API keys at which it closes the connection
+	// lastAnswerAt is when bytes of an answer last arrived.
+	heardAt time.Time
+	// refuses has the API keys of the requests at which the broker closes the connection.
+	refuses map[int16]bool
 }
 
 // NewBroker returns the Broker at an address, without connecting. clusterID is "" for a bootstrap
@@ -75,12 +90,13 @@ func (b *Broker) Close() {
 	b.closeIdle()
 }
 
-// Health is what is known of a broker without asking it. Better ones are smaller.
+// Health says how the last contact with a broker went. Smaller values are better.
 type Health int
 
 const (
 	Answering Health = iota
-	Untried          // the first connection is not open yet
+	// Untried means that the first connection is not open yet.
+	Untried
 	Failing
 )
 
@@ -104,11 +120,13 @@ func (b *Broker) Versions() Versions {
 	return b.versions
 }
 
-// Read sends a request that changes nothing, and repeats it if the connection breaks. It waits
-// while the broker answers other requests, until no byte has arrived for the timeout.
+// Read sends a request that changes nothing, and repeats it if the connection breaks. It gives up
+// if no byte of the answer arrives for the duration of timeout, or earlier if the broker turns out
+// to be silent.
 //
 // The error is a refusal (a *state.Error or state.ErrClosedOnRequest), a *state.NoAnswerError,
-// ErrClientClosed, or that of a cancelled ctx. The caller checks the error codes in the answer.
+// ErrClientClosed, or the error of a cancelled ctx. The caller checks the error codes in the
+// answer.
 func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	for closes := 1; ; closes++ {
 		c, err := b.acquire(ctx)
@@ -126,7 +144,7 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 		case wasClosed && b.hasRefused(req):
 			return nil, state.ErrClosedOnRequest
 		case closes < closesToRefuse:
-			b.closeIdle() // if the broker has restarted, they are broken, too
+			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
 		case wasClosed && req.Key() != kmsg.Metadata.Int16():
 			return nil, b.confirmRefusal(ctx, req, timeout)
 		default:
@@ -135,8 +153,9 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 	}
 }
 
-// confirmRefusal returns state.ErrClosedOnRequest if the broker answers another request. It asks for
-// metadata, since proxies and listeners that need SASL also return their versions to strangers.
+// confirmRefusal decides whether a broker that keeps closing the connection refuses one request or
+// is failing. It returns state.ErrClosedOnRequest if the broker answers a Metadata request.
+// ApiVersions would prove nothing, since proxies and SASL listeners answer it for any client.
 func (b *Broker) confirmRefusal(ctx context.Context, refused kmsg.Request, timeout time.Duration) error {
 	other := kmsg.NewPtrMetadataRequest()
 	other.Topics = []kmsg.MetadataRequestTopic{}
@@ -159,9 +178,10 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 	b.refuses[req.Key()] = refuses
 }
 
-// Write sends a request at most once, on a connection that has just answered. Then it waits for the
-// whole timeout, since a broker that hangs can still carry it out. The errors are those of Read.
-// NoAnswerError.Sent says whether the request may have arrived.
+// Write sends a request at most once. It first checks the connection with an ApiVersions request,
+// so that a stale connection does not leave the write's outcome unknown. After sending, it waits
+// for the whole timeout, since a broker that hangs can still carry out the write. The errors are
+// those of Read. NoAnswerError.Sent says whether the request may have arrived.
 func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	for closes := 1; ; closes++ {
 		c, err := b.acquire(ctx)
@@ -176,7 +196,7 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 		}
 		b.release(c, resp, err)
 		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); ok {
-			err = b.noAnswer(noAnswer.Cause, noAnswer.Err) // the write itself was not sent
+			err = b.noAnswer(noAnswer.Cause, noAnswer.Err) // This clears Sent, as only the check was sent.
 		}
 		if !errors.Is(err, ErrClosed) || closes == closesToRefuse {
 			return nil, err
@@ -185,7 +205,8 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 	}
 }
 
-// exchange sends a request on a connection, and waits until no byte has arrived for the timeout.
+// exchange sends a request on a connection, and reads the answer. It gives up if no byte arrives
+// for the duration of timeout.
 func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	req, err := c.versions.negotiate(req)
 	if err != nil {
@@ -193,7 +214,8 @@ func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeou
 	}
 	defer context.AfterFunc(b.lifetime, c.close)()
 	keepOpen := context.AfterFunc(ctx, c.close)
-	time.Sleep(time.Until(c.idleSince)) // this takes maxMute at most
+	// If a quota has muted the connection, wait until the mute ends. That takes maxMute at most.
+	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
 	if keepOpen() && err == nil {
@@ -204,7 +226,7 @@ func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeou
 	return nil, b.unlessStopped(ctx, noAnswer)
 }
 
-// exchangeUnlessSilent is exchange, but ends as soon as the broker turns out to be silent.
+// exchangeUnlessSilent is like exchange, but gives up as soon as the broker turns out to be silent.
 func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -219,8 +241,9 @@ func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Req
 	return b.exchange(ctx, c, req, timeout)
 }
 
-// probeIfQuiet opens a new connection if nothing has arrived from the broker for a while. It returns
-// the cause once that has shown the broker to be silent.
+// probeIfQuiet starts to open a new connection if nothing has arrived from the broker for
+// probeAfter. Once such an attempt has shown that the broker is silent, it returns the attempt's
+// error.
 func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -247,7 +270,8 @@ func (b *Broker) Probe() {
 	}
 }
 
-// acquire returns an idle connection, or else the first that is opened or released.
+// acquire returns an idle connection. If there is none, it waits until one is opened or released.
+// The caller must release the connection.
 func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -282,7 +306,7 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 	}
 }
 
-// release takes a connection back, with the result of its request.
+// release returns a connection to the pool, or closes it if its request failed.
 func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -291,7 +315,7 @@ func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
 	switch {
 	case err == nil:
 		b.keep(c, muteOf(resp))
-	case errors.Is(err, kerr.UnsupportedVersion): // nothing was sent
+	case errors.Is(err, kerr.UnsupportedVersion): // Nothing was sent, so the connection is still usable.
 		b.idle = append(b.idle, c)
 	default:
 		c.close()
@@ -308,9 +332,10 @@ func muteOf(resp kmsg.Response) time.Duration {
 	return 0
 }
 
-// keep notes that the broker has answered on a connection, and keeps that for later requests. It
-// closes one that is muted for long: Kafka enforces such quotas by refusals and empty answers, and
-// other requests need not wait for them. b.mu must be locked.
+// keep records that the broker has answered on a connection, and keeps the connection for later
+// requests. It closes a connection that is muted for longer than maxMute, so that unrelated
+// requests need not wait. That does not evade the quota, which Kafka also enforces with refusals
+// and empty answers. b.mu must be locked.
 func (b *Broker) keep(c *conn, mute time.Duration) {
 	b.versions, b.heardAt = c.versions, time.Now()
 	b.failure, b.silent = nil, false
@@ -337,8 +362,9 @@ func (b *Broker) notify() {
 	b.changed = make(chan struct{})
 }
 
-// startConnecting opens a connection in the background, unless that is under way. So the attempt
-// finds its cause even if a caller stops waiting. b.mu must be locked.
+// startConnecting opens a connection in the background, unless an attempt is under way. The attempt
+// continues even if the caller stops waiting, so later requests learn its result. b.mu must be
+// locked.
 func (b *Broker) startConnecting() {
 	if b.connecting {
 		return
@@ -378,7 +404,9 @@ func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, err
 	if err := b.silence(); err != nil {
 		return nil, err
 	}
-	defer time.AfterFunc(probeAfter, b.Probe).Stop() // so that nobody else waits for it again
+	// If the broker is slow, a probe finds out whether it is silent. Later requests then fail at
+	// once.
+	defer time.AfterFunc(probeAfter, b.Probe).Stop()
 	c, err := b.open(ctx, timeout)
 	if err != nil {
 		return nil, err
@@ -411,8 +439,9 @@ func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
 	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
 }
 
-// unlessStopped returns err, unless ballast itself has ended the request. A deadline of ctx does
-// not replace err.
+// unlessStopped returns err, unless ballast itself has ended the request by Close, by cancelling
+// ctx, or because the broker is silent. In those cases it returns that reason. A deadline of ctx
+// does not replace err.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 	switch cause := context.Cause(ctx); {
 	case b.lifetime.Err() != nil:
@@ -425,7 +454,7 @@ func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 	return err
 }
 
-// sleep waits for d, and reports whether ctx has lasted that long.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -18,17 +18,19 @@ import (
 	"ballast/state"
 )
 
-// socket is a TCP connection whose time limit starts again with each read and write. So a large
-// answer on a slow link is not cut off.
+// socket is a TCP connection whose time limit starts again with each read and write, so that a
+// large answer on a slow link is not cut off.
 type socket struct {
 	net.Conn
-	timeout  time.Duration // 0 leaves deadlines to the caller
-	lastRead atomic.Int64  // when bytes last arrived, in Unix nanoseconds
+	// If timeout is 0, the caller sets the deadlines.
+	timeout time.Duration
+	// lastRead is when bytes last arrived, in Unix nanoseconds.
+	lastRead atomic.Int64
 }
 
 func (s *socket) Read(p []byte) (int, error) {
 	if s.timeout > 0 {
-		_ = s.SetReadDeadline(time.Now().Add(s.timeout)) // if the connection is closed, Read says so
+		_ = s.SetReadDeadline(time.Now().Add(s.timeout)) // If the connection is closed, Read reports that.
 	}
 	n, err := s.Conn.Read(p)
 	if n > 0 {
@@ -44,21 +46,25 @@ func (s *socket) Write(p []byte) (int, error) {
 	return s.Conn.Write(p)
 }
 
-// conn is an open connection. It carries one request at a time. So if the broker closes it, it is
-// known which request caused that, and a slow request delays no other.
+// conn is an open connection to a broker. It carries one request at a time. That way a slow request
+// delays no other, and if the broker closes the connection, it is clear which request caused that.
 type conn struct {
-	stream      net.Conn // the socket, with TLS and the debug log
-	socket      *socket
-	versions    Versions
-	correlation int32     // the id of the last request
-	idleSince   time.Time // is in the future while a quota mutes the connection
+	// stream wraps socket with TLS and the debug log, if they are in use.
+	stream   net.Conn
+	socket   *socket
+	versions Versions
+	// correlation is the correlation id of the last request.
+	correlation int32
+	// idleSince is when the connection became free. It is in the future while a quota mutes the
+	// connection.
+	idleSince time.Time
 }
 
 // Versions has the range of versions of each request that a broker supports, by API key.
 type Versions map[int16]kmsg.ApiVersionsResponseApiKey
 
-// ourVersions are the newest versions that ballast sends. Later versions of these requests
-// name their groups and topics in other fields.
+// ourVersions are the newest versions that ballast sends. Three requests are held back, because
+// their later versions identify groups and topics by other fields.
 var ourVersions = func() *kversion.Versions {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
@@ -119,8 +125,8 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(ClientID))
 
-// roundTrip sends a request in the version that it has, and reads the answer. After an error, the
-// connection cannot be used again.
+// roundTrip sends a request in the version that is set on it, and reads the answer. After an error,
+// the connection cannot be used again.
 func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	c.correlation++
 	if _, err := c.stream.Write(formatter.AppendRequest(nil, req, c.correlation)); err != nil {
@@ -136,7 +142,8 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	}
 	resp := req.ResponseKind()
 	if req.Key() == kmsg.ApiVersions.Int16() {
-		// Its header never has tags, and its refusal of a version has version 0.
+		// The header of an ApiVersions answer never has tagged fields. If the broker refuses the
+		// request's version, it encodes the answer in version 0.
 		if peek := body; peek.Int16() == kerr.UnsupportedVersion.Code {
 			resp.SetVersion(0)
 		}
@@ -157,7 +164,7 @@ var (
 	errCutOff   = errors.New("the connection ended in the middle of the answer")
 )
 
-// readFrame reads one answer without its length.
+// readFrame reads one answer, and returns it without its length prefix.
 func readFrame(r io.Reader) ([]byte, error) {
 	const tlsAlert, tlsMajorVersion = 21, 3
 	var header [4]byte
@@ -181,5 +188,6 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return frame, err
 }
 
-// close closes the connection at once. A TLS connection would first send an alert, which can block.
+// close closes the socket directly. Closing the TLS layer would first send an alert, which can
+// block.
 func (c *conn) close() { c.socket.Close() }

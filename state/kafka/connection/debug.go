@@ -20,7 +20,8 @@ type loggedConn struct {
 	mu        sync.Mutex
 	requests  frameScanner
 	responses frameScanner
-	pending   []pendingRequest // oldest first, which is the order in which Kafka responds
+	// pending has the unanswered requests, oldest first. Kafka answers in that order.
+	pending []pendingRequest
 }
 
 type pendingRequest struct {
@@ -63,15 +64,15 @@ func (c *loggedConn) logUnanswered(err error) {
 
 func (c *loggedConn) logOldest(bytesRead int64, err error) {
 	if len(c.pending) == 0 {
-		return // the other side is not Kafka
+		return // An answer without a request means that the other side is not Kafka.
 	}
 	request := c.pending[0]
 	c.pending = c.pending[1:]
 	logDebug("request", request.sent, err, "api", request.api, "address", c.address, "bytes_read", bytesRead)
 }
 
-// frameHeader is how a request or response begins: with four bytes for the size of the rest.
-// In a request, the API key follows.
+// frameHeader is the start of a request or response. The first four bytes are the size of the rest.
+// In a request, the next two are the API key.
 type frameHeader [6]byte
 
 func (h frameHeader) frameSize() int64 { return 4 + int64(binary.BigEndian.Uint32(h[:4])) }
@@ -80,7 +81,8 @@ func (h frameHeader) apiKey() int16    { return int16(binary.BigEndian.Uint16(h[
 // frameScanner finds the requests or responses in a stream that arrives in pieces of any size.
 type frameScanner struct {
 	header frameHeader
-	seen   int64 // bytes of the current frame
+	// seen counts the bytes of the current frame that have been scanned.
+	seen int64
 }
 
 // scan takes the next piece, and calls complete for each frame that ends in it.

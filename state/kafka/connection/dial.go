@@ -21,10 +21,14 @@ const ClientID = "ballast"
 
 // Dialer says how to open connections to brokers.
 type Dialer struct {
-	Timeout time.Duration // limits each step of opening a connection; usually SilenceTimeout
-	TLS     *tls.Config   // nil: no encryption; without a ServerName, the address's host is used
-	SASL    *SASL         // nil: no authentication
-	Proxy   DialFunc      // nil: connect directly
+	// Timeout limits each step of opening a connection. It is usually SilenceTimeout.
+	Timeout time.Duration
+	// TLS is nil for no encryption. If it has no ServerName, the host of the address is used.
+	TLS *tls.Config
+	// SASL is nil for no authentication.
+	SASL *SASL
+	// Proxy is nil for direct connections.
+	Proxy DialFunc
 }
 
 // Check reports what is wrong with the credentials, without connecting.
@@ -33,18 +37,21 @@ func (d *Dialer) Check() error {
 	return err
 }
 
-// open opens an encrypted and authenticated connection, and reads the broker's versions within a
-// timeout. Every connection is opened here. The error is a *state.NoAnswerError.
+// open opens a connection, with TLS and SASL if they are configured, and reads the broker's API
+// versions within a timeout. Every connection is opened here. The error is a *state.NoAnswerError.
 func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error) {
 	req := versionsRequest()
 	if known := b.Versions(); known != nil {
 		req.Version = min(req.Version, known[req.Key()].MaxVersion)
 	}
-	if b.clusterID != "" { // since Kafka 4.4, another broker refuses the connection (KIP-1242)
+	// Since Kafka 4.4, a broker refuses a connection that names another cluster or broker
+	// (KIP-1242).
+	if b.clusterID != "" {
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	}
 	c, err := b.openWith(ctx, req, timeout)
-	if errors.Is(err, ErrClosed) { // some services close the connection at a version that is too new
+	// Some hosted services close the connection if the version of ApiVersions is too new for them.
+	if errors.Is(err, ErrClosed) {
 		req.Version = 0
 		return b.openWith(ctx, req, timeout)
 	}
@@ -104,8 +111,8 @@ func (d *Dialer) encrypt(socket net.Conn, address string) (net.Conn, error) {
 	return conn, conn.Handshake()
 }
 
-// authenticate runs the SASL exchange on an open connection. kafka-go offers it only as a part
-// of dialing.
+// authenticate runs the SASL exchange on an open connection. kafka-go offers that exchange only as
+// a part of dialing, so authenticate gives it a dialer that returns the open connection.
 func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, address string) error {
 	mechanism, err := d.SASL.mechanism()
 	if err != nil || mechanism == nil {

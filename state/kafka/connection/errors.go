@@ -17,9 +17,10 @@ import (
 	"ballast/state"
 )
 
-// Each function here explains the failure of one step. It returns the cause, and the same in words.
+// This file turns network errors into messages that say what to change. Each explain function
+// covers one step of a connection, and returns a state.Cause and an error for the user.
 
-// DeniedError says that a broker refuses our credentials.
+// DeniedError says that a broker refuses the client's credentials.
 type DeniedError struct{ why string }
 
 func (e *DeniedError) Error() string { return e.why }
@@ -93,9 +94,10 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	return state.CauseHandshake, err
 }
 
-// explainGreeting returns why the first exchange on a new connection failed.
+// explainFirstExchange returns why the first exchange on a new connection failed.
 func (d *Dialer) explainGreeting(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
-	// With TLS 1.3, a broker asks for a client certificate only after the handshake.
+	// With TLS 1.3, a client learns only after the handshake that the broker needs a client
+	// certificate.
 	op, isOp := errors.AsType[*net.OpError](err)
 	isTLSAlert := isOp && op.Op == "remote error"
 	switch {
@@ -148,7 +150,8 @@ func isTimeout(err error) bool {
 	return ok && netErr.Timeout()
 }
 
-// isClosed reports whether a connection has ended. Systems differ in their errors for a reset.
+// isClosed reports whether an error means that the connection has ended. Operating systems report a
+// reset with different errors, so any failed read or write counts, unless it timed out.
 func isClosed(err error) bool {
 	op, isOp := errors.AsType[*net.OpError](err)
 	isReset := isOp && (op.Op == "read" || op.Op == "write") && !op.Timeout()

@@ -33,7 +33,8 @@ func ProxyFromEnvironment() (DialFunc, error) {
 	if err == nil {
 		socks, err = proxy.FromURL(parsed, direct)
 	}
-	if err != nil { // do not pass it on: it can quote a password
+	// The error is not passed on, because it can quote a password in the URL.
+	if err != nil {
 		return nil, errors.New("ALL_PROXY is invalid. Use socks5://HOST:PORT, or unset it")
 	}
 	byHost := proxy.NewPerHost(socks, direct)

@@ -28,24 +28,29 @@ const (
 	AWSMSKIAM   = "AWS_MSK_IAM" // Amazon MSK's access control by IAM
 )
 
-// SASL holds our credentials. It prints as its mechanism alone.
+// SASL holds the client's credentials. Printing it shows only the mechanism, so that no secret
+// reaches a log.
 type SASL struct {
-	Mechanism  string
-	Username   string
-	Password   string
-	Token      func(ctx context.Context) (string, error) // for OAUTHBEARER; called for each connection
-	Extensions map[string]string                         // for OAUTHBEARER (KIP-342)
-	Region     string                                    // for AWS_MSK_IAM
-	AWS        AWSIdentity                               // for AWS_MSK_IAM
+	Mechanism string
+	Username  string
+	Password  string
+	// Token and Extensions (KIP-342) are for OAUTHBEARER. Token is called for each connection.
+	Token      func(ctx context.Context) (string, error)
+	Extensions map[string]string
+	// Region and AWS are for AWS_MSK_IAM.
+	Region string
+	AWS    AWSIdentity
 }
 
 // AWSIdentity says whose credentials sign in to Amazon MSK: those of a profile, or of a role. The
 // zero value stands for the default credentials of this process.
 type AWSIdentity struct {
-	Profile     string
-	RoleARN     string // assumed with the default credentials
-	SessionName string // for the role; can be ""
-	ExternalID  string // for the role; can be ""
+	Profile string
+	// RoleARN names a role to assume with the default credentials.
+	RoleARN string
+	// SessionName and ExternalID are optional settings for assuming the role.
+	SessionName string
+	ExternalID  string
 }
 
 // String returns the mechanism, and nothing that is secret.
@@ -59,7 +64,7 @@ func (s *SASL) String() string {
 // GoString makes %#v print no secret either.
 func (s *SASL) GoString() string { return s.String() }
 
-// mechanism returns the mechanism for kafka-go's Dialer, nil for none.
+// mechanism returns the mechanism for kafka-go's Dialer. It returns nil if s is nil.
 func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	if s == nil {
 		return nil, nil
@@ -90,13 +95,14 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 
 func (s *SASL) scram(algorithm scram.Algorithm) (sasl.Mechanism, error) {
 	mechanism, err := scram.Mechanism(algorithm, s.Username, s.Password)
-	if err != nil { // do not pass it on: it quotes the password
+	// The error is not passed on, because it quotes the password.
+	if err != nil {
 		return nil, errors.New("the username or the password has a character that SCRAM does not allow: check for a line break at its end")
 	}
 	return mechanism, nil
 }
 
-// bearer is OAUTHBEARER (RFC 7628), which kafka-go lacks.
+// bearer implements the SASL mechanism OAUTHBEARER (RFC 7628), which kafka-go lacks.
 type bearer struct {
 	token      func(ctx context.Context) (string, error)
 	extensions map[string]string
@@ -120,7 +126,8 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	return bearerSession{token}, []byte(strings.Join(fields, "\x01") + "\x01\x01"), nil
 }
 
-// tokenError says that the source of our tokens has failed, and not the broker.
+// tokenError says that getting a token failed. It keeps that failure from being blamed on the
+// broker.
 type tokenError struct{ cause error }
 
 func (e *tokenError) Error() string { return "getting a token: " + e.cause.Error() }
@@ -138,10 +145,11 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (bool, []byte, 
 	return false, nil, &DeniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}
 }
 
-// claims is what a JSON Web Token says about itself. Other tokens have none.
+// claims has the fields of a JSON Web Token that ballast uses. They are empty for other tokens.
 type claims struct {
-	Subject string  `json:"sub"`
-	Expires float64 `json:"exp"` // Unix time
+	Subject string `json:"sub"`
+	// Expires is in Unix seconds.
+	Expires float64 `json:"exp"`
 }
 
 // TokenSubject returns whom a token is for, or "" if it does not say.
@@ -150,14 +158,14 @@ func TokenSubject(token string) string { return claimsOf(token).Subject }
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {
 		text, _ := base64.RawURLEncoding.DecodeString(parts[1])
-		_ = json.Unmarshal(text, &c) // a token that only looks like one has no claims
+		_ = json.Unmarshal(text, &c) // A token that only looks like a JSON Web Token has no claims.
 	}
 	return c
 }
 
-// mskToken returns a function that makes a token for each connection: a request
-// to connect, signed with AWS credentials. It is valid for 15
-// minutes. MSK accepts it by OAUTHBEARER.
+// mskToken returns a function that makes a token for Amazon MSK, which accepts it through
+// OAUTHBEARER. The token is a request to connect, signed with AWS credentials. It is valid for 15
+// minutes.
 func mskToken(region string, id AWSIdentity) func(context.Context) (string, error) {
 	return func(ctx context.Context) (token string, err error) {
 		var problem string
@@ -182,8 +190,8 @@ func mskToken(region string, id AWSIdentity) func(context.Context) (string, erro
 // mskHost matches the names of MSK's brokers: provisioned, public and serverless.
 var mskHost = regexp.MustCompile(`\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`)
 
-// MSKRegion returns the AWS region of Amazon MSK's addresses (HOST:PORT), or "" if
-// none of them names one.
+// MSKRegion returns the AWS region in the host names of Amazon MSK's addresses (HOST:PORT). It
+// returns "" if no address belongs to MSK.
 func MSKRegion(bootstrap []string) string {
 	for _, addr := range bootstrap {
 		host, _, _ := net.SplitHostPort(addr)

@@ -18,7 +18,10 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// The properties of OAuth (KIP-768 and KIP-1139).
+// This file gets the tokens for the SASL mechanism OAUTHBEARER, from a file or from an OAuth token
+// endpoint.
+
+// These client properties configure OAuth (KIP-768 and KIP-1139).
 const (
 	oauthEndpoint     = "sasl.oauthbearer.token.endpoint.url"
 	oauthClientID     = "sasl.oauthbearer.client.credentials.client.id"
@@ -30,8 +33,8 @@ const (
 // TokenSource returns the token for a new connection.
 type TokenSource = func(context.Context) (string, error)
 
-// TokenFile reads a token from the file that a setting names. It does so again for each
-// connection, since tokens expire.
+// TokenFile returns a TokenSource that reads the token from a file. It reads the file again for
+// each connection, since tokens expire. setting is the name that errors use for the file.
 func TokenFile(setting, path string) TokenSource {
 	return func(context.Context) (string, error) {
 		content, err := readFile(setting, path)
@@ -43,6 +46,8 @@ func TokenFile(setting, path string) TokenSource {
 	}
 }
 
+// tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe. login has
+// the options in sasl.jaas.config, which apply if a property is not set.
 func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
@@ -68,7 +73,8 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	return c.tokenSource(login)
 }
 
-// tokenSource prepares the connections to the endpoint, with the ssl.* options of a login module.
+// tokenSource sets up the proxy and TLS for the token endpoint, and returns the client as a
+// TokenSource. It takes the ssl.* options from login.
 func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	c.transport.Proxy = http.ProxyFromEnvironment
 	if c.transport.DialContext, err = connection.ProxyFromEnvironment(); err != nil {
@@ -82,7 +88,8 @@ func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 
 // oauthClient gets tokens with client credentials, and keeps each until it expires.
 type oauthClient struct {
-	setting   string // the setting that names the endpoint
+	// setting is the name of the setting that has the endpoint's URL. Errors use it.
+	setting   string
 	config    clientcredentials.Config
 	urlEncode bool
 	transport http.Transport
@@ -94,8 +101,9 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		return last.AccessToken, nil
 	}
 	client := &http.Client{
-		Transport:     c,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the secret is for this URL only
+		Transport: c,
+		// Redirects are not followed, because the secret must go only to the configured URL.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	token, err := c.config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil {
@@ -105,7 +113,8 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 	return token.AccessToken, nil
 }
 
-// RoundTrip sends the credentials as Kafka does: URL-encoded only if the file says so.
+// RoundTrip sends the client id and secret as Kafka's Java client does. The oauth2 library always
+// URL-encodes them, but Kafka does so only if sasl.oauthbearer.header.urlencode is true.
 func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !c.urlEncode {
 		r = r.Clone(r.Context())
@@ -114,7 +123,8 @@ func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.transport.RoundTrip(r)
 }
 
-// whyNoToken explains a failure without the URL and the answer, which can have secrets.
+// whyNoToken explains why a request for a token failed. It quotes neither the URL nor the answer,
+// because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the client id, the secret and the scope", refused.Response.StatusCode)

@@ -19,8 +19,10 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// pemBlock matches the type and the body of a block. encoding/pem needs line breaks, which
-// a text in a properties file has lost.
+// This file decodes certificates and private keys in the PEM format, including encrypted keys.
+
+// pemBlock matches the type and the body of a PEM block. Package encoding/pem cannot be used,
+// because it needs line breaks, and a value in a properties file has lost them.
 var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END `)
 
 var errOldEncryption = errors.New("has a key with an encryption that ballast cannot read. Convert it: openssl pkcs8 -topk8 -v2 aes256")
@@ -47,8 +49,8 @@ func decodePEM(content []byte) (store, error) {
 	return s, nil
 }
 
-// The encryptions of keys. Current tools write the first. Kafka on older Java versions
-// cannot read it, so keys that were made for Kafka often have the second.
+// These object ids name the supported encryptions of private keys. Current tools write PBES2. Kafka
+// on older Java versions cannot read PBES2, so keys that were made for Kafka often use Triple DES.
 const (
 	oidPBES2         = "1.2.840.113549.1.5.13"
 	oidSHA1TripleDES = "1.2.840.113549.1.12.1.3"
@@ -82,7 +84,8 @@ func decryptKey(der []byte, password Password) (crypto.PrivateKey, error) {
 	return key, nil
 }
 
-// decryptTripleDES follows RFC 7292, appendix C. The libraries offer it only within stores.
+// decryptTripleDES decrypts a private key as in RFC 7292, appendix C. The available libraries
+// implement this only for whole PKCS12 stores.
 func decryptTripleDES(data, parameters []byte, password string) (crypto.PrivateKey, error) {
 	const (
 		forKey  = 1
@@ -99,7 +102,7 @@ func decryptTripleDES(data, parameters []byte, password string) (crypto.PrivateK
 	}
 	plain := make([]byte, len(data))
 	cipher.NewCBCDecrypter(block, d.derive(password, forIV, des.BlockSize)).CryptBlocks(plain, data)
-	return parseKey(plain) // it ignores the padding after the key
+	return parseKey(plain) // parseKey ignores the padding after the key.
 }
 
 // derivation has the parameters of RFC 7292's key derivation.
@@ -108,7 +111,8 @@ type derivation struct {
 	Iterations int
 }
 
-// derive returns bytes for a purpose, by RFC 7292, appendix B.2, with SHA-1.
+// derive derives size bytes from a password, as in RFC 7292, appendix B.2, with SHA-1. purpose says
+// whether the bytes are for the key or for the initialization vector.
 func (d derivation) derive(password string, purpose byte, size int) []byte {
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
@@ -122,7 +126,8 @@ func (d derivation) derive(password string, purpose byte, size int) []byte {
 			sum = sha1.Sum(sum[:])
 		}
 		derived = append(derived, sum[:]...)
-		for block := range slices.Chunk(input, sha1.BlockSize) { // add the repeated sum, plus 1
+		// Each block of the input is a big-endian number. Add 1 and the repeated sum to it.
+		for block := range slices.Chunk(input, sha1.BlockSize) {
 			carry := 1
 			for i := len(block) - 1; i >= 0; i-- {
 				carry += int(block[i]) + int(sum[i%len(sum)])

@@ -17,16 +17,16 @@ import (
 )
 
 // ReadProperties reads a file with the properties of Kafka's Java client, and returns its
-// addresses, TLS and SASL. The setting is the flag or attribute that names the file.
+// addresses, TLS and SASL. setting is the flag or attribute that names the file, for use in errors.
 //
-// A property about security that ballast does not support is an error; other unknown ones
-// are ignored. Errors are of type *SettingError.
+// A security property that ballast does not support is an error. Other unknown properties are
+// ignored. Errors are of type *SettingError.
 func ReadProperties(setting, path string) (kafka.Options, error) {
 	content, err := readFile(setting, path)
 	if err != nil {
 		return kafka.Options{}, err
 	}
-	// Java reads these files as ISO 8859-1, and ${…} means nothing in a password.
+	// Java reads these files as ISO 8859-1. Expansion is off, since a password can contain ${…}.
 	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
 	content = bytes.TrimPrefix(content, []byte("\ufeff"))
 	content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n"))
@@ -36,7 +36,7 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 	}
 	p := &settings{values: parsed.Map(), dir: filepath.Dir(path)}
 	for name, value := range p.values {
-		p.values[name] = strings.TrimSpace(value) // as Kafka's ConfigDef does
+		p.values[name] = strings.TrimSpace(value) // Kafka's class ConfigDef does the same.
 	}
 	return p.options()
 }
@@ -44,17 +44,18 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 // settings are the properties of a file, or the options of a login module.
 type settings struct {
 	values map[string]string
-	dir    string // the file's directory
+	// dir is the directory of the properties file.
+	dir string
 }
 
 var (
 	aboutSecurity = regexp.MustCompile(`^(ssl\.|sasl\.|security\.|config\.providers)`)
-	// onlyTiming matches properties that say how often and how long the Java client tries.
+	// onlyTiming matches the properties that only tune the Java client's retries and timeouts.
 	onlyTiming = regexp.MustCompile(`^sasl\.login\.(refresh|retry|connect|read)\.`)
 )
 
-// supportedTLS has the properties that ballast follows, with their values if it supports
-// only some. Case does not matter in these values.
+// supportedTLS lists the TLS properties that ballast supports. Each maps to its supported values,
+// whose case does not matter, or to nil if any value is supported.
 var supportedTLS = map[string][]string{
 	"ssl.truststore.location":               nil,
 	"ssl.truststore.password":               nil,
@@ -71,7 +72,8 @@ var supportedTLS = map[string][]string{
 	"ssl.protocol":                          {"TLS", "TLSv1.2", "TLSv1.3"},
 	"ssl.keymanager.algorithm":              {"SunX509", "PKIX"},
 	"ssl.trustmanager.algorithm":            {"SunX509", "PKIX"},
-	"ssl.client.auth":                       nil, // a broker's setting, which Kafka's clients ignore, too
+	// This is a broker's setting. Kafka's own clients ignore it, too.
+	"ssl.client.auth": nil,
 }
 
 func (p *settings) options() (o kafka.Options, err error) {
@@ -110,8 +112,9 @@ var (
 	plainWord = regexp.MustCompile(`^[\w.-]+$`)
 )
 
-// check returns an error for the first unsupported value, or else for all unsupported names.
-// It skips names that are exempt.
+// check returns an error for the first property with an unsupported value. If there is none, it
+// returns one error for all unsupported properties. It skips the properties for which exempt
+// returns true.
 func (p *settings) check(supported map[string][]string, exempt func(name string) bool) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
@@ -144,9 +147,10 @@ func (p *settings) password(name string) Password {
 
 func (p *settings) text(name string) Input { return Input{Setting: name, Text: p.values[name]} }
 
-// store returns the file of "ssl.keystore" or "ssl.truststore", or else the PEM text in the
-// property textName. A relative path starts at the working directory, as for Kafka's tools. If
-// no file is there, it starts at the properties file.
+// store returns the Input for "ssl.keystore" or "ssl.truststore". That is the file in the store's
+// location property, or else the PEM text in the property textName. A relative path starts at the
+// working directory, as it does for Kafka's tools. If the file is not there, the path starts at the
+// directory of the properties file.
 func (p *settings) store(name, textName string) (Input, error) {
 	in := Input{Setting: name + ".location", File: p.values[name+".location"], Password: p.password(name + ".password")}
 	if in.File == "" {

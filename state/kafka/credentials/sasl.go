@@ -8,6 +8,9 @@ import (
 	"ballast/state/kafka/connection"
 )
 
+// This file reads the SASL settings of a properties file, including the login module in
+// sasl.jaas.config.
+
 const (
 	jaasConfig   = "sasl.jaas.config"
 	loginHandler = "sasl.login.callback.handler.class"
@@ -16,7 +19,8 @@ const (
 	mskOAuthHandler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 )
 
-// supportedSASL is like supportedTLS. Of Java classes, it has those that ballast implements.
+// supportedSASL lists the SASL properties that ballast supports, in the form of supportedTLS. If a
+// property names a Java class, it lists the classes whose behaviour ballast implements.
 var supportedSASL = map[string][]string{
 	"sasl.mechanism": {connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.AWSMSKIAM},
 	jaasConfig:       nil,
@@ -41,7 +45,8 @@ var supportedSASL = map[string][]string{
 	oauthURLEncode:    {"true", "false"},
 }
 
-// extensionPrefix begins the options that OAUTHBEARER sends to the broker (KIP-342).
+// extensionPrefix returns the prefix of the login options that OAUTHBEARER sends to the broker as
+// extensions (KIP-342).
 func (p *settings) extensionPrefix() string {
 	if p.usesStrimzi() {
 		return strimziPrefix + "sasl.extension."
@@ -100,7 +105,8 @@ func (p *settings) sasl() (*connection.SASL, error) {
 	return s, err
 }
 
-// The syntax of one login module, as Kafka's class JaasConfig reads it.
+// jaasOptionSyntax matches one NAME=VALUE option of a login module, as Kafka's class JaasConfig
+// reads it.
 const jaasOptionSyntax = `\s+([\w.$-]+)\s*=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+)`
 
 var (
@@ -133,10 +139,12 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	return login, nil
 }
 
-// supportedOptions is like supportedTLS, for the options of a login module.
+// supportedOptions returns the login options that ballast supports for a mechanism, in the form of
+// supportedTLS.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
 	switch {
-	case mechanism == connection.AWSMSKIAM: // any region of STS gives the same credentials
+	case mechanism == connection.AWSMSKIAM:
+		// awsStsRegion is accepted and ignored, since every region of STS gives the same credentials.
 		return map[string][]string{
 			"awsProfileName": nil, "awsRoleArn": nil, "awsRoleSessionName": nil, "awsRoleExternalId": nil, "awsStsRegion": nil,
 		}
@@ -146,7 +154,7 @@ func (p *settings) supportedOptions(mechanism string) map[string][]string {
 		return supportedStrimzi()
 	}
 	supported := map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
-	maps.Copy(supported, supportedTLS) // the token endpoint needs them
+	maps.Copy(supported, supportedTLS) // These configure TLS for the token endpoint.
 	return supported
 }
 

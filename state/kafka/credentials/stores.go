@@ -12,7 +12,9 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// store is the content of an Input.
+// This file reads the certificates and private keys of an Input, in whichever format it has.
+
+// store holds the certificates and private keys that were decoded from an Input.
 type store struct {
 	certificates []*x509.Certificate
 	keys         []keyLoader
@@ -23,7 +25,7 @@ type keyLoader func(Password) (crypto.PrivateKey, error)
 
 var errDamaged = errors.New("is damaged, or in a format that ballast cannot read. Use PEM, PKCS12 or JKS, with an RSA, EC or Ed25519 key")
 
-// decryptionError returns the error for a password that does not decrypt.
+// decryptionError returns the error for a password that is missing or wrong.
 func (p Password) decryptionError() error {
 	switch {
 	case p.Setting == "":
@@ -34,7 +36,7 @@ func (p Password) decryptionError() error {
 	return errors.New("does not open with its password. Check " + p.Setting)
 }
 
-// How binary stores begin.
+// A JKS store begins with jksMagic, and a PKCS12 store with derSequence.
 const (
 	jksMagic    = "\xfe\xed\xfe\xed"
 	derSequence = "\x30"
@@ -57,8 +59,8 @@ func (in Input) open() (s store, err error) {
 	return decodePEM(content)
 }
 
-// wrapError is deferred, and adds the setting to an error. It also catches panics: block
-// ciphers panic on damaged input, which not every decoder checks first.
+// wrapError adds the name of the setting to *err. It must be deferred, because it also recovers
+// from panics. Block ciphers panic on damaged input, and not every decoder checks the input first.
 func (in Input) wrapError(err *error) {
 	if recover() != nil {
 		*err = errDamaged
@@ -117,9 +119,9 @@ func decodeJKS(content []byte, password Password) (store, error) {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
 	switch err := jks.Load(bytes.NewReader(content), []byte(password.Text)); {
 	case err == nil:
-	case !strings.Contains(err.Error(), "invalid digest"): // the library has no type for it
+	case !strings.Contains(err.Error(), "invalid digest"): // The library has no type for this error.
 		return store{}, errDamaged
-	case password.Text != "": // without one, Java does not check the digest either
+	case password.Text != "": // Without a password, Java does not check the digest either.
 		return store{}, password.decryptionError()
 	}
 	var s store
@@ -145,8 +147,8 @@ func decodeJKS(content []byte, password Password) (store, error) {
 	return s, nil
 }
 
-// addCertificate adds a certificate unless Go refuses it, as it does with a few old
-// authorities in common bundles.
+// addCertificate adds a certificate to the store. It skips one that Go cannot parse, because common
+// bundles include a few old authorities of that kind.
 func (s *store) addCertificate(der []byte) {
 	if certificate, err := x509.ParseCertificate(der); err == nil {
 		s.certificates = append(s.certificates, certificate)

@@ -22,7 +22,9 @@ func (p *settings) usesStrimzi() bool {
 	return strings.EqualFold(p.values[loginHandler], strimziHandler)
 }
 
-// supportedStrimzi is like supportedTLS. The last ones only tune Strimzi's own client.
+// supportedStrimzi returns the options of Strimzi's handler that ballast supports, in the form of
+// supportedTLS. The options for timeouts, retries and username.claim are accepted and ignored,
+// since they only tune Strimzi's own client.
 func supportedStrimzi() map[string][]string {
 	supported := map[string][]string{}
 	for _, name := range []string{
@@ -39,7 +41,8 @@ func supportedStrimzi() map[string][]string {
 	return supported
 }
 
-// strimziTokenSource returns a given token, or gets one with client credentials.
+// strimziTokenSource returns the TokenSource that the options of Strimzi's handler describe. It
+// reads a token file, returns a fixed token, or gets tokens with client credentials.
 func strimziTokenSource(login *settings) (TokenSource, error) {
 	own := &settings{values: map[string]string{}, dir: login.dir}
 	for name, value := range login.values {

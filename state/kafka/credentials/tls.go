@@ -15,8 +15,10 @@ import (
 
 // SettingError says what is wrong with a property, or with an attribute of a block.
 type SettingError struct {
-	Setting string // such as "ssl.keystore.location" or "ca_file"
-	Problem string // continues the sentence: "cannot be read: …"
+	// Setting is a name such as "ssl.keystore.location" or "ca_file".
+	Setting string
+	// Problem continues a sentence that begins with Setting, such as "cannot be read: …".
+	Problem string
 }
 
 func (e *SettingError) Error() string { return e.Setting + " " + e.Problem }
@@ -25,13 +27,16 @@ func invalid(setting, problem string, args ...any) error {
 	return &SettingError{Setting: setting, Problem: fmt.Sprintf(problem, args...)}
 }
 
-// Input is a file or a text with certificates or keys, as PEM, PKCS12 or JKS. The content
-// decides which: keytool writes PKCS12 into files that end in .jks.
+// Input is a file or a text with certificates or keys, as PEM, PKCS12 or JKS. The format is
+// detected from the content, because keytool also writes PKCS12 into files that end in .jks.
 type Input struct {
-	Setting  string // names it in errors
-	File     string
-	Text     string   // used if there is no File
-	Password Password // opens a PKCS12 or JKS store
+	// Setting is the name that errors use for the input.
+	Setting string
+	File    string
+	// Text is used if File is "".
+	Text string
+	// Password opens a PKCS12 or JKS store.
+	Password Password
 }
 
 func (in Input) isSet() bool { return in.File != "" || in.Text != "" }
@@ -44,15 +49,24 @@ type Password struct {
 
 // TLS says whom a connection trusts, and how it identifies itself.
 type TLS struct {
-	Authorities Input // not set: those of this machine
-	Key         Input // not set: no client certificate
-	Certificate Input // not set: it is beside the Key
+	// Authorities has the trusted certificate authorities. If it is not set, those of this machine
+	// apply.
+	Authorities Input
+	// Key has the client's private key. If it is not set, the client sends no certificate.
+	Key Input
+	// Certificate has the client's certificate. If it is not set, Key must contain the certificate.
+	Certificate Input
 	KeyPassword Password
-	ServerName  string // expected in the brokers' certificates; "": the host of each address
-	AnyName     bool   // check the chain of the brokers' certificates, but not their names
+	// ServerName is the name that the brokers' certificates must have. If it is "", each must have
+	// the host of the broker's address.
+	ServerName string
+	// AnyName turns off the check of the names in the brokers' certificates. Their chains are still
+	// checked.
+	AnyName bool
 }
 
-// Config reads the inputs. Its errors are of type *SettingError.
+// Config reads the inputs, and returns the configuration for crypto/tls. Its errors are of type
+// *SettingError.
 func (t TLS) Config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
 	if t.Authorities.isSet() {
@@ -66,7 +80,9 @@ func (t TLS) Config() (*tls.Config, error) {
 		}
 	}
 	if t.AnyName {
-		c.InsecureSkipVerify = true // crypto/tls cannot skip the name alone
+		// crypto/tls cannot skip only the check of the name. So its verification is turned off, and
+		// verifyChain takes its place.
+		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, c.RootCAs) }
 	}
 	if !t.Key.isSet() {
@@ -87,7 +103,8 @@ func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	return err
 }
 
-// identities returns each key with its chain. The broker's authorities choose among them.
+// identities returns each private key with its certificate chain. During the handshake, crypto/tls
+// picks one that is signed by an authority that the broker accepts.
 func (t TLS) identities() ([]tls.Certificate, error) {
 	source := t.Certificate
 	if !source.isSet() {
@@ -121,7 +138,8 @@ func certifies(c *x509.Certificate, key crypto.PrivateKey) bool {
 	return canSign && canCompare && public.Equal(signer.Public())
 }
 
-// chainOf returns a certificate and its issuers in DER. Stores also hold unrelated ones.
+// chainOf returns a certificate and its issuers in DER. It leaves out the unrelated certificates
+// that a store can also hold.
 func chainOf(leaf *x509.Certificate, all []*x509.Certificate) [][]byte {
 	var chain [][]byte
 	unused := slices.Clone(all)
@@ -136,11 +154,11 @@ func chainOf(leaf *x509.Certificate, all []*x509.Certificate) [][]byte {
 	}
 }
 
-// maxFileBytes is far more than the largest bundles of authorities have.
+// maxFileBytes is far above the size of the largest bundles of certificate authorities.
 const maxFileBytes = 16 << 20
 
-// readFile reads the file that a setting names. Its error does not have the path: if no
-// such file exists, the setting can hold the secret itself.
+// readFile reads the file that a setting names. Its errors do not quote the path, because a user
+// may have put the secret itself into the setting by mistake.
 func readFile(setting, path string) ([]byte, error) {
 	var content []byte
 	f, err := os.Open(path)
