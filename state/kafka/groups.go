@@ -145,7 +145,7 @@ func describeShareGroup(ctx context.Context, from requester, listing state.Group
 	g.State = answer.GroupState
 	for i := range answer.Members {
 		m := &answer.Members[i]
-		member := state.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Rack: orEmpty(m.RackID), Topics: sortedSet(m.SubscribedTopicNames)}
+		member := state.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Rack: orEmpty(m.RackID), Topics: lists.SortedUnique(m.SubscribedTopicNames)}
 		for _, t := range m.Assignment.TopicPartitions {
 			member.Assigned = addPartitions(member.Assigned, t.Topic, t.Partitions)
 		}
@@ -184,7 +184,7 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 			ClientID:   m.ClientID,
 			Host:       m.ClientHost,
 			Rack:       orEmpty(m.RackID),
-			Topics:     sortedSet(topics),
+			Topics:     lists.SortedUnique(topics),
 		}
 		for _, tasks := range m.Assignment.ActiveTasks {
 			for _, topic := range sources[tasks.SubtopologyID] {
@@ -242,7 +242,7 @@ func readMember(m *state.GroupMember, subscription, assignment []byte) {
 		m.Malformed = fmt.Sprintf("its subscription of %d bytes is not a consumer's", len(subscription))
 		return
 	}
-	m.Topics = sortedSet(s.Topics)
+	m.Topics = lists.SortedUnique(s.Topics)
 	m.Rack = orEmpty(s.Rack)
 	if len(assignment) == 0 {
 		return // The member has no partitions.
@@ -277,7 +277,7 @@ func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 			ClientID:   m.ClientID,
 			Host:       m.ClientHost,
 			Rack:       orEmpty(m.RackID),
-			Topics:     sortedSet(m.SubscribedTopics),
+			Topics:     lists.SortedUnique(m.SubscribedTopics),
 			Pattern:    orEmpty(m.SubscribedTopicRegex),
 			Assigned:   partitions(m.Assignment),
 			Target:     partitions(m.TargetAssignment),
@@ -295,8 +295,6 @@ func addPartitions(list []state.TopicPartition, topic string, numbers []int32) [
 	slices.SortFunc(list, state.TopicPartition.Compare)
 	return slices.Compact(list)
 }
-
-func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 func sortMembers(list []state.GroupMember) {
 	slices.SortStableFunc(list, func(a, b state.GroupMember) int { return cmp.Compare(a.ID, b.ID) })

@@ -37,7 +37,7 @@ func missingConfigs(s *state.Snapshot) []string {
 
 // addPlaceholderReplicas handles clusters whose metadata lists no replicas at all. A snapshot needs
 // at least one replica per partition, so each partition gets its leader, or else the first broker.
-func standInForReplicas(s *state.Snapshot) {
+func addPlaceholderReplicas(s *state.Snapshot) {
 	for _, p := range s.Partitions {
 		if len(p.Replicas) > 0 || len(s.Brokers) == 0 {
 			return

@@ -43,8 +43,8 @@ type Log struct {
 
 	// contents holds the messages that were read or written so far. topicID is the id of the topic
 	// that they are from, or "" if that is unknown.
-	topicID string
-	runs    runs
+	topicID  string
+	contents logContents
 
 	// lock is nil while this Log does not hold the lock.
 	lock *groupLock
@@ -54,12 +54,12 @@ type Log struct {
 	generation int64
 	// newestEpoch is the highest epoch number that this Log expects in the topic: the highest
 	// before Lock, or its own. A higher one means that another holder has written.
-	newestRun int64
+	newestEpoch int64
 
 	// epoch is the last epoch that this Log has started.
-	run runID
+	epoch epochID
 	// epochIsOpen means that the next record can be written in epoch. Otherwise it needs a new one.
-	runIsOpen bool
+	epochIsOpen bool
 	// start is the offset that new messages name as the place for readers to start.
 	start int64
 	// last is the record that the next record follows. It is zero if there is none, or if it is
@@ -91,7 +91,7 @@ func answerTimeout(session time.Duration) time.Duration { return session / 3 }
 // attemptContext returns the context for attempt n of a request, counted from 1. The first attempt
 // has a short timeout, since its broker may hang. Later attempts get more time, so that large
 // records can pass over slow links.
-func (l *Log) attempt(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+func (l *Log) attemptContext(ctx context.Context, n int) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Duration(n)*answerTimeout(l.opts.Session))
 }
 
@@ -155,8 +155,8 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	}
 	l.lock = lock
 	l.member = member
-	l.newestRun = l.runs.newest
-	l.runIsOpen = false
+	l.newestEpoch = l.contents.newest
+	l.epochIsOpen = false
 	l.last = recordID{} // The previous holder may have written more since Records was called.
 	return nil
 }
@@ -182,13 +182,13 @@ func (l *Log) Held(ctx context.Context) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
-	if l.runs.newest > l.newestRun {
+	if l.contents.newest > l.newestEpoch {
 		l.lock.markLost(errUsedByAnother)
 	}
 	l.member = generation.MemberID
 	// The other run may still have a message in transit, with a higher epoch than the current one.
 	// So the next record needs a new epoch.
-	l.runIsOpen = false
+	l.epochIsOpen = false
 	return l.lock.knownLoss()
 }
 

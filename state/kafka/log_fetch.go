@@ -36,7 +36,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
 		case isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code)), errors.Is(err, connection.ErrClientClosed):
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
-		case l.lock == nil && l.isLasting(err), time.Since(began) >= 2*l.client.opts.Timeout, sleep(ctx, 100*time.Millisecond) != nil:
+		case l.lock == nil && l.isPermanent(err), time.Since(began) >= 2*l.client.opts.Timeout, sleep(ctx, 100*time.Millisecond) != nil:
 			return nil, l.unavailable(err)
 		}
 	}
@@ -45,7 +45,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 // isPermanent reports whether waiting for a failover will not end an error. Kafka replaces a dead
 // leader within nine seconds. It never replaces a leader that only this machine cannot reach, for
 // example because of a firewall. After such an error, fetch retries only if it holds the lock.
-func (l *Log) isLasting(err error) bool {
+func (l *Log) isPermanent(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {
 		return errors.Is(err, state.ErrClosedOnRequest)

@@ -41,7 +41,7 @@ type message struct {
 	start int64
 	// follows is the epoch of the previous record. It is the zero value if that is the message's
 	// own epoch.
-	follows runID
+	follows epochID
 }
 
 // The names of the headers.
@@ -57,17 +57,17 @@ func (l *Log) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if l.runs.end < bounds.LogStartOffset || l.runs.end > bounds.HighWatermark {
-		l.runs = runs{} // The topic was truncated, or created again.
+	if l.contents.end < bounds.LogStartOffset || l.contents.end > bounds.HighWatermark {
+		l.contents = logContents{} // The topic was truncated, or created again.
 	}
-	from := l.runs.end
+	from := l.contents.end
 	if from == 0 {
 		if from, err = l.findStart(ctx, max(bounds.LogStartOffset, 0), bounds.HighWatermark); err != nil {
 			return err
 		}
 	}
 	if from == bounds.HighWatermark {
-		l.runs.end = from
+		l.contents.end = from
 		return nil
 	}
 	// A few foreign messages must not make a journal unusable. But another program's topic can be
@@ -75,15 +75,15 @@ func (l *Log) catchUp(ctx context.Context) error {
 	const maxForeignMessages = 100
 	messages := 0
 	end, err := l.read(ctx, from, func(m message) bool {
-		l.runs.add(m)
+		l.contents.add(m)
 		messages++
-		return l.runs.newest > 0 || messages < maxForeignMessages
+		return l.contents.newest > 0 || messages < maxForeignMessages
 	})
-	if messages > 0 && l.runs.newest == 0 {
-		l.runs = runs{}
+	if messages > 0 && l.contents.newest == 0 {
+		l.contents = logContents{}
 		return cmp.Or(err, l.notAJournal("it has the records of another program"))
 	}
-	l.runs.end = max(l.runs.end, end)
+	l.contents.end = max(l.contents.end, end)
 	return err
 }
 
@@ -157,7 +157,7 @@ func messageOf(r *kafka.Record) (m message, err error) {
 		case startHeader:
 			m.start, _ = strconv.ParseInt(string(h.Value), 10, 64) // An error gives 0, so the whole topic is read.
 		case followsHeader:
-			m.follows = parseRunID(string(h.Value))
+			m.follows = parseEpochID(string(h.Value))
 		}
 	}
 	return m, err
@@ -170,7 +170,7 @@ func (m message) record() kafka.Record {
 		Key:     kafka.NewBytes([]byte(m.key)),
 		Headers: []kafka.Header{{Key: startHeader, Value: strconv.AppendInt(nil, m.start, 10)}},
 	}
-	if m.follows != (runID{}) {
+	if m.follows != (epochID{}) {
 		r.Headers = append(r.Headers, kafka.Header{Key: followsHeader, Value: []byte(m.follows.String())})
 	}
 	if m.value != nil {
@@ -205,7 +205,7 @@ func (l *Log) write(ctx context.Context, messages []message) error {
 	if err != nil {
 		// The epoch may now end in half a record, or in a record that is still in transit. Nothing
 		// more must be written in it.
-		l.runIsOpen = false
+		l.epochIsOpen = false
 	}
 	return err
 }
@@ -229,7 +229,7 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
 	defer cancel()
 	for n := 1; ; n++ {
-		limited, cancel := l.attempt(ctx, n)
+		limited, cancel := l.attemptContext(ctx, n)
 		r, err := l.topicClient.Produce(limited, &kafka.ProduceRequest{
 			Topic:        l.opts.Topic,
 			RequiredAcks: kafka.RequireAll,
@@ -241,10 +241,10 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		}
 		// If the batch landed at another offset, somebody else has written in between. haveArrived
 		// then reads those messages.
-		if err == nil && r.BaseOffset == l.runs.end {
+		if err == nil && r.BaseOffset == l.contents.end {
 			for _, m := range messages {
-				m.offset = l.runs.end
-				l.runs.add(m)
+				m.offset = l.contents.end
+				l.contents.add(m)
 			}
 			return nil
 		}
@@ -268,16 +268,16 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 // are among them. It returns an error if a later holder has written. Late messages from earlier
 // holders do not matter.
 func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error) {
-	end, err := l.read(ctx, l.runs.end, func(m message) bool {
-		l.runs.add(m)
+	end, err := l.read(ctx, l.contents.end, func(m message) bool {
+		l.contents.add(m)
 		return true
 	})
 	if err != nil {
 		return false, err
 	}
-	l.runs.end = end
-	if l.runs.isFenced(l.run) {
+	l.contents.end = end
+	if l.contents.isFenced(l.epoch) {
 		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
-	return !slices.ContainsFunc(messages, func(m message) bool { return !l.runs.has(m) }), nil
+	return !slices.ContainsFunc(messages, func(m message) bool { return !l.contents.has(m) }), nil
 }

@@ -35,7 +35,7 @@ func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 		return nil, err
 	}
 	var records [][]byte
-	l.last, records = l.runs.latest()
+	l.last, records = l.contents.latest()
 	return records, nil
 }
 
@@ -52,17 +52,17 @@ func (l *Log) Append(ctx context.Context, record []byte) error {
 // Checkpoint atomically replaces all records with one.
 func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	// A checkpoint is record 1 of its epoch, so it needs a new epoch.
-	l.runIsOpen = false
+	l.epochIsOpen = false
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
 	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
 	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
-	replaced := len(l.runs.messages)
+	replaced := len(l.contents.messages)
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
 		return err
 	}
-	l.start = l.runs.start()
+	l.start = l.contents.start()
 	if replaced > maxItems+len(record)/messageOverhead {
 		// Readers start at the checkpoint, so they would have to fetch all these tombstones. A
 		// second checkpoint after the tombstones saves them that.
@@ -75,8 +75,8 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 // final tombstone names that record as the place for readers to start. If the final tombstone never
 // arrives, the next holder still reads the older messages, and can delete them.
 func (l *Log) tombstones() (list []message) {
-	start := l.runs.end
-	for p, m := range l.runs.messages {
+	start := l.contents.end
+	for p, m := range l.contents.messages {
 		if p.recordID == l.last {
 			start = min(start, m.offset)
 		} else {
@@ -99,16 +99,16 @@ var errRejoined = errors.New("the lock was taken again")
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	l.last = recordID{}
 	return l.retry(func() error {
-		if !l.runIsOpen {
-			if err := l.startRun(ctx, previous); err != nil {
+		if !l.epochIsOpen {
+			if err := l.startEpoch(ctx, previous); err != nil {
 				return err
 			}
 		}
-		id := recordID{run: l.run, seq: previous.seq + 1}
-		if err := l.write(ctx, l.split(id, previous.run, record)); err != nil {
+		id := recordID{epoch: l.epoch, seq: previous.seq + 1}
+		if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
 			return err
 		}
-		if !l.runIsOpen {
+		if !l.epochIsOpen {
 			return errRejoined
 		}
 		l.last = id
@@ -138,7 +138,7 @@ func (l *Log) retry(write func() error) error {
 // The epoch's number is a fencing token: the highest number in the topic plus the group's
 // generation. A later holder has read at least the same epochs and has a later generation, so its
 // number is higher.
-func (l *Log) startRun(ctx context.Context, previous recordID) error {
+func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
@@ -147,29 +147,29 @@ func (l *Log) startRun(ctx context.Context, previous recordID) error {
 	if err := l.Held(ctx); err != nil {
 		return err
 	}
-	if previous.run.number > l.runs.newest {
+	if previous.epoch.number > l.contents.newest {
 		return fmt.Errorf("the journal's topic %q has lost its records", l.opts.Topic)
 	}
-	l.run = runID{number: l.runs.newest + l.generation, nonce: rand.Text()}
-	l.runIsOpen = true
-	l.newestRun = l.run.number
-	l.start = l.runs.start()
+	l.epoch = epochID{number: l.contents.newest + l.generation, nonce: rand.Text()}
+	l.epochIsOpen = true
+	l.newestEpoch = l.epoch.number
+	l.start = l.contents.start()
 	return nil
 }
 
 // split cuts a record into messages that each fit into a request. follows is the epoch of the
 // previous record.
-func (l *Log) split(id recordID, follows runID, record []byte) []message {
+func (l *Log) split(id recordID, follows epochID, record []byte) []message {
 	pieces := slices.Collect(slices.Chunk(record, l.batchBytes))
 	if len(pieces) == 0 {
 		pieces = [][]byte{{}}
 	}
-	if follows == id.run {
-		follows = runID{}
+	if follows == id.epoch {
+		follows = epochID{}
 	}
 	var out []message
 	for i, piece := range pieces {
-		p := part{recordID: id, index: i, count: len(pieces)}
+		p := messageID{recordID: id, index: i, count: len(pieces)}
 		out = append(out, message{key: p.key(), value: piece, start: l.start, follows: follows})
 	}
 	return out

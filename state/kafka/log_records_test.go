@@ -168,13 +168,13 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 					ctx := lab.Context()
 					paused := lab.lock()
 					lab.must(paused.Checkpoint(ctx, []byte("old")))
-					paused.runIsOpen = false
+					paused.epochIsOpen = false
 					lab.must(paused.writeRecord(ctx, recordID{}, []byte("a")))
 					late := map[string][]message{"tombstones": paused.tombstones()}
 					lab.must(paused.Append(ctx, []byte("b")))
-					late["record"] = paused.split(recordID{paused.run, 3}, paused.run, []byte("late"))
-					lab.must(paused.startRun(ctx, recordID{}))
-					late["checkpoint"] = paused.split(recordID{paused.run, 1}, runID{}, []byte("late"))
+					late["record"] = paused.split(recordID{paused.epoch, 3}, paused.epoch, []byte("late"))
+					lab.must(paused.startEpoch(ctx, recordID{}))
+					late["checkpoint"] = paused.split(recordID{paused.epoch, 1}, epochID{}, []byte("late"))
 					paused.Close()
 
 					next, watcher := lab.lock(), lab.open()
@@ -209,8 +209,8 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 		lab.must(first.Checkpoint(ctx, []byte("a")))
 		first.Close()
 		second := lab.lock()
-		lab.must(second.startRun(ctx, second.last))
-		late := second.split(recordID{second.run, 2}, second.last.run, []byte("late"))
+		lab.must(second.startEpoch(ctx, second.last))
+		late := second.split(recordID{second.epoch, 2}, second.last.epoch, []byte("late"))
 		second.Close()
 		var err error
 		first.lock, _, err = first.takeLock(ctx, nil) // as kafka-go does by itself after an outage
@@ -225,7 +225,7 @@ func TestARecordThatFailedCanArriveLate(t *testing.T) {
 		ctx := lab.Context()
 		l := lab.lock()
 		lab.must(l.Checkpoint(ctx, []byte("a")))
-		late := l.split(recordID{l.run, 2}, l.run, []byte("late"))
+		late := l.split(recordID{l.epoch, 2}, l.epoch, []byte("late"))
 		lab.box.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
 		if l.Append(ctx, []byte("late")) == nil {
 			lab.Fatal("no error")
@@ -292,7 +292,7 @@ func TestReadersSkipTheTombstonesOfALongRun(t *testing.T) {
 		l := lab.lock()
 		var long []message
 		for seq := range int64(3000) {
-			long = append(long, l.split(recordID{runID{1, "old"}, seq + 1}, runID{}, []byte("x"))...)
+			long = append(long, l.split(recordID{epochID{1, "old"}, seq + 1}, epochID{}, []byte("x"))...)
 		}
 		lab.deliver(long)
 		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
@@ -308,7 +308,7 @@ func TestTheNextCheckpointDeletesWhatAKilledHolderHasLeft(t *testing.T) {
 		killed := lab.lock()
 		lab.must(errors.Join(killed.Checkpoint(ctx, []byte("a")), killed.Append(ctx, []byte("b"))))
 		lab.deliver([]message{{key: "of a newer version", value: []byte("kept")}})
-		killed.runIsOpen = false
+		killed.epochIsOpen = false
 		lab.must(killed.writeRecord(ctx, recordID{}, []byte("c")))
 		lab.deliver(killed.tombstones()[:1])
 		killed.Close()

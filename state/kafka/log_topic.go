@@ -40,7 +40,7 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	}
 	t := s.Topic(l.opts.Topic)
 	if t == nil {
-		l.runs = runs{}
+		l.contents = logContents{}
 		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
 	if err := l.readTopic(ctx, t); err != nil {
@@ -154,7 +154,7 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 		return l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
 	default:
 		if t.HasDifferentID(&state.Topic{ID: l.topicID}) {
-			l.runs = runs{}
+			l.contents = logContents{}
 		}
 		l.topicID = t.ID
 	}

@@ -100,7 +100,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	}
 	slices.SortFunc(s.Brokers, func(a, b state.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
-	standInForReplicas(s)
+	addPlaceholderReplicas(s)
 	return s, nil
 }
 

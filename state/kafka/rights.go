@@ -36,12 +36,12 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 			created = append(created, r.Topic)
 		}
 	}
-	allowed, err := c.topicOperations(ctx, sortedSet(existing))
+	allowed, err := c.topicOperations(ctx, lists.SortedUnique(existing))
 	if err != nil {
 		return nil, err
 	}
 	allowed[""] = onCluster
-	mayNotCreate, err := c.deniedCreations(ctx, sortedSet(created))
+	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(created))
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map
 // unreadTopicList marks the list of topics as unread unless the client can describe topics of any
 // name, which it tests with a made-up name. It is for clusters whose log dirs cannot be read, where
 // nothing else would reveal that the metadata leaves topics out.
-func (c *Client) mayHideTopics(ctx context.Context) []state.Unread {
+func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	const anyName = "any-topic-that-ballast-may-describe"
 	m, err := c.metadata(ctx, anyBroker, []string{anyName})
 	if err == nil && len(m.Topics) > 0 && m.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {

@@ -142,7 +142,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unre
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
 	if !slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil }) {
-		return append(unread, c.mayHideTopics(ctx)...)
+		return append(unread, c.unreadTopicList(ctx)...)
 	}
 	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
 }
@@ -158,7 +158,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	req.ResponsePartitionLimit = partitionsPerPage
 	// Copying a whole Topic would race with the goroutines that fill in its other fields.
 	for i := range s.Topics {
-		if outOfSync(s.Topics[i].Partitions) {
+		if anyOutOfSync(s.Topics[i].Partitions) {
 			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: s.Topics[i].Name})
 		}
 	}
@@ -193,7 +193,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 }
 
 // anyOutOfSync reports whether any partition has a replica out of sync.
-func outOfSync(partitions []state.Partition) bool {
+func anyOutOfSync(partitions []state.Partition) bool {
 	for i := range partitions {
 		if len(partitions[i].ISR) < len(partitions[i].Replicas) {
 			return true

@@ -71,7 +71,7 @@ type Broker struct {
 	failingSince time.Time
 	silent       bool
 	// lastAnswerAt is when bytes of an answer last arrived.
-	heardAt time.Time
+	lastAnswerAt time.Time
 	// refuses has the API keys of the requests at which the broker closes the connection.
 	refuses map[int16]bool
 }
@@ -247,10 +247,10 @@ func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Req
 func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.heardAt) {
-		b.heardAt = at
+	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.lastAnswerAt) {
+		b.lastAnswerAt = at
 	}
-	quiet := time.Since(b.heardAt)
+	quiet := time.Since(b.lastAnswerAt)
 	if b.silent && quiet >= b.dialer.Timeout {
 		return b.failure
 	}
@@ -265,7 +265,7 @@ func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 func (b *Broker) Probe() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if time.Since(b.heardAt) >= probeAfter {
+	if time.Since(b.lastAnswerAt) >= probeAfter {
 		b.startConnecting()
 	}
 }
@@ -337,7 +337,7 @@ func muteOf(resp kmsg.Response) time.Duration {
 // requests need not wait. That does not evade the quota, which Kafka also enforces with refusals
 // and empty answers. b.mu must be locked.
 func (b *Broker) keep(c *conn, mute time.Duration) {
-	b.versions, b.heardAt = c.versions, time.Now()
+	b.versions, b.lastAnswerAt = c.versions, time.Now()
 	b.failure, b.silent = nil, false
 	if mute > maxMute || len(b.idle)+b.busy >= maxConnections || b.lifetime.Err() != nil {
 		c.close()
@@ -390,7 +390,7 @@ func (b *Broker) connect() (silent bool) {
 	}
 	b.failure = err
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
-	b.silent = err != nil && tookLong && !b.heardAt.After(began)
+	b.silent = err != nil && tookLong && !b.lastAnswerAt.After(began)
 	b.connecting = b.silent
 	if err == nil {
 		b.keep(c, 0)

@@ -83,7 +83,7 @@ func (b *Broker) openWith(ctx context.Context, req *kmsg.ApiVersionsRequest, tim
 	}
 	c.socket.timeout = timeout
 	if err := c.readVersions(req); err != nil {
-		return nil, b.noAnswer(b.dialer.explainGreeting(ctx, err, timeout))
+		return nil, b.noAnswer(b.dialer.explainFirstExchange(ctx, err, timeout))
 	}
 	return c, nil
 }

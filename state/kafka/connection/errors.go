@@ -52,7 +52,7 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 	var otherName x509.HostnameError
 	switch {
 	case ctx.Err() != nil, isTimeout(err):
-		return d.explainGreeting(ctx, err, d.Timeout)
+		return d.explainFirstExchange(ctx, err, d.Timeout)
 	case errors.As(err, &otherName):
 		err = fmt.Errorf("its certificate is for another name (%w): use that address, or set server_name in the tls block", otherName)
 	case errors.As(err, new(tls.RecordHeaderError)), isClosed(err):
@@ -79,7 +79,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	case d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
 		err = errors.New("this listener probably needs TLS: add a tls block")
 	case !errors.As(err, new(kafka.Error)):
-		return d.explainGreeting(ctx, err, d.Timeout)
+		return d.explainFirstExchange(ctx, err, d.Timeout)
 	case errors.Is(err, kafka.IllegalSASLState):
 		err = errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
 	case authFailed && s.Mechanism == OAuthBearer:
@@ -95,7 +95,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 }
 
 // explainFirstExchange returns why the first exchange on a new connection failed.
-func (d *Dialer) explainGreeting(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
+func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
 	// With TLS 1.3, a client learns only after the handshake that the broker needs a client
 	// certificate.
 	op, isOp := errors.AsType[*net.OpError](err)

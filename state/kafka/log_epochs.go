@@ -15,30 +15,30 @@ import (
 // epochID identifies an epoch: a series of records that one holder of the lock has written without
 // interruption. The epoch with the highest number counts. The random nonce keeps the message keys
 // of two epochs apart, even if their numbers are equal.
-type runID struct {
+type epochID struct {
 	number int64
 	nonce  string
 }
 
-func (r runID) String() string { return fmt.Sprintf("%d/%s", r.number, r.nonce) }
+func (e epochID) String() string { return fmt.Sprintf("%d/%s", e.number, e.nonce) }
 
 // parseEpochID is the inverse of epochID.String. It returns the zero value for any other text.
-func parseRunID(text string) (r runID) {
-	if _, err := fmt.Sscanf(text, "%d/%s", &r.number, &r.nonce); err != nil {
-		return runID{}
+func parseEpochID(text string) (e epochID) {
+	if _, err := fmt.Sscanf(text, "%d/%s", &e.number, &e.nonce); err != nil {
+		return epochID{}
 	}
-	return r
+	return e
 }
 
 // recordID identifies a record by its epoch and its sequence number. The record with seq 1 is a
 // checkpoint. Every other record follows the record with seq-1, which can be in an earlier epoch.
 type recordID struct {
-	run runID
-	seq int64
+	epoch epochID
+	seq   int64
 }
 
 // messageID identifies one message. A record consists of one or more messages.
-type part struct {
+type messageID struct {
 	recordID
 	// index is the message's position in its record, from 0.
 	index int
@@ -48,20 +48,20 @@ type part struct {
 
 // key returns the message's Kafka key. No two messages share a key, so compaction deletes a message
 // only if there is a tombstone for it.
-func (p part) key() string {
-	return fmt.Sprintf("%s/%d/%d/%d", p.run, p.seq, p.index, p.count)
+func (p messageID) key() string {
+	return fmt.Sprintf("%s/%d/%d/%d", p.epoch, p.seq, p.index, p.count)
 }
 
 // parseKey is the inverse of messageID.key. It returns false for a key that ballast did not write.
-func parseKey(key string) (p part, ok bool) {
-	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.run.number, &p.run.nonce, &p.seq, &p.index, &p.count)
+func parseKey(key string) (p messageID, ok bool) {
+	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.epoch.number, &p.epoch.nonce, &p.seq, &p.index, &p.count)
 	return p, err == nil && p.key() == key
 }
 
 // logContents holds the messages of the topic that were read or written, and that no tombstone has
 // deleted. The zero value is empty.
-type runs struct {
-	messages map[part]message
+type logContents struct {
+	messages map[messageID]message
 	// newest is the highest epoch number that was seen.
 	newest int64
 	// end is the offset of the next message.
@@ -71,43 +71,43 @@ type runs struct {
 // add records a message or applies a tombstone. Callers must add messages in the order of their
 // offsets. If two messages have the same key, the first counts. A message with a foreign key is
 // skipped, so ballast never deletes it.
-func (r *runs) add(m message) {
-	r.end = m.offset + 1
+func (c *logContents) add(m message) {
+	c.end = m.offset + 1
 	p, ok := parseKey(m.key)
 	if !ok {
 		return
 	}
-	r.newest = max(r.newest, p.run.number)
-	if r.messages == nil {
-		r.messages = map[part]message{}
+	c.newest = max(c.newest, p.epoch.number)
+	if c.messages == nil {
+		c.messages = map[messageID]message{}
 	}
 	if m.value == nil {
-		delete(r.messages, p)
-	} else if _, duplicate := r.messages[p]; !duplicate {
-		r.messages[p] = m
+		delete(c.messages, p)
+	} else if _, duplicate := c.messages[p]; !duplicate {
+		c.messages[p] = m
 	}
 }
 
 // has reports whether a message, or a tombstone, has taken effect.
-func (r *runs) has(m message) bool {
+func (c *logContents) has(m message) bool {
 	p, _ := parseKey(m.key)
-	found, exists := r.messages[p]
+	found, exists := c.messages[p]
 	return exists == (m.value != nil) && bytes.Equal(found.value, m.value)
 }
 
 // start returns the offset of the oldest message that is not deleted. No reader needs an earlier one.
-func (r *runs) start() int64 {
-	start := r.end
-	for _, m := range r.messages {
+func (c *logContents) start() int64 {
+	start := c.end
+	for _, m := range c.messages {
 		start = min(start, m.offset)
 	}
 	return start
 }
 
 // isFenced reports whether another epoch has a number that is at least as high as that of id.
-func (r *runs) isFenced(id runID) bool {
-	for p := range r.messages {
-		if p.run != id && p.run.number >= id.number {
+func (c *logContents) isFenced(id epochID) bool {
+	for p := range c.messages {
+		if p.epoch != id && p.epoch.number >= id.number {
 			return true
 		}
 	}
@@ -117,31 +117,31 @@ func (r *runs) isFenced(id runID) bool {
 // latest returns the last record of the highest epoch, and the contents of the chain of records
 // from the checkpoint up to that record. A record counts only if it is complete, and so are all
 // records before it in its chain.
-func (r *runs) latest() (last recordID, texts [][]byte) {
+func (c *logContents) latest() (last recordID, texts [][]byte) {
 	type record struct {
 		pieces   [][]byte
 		previous recordID
 	}
 	// Two epochs have the same number only if Kafka has lost the group and its generation. In that
 	// case, the epoch that wrote first counts.
-	began := map[runID]int64{}
-	for p, m := range r.messages {
-		if offset, ok := began[p.run]; !ok || m.offset < offset {
-			began[p.run] = m.offset
+	began := map[epochID]int64{}
+	for p, m := range c.messages {
+		if offset, ok := began[p.epoch]; !ok || m.offset < offset {
+			began[p.epoch] = m.offset
 		}
 	}
 	valid := map[recordID]record{}
-	for _, p := range slices.SortedFunc(maps.Keys(r.messages), func(a, b part) int { return cmp.Compare(a.seq, b.seq) }) {
-		previous := recordID{run: cmp.Or(r.messages[p].follows, p.run), seq: p.seq - 1}
+	for _, p := range slices.SortedFunc(maps.Keys(c.messages), func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }) {
+		previous := recordID{epoch: cmp.Or(c.messages[p].follows, p.epoch), seq: p.seq - 1}
 		if _, isLinked := valid[previous]; p.index != 0 || (p.seq != 1 && !isLinked) {
 			continue
 		}
-		pieces := r.pieces(p)
+		pieces := c.pieces(p)
 		if pieces == nil {
 			continue
 		}
 		valid[p.recordID] = record{pieces: pieces, previous: previous}
-		if cmp.Or(cmp.Compare(p.run.number, last.run.number), cmp.Compare(began[last.run], began[p.run])) >= 0 {
+		if cmp.Or(cmp.Compare(p.epoch.number, last.epoch.number), cmp.Compare(began[last.epoch], began[p.epoch])) >= 0 {
 			last = p.recordID
 		}
 	}
@@ -154,9 +154,9 @@ func (r *runs) latest() (last recordID, texts [][]byte) {
 
 // pieces returns the values of all messages of a record, given the id of the first. It returns nil
 // if a message is missing.
-func (r *runs) pieces(p part) (values [][]byte) {
+func (c *logContents) pieces(p messageID) (values [][]byte) {
 	for ; p.index < p.count; p.index++ {
-		m, ok := r.messages[p]
+		m, ok := c.messages[p]
 		if !ok {
 			return nil
 		}
