@@ -10,8 +10,9 @@ import (
 	"ballast/state"
 )
 
-// The sandbox has an authorizer if its snapshot has one. It stores ACLs, but enforces none:
-// its clients do not authenticate, and are super users.
+// This file answers the requests about ACLs. The sandbox has an authorizer if its snapshot has one.
+// It stores ACLs, but does not enforce them: its clients do not authenticate, and count as super
+// users.
 
 // aclError returns why requests about ACLs are refused, or nil.
 func (c *cluster) aclError() error {
@@ -24,7 +25,7 @@ func (c *cluster) aclError() error {
 	return nil
 }
 
-// accessState returns the access of the first snapshot, with the present ACLs.
+// accessState returns the state.Access of the initial snapshot, with the current ACLs.
 func (c *cluster) accessState() *state.Access {
 	if c.Snapshot.Access == nil {
 		return nil
@@ -34,12 +35,14 @@ func (c *cluster) accessState() *state.Access {
 	return &access
 }
 
+// wireACL converts an ACL to the types of Kafka's protocol.
 func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	w := kmsg.DeleteACLsResponseResultMatchingACL{
 		Principal: acl.Principal, Host: acl.Host, ResourceName: acl.Name,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}
-	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind)) // an error leaves UNKNOWN
+	// A name that cannot be parsed gives UNKNOWN.
+	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind))
 	w.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
 	if acl.Prefixed {
 		w.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
@@ -50,7 +53,7 @@ func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	return w
 }
 
-// matchesACL follows Kafka's class AclBindingFilter.
+// matchesACL reports whether a filter matches an ACL, as Kafka's class AclBindingFilter does.
 func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 	is := func(filter *string, value string) bool { return filter == nil || *filter == value }
 	if !is(f.Principal, acl.Principal) || !is(f.Host, acl.Host) {
@@ -155,7 +158,8 @@ func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsRespo
 	}
 }
 
-// answerACLs adds a result with a code for each item of a request that changes ACLs.
+// answerACLs fills the response to CreateAcls or DeleteAcls with one result per item, each with the
+// given error code. It does nothing for other requests.
 func answerACLs(req kmsg.Request, resp kmsg.Response, code int16) {
 	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:

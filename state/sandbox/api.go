@@ -8,36 +8,42 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// call is a request in progress. The cluster is locked and advanced to the present,
-// except for requests that wait.
+// call is the context of one request, which every handler receives. The cluster is already locked
+// and advanced to the present, unless the request's api has waits set.
 type call struct {
 	*cluster
 	sandbox *Sandbox
-	broker  *broker // the broker that was asked
-	client  string
-	host    string // the client's address
+	// broker is the broker that received the request.
+	broker *broker
+	// client is the client id, and host is the client's address.
+	client string
+	host   string
 }
 
-// api is a request that the sandbox answers. Its handler gets an answer that
-// answerTo has made, and completes it.
+// api describes a kind of request that the sandbox answers. Its handler receives a response that
+// answerTo has prepared, with one item for each item of the request, and completes it.
 type api struct {
-	key      kmsg.Key
-	min, max int16 // versions
+	key kmsg.Key
+	// min and max are the supported versions.
+	min, max int16
 	handle   func(*call, kmsg.Request, kmsg.Response)
-	writes   bool // it changes the cluster
-	waits    bool // it may wait, so it locks for itself
+	// writes means that the request changes the cluster.
+	writes bool
+	// waits means that the handler can block. It therefore locks the sandbox itself.
+	waits bool
 }
 
-// on adapts a handler of one kind of request.
+// on adapts a handler with concrete request and response types to the type of api.handle.
 func on[Request kmsg.Request, Response kmsg.Response](f func(*call, Request, Response)) func(*call, kmsg.Request, kmsg.Response) {
 	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
 }
 
+// apiOf has every request that the sandbox answers, by API key.
 var apiOf = map[int16]*api{}
 
-// The versions are those of Apache Kafka 4.3.0, as far as kmsg supports them. Requests
-// for records and groups end with the last version that names topics and not their
-// ids, and one group at a time.
+// The versions are those of Apache Kafka 4.3.0, as far as kmsg supports them. The requests for
+// records and groups stop at the last version that identifies topics by name and has one group per
+// request.
 func init() {
 	for _, a := range append([]api{
 		{key: kmsg.Produce, min: 3, max: 12, handle: on(produce), writes: true},
@@ -92,7 +98,7 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
-			versions.MaxVersion = 9 // as in Kafka 3.6
+			versions.MaxVersion = 9 // Clients take this for Kafka 3.6, which has no cap.
 		}
 		if !c.sandbox.isUnsupported(versions.ApiKey) {
 			resp.ApiKeys = append(resp.ApiKeys, versions)

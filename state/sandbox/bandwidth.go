@@ -9,20 +9,25 @@ import (
 	"ballast/state"
 )
 
-// limit is a bandwidth that several copies share. Each copy has three or four: the links of its
-// leader's broker and of its own, and the replication throttle of either if the topic lists the
-// replica. Without a throttle, it has the CopyRate of both instead.
+// This file decides how fast each replica that is out of sync copies from its leader, given the
+// brokers' network links and the replication throttles.
+
+// limit is a bandwidth that several copies share. A copy is subject to the network links of both
+// the sending and the receiving broker, and to each replication throttle that lists the replica. If
+// no throttle applies, it is subject to the Options.CopyRate of both brokers instead.
 type limit struct {
-	left   float64 // bytes per second that no copy has yet
-	copies int     // the number of copies that can still get more
+	// left is the bytes per second that are not yet given to any copy.
+	left float64
+	// copies is the number of copies under this limit that have no rate yet.
+	copies int
 }
 
-// share returns what each copy can still get.
+// share returns the rate that each remaining copy gets if they divide the limit equally.
 func (l *limit) share() float64 { return l.left / float64(l.copies) }
 
-// allocateBandwidth divides the bandwidth among the copies: every limit equally among
-// those that it applies to, and what one of them cannot use among the others
-// (max-min fairness). It does nothing unless something has changed.
+// allocateBandwidth sets the rate of every copy by max-min fairness. Each limit is divided equally
+// among its copies. If another limit holds one copy below its share, the remaining copies divide
+// the rest. allocateBandwidth does nothing unless ratesStale is set.
 func (c *cluster) allocateBandwidth() {
 	if !c.ratesStale {
 		return
@@ -41,14 +46,15 @@ func (c *cluster) allocateBandwidth() {
 			waiting = append(waiting, f)
 		}
 	}
-	for len(waiting) > 0 { // until every copy has met a limit
+	// Each round finds the tightest limits, and fixes the rates of the copies under them.
+	for len(waiting) > 0 {
 		rate := math.Inf(1)
 		for _, f := range waiting {
 			for _, l := range f.limits {
 				rate = min(rate, l.share())
 			}
 		}
-		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // allows for rounding
+		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // The margin allows for rounding.
 		var open []*follower
 		for _, f := range waiting {
 			if !slices.ContainsFunc(f.limits, isBottleneck) {
@@ -68,9 +74,9 @@ func (c *cluster) allocateBandwidth() {
 	}
 }
 
-// resetLimits gives every broker its full bandwidth, less what the followers in
-// sync take of a throttle that lists them: Kafka counts their bytes, though it
-// never holds them back.
+// resetLimits resets all limits before they are divided. From each throttle it subtracts the
+// traffic of the in-sync followers that the throttle lists. Kafka counts their bytes against the
+// throttle, although it never slows them down.
 func (c *cluster) resetLimits() {
 	c.resetLinks()
 	for _, b := range c.brokers {
@@ -96,6 +102,7 @@ func (c *cluster) resetLimits() {
 	}
 }
 
+// limitsOf returns the limits that apply to a follower's copy.
 func (c *cluster) limitsOf(f *follower) []*limit {
 	from := &c.byID[f.p.leader].sending
 	to := &c.byID[f.broker].receiving
@@ -106,8 +113,8 @@ func (c *cluster) limitsOf(f *follower) []*limit {
 	return append(limits, &from.link, &to.link)
 }
 
-// throttlesOf returns the replication throttles that apply to a follower: those that list it,
-// and have a rate.
+// throttlesOf returns the replication throttles that apply to a follower. A throttle applies if the
+// topic lists the replica and the broker has a rate.
 func (c *cluster) throttlesOf(p *partition, follower int32) (out []*limit) {
 	if p.topic.leaderThrottled.lists(p.id, p.leader) {
 		out = append(out, &c.byID[p.leader].sending.throttle)
@@ -159,8 +166,8 @@ func parseThrottled(value string) (t throttledReplicas, ok bool) {
 	return t, true
 }
 
-// throttleRate returns a broker's rate in bytes per second: its own, or the
-// cluster's default, or none.
+// throttleRate returns a broker's throttle in bytes per second: its own setting, or else the
+// cluster's default. Without either, the rate is infinite.
 func (c *cluster) throttleRate(b *broker, key string) float64 {
 	if set := c.brokerSettings(b, key); len(set) > 0 {
 		if n, err := strconv.ParseInt(set[0].value, 10, 64); err == nil {

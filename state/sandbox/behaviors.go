@@ -16,26 +16,44 @@ import (
 // Behavior is one way in which hosted clusters are reported to differ from Apache Kafka.
 type Behavior string
 
-// The behaviors. They can be combined.
+// These are the behaviors. They can be combined.
 const (
-	RefuseAssignments Behavior = "refuse-assignments" // applies to new topics and partitions
-	IgnoreAssignments Behavior = "ignore-assignments" // accept them, and choose other brokers
-	RefuseFactor      Behavior = "refuse-factor"      // any replication factor but FixedFactor
-	ReplaceFactor     Behavior = "replace-factor"     // accept any, and use FixedFactor
-	LackReassignments Behavior = "lack-reassignments" // also lacks elections
-	DenyReassignments Behavior = "deny-reassignments" // also denies elections
-	MoveReplicas      Behavior = "move-replicas"      // start a move every two minutes, if none is in flight
-	ListTargets       Behavior = "list-targets"       // a moving partition shows only its target as its replicas
-	HideReplicas      Behavior = "hide-replicas"      // metadata has only leaders
-	LackLogDirs       Behavior = "lack-log-dirs"      // also lacks DescribeQuorum
-	DenyLogDirs       Behavior = "deny-log-dirs"      // also denies DescribeQuorum
-	LackConfigs       Behavior = "lack-configs"       // accept min ISR and throttle lists, drop them, and never show them
-	DropConfigs       Behavior = "drop-configs"       // the same, but show their defaults
-	RefuseMinISR      Behavior = "refuse-min-isr"     // as an override of a topic
-	FixSegmentBytes   Behavior = "fix-segment-bytes"  // each topic has an override that nobody can change
-	RemoteLogDir      Behavior = "remote-log-dir"     // report tiered data as a log dir
-	NumberPrincipals  Behavior = "number-principals"  // show User:sa-… as User:NUMBER, unless the filter is UserV2:*
-	RemoveThrottles   Behavior = "remove-throttles"   // remove all throttle lists every two minutes
+	// RefuseAssignments refuses new topics and partitions that name their brokers.
+	RefuseAssignments Behavior = "refuse-assignments"
+	// IgnoreAssignments accepts such requests, but chooses the brokers itself.
+	IgnoreAssignments Behavior = "ignore-assignments"
+	// RefuseFactor refuses any replication factor but FixedFactor.
+	RefuseFactor Behavior = "refuse-factor"
+	// ReplaceFactor accepts any replication factor, but uses FixedFactor.
+	ReplaceFactor Behavior = "replace-factor"
+	// LackReassignments does not support the requests for reassignments and elections.
+	LackReassignments Behavior = "lack-reassignments"
+	// DenyReassignments answers those requests with an authorization error.
+	DenyReassignments Behavior = "deny-reassignments"
+	// MoveReplicas starts a move every two minutes, unless one is in flight.
+	MoveReplicas Behavior = "move-replicas"
+	// ListTargets shows only the target of a moving partition as its replicas.
+	ListTargets Behavior = "list-targets"
+	// HideReplicas shows only the leaders in the metadata.
+	HideReplicas Behavior = "hide-replicas"
+	// LackLogDirs does not support DescribeLogDirs and DescribeQuorum.
+	LackLogDirs Behavior = "lack-log-dirs"
+	// DenyLogDirs answers those two requests with an authorization error.
+	DenyLogDirs Behavior = "deny-log-dirs"
+	// LackConfigs accepts min ISR and throttle lists, but neither stores nor shows these configs.
+	LackConfigs Behavior = "lack-configs"
+	// DropConfigs is like LackConfigs, but shows the configs with their defaults.
+	DropConfigs Behavior = "drop-configs"
+	// RefuseMinISR refuses min.insync.replicas as an override of a topic.
+	RefuseMinISR Behavior = "refuse-min-isr"
+	// FixSegmentBytes gives each topic an override of segment.bytes that nobody can change.
+	FixSegmentBytes Behavior = "fix-segment-bytes"
+	// RemoteLogDir reports tiered data as an extra log dir.
+	RemoteLogDir Behavior = "remote-log-dir"
+	// NumberPrincipals shows User:sa-… as User:NUMBER in ACLs, unless the filter is UserV2:*.
+	NumberPrincipals Behavior = "number-principals"
+	// RemoveThrottles removes all throttle lists every two minutes.
+	RemoveThrottles Behavior = "remove-throttles"
 )
 
 // Behaviors are all behaviors.
@@ -50,7 +68,8 @@ const FixedFactor = 3
 
 func (c *cluster) behaves(b Behavior) bool { return slices.Contains(c.Behaviors, b) }
 
-// withholdRequests makes the brokers lack or deny requests.
+// disableRequests injects permanent faults for the requests that the snapshot or a behavior says
+// the cluster lacks or denies.
 func (s *Sandbox) withholdRequests() {
 	c := s.cluster
 	withhold := func(api state.API, lacks, denies bool) {
@@ -71,7 +90,8 @@ func (s *Sandbox) withholdRequests() {
 
 var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment is not supported.")
 
-// hostedTopic returns the request for a new topic as the cluster takes it, or why it refuses it.
+// hostedTopic applies the behaviors to the request for a new topic. It returns the request that the
+// cluster carries out instead, or the cluster's refusal.
 func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopicsRequestTopic, error) {
 	counts := t
 	if len(t.ReplicaAssignment) > 0 {
@@ -93,7 +113,7 @@ func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopic
 	return t, nil
 }
 
-// hides reports whether the cluster never shows a topic config.
+// lacksConfig reports whether the cluster never shows a topic config.
 func (c *cluster) hides(key string) bool {
 	return c.Snapshot.LacksConfig(key) || (c.behaves(LackConfigs) && slices.Contains(state.OptionalConfigs, key))
 }
@@ -103,7 +123,7 @@ func (c *cluster) drops(key string) bool {
 	return c.hides(key) || (c.behaves(DropConfigs) && slices.Contains(state.OptionalConfigs, key))
 }
 
-// The override of FixSegmentBytes.
+// FixSegmentBytes sets this override on every topic.
 const fixedKey, fixedValue = "segment.bytes", "134217728"
 
 func (c *cluster) addFixedOverride(t *topic) {
@@ -112,7 +132,8 @@ func (c *cluster) addFixedOverride(t *topic) {
 	}
 }
 
-// refusesConfig reports whether a behavior refuses a value of a topic config. Nil removes it.
+// refusesConfig reports whether a behavior or the snapshot refuses a change of a topic config. A
+// nil value stands for removing the override.
 func (c *cluster) refusesConfig(key string, value *string) bool {
 	if value == nil && slices.Contains(c.Snapshot.NotOffered.ConfigResets, key) {
 		return true
@@ -128,7 +149,7 @@ func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
 	return replicas
 }
 
-// hideReplicas takes those replicas out of a partition's metadata that the cluster does not list.
+// hideReplicas applies ListTargets and HideReplicas to a partition's metadata.
 func (c *cluster) hideReplicas(p *partition, m *kmsg.MetadataResponseTopicPartition) {
 	m.Replicas = c.listedReplicas(p, m.Replicas)
 	if c.behaves(HideReplicas) {
@@ -136,7 +157,8 @@ func (c *cluster) hideReplicas(p *partition, m *kmsg.MetadataResponseTopicPartit
 	}
 }
 
-// remoteLogDir returns a log dir in which each partition has a hundred times its local size.
+// remoteLogDir returns the extra log dir of RemoteLogDir, in which each partition has a hundred
+// times its local size.
 func remoteLogDir(local []kmsg.DescribeLogDirsResponseDir) kmsg.DescribeLogDirsResponseDir {
 	remote := kmsg.NewDescribeLogDirsResponseDir()
 	remote.Dir = "remote://bucket"
@@ -163,10 +185,11 @@ func (c *cluster) shownPrincipal(principal string, byName bool) string {
 	return principal
 }
 
-// choreInterval is how often a cluster acts by itself.
+// automationInterval is how often a cluster with MoveReplicas or RemoveThrottles acts by itself.
 const choreInterval = 2 * time.Minute
 
-// doChores lets the cluster act by itself at each moment that is due until now.
+// runAutomation carries out MoveReplicas and RemoveThrottles for each interval that has begun by
+// now.
 func (c *cluster) doChores(now time.Time) {
 	moves, removes := c.behaves(MoveReplicas), c.behaves(RemoveThrottles)
 	for ; (moves || removes) && !c.choresAt.After(now); c.choresAt = c.choresAt.Add(choreInterval) {
@@ -187,7 +210,9 @@ func (c *cluster) moveOneReplica(t *topic) {
 	for _, b := range c.live() {
 		if !slices.Contains(p.replicas, b.id) {
 			c.reportDisturbance(Disturbance{Topic: t.name})
-			_ = c.reassign(p, with(p.replicas[:len(p.replicas)-1], b.id)) // refused if it keeps an unregistered broker
+			// The move is refused if it keeps an unregistered broker. The cluster then skips this
+			// turn.
+			_ = c.reassign(p, with(p.replicas[:len(p.replicas)-1], b.id))
 			return
 		}
 	}

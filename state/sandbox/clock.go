@@ -23,6 +23,7 @@ func NewScaled(speed float64) Clock {
 	return &scaled{start: time.Now(), speed: speed}
 }
 
+// scaled is the Clock that NewScaled returns.
 type scaled struct {
 	start time.Time
 	speed float64
@@ -43,7 +44,7 @@ func (c *scaled) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Manual is a clock that only Advance moves.
+// Manual is a clock that moves only when Advance is called.
 type Manual struct {
 	mu      sync.Mutex
 	now     time.Time
@@ -102,8 +103,8 @@ func (c *Manual) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Virtual is a clock whose Sleep advances it instead of waiting. If apply and a
-// sandbox share one, hours pass in no time, and each run is the same.
+// Virtual is a clock whose Sleep advances the clock instead of waiting. If apply and a sandbox
+// share one, hours pass at once, and every run gives the same result.
 type Virtual struct{ Manual }
 
 // NewVirtual returns a virtual clock that shows start.
@@ -111,7 +112,7 @@ func NewVirtual(start time.Time) *Virtual {
 	return &Virtual{Manual{now: start, waiting: map[chan struct{}]time.Time{}}}
 }
 
-// Sleep moves the clock on by d.
+// Sleep advances the clock by d, and returns at once.
 func (c *Virtual) Sleep(ctx context.Context, d time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err

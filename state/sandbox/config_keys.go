@@ -11,18 +11,27 @@ import (
 	"ballast/state"
 )
 
-// brokerConfig is a config that brokers have and topics do not inherit.
+// This file has the configs that the sandbox knows, the rules for their values, and the order in
+// which a topic inherits them. configs.go answers the requests.
+
+// brokerConfig describes a config that brokers have and topics do not inherit.
 type brokerConfig struct {
-	kind      state.ConfigType
-	value     string // its default
-	unset     bool   // it has no default
-	readOnly  bool   // cannot be changed while the broker runs
-	perBroker bool   // dynamic, but not as the cluster's default
+	kind state.ConfigType
+	// value is the default, unless unset says that the config has none.
+	value string
+	unset bool
+	// readOnly means that the config cannot be changed while the broker runs.
+	readOnly bool
+	// perBroker means that the config can be changed for one broker, but not as the cluster's
+	// default.
+	perBroker bool
 }
 
 var (
-	topicConfigs  = map[string]*state.TopicConfig{} // by name
-	inheritedFrom = map[string]*state.TopicConfig{} // by the name of the broker config
+	// topicConfigs has the topic configs by name.
+	topicConfigs = map[string]*state.TopicConfig{}
+	// inheritedFrom has the same configs by the name of the broker config that they inherit.
+	inheritedFrom = map[string]*state.TopicConfig{}
 	brokerConfigs = map[string]brokerConfig{
 		state.LeaderRate:          {kind: state.TypeLong, unset: true},
 		state.FollowerRate:        {kind: state.TypeLong, unset: true},
@@ -40,8 +49,8 @@ var (
 	}
 )
 
-// inOtherUnits are broker configs without a default, since Kafka's is in another unit,
-// such as log.retention.hours.
+// inOtherUnits are the broker configs that show no default, because Kafka defines their default
+// through a config with another unit, such as log.retention.hours.
 var inOtherUnits = []string{"log.flush.interval.ms", "log.retention.ms", "log.roll.jitter.ms", "log.roll.ms"}
 
 func init() {
@@ -108,7 +117,7 @@ func typeProblem(kind state.ConfigType, value string) string {
 		if !strings.EqualFold(value, "true") && !strings.EqualFold(value, "false") {
 			return "Expected value to be either true or false"
 		}
-	case state.TypeString, state.TypeList: // any text is valid
+	case state.TypeString, state.TypeList: // Any text is valid.
 	}
 	if err != nil {
 		return "Not a number of type " + string(kind)
@@ -127,7 +136,8 @@ func splitList(value string) []string {
 	return out
 }
 
-// checkTopicConfig returns the error for an override, or nil. Nil deletes it.
+// checkTopicConfig returns Kafka's error for a change of a topic's override, or nil. A nil value
+// deletes the override.
 func (c *cluster) checkTopicConfig(key string, value *string) error {
 	k := topicConfigs[key]
 	_, ofSnapshot := c.otherKeys[key]
@@ -145,8 +155,8 @@ func (c *cluster) checkTopicConfig(key string, value *string) error {
 	return nil
 }
 
-// checkBrokerConfig returns the error for a dynamic config of a broker or of all, or nil.
-// Kafka accepts keys that it does not know.
+// checkBrokerConfig returns Kafka's error for a change of a dynamic config of one broker or of all
+// brokers, or nil. Like Kafka, it accepts keys that it does not know.
 func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	k := brokerConfigs[key]
 	switch {
@@ -177,8 +187,8 @@ type setting struct {
 	source      kmsg.ConfigSource
 }
 
-// brokerSettings returns the places where a broker config is set, of which the first
-// counts. Without a broker it leaves out what a single one has.
+// brokerSettings returns the values of a broker config at each place where it is set. The first is
+// the effective one. If b is nil, it returns only the cluster-wide values.
 func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 	add := func(values map[string]string, source kmsg.ConfigSource) {
 		if v, ok := values[key]; ok {
@@ -201,8 +211,8 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 	return out
 }
 
-// topicSettings returns the places where a topic's config is set, as a broker shows
-// them. The first counts.
+// topicSettings returns the values of a topic's config at each place where it is set, as broker b
+// shows them. The first is the effective one.
 func (c *cluster) topicSettings(t *topic, key string, b *broker) (out []setting) {
 	if v, ok := t.overrides[key]; ok {
 		out = append(out, setting{name: key, value: v, source: kmsg.ConfigSourceDynamicTopicConfig})
@@ -221,8 +231,8 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 	return topicConfigs[key].Default, kmsg.ConfigSourceDefaultConfig
 }
 
-// checkCombination returns the error for changes of a topic's overrides that do not fit
-// together, or nil. A nil value deletes an override.
+// checkCombination returns an error if the topic's configs conflict after the changes. A nil value
+// deletes an override.
 func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 	after := func(key string) (string, bool) {
 		value, changed := changes[key]

@@ -13,6 +13,9 @@ import (
 	"ballast/state"
 )
 
+// This file answers DescribeConfigs and IncrementalAlterConfigs. config_keys.go has the known
+// configs and the rules for their values.
+
 type (
 	configEntry  = kmsg.DescribeConfigsResponseResourceConfig
 	configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
@@ -35,8 +38,8 @@ func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.Descr
 	}
 }
 
-// configsOf returns configs of a resource, as the broker that is asked shows them: at least
-// those with the given keys, or all for nil.
+// configsOf returns the configs of a resource, as the broker that received the request shows them.
+// If keys is nil, it returns all configs. Otherwise it can return more than the given keys.
 func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []string) ([]configEntry, error) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
@@ -65,7 +68,8 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
 }
 
-// checkOwnID refuses requests for another broker.
+// checkOwnID returns an error if name is not the id of the broker that received the request. text
+// is the error's format, and gets that id and name.
 func (c *call) checkOwnID(name, text string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
@@ -97,8 +101,8 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 	return out
 }
 
-// brokerEntries are the configs of this broker that have a value. Kafka keeps keys that it
-// does not know, and does not show their values.
+// brokerEntries returns those configs of the receiving broker that have a value. Like Kafka, it
+// lists keys that it does not know, but hides their values.
 func (c *call) brokerEntries(keys []string) (out []configEntry) {
 	if keys == nil {
 		keys = slices.AppendSeq(slices.Collect(maps.Keys(inheritedFrom)), maps.Keys(brokerConfigs))
@@ -114,7 +118,7 @@ func (c *call) brokerEntries(keys []string) (out []configEntry) {
 	return out
 }
 
-// defaultEntries are the cluster-wide dynamic defaults.
+// defaultEntries returns the cluster-wide dynamic defaults.
 func (c *call) defaultEntries() (out []configEntry) {
 	for _, name := range slices.Sorted(maps.Keys(c.defaults)) {
 		byDefault := setting{name: name, value: c.defaults[name], source: kmsg.ConfigSourceDynamicDefaultBrokerConfig}
@@ -135,7 +139,7 @@ func brokerEntry(name string, set []setting) configEntry {
 	return e
 }
 
-// entry describes a config that is set at these places.
+// entry describes a config for a response. set has its values, the effective one first.
 func entry(name string, kind state.ConfigType, set []setting) configEntry {
 	e := kmsg.NewDescribeConfigsResponseResourceConfig()
 	e.Name = name
@@ -162,7 +166,7 @@ func alterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.
 	}
 }
 
-// alter changes one resource: everything that is asked for, or nothing.
+// alter applies the changes to one resource. It applies all of them or none.
 func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
 	if err := checkNames(r); err != nil {
 		return err
@@ -209,7 +213,7 @@ func (c *call) checkedValue(r *kmsg.IncrementalAlterConfigsRequestResource, t *t
 	kind := typeOf(change.Name)
 	if k := topicConfigs[change.Name]; t != nil && k != nil {
 		kind = k.Type
-		before, _ = c.topicValue(t, change.Name, nil) // a list can be appended to its inherited value
+		before, _ = c.topicValue(t, change.Name, nil) // APPEND and SUBTRACT start from the inherited list.
 	}
 	value, err := altered(change, before, kind)
 	switch {
@@ -222,8 +226,8 @@ func (c *call) checkedValue(r *kmsg.IncrementalAlterConfigsRequestResource, t *t
 	return value, checkBrokerConfig(change.Name, value, forAllBrokers)
 }
 
-// overridesOf returns the configs that are set on a resource itself, and its topic if it
-// is one.
+// overridesOf returns the configs that are set on a resource itself. If the resource is a topic, it
+// also returns the topic.
 func (c *call) overridesOf(r *kmsg.IncrementalAlterConfigsRequestResource) (*topic, map[string]string, error) {
 	switch {
 	case r.ResourceType == kmsg.ConfigResourceTypeTopic:
@@ -247,12 +251,15 @@ func (t *topic) configsChanged(changed map[string]*string) {
 		return
 	}
 	for _, p := range t.partitions {
-		if len(p.isr) > 0 { // eligible leaders only stay if no other replica could lead (KIP-966)
+		// A new min ISR clears the eligible leader replicas, unless no other replica could lead
+		// (KIP-966).
+		if len(p.isr) > 0 {
 			p.elr = nil
 		}
 	}
 }
 
+// checkNames refuses a request that changes a config twice, or sets one to null.
 func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 	seen := map[string]bool{}
 	var null []string
@@ -271,7 +278,8 @@ func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 	return nil
 }
 
-// altered returns the value after an operation, nil for none.
+// altered returns a config's value after a change, or nil if the change deletes it. base is the
+// value before.
 func altered(change configChange, base string, kind state.ConfigType) (*string, error) {
 	switch change.Op {
 	case kmsg.IncrementalAlterConfigOpDelete:

@@ -11,8 +11,11 @@ import (
 	"ballast/state"
 )
 
-// KillBroker kills a broker's process (SIGKILL): connections are cut at once,
-// and the cluster believes it alive until its session has expired.
+// This file lets tests act on a running sandbox: stop and start brokers, add data and traffic, and
+// make changes as another tool would.
+
+// KillBroker kills a broker's process, like SIGKILL. Its connections are cut at once, but the
+// cluster lists it as alive until its session expires.
 func (s *Sandbox) KillBroker(id state.BrokerID) error {
 	return s.endProcess(id, func(c *cluster, b *broker) {
 		if !b.fenced {
@@ -43,8 +46,8 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 	return nil
 }
 
-// RestartBroker starts a dead broker again, on its old port and with what its
-// log dirs hold: its replicas copy what they lack. It is in metadata 100 ms later.
+// RestartBroker starts a dead broker again, on its old port. Its replicas keep their data, and copy
+// what they have missed. The broker appears in the metadata 100 ms later.
 func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -53,7 +56,8 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 		return fmt.Errorf("broker %d is not dead", id)
 	}
 	l, err := c.Network.listen(b)
-	for tries := 0; err != nil && tries < 40; tries++ { // somebody's outgoing connection may sit on the port for a moment
+	// An outgoing connection of another process can hold the port for a moment.
+	for tries := 0; err != nil && tries < 40; tries++ {
 		time.Sleep(50 * time.Millisecond)
 		l, err = c.Network.listen(b)
 	}
@@ -62,7 +66,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	}
 	clear(b.chosenDirs)
 	c.reportDisturbance(Disturbance{Liveness: true})
-	c.fence(b) // it registers again
+	c.fence(b) // A broker that registers again is fenced first.
 	b.running = true
 	b.joinAt = c.now.Add(restartTime)
 	b.outdated = nil
@@ -86,8 +90,8 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	return nil
 }
 
-// Traffic sets the rate at which producers make a partition grow. 0 stops them. The rates of the
-// snapshot come on top, see ScaleTraffic.
+// Traffic sets the rate at which producers make a partition grow. 0 stops them. If the snapshot
+// gave the partition a write rate, that traffic continues in addition; see ScaleTraffic.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -119,8 +123,8 @@ func (s *Sandbox) ScaleTraffic(factor float64) {
 	c.ratesStale = true
 }
 
-// The functions below act like another tool. They ignore faults and do not appear in
-// the log of requests.
+// The functions below change the cluster as another tool would. They ignore faults, and do not
+// appear in the log of requests.
 
 // ForeignReassignment submits a reassignment. Without replicas, it cancels one.
 func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ...state.BrokerID) error {

@@ -9,17 +9,26 @@ import (
 	"ballast/state"
 )
 
+// This file simulates the brokers' disks: where replicas are stored, how disks fill and fail, and
+// how replicas move between the log dirs of one broker.
+
 // logDir is a broker's log directory. As in Kafka, nothing checks its free space: a write that
 // does not fit takes it offline, with all its replicas.
 type logDir struct {
-	broker   *broker
-	path     string
-	total    int64        // -1 unknown
-	usable   int64        // at the time that base was measured; -1 unknown
-	base     float64      // used at that time
-	used     float64      // bytes of replicas here
-	inflow   float64      // bytes per second of copies that arrive, set by allocateBandwidth
-	replicas []*partition // by topic and id
+	broker *broker
+	path   string
+	// total is the size of the volume in bytes, or -1 if it is unknown.
+	total int64
+	// usable is the free space at the last time that it was set, or -1 if it is unknown. base is
+	// the value of used at that time. free computes the current space from both.
+	usable int64
+	base   float64
+	// used is the bytes of the replicas in this directory.
+	used float64
+	// inflow is the bytes per second that copies write here. allocateBandwidth sets it.
+	inflow float64
+	// replicas is sorted by topic and id.
+	replicas []*partition
 	offline  bool
 }
 
@@ -49,8 +58,9 @@ func (b *broker) dirAt(path string) *logDir {
 	return nil
 }
 
-// dir returns the log directory that holds a partition's replica. For a replica that only
-// outdated metadata shows, it is where a new one would go.
+// dir returns the log directory that holds the broker's replica of a partition. Outdated metadata
+// can name a replica that the broker does not have. In that case, dir returns the directory where a
+// new replica would go.
 func (b *broker) dir(p *partition) *logDir {
 	for _, d := range p.dirs {
 		if d.broker == b {
@@ -60,8 +70,9 @@ func (b *broker) dir(p *partition) *logDir {
 	return b.nextDir()
 }
 
-// nextDir returns where Kafka puts a new replica: the log directory with the fewest, whatever
-// their size (LogManager.nextLogDirs). It takes a cordoned one only if it has to.
+// nextDir returns the log directory where Kafka puts a new replica: the one with the fewest
+// replicas, whatever their size (LogManager.nextLogDirs). It takes a cordoned or offline directory
+// only if there is no other.
 func (b *broker) nextDir() *logDir {
 	rank := func(d *logDir) int {
 		switch {
@@ -75,8 +86,8 @@ func (b *broker) nextDir() *logDir {
 	return slices.MinFunc(b.dirs, func(x, y *logDir) int { return cmp.Or(rank(x)-rank(y), len(x.replicas)-len(y.replicas)) })
 }
 
-// createLogs gives new replicas their log directories. A choice that AlterReplicaLogDirs made
-// in advance is used once.
+// createLogs gives new replicas their log directories. If AlterReplicaLogDirs has chosen one in
+// advance, createLogs uses that choice and then forgets it.
 func (c *cluster) createLogs(p *partition, brokers []int32) {
 	key := state.TopicPartition{Topic: p.topic.name, Partition: p.id}
 	for _, id := range brokers {
@@ -100,7 +111,7 @@ func (c *cluster) useDisk(p *partition, id int32, bytes float64) {
 	c.byID[id].dir(p).used += bytes
 }
 
-// dropLog takes a replica's log away from its broker, and its future replica.
+// dropLog deletes a broker's replica of a partition from its disk, with any future replica.
 func (c *cluster) dropLog(p *partition, id int32) {
 	b := c.byID[id]
 	c.dropFuture(b.future(p))
@@ -111,7 +122,7 @@ func (c *cluster) dropLog(p *partition, id int32) {
 	c.ratesStale = true
 }
 
-// failDir takes a log directory offline. The broker keeps running, even without any other.
+// failDir takes a log directory offline. The broker keeps running, even if it has no other.
 func (c *cluster) failDir(d *logDir) {
 	b := d.broker
 	d.offline = true
@@ -130,12 +141,14 @@ func (c *cluster) failDir(d *logDir) {
 	})
 }
 
-// future is a replica's copy in another log directory of the same broker.
+// future is a future replica: the copy that a broker makes while it moves a replica to another of
+// its log directories.
 type future struct {
 	p     *partition
 	to    *logDir
 	bytes float64
-	rate  float64 // bytes per second by which it grows, set by allocateBandwidth
+	// rate is the bytes per second by which the copy grows. allocateBandwidth sets it.
+	rate float64
 }
 
 // missing returns the bytes that are left to copy.
@@ -177,8 +190,8 @@ func (c *cluster) shareDirRate(b *broker) {
 	}
 }
 
-// copyFutures lets future replicas copy for some seconds. One that has caught up replaces its
-// replica.
+// copyFutures advances a broker's future replicas by some seconds. A future replica that has caught
+// up replaces the original replica.
 func (c *cluster) copyFutures(b *broker, seconds float64) {
 	for _, f := range slices.Clone(b.futures) {
 		got := min(f.rate*seconds, f.missing())
@@ -192,7 +205,7 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 	}
 }
 
-// SetDisk is SetLogDir for a broker's first log directory.
+// SetDisk is like SetLogDir, for a broker's first log directory.
 func (s *Sandbox) SetDisk(id state.BrokerID, usable int64) error { return s.SetLogDir(id, "", usable) }
 
 // SetLogDir sets the usable bytes of a log directory, as if other data had taken or freed

@@ -6,14 +6,13 @@
 // full links delay writes, replicas fall out of sync and catch up, brokers die, disks fill and fail,
 // and requests are refused with Kafka's codes and texts.
 //
-// It stores ACLs, but does not enforce them. It has no
-// transactions or client quotas. The suite in state/clustertest compares it with real Kafka.
+// It stores ACLs and client quotas, but does not enforce them. It has no transactions. The suite in
+// state/clustertest compares it with real Kafka.
 //
 // Nothing runs in the background. Each request first advances the cluster to the present time
 // of its Clock, so tests can control time.
 //
-// Read sandbox.go first, then model.go (the state), progress.go (how time passes),
-// bandwidth.go (how fast replicas copy) and links.go (what clients feel of that).
-// api.go lists the requests with their handlers. Tests
-// cause failures with faults.go and control.go.
+// Read sandbox.go first, then model.go (the state), progress.go (how time passes), bandwidth.go
+// (how fast replicas copy) and links.go (how copies delay writes). api.go lists the requests with
+// their handlers. Tests cause failures with faults.go and control.go.
 package sandbox

@@ -14,30 +14,45 @@ import (
 // AnyKey is the key of faults that affect all requests.
 const AnyKey int16 = -1
 
-// Fault makes requests fail. Several faults can affect the same request.
+// Fault makes requests fail. Its first four fields select the requests, and the others say what
+// happens to them. Several faults can affect the same request.
 type Fault struct {
-	Key     int16                   // the API key of the requests that it affects, or AnyKey
-	Brokers []state.BrokerID        // the brokers that receive them; nil means any
-	Only    func(kmsg.Request) bool // selects among these requests; nil means all
-	Times   int                     // how often; 0: until it is removed
+	// Key is the API key of the affected requests, or AnyKey.
+	Key int16
+	// Brokers limits the fault to requests that these brokers receive. Nil means all brokers.
+	Brokers []state.BrokerID
+	// Only limits the fault to the requests for which it returns true. Nil means all requests.
+	Only func(kmsg.Request) bool
+	// Times is how many requests the fault affects. 0 means no limit.
+	Times int
 
-	Delay     time.Duration // the request is handled this much later, by the cluster's clock
-	Code      int16         // every item of the answer has this error, and nothing is done
-	NoRequest bool          // the connection is cut before anything is done
-	NoAnswer  bool          // the connection is cut after it has been done
-	Unknown   bool          // the brokers do not know the request, like those of some managed services
-	Throttle  time.Duration // the throttle time in the answer, as with a quota
-	Outage    Outage        // begins at the addresses of all Brokers; needs Options.Network
+	// Delay postpones the handling of the request, by the cluster's clock.
+	Delay time.Duration
+	// Code is an error code for every item of the answer. The request is not carried out.
+	Code int16
+	// NoRequest cuts the connection before the request is carried out.
+	NoRequest bool
+	// NoAnswer cuts the connection after the request is carried out.
+	NoAnswer bool
+	// Unknown makes the brokers not support the request, as with some hosted services.
+	Unknown bool
+	// Throttle is the throttle time in the answer, as if a quota were exceeded.
+	Throttle time.Duration
+	// Outage starts at the addresses of all Brokers when a request matches. It needs
+	// Options.Network.
+	Outage Outage
 
-	// Rewrite changes the answer, as a broker with a stale or partial view would. It must
-	// not change lists of metadata in place: the cluster shares them.
+	// Rewrite changes the answer, as a broker with a stale or partial view would. It must not
+	// change the lists in a metadata answer in place, because the cluster shares them.
 	Rewrite func(kmsg.Response)
 
-	hits      int
-	permanent bool // it is how the cluster always behaves
+	hits int
+	// permanent marks a fault that models how the cluster always behaves. View.LastFault ignores
+	// it.
+	permanent bool
 }
 
-// Order injects a fault, and returns a function that removes it.
+// InjectFault adds a fault, and returns a function that removes it.
 func (s *Sandbox) Order(f Fault) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +74,7 @@ func (s *Sandbox) DropConnections(id state.BrokerID) {
 	}
 }
 
-// matchFaults logs a request and returns what all faults together do to it.
+// matchFaults logs a request, and returns the combined effect of all faults that match it.
 func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 	c, unlock := s.lock()
 	defer unlock()
@@ -101,7 +116,7 @@ func (s *Sandbox) isUnsupported(key int16) bool {
 	return slices.ContainsFunc(s.faults, func(f *Fault) bool { return f.Key == key && f.Unknown })
 }
 
-// hiding is one call of HideConfig.
+// configDelay holds the arguments of one call of HideConfig.
 type hiding struct {
 	key   string
 	delay time.Duration
@@ -117,23 +132,25 @@ type hiddenKey struct {
 
 // hiddenConfig is a config whose new value DescribeConfigs does not show yet.
 type hiddenConfig struct {
-	old   *configEntry // nil: it was not set
+	// old is the entry that readers still see, or nil if the config was not set.
+	old   *configEntry
 	until time.Time
 	reads int
 }
 
 func (h *hiddenConfig) expired(now time.Time) bool { return h.reads <= 0 && !now.Before(h.until) }
 
-// HideConfig makes DescribeConfigs show new values of a key late: after both the delay and the
-// number of reads. In Kafka the delay is about 60 ms.
+// HideConfig makes DescribeConfigs show new values of a key late. A new value appears only after
+// the delay has passed and the old value was read the given number of times. In Kafka, the delay is
+// about 60 ms.
 func (s *Sandbox) HideConfig(key string, delay time.Duration, reads int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hiding = append(s.hiding, hiding{key: key, delay: delay, reads: reads})
 }
 
-// hide is called before a config changes. If HideConfig applies to it, it saves the value that
-// readers see now.
+// saveOldConfig must be called before a config changes. If HideConfig applies to the key, it saves
+// the value that readers see now.
 func (c *call) hide(kind kmsg.ConfigResourceType, name, key string) {
 	for _, h := range c.sandbox.hiding {
 		k := hiddenKey{kind: kind, name: name, key: key}
@@ -154,7 +171,8 @@ func (c *call) hide(kind kmsg.ConfigResourceType, name, key string) {
 	}
 }
 
-// visible returns the configs of a resource as readers see them.
+// visible returns the configs of a resource with the old values of those that HideConfig still
+// hides.
 func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configEntry) []configEntry {
 	for k, h := range c.sandbox.hidden {
 		sameResource := k.kind == r.ResourceType && k.name == r.ResourceName

@@ -9,8 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// await polls ready with the sandbox locked, and returns with it still locked. It returns
-// false if the sandbox is closed first.
+// This file answers the requests with which members join, stay in and leave a classic consumer
+// group. groups.go has the group's state.
+
+// await polls ready with the sandbox locked. It returns false if the sandbox is closed first. The
+// caller must not hold the lock before the call, and holds it afterwards.
 func (c *call) await(ready func() bool) bool {
 	for {
 		c.sandbox.mu.Lock()
@@ -19,7 +22,7 @@ func (c *call) await(ready func() bool) bool {
 		}
 		c.sandbox.mu.Unlock()
 		select {
-		case <-time.After(5 * time.Millisecond): // few wait in a test cluster, and not for long
+		case <-time.After(5 * time.Millisecond): // Polling is cheap enough, since few requests wait.
 		case <-c.sandbox.ctx.Done():
 			c.sandbox.mu.Lock()
 			return false
@@ -27,7 +30,8 @@ func (c *call) await(ready func() bool) bool {
 	}
 }
 
-// awaitGroup is await for a member, whose session does not expire meanwhile.
+// awaitGroup is like await for a member's request, but the caller must hold the lock. The member's
+// session does not expire while it waits.
 func (c *call) awaitGroup(g *group, m *member, ready func() bool) bool {
 	m.waiting++
 	c.sandbox.mu.Unlock()
@@ -98,8 +102,8 @@ func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 	})
 }
 
-// joiningMember returns the member that sent a request, or a new one if it has no id yet,
-// or an error code.
+// joiningMember returns the member that sent a JoinGroup request, or adds a new one if the request
+// has no member id. It also returns Kafka's error code.
 func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
 	fits := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
@@ -117,7 +121,8 @@ func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int
 		m.pending = false
 		return m, 0
 	}
-	if req.InstanceID != nil { // it replaces the previous member with that id
+	// A static member replaces the previous member with its instance id.
+	if req.InstanceID != nil {
 		g.leave(func(m *member) bool { return m.instance != nil && *m.instance == *req.InstanceID })
 	}
 	m := &member{

@@ -23,20 +23,23 @@ const (
 	groupDead       = "Dead"
 )
 
-// group is a classic consumer group. Its timers are looked at whenever a
-// request of the group comes or waits; they run by the wall clock.
+// group is a classic consumer group. Its timeouts follow the wall clock. They are checked only when
+// a request for the group arrives or is waiting.
 type group struct {
-	name              string
-	state             string
-	generation        int32
-	protocolType      string
-	protocol          string
-	leader            string
-	members           []*member // in the order in which they joined
+	name         string
+	state        string
+	generation   int32
+	protocolType string
+	protocol     string
+	leader       string
+	// members is in the order of joining.
+	members           []*member
 	offsets           map[state.TopicPartition]offset
 	rebalanceDeadline time.Time
 	idsIssued         int
-	keepsUp           bool // it has no members, but its offsets are always the latest
+	// keepsUp marks a simulated consumer group. It has no members, but its committed offsets are
+	// always the latest; see addReaders.
+	keepsUp bool
 }
 
 type member struct {
@@ -49,9 +52,13 @@ type member struct {
 	protocols        []kmsg.JoinGroupRequestProtocol
 	assigned         []byte
 	lastSeen         time.Time
-	joined           bool // has joined the rebalance under way
-	waiting          int  // requests that wait: a member that waits does not expire
-	pending          bool // has been given an id and has not come back with it
+	// joined means that the member has joined the current rebalance.
+	joined bool
+	// waiting counts the member's requests that are waiting. While there are any, its session does
+	// not expire.
+	waiting int
+	// pending means that the member was given an id, and has not yet joined with it.
+	pending bool
 }
 
 type offset struct {
@@ -60,8 +67,8 @@ type offset struct {
 	metadata *string
 }
 
-// coordinator returns the broker that coordinates a group: by its name's hash
-// among those that the controller believes alive.
+// coordinator returns the broker that coordinates a group, or nil if no broker is alive. It picks
+// one of the live brokers by the hash of the group's name.
 func (c *cluster) coordinator(name string) *broker {
 	live := c.live()
 	if len(live) == 0 {
@@ -89,7 +96,7 @@ func (c *call) coordinatedGroup(name string) (*group, int16) {
 	return g, 0
 }
 
-// ensureGroup is coordinatedGroup, but creates a group that does not exist.
+// ensureGroup is like coordinatedGroup, but creates the group if it does not exist.
 func (c *call) ensureGroup(name string) (*group, int16) {
 	g, code := c.coordinatedGroup(name)
 	if code == 0 && g.state == groupDead {
@@ -108,7 +115,7 @@ func (g *group) member(id string) *member {
 	return nil
 }
 
-// newID makes a member's id as Kafka does: the client's id and something unique.
+// newID makes a member id as Kafka does: the client id with a unique suffix.
 func (g *group) newID(client string) string {
 	g.idsIssued++
 	h := fnv.New128a()
@@ -140,8 +147,8 @@ func (g *group) advance(now time.Time) {
 	}
 }
 
-// leave takes members out, and makes the others join again. It reports whether there
-// were any.
+// leave removes the members for which who returns true, and starts a rebalance for the others. It
+// reports whether it removed any.
 func (g *group) leave(who func(*member) bool) bool {
 	leaving := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !who(m) })
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
@@ -151,11 +158,13 @@ func (g *group) leave(who func(*member) bool) bool {
 	return len(leaving) > 0
 }
 
+// active returns the members that are not pending.
 func (g *group) active() []*member {
 	return slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return m.pending })
 }
 
-// startRebalance starts a rebalance, unless one is running or the group is empty.
+// startRebalance starts a rebalance, unless one is running. If the group has no members, it marks
+// the group as empty instead.
 func (g *group) startRebalance() {
 	if len(g.active()) == 0 {
 		g.state = groupEmpty

@@ -10,8 +10,11 @@ import (
 	"ballast/state"
 )
 
-// updateFollowers adds a follower for each replica that is out of sync and removes all others.
-// New ones start with the given number of bytes.
+// This file does what Kafka's controller does for partitions: it keeps the ISR and the eligible
+// leader replicas, fences brokers, and elects leaders.
+
+// updateFollowers makes p.followers match the replicas that are out of sync. Each new follower
+// starts with the given number of bytes.
 func (c *cluster) updateFollowers(p *partition, bytes float64) {
 	kept := p.followers[:0:0]
 	for _, f := range p.followers {
@@ -34,7 +37,8 @@ func (c *cluster) updateFollowers(p *partition, bytes float64) {
 	p.followers = kept
 }
 
-// joinISR adds a follower that has caught up to the ISR.
+// joinISR adds a follower that has caught up to the ISR. If the follower can no longer copy, it
+// stays out and must catch up again.
 func (c *cluster) joinISR(f *follower) {
 	p := f.p
 	c.saveView(p)
@@ -50,7 +54,8 @@ func (c *cluster) joinISR(f *follower) {
 	c.completeMove(p)
 }
 
-// clearELR forgets eligible leaders once the ISR is large enough (KIP-966).
+// clearELR empties the eligible leader replicas once the ISR has reached the min ISR (KIP-966).
+// Until then, it only removes those that are in the ISR.
 func (c *cluster) clearELR(p *partition) {
 	if len(p.isr) >= min(c.minISR(p.topic), len(p.replicas)) {
 		p.elr = nil
@@ -77,8 +82,9 @@ func (c *cluster) minISR(t *topic) int {
 	return n
 }
 
-// leaveISR takes a replica out of the ISR; the last one becomes an eligible
-// leader rather than staying (KIP-966, on in new clusters).
+// leaveISR takes a replica out of the ISR, even the last one. If that leaves the ISR below the min
+// ISR, the replica becomes an eligible leader replica. This is KIP-966, which new clusters have
+// turned on.
 func (c *cluster) leaveISR(p *partition, id int32) {
 	if !slices.Contains(p.isr, id) {
 		return
@@ -91,8 +97,9 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	p.follower(id).inSyncAt = c.now
 }
 
-// ensureLeader keeps a valid leader. Otherwise it elects the first replica that is alive
-// and in sync, or an eligible leader replica, or none.
+// ensureLeader elects a leader unless the current one is still valid. It takes the first replica
+// that is alive and in sync, or else an eligible leader replica. Without either, the partition has
+// no leader.
 func (c *cluster) ensureLeader(p *partition) {
 	if p.leader >= 0 && slices.Contains(p.isr, p.leader) && c.usable(p, p.leader) {
 		return
@@ -116,7 +123,8 @@ func (c *cluster) ensureLeader(p *partition) {
 	c.setLeader(p, leader)
 }
 
-// electOutsideISR makes one replica the leader and the whole ISR. Its log becomes the partition's.
+// electOutsideISR makes a replica from outside the ISR the only member of the ISR, before it
+// becomes the leader. The partition and the other replicas are truncated to its log.
 func (c *cluster) electOutsideISR(p *partition, id int32) {
 	c.saveView(p)
 	size := p.bytesAt(id)
@@ -146,7 +154,8 @@ func (c *cluster) setLeader(p *partition, id int32) {
 	}
 }
 
-// fence is what the controller does when a broker's session has expired.
+// fence marks a broker as dead, as the controller does when a session expires. The broker's
+// replicas leave the ISR, and its partitions get new leaders.
 func (c *cluster) fence(b *broker) {
 	b.fenceAt = noEvent
 	if b.fenced {
@@ -164,7 +173,7 @@ func (c *cluster) fence(b *broker) {
 	}
 }
 
-// unfence is what the controller does when a broker has come back.
+// unfence marks a restarted broker as alive, and elects leaders for its partitions that have none.
 func (c *cluster) unfence(b *broker) {
 	b.joinAt = noEvent
 	b.fenced = false
@@ -179,8 +188,8 @@ func (c *cluster) unfence(b *broker) {
 	c.pickController()
 }
 
-// pickController names the live broker that metadata gives as controller; it
-// keeps the present one. (In KRaft a broker only passes requests on.)
+// pickController chooses the broker that the metadata names as the controller. It keeps the current
+// one if that is alive. With KRaft, this broker only forwards requests to the real controller.
 func (c *cluster) pickController() {
 	if c.alive(c.controller) {
 		return

@@ -8,34 +8,42 @@ import (
 	"ballast/state"
 )
 
-// Each broker has a network link, which its clients, its replicas in sync and its copies share.
-// Clients keep their rates, but the fuller a link is, the longer their writes take.
+// This file simulates the brokers' network links. Clients, in-sync replicas and copies share a
+// broker's link. Clients always get their full rates, but the fuller a link is, the longer their
+// writes take.
 
 // tenGigabits is the speed of a common link, in bytes per second.
 const tenGigabits = 1_250_000_000
 
-// copyShare is the part of a link that copies get even if clients need all of it: TCP does not
-// prefer a producer.
+// copyShare is the share of a link that copies get even if clients need all of it, because TCP
+// gives producers no priority.
 const copyShare = 0.25
 
-// The write delay over a link that is idle, what its queue adds when it is half full, and what
-// the queue adds when it is full. Real brokers behind full links took 2.2 s at the median.
+// A write over an idle link takes idleDelay. The link's queue adds halfFullDelay at half load, and
+// fullDelay at full load. On real brokers behind full links, the median write took 2.2 s.
 const (
 	idleDelay     = 2 * time.Millisecond
 	halfFullDelay = 15 * time.Millisecond
 	fullDelay     = 2 * time.Second
 )
 
-// direction is what a broker sends, or what it receives. Rates are bytes per second.
+// direction holds the traffic and the limits of either what a broker sends or what it receives.
+// Rates are in bytes per second.
 type direction struct {
-	clients     float64 // the traffic of producers, consumers and followers in sync
-	copies      float64
-	link        limit // what clients leave to copies
-	unthrottled limit // Options.CopyRate
-	throttle    limit
+	// clients is the traffic of producers, consumers and in-sync followers.
+	clients float64
+	// copies is the traffic of the replicas that are out of sync.
+	copies float64
+	// link is the bandwidth that clients leave for copies.
+	link limit
+	// unthrottled is Options.CopyRate, which limits the copies that no throttle applies to.
+	unthrottled limit
+	// throttle is the broker's replication throttle.
+	throttle limit
 }
 
-// resetLinks gives the copies of every broker what its clients leave of its link.
+// resetLinks computes the client traffic of every broker, and the bandwidth that is left for
+// copies.
 func (c *cluster) resetLinks() {
 	for _, b := range c.brokers {
 		b.sending = direction{}
@@ -60,8 +68,9 @@ func (c *cluster) resetLinks() {
 	}
 }
 
-// linkDelay returns how long a write takes over the broker's link. It grows like the wait in an
-// M/M/1 queue until the link is full. The fuller direction counts: a fetch needs both.
+// linkDelay returns how long a write takes over the broker's link. Until the link is full, the
+// delay grows like the wait in an M/M/1 queue. The fuller of the two directions decides, because a
+// fetch needs both.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
 	queue := float64(fullDelay) * min(load, float64(maxReplicaLag/fullDelay))
@@ -71,9 +80,9 @@ func (b *broker) linkDelay() time.Duration {
 	return idleDelay + time.Duration(queue)
 }
 
-// WideLink returns a speed at which no link comes close to being full while each broker copies
-// at copyRate, even if moves triple the traffic of the busiest broker. Both are bytes per second.
-// The result is a multiple of 10 Gbit/s.
+// WideLink returns a link speed at which no link comes close to being full while each broker copies
+// at copyRate, even if moves triple the traffic of the busiest broker. The result and copyRate are
+// in bytes per second. The result is a multiple of 10 Gbit/s.
 func (s *Sandbox) WideLink(copyRate int64) int64 {
 	c, unlock := s.lock()
 	defer unlock()

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// load creates a cluster from a snapshot. Unknown sizes become 0 and unknown configs
-// have no overrides.
+// load creates a cluster from a snapshot. Unknown sizes become 0, and a topic with unknown configs
+// gets no overrides.
 func load(o Options) (*cluster, error) {
 	s := o.Snapshot
 	c := &cluster{
@@ -96,7 +96,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 		delete(b.static, "broker.rack")
 	}
 	if v := from.TopicDefault(state.RetentionMs); v.Source == state.SourceStatic {
-		b.static["log.retention.ms"] = v.Value // the snapshot can have it in hours
+		b.static["log.retention.ms"] = v.Value // The snapshot can have the retention in hours instead.
 	}
 	if v, ok := from.Config[state.TieredStorageConfig]; ok {
 		b.static[state.TieredStorageConfig] = v.Value
@@ -109,7 +109,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 			c.defaults[key] = v.Value
 		case state.SourceStatic:
 			b.static[key] = v.Value
-		case state.SourceTopic, state.SourceDefault: // not set on a broker
+		case state.SourceTopic, state.SourceDefault: // These are not set on the broker.
 		}
 	}
 	c.brokers = append(c.brokers, b)
@@ -148,9 +148,9 @@ func sizeOr(s state.Size, unknown int64) int64 {
 	return unknown
 }
 
-// loadInherited sets the brokers' defaults to the values that the snapshot's topics inherit.
-// If it shows no min.insync.replicas, the cluster-wide default is 1, as in a new cluster of
-// Kafka 4.3.
+// loadInherited sets the brokers' defaults to the values that the snapshot's topics inherit. If the
+// snapshot shows no min.insync.replicas, it sets a cluster-wide default of 1, as a new cluster of
+// Kafka 4.3 has.
 func (c *cluster) loadInherited(s *state.Snapshot) {
 	minISR, hasMinISR := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	if minISR.Source == state.SourceStatic {
@@ -229,7 +229,8 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	p.isr = intersect(p.isr, p.replicas)
 	p.elr = intersect(p.elr, p.replicas)
 	t.partitions = append(t.partitions, p)
-	if p.skipped > 0 { // a replica skips only if the leader's disk no longer has offset 0
+	// A new replica skips tiered records only if the leader's disk no longer has offset 0.
+	if p.skipped > 0 {
 		p.log.start, p.log.end = 1, 1
 	}
 	if p.size > 0 {
@@ -249,9 +250,9 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	return nil
 }
 
-// loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. A
-// replica has the bytes that the snapshot shows as copied. Without a figure, one that is being
-// added has none, and any other has all.
+// loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. Each
+// follower starts with the bytes that the snapshot shows as copied. If the snapshot shows nothing,
+// a replica that is being added starts empty, and any other has all bytes.
 func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	c.updateFollowers(p, float64(p.size))
 	for _, f := range p.followers {
@@ -272,8 +273,9 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	p.epoch = 0
 }
 
-// loadLog puts a replica of a snapshot into its log directory. If the snapshot does not say
-// which, an offline replica is in a failed one, and any other is where Kafka would put it.
+// loadLog puts a replica into the log directory that the snapshot names. If the snapshot names
+// none, an offline replica goes into a failed directory, and any other goes where Kafka would put
+// it.
 func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID) {
 	b := c.byID[int32(id)]
 	d := b.dirAt(from.LogDirs.On(id))
@@ -294,8 +296,8 @@ func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID
 	}
 }
 
-// loadOtherKeys takes over the topic configs of a snapshot that is from another release of
-// Kafka, or from a vendor's brokers.
+// loadOtherKeys collects the topic configs that the snapshot has but state.TopicConfigs lacks. They
+// come from another release of Kafka, or from a vendor's brokers.
 func (c *cluster) loadOtherKeys(s *state.Snapshot) {
 	c.otherKeys = map[string]string{}
 	inheritance := state.NewInheritance(s)

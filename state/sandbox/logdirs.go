@@ -9,6 +9,8 @@ import (
 	"ballast/state"
 )
 
+// This file answers DescribeLogDirs and AlterReplicaLogDirs. disks.go simulates the directories.
+
 func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
 	for _, d := range c.broker.dirs {
 		out := kmsg.NewDescribeLogDirsResponseDir()
@@ -30,9 +32,9 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 	}
 }
 
-// replicasIn returns the replicas in a log directory of the broker that is asked, of the
-// wanted partitions or, for nil, of all. The lag is 0, as it was in every measurement of
-// a copy under way.
+// replicasIn returns the replicas in a log directory that belong to the wanted partitions, or all
+// if wanted is nil. A replica that is copying from its leader shows an offset lag of 0, as it did
+// in every measurement on real Kafka.
 func (c *call) replicasIn(d *logDir, wanted []kmsg.DescribeLogDirsRequestTopic) (out []kmsg.DescribeLogDirsResponseDirTopic) {
 	asked := map[string][]int32{}
 	for _, t := range wanted {
@@ -70,7 +72,8 @@ func (d *logDir) withFutures() []*partition {
 	return all
 }
 
-// describeReplica returns the replica or future replica of a partition in a log directory.
+// describeReplica returns the replica or future replica of a partition in a log directory. here is
+// false if the directory has neither, or does not show it yet.
 func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDirsResponseDirTopicPartition, here bool) {
 	out.Partition = p.id
 	if f := d.broker.future(p); f != nil && f.to == d {
@@ -94,8 +97,9 @@ func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.Alte
 	answerLogDirs(req, resp, c.alterLogDir)
 }
 
-// answerLogDirs answers each item of a request with a code. The request lists them by log
-// directory, and the answer by topic.
+// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that the function
+// code returns for each item. The request groups the items by log directory, and the response by
+// topic.
 func answerLogDirs(
 	req *kmsg.AlterReplicaLogDirsRequest,
 	resp *kmsg.AlterReplicaLogDirsResponse,
@@ -129,7 +133,7 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	case to.offline:
 		return kerr.KafkaStorageError.Code
 	case to.cordoned():
-		return kerr.InvalidReplicaAssignment.Code // even to cancel
+		return kerr.InvalidReplicaAssignment.Code // Kafka refuses this even if it would cancel a move.
 	case p == nil:
 		b.chosenDirs[tp] = to
 		return kerr.UnknownTopicOrPartition.Code

@@ -9,7 +9,10 @@ import (
 	"ballast/state"
 )
 
-// metadata is what a broker answers to a Metadata request.
+// This file answers the requests that describe the cluster's brokers, partitions and quorum.
+
+// metadata answers a Metadata request. A broker that is cut off gives its outdated answer; see
+// Sandbox.CutOff.
 func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	if old := c.broker.outdated; old != nil {
@@ -98,7 +101,7 @@ func (b *broker) rackPtr() *string {
 }
 
 func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
-	const brokerEndpoint = 1 // KIP-919
+	const brokerEndpoint = 1 // KIP-919 defines the endpoint types.
 	if resp.EndpointType != brokerEndpoint {
 		resp.ErrorCode = kerr.MismatchedEndpointType.Code
 		resp.ErrorMessage = new("The given endpoint type is not served here.")
@@ -188,8 +191,7 @@ func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsRespo
 	return out
 }
 
-// separateController is the id of the controller of a sandbox without voters
-// among its brokers.
+// separateController is the node id of the controller if Options.Voters is empty.
 const separateController = 1000
 
 // describeQuorum returns the voters of the metadata quorum: the brokers in
@@ -227,7 +229,7 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 	}
 }
 
-// Kafka's tools also send the requests below.
+// ballast does not send the requests below, but Kafka's own tools do.
 
 func describeScram(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
 	for _, u := range req.Users {

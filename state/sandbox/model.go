@@ -12,34 +12,48 @@ import (
 	"ballast/state"
 )
 
+// This file has the state of the simulated cluster: its brokers, topics, partitions and followers.
+
 // noEvent is the time of something that is not going to happen.
 var noEvent time.Time
 
-// broker is a node of the cluster. The controller's view of it (fenced) lags behind its
-// process (running) by the session timeout.
+// broker is a node of the cluster. running is the state of its process, and fenced is the
+// controller's view of it. After a crash, that view lags by the session timeout.
 type broker struct {
-	id         int32
-	rack       string
-	host       string
-	port       int32
-	running    bool
-	fenced     bool
-	unlisted   bool      // it was unregistered, and only replica lists name it
-	fenceAt    time.Time // when the session of a killed broker expires
-	joinAt     time.Time // when a restarted broker is unfenced
-	changedAt  time.Time // when it last stopped or was unfenced
-	dirs       []*logDir
-	futures    []*future
-	chosenDirs map[state.TopicPartition]*logDir // where replicas go that it does not have yet
-	dynamic    map[string]string                // DYNAMIC_BROKER_CONFIG
-	static     map[string]string                // STATIC_BROKER_CONFIG beyond the cluster's
-	outdated   *outdatedMetadata                // nil: not cut off
+	id      int32
+	rack    string
+	host    string
+	port    int32
+	running bool
+	fenced  bool
+	// unregistered means that the initial snapshot has the broker as unregistered; see
+	// isUnregistered.
+	unlisted bool
+	// fenceAt is when the session of a killed broker expires.
+	fenceAt time.Time
+	// joinAt is when a restarted broker is unfenced.
+	joinAt time.Time
+	// changedAt is when the broker last stopped or was unfenced.
+	changedAt time.Time
+	dirs      []*logDir
+	futures   []*future
+	// chosenDirs has the log dirs that AlterReplicaLogDirs chose for replicas that do not exist
+	// yet.
+	chosenDirs map[state.TopicPartition]*logDir
+	// dynamic has the broker's own dynamic configs (DYNAMIC_BROKER_CONFIG).
+	dynamic map[string]string
+	// static has the broker's static configs in addition to cluster.static.
+	static map[string]string
+	// outdated is nil unless the broker is cut off from the controller.
+	outdated *outdatedMetadata
 
-	listener   net.Listener
-	connected  context.Context // ends when all connections are cut
+	listener net.Listener
+	// connected ends when disconnect cuts all of the broker's connections.
+	connected  context.Context
 	disconnect context.CancelFunc
 
-	link               float64 // bytes per second, in each direction
+	// link is the speed of the broker's network link in bytes per second, in each direction.
+	link               float64
 	sending, receiving direction
 }
 
@@ -47,59 +61,83 @@ func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)
 
 // topic is a topic with its overrides.
 type topic struct {
-	name              string
-	id                [16]byte
-	internal          bool
-	partitions        []*partition
-	overrides         map[string]string
-	denied            bool // DescribeConfigs is not authorised
+	name       string
+	id         [16]byte
+	internal   bool
+	partitions []*partition
+	overrides  map[string]string
+	// denied means that DescribeConfigs gets an authorization error; see Sandbox.DenyConfigs.
+	denied            bool
 	leaderThrottled   throttledReplicas
 	followerThrottled throttledReplicas
 }
 
-// partition is a partition as the controller has it, and its log. The slices
-// of ids are never changed in place: answers that are still being written
-// share them.
+// partition holds the controller's state of a partition, and its log. The slices of broker ids must
+// never be changed in place, because answers that are still being encoded share them.
 type partition struct {
-	topic     *topic
-	id        int32
-	replicas  []int32
-	isr       []int32
-	elr       []int32
-	adding    []int32
-	removing  []int32
-	leader    int32
-	epoch     int32
-	dirs      []*logDir   // the replicas' log dirs, in any order
-	followers []*follower // replicas that are not in sync, also on dead brokers
+	topic    *topic
+	id       int32
+	replicas []int32
+	isr      []int32
+	elr      []int32
+	adding   []int32
+	removing []int32
+	leader   int32
+	epoch    int32
+	// dirs has the log dirs of the replicas, in any order.
+	dirs []*logDir
+	// followers has the replicas that are out of sync, including those on dead brokers.
+	followers []*follower
 	stalled   bool
 	log       log
-	size      int64     // bytes of an in-sync replica
-	skipped   int64     // the part of size that a new replica does not copy, see tiered.go
-	traffic   float64   // bytes per second that producers add
-	grown     float64   // a fraction of a byte of traffic that is not in size yet
-	turnover  float64   // bytes per second that producers add and retention deletes, see traffic.go
-	turnedAt  time.Time // up to which the offsets include turnover
-	readers   float64   // how often consumers read each new byte
-	committed int64     // the high watermark, when it was last asked for
-	pending   []write   // oldest first
-	past      []past    // what metadata still shows, see Options.MetadataLag
+	// size is the bytes of an in-sync replica.
+	size int64
+	// skipped is the part of size that a new replica does not copy; see tiered.go.
+	skipped int64
+	// growth is the bytes per second by which producers make the partition grow; see
+	// Sandbox.Traffic.
+	traffic float64
+	// grown is the fraction of a byte of growth that is not yet part of size.
+	grown float64
+	// turnover is the bytes per second that producers add and retention deletes; see traffic.go.
+	turnover float64
+	// turnedAt is the time up to which the log's offsets include the turnover.
+	turnedAt time.Time
+	// readers is how many times consumers read each new byte.
+	readers float64
+	// committed is the high watermark at the time when it was last computed.
+	committed int64
+	// pending has the writes that are not committed yet, oldest first.
+	pending []write
+	// past has the earlier states that the metadata still shows; see Options.MetadataLag.
+	past []past
 }
 
-// follower is a replica that is out of sync and copies if it can.
+// follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas
+// in the ISR have no follower value.
 type follower struct {
-	p         *partition
-	broker    int32
-	bytes     float64 // what it has, unless caughtUp
-	skipped   float64 // the part of bytes that is not on its disk
-	caughtUp  bool    // it has all bytes, and joins the ISR at joinAt
-	joinAt    time.Time
-	rate      float64   // bytes per second by which it grows, set by allocateBandwidth; below 0 if turnover outruns it
-	limits    []*limit  // the limits that it shares with other copies
-	startAt   time.Time // when it can start to copy
-	visibleAt time.Time // when DescribeLogDirs first shows it
-	inSyncAt  time.Time // when it left the ISR; zero if it was never in it
-	removed   bool      // no longer a follower
+	p      *partition
+	broker int32
+	// bytes is how much of the partition the replica has. It is not updated once caughtUp is set.
+	bytes float64
+	// skipped is the part of bytes that the replica skipped, and that is therefore not on its disk.
+	skipped float64
+	// caughtUp means that the replica has all bytes, and joins the ISR at joinAt.
+	caughtUp bool
+	joinAt   time.Time
+	// rate is the bytes per second by which the replica grows. allocateBandwidth sets it. It is
+	// negative if the partition's turnover is faster than the copy.
+	rate float64
+	// limits has the bandwidths that the copy shares with other copies.
+	limits []*limit
+	// startAt is when the replica can start to copy.
+	startAt time.Time
+	// visibleAt is when DescribeLogDirs first shows the replica.
+	visibleAt time.Time
+	// inSyncAt is when the replica left the ISR. It is zero if the replica was never in sync.
+	inSyncAt time.Time
+	// removed means that the replica has joined the ISR or was deleted.
+	removed bool
 }
 
 func (p *partition) inFlight() bool { return len(p.adding) > 0 || len(p.removing) > 0 }
@@ -121,7 +159,7 @@ func (p *partition) follower(id int32) *follower {
 	return nil
 }
 
-// bytesAt returns what the replica on a broker holds.
+// bytesAt returns the size of the partition's replica on a broker's disk.
 func (p *partition) bytesAt(id int32) int64 {
 	if f := p.follower(id); f != nil && !f.caughtUp {
 		return int64(f.bytes - f.skipped)
@@ -151,31 +189,49 @@ func containsAll(list, want []int32) bool { return len(without(want, list)) == 0
 // cluster is the state of the whole cluster, guarded by the Sandbox's lock.
 type cluster struct {
 	Options
-	acls        []state.ACL // sorted
-	id          string
-	brokers     []*broker // by id
-	byID        map[int32]*broker
-	topics      map[string]*topic
-	otherKeys   map[string]string // topic configs of the snapshot that Kafka 4.4 does not have, with their defaults
-	topicIDs    map[[16]byte]*topic
-	names       []string                           // sorted
-	defaults    map[string]string                  // DYNAMIC_DEFAULT_BROKER_CONFIG
-	values      map[state.Entity]map[string]string // plain values; those of the broker defaults are the map above
-	static      map[string]string                  // STATIC_BROKER_CONFIG of every broker
-	lagging     []*follower                        // every follower, including removed ones until allocateBandwidth runs
-	moved       []*partition                       // those in flight, and some that were; see movesInFlight
-	growing     []*partition                       // partitions with traffic
-	steady      []*partition                       // partitions with turnover
-	now         time.Time
-	lastFault   time.Time // when a fault last changed an answer
-	chores      int       // how often doChores has acted
-	choresAt    time.Time // when it acts next
-	ratesStale  bool      // rates must be recalculated
-	created     int       // topics so far
-	controller  int32
-	storedBytes int64 // bytes of batches in memory
+	// acls is sorted.
+	acls []state.ACL
+	id   string
+	// brokers is sorted by id.
+	brokers []*broker
+	byID    map[int32]*broker
+	topics  map[string]*topic
+	// otherKeys has the snapshot's topic configs that Kafka 4.4 does not have, with their defaults.
+	otherKeys map[string]string
+	topicIDs  map[[16]byte]*topic
+	// names has the names of all topics, sorted.
+	names []string
+	// defaults has the cluster-wide dynamic broker configs (DYNAMIC_DEFAULT_BROKER_CONFIG).
+	defaults map[string]string
+	// values has the plain values, such as quotas. The entry for the broker defaults is the same
+	// map as defaults.
+	values map[state.Entity]map[string]string
+	// static has the static configs that all brokers share (STATIC_BROKER_CONFIG).
+	static map[string]string
+	// lagging has the followers of all partitions. Removed ones stay until allocateBandwidth runs.
+	lagging []*follower
+	// moved has the partitions with a move in flight, and some whose move has ended; see
+	// movesInFlight.
+	moved []*partition
+	// growing has the partitions with growth, and steady has those with turnover.
+	growing []*partition
+	steady  []*partition
+	now     time.Time
+	// lastFault is when a fault last changed an answer.
+	lastFault time.Time
+	// automationRuns counts how often runAutomation has acted. nextAutomation is when it acts next.
+	chores   int
+	choresAt time.Time
+	// ratesStale means that allocateBandwidth must compute the rates of the copies again.
+	ratesStale bool
+	// created counts the topics that were ever created, so that each gets a new id.
+	created    int
+	controller int32
+	// storedBytes is the size of the record batches in memory.
+	storedBytes int64
 
-	quotaSpentUntil time.Time // new topics have used up the MutationRate until then
+	// quotaSpentUntil is the time up to which new topics have used up Options.MutationRate.
+	quotaSpentUntil time.Time
 }
 
 func (c *cluster) alive(id int32) bool {
@@ -188,7 +244,7 @@ func (c *cluster) running(id int32) bool {
 	return b != nil && b.running
 }
 
-// live returns the brokers that the controller believes alive.
+// live returns the brokers that are not fenced. A broker that was just killed is still among them.
 func (c *cluster) live() []*broker {
 	return slices.DeleteFunc(slices.Clone(c.brokers), func(b *broker) bool { return b.fenced })
 }
@@ -234,7 +290,7 @@ func (c *cluster) partition(name string, id int32) *partition {
 	return t.partitions[id]
 }
 
-// addPartition adds a new, empty partition: its live replicas are in sync.
+// addPartition adds a new, empty partition. Its replicas on live brokers start in sync.
 func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
 	p := &partition{topic: t, id: int32(len(t.partitions)), replicas: replicas, leader: -1}
 	c.createLogs(p, replicas)
@@ -261,5 +317,6 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	p.size += bytes
 }
 
-// isUnregistered reports whether the controller does not know the broker. It registers when it starts.
+// isUnregistered reports whether the controller does not know the broker. An unregistered broker
+// registers when it starts.
 func (b *broker) isUnregistered() bool { return b.unlisted && b.fenced }

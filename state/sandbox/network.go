@@ -11,9 +11,12 @@ import (
 // testing/synctest, where the timeouts of clients pass in no time, too. The zero value is
 // ready for use.
 type Network struct {
-	listeners sync.Map // *pipeListener by address
-	forwards  sync.Map // the address of a listener, by an address that leads to it
-	outages   sync.Map // Outage by address
+	// listeners maps an address to its *pipeListener.
+	listeners sync.Map
+	// forwards maps a forwarded address to the address of a listener.
+	forwards sync.Map
+	// outages maps an address to its Outage.
+	outages sync.Map
 }
 
 // Outage is a way in which clients fail to reach an address. The cluster does not notice it.
@@ -21,9 +24,12 @@ type Outage int
 
 const (
 	NoOutage Outage = iota
-	Refused         // connections are reset, and new ones refused
-	Dropped         // all packets are lost, as behind a firewall
-	NoDNS           // connections are reset, and the name cannot be resolved
+	// Refused resets open connections, and refuses new ones.
+	Refused
+	// Dropped loses all packets, as a firewall does.
+	Dropped
+	// NoDNS resets open connections, and makes the lookup of the name fail.
+	NoDNS
 )
 
 // Fail sets the outage of an address. NoOutage ends it.
@@ -35,8 +41,8 @@ func (n *Network) outage(address string) Outage {
 	return o
 }
 
-// Forward makes an address lead to the broker that listens on another, like a forwarded port. An
-// outage of that other address does not affect it.
+// Forward makes address lead to the broker that listens on to, like a forwarded port. An outage of
+// to does not affect connections to address.
 func (n *Network) Forward(address, to string) { n.forwards.Store(address, to) }
 
 // Dial connects to a broker, like net.Dialer's DialContext.
@@ -78,7 +84,8 @@ func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, 
 type brokerConn struct {
 	net.Conn
 	network *Network
-	dialed  string // the address that the client used
+	// dialed is the address that the client used.
+	dialed string
 }
 
 func (c *brokerConn) Write(p []byte) (int, error) {
@@ -92,7 +99,7 @@ func (c *brokerConn) Write(p []byte) (int, error) {
 	}
 }
 
-// listen opens a broker's port. A nil network is the machine's.
+// listen opens a broker's port. If n is nil, it opens a real TCP port.
 func (n *Network) listen(b *broker) (net.Listener, error) {
 	if n == nil {
 		return net.Listen("tcp", b.address())
@@ -106,6 +113,7 @@ func (n *Network) listen(b *broker) (net.Listener, error) {
 	return listener, nil
 }
 
+// pipeListener is the net.Listener of a broker on a Network.
 type pipeListener struct {
 	address  net.Addr
 	incoming chan net.Conn

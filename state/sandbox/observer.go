@@ -16,18 +16,24 @@ type Observer interface {
 	// Write is called before the cluster handles a client's request for a change, and the
 	// function that it returns is called afterwards.
 	Write(v View, clientID string, request kmsg.Request) (after func())
-	// Tick is called in the same way around each stretch of time between two events.
+	// Tick is called before the cluster advances from one event to the next, and the function that
+	// it returns is called afterwards.
 	Tick(v View) (after func())
-	// Disturb is called if a test changes the cluster directly.
+	// Disturb is called if a test or a Behavior changes the cluster directly.
 	Disturb(v View, d Disturbance)
 }
 
-// Disturbance is a direct change of the cluster by a test.
+// Disturbance is a change of the cluster that no client asked for. A test or a Behavior has made it
+// directly.
 type Disturbance struct {
-	Topic    string // another tool changed this topic
-	Config   string // another tool changed this key, of Topic or of brokers
-	Liveness bool   // a broker stopped or started, or a log dir failed
-	Space    bool   // disk space was taken at once
+	// Topic is the topic that another tool changed.
+	Topic string
+	// Config is the key that another tool changed, on Topic or else on brokers.
+	Config string
+	// Liveness means that a broker stopped or started, or that a log dir failed.
+	Liveness bool
+	// Space means that the free disk space changed suddenly.
+	Space bool
 }
 
 // View shows the true state of a locked cluster, whatever faults hide from clients.
@@ -89,15 +95,21 @@ func (v View) HasACL(acl state.ACL) bool { return slices.Contains(v.cluster.acls
 
 // Replication is what a partition's leader knows about its replicas.
 type Replication struct {
-	Leader   state.BrokerID
-	Replicas int // including those that a move is adding
+	Leader state.BrokerID
+	// Replicas includes the replicas that a move is adding.
+	Replicas int
 	InSync   int
-	Shown    int // in sync according to metadata, see Options.MetadataLag
-	Required int // in sync, for a write with acks=all
+	// Shown is the size of the ISR according to the metadata; see Options.MetadataLag.
+	Shown int
+	// Required is how many replicas must be in sync for a write with acks=all.
+	Required int
 	InFlight bool
-	Bytes    int64                    // the size of the leader's log
-	Copying  map[state.BrokerID]int64 // bytes of the added replicas that are not in sync yet, with those that they skip
-	Futures  map[state.BrokerID]int64 // bytes of copies in another log dir of the same broker
+	// Bytes is the size of the leader's log.
+	Bytes int64
+	// Copying has the bytes of each added replica that is not in sync yet, including skipped bytes.
+	Copying map[state.BrokerID]int64
+	// Futures has the bytes of each copy to another log dir of the same broker.
+	Futures map[state.BrokerID]int64
 }
 
 // Replication returns the state of a partition, or false if it does not exist.
@@ -135,10 +147,13 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 type Follower struct {
 	state.TopicPartition
 	Broker, Leader state.BrokerID
-	InFlight       bool // its partition is being reassigned
-	Fetches        bool // nothing keeps it from copying
+	// InFlight means that the partition is being reassigned.
+	InFlight bool
+	// Fetches means that nothing keeps the replica from copying.
+	Fetches bool
 
-	// Whether it fetches under the throttle of its leader's broker, and of its own.
+	// LeaderThrottled and FollowerThrottled say whether the throttle of the leader's broker and
+	// that of the follower's broker apply to the copy.
 	LeaderThrottled, FollowerThrottled bool
 }
 
@@ -167,7 +182,8 @@ func (v View) Followers() []Follower {
 // LastFault returns when a Fault, HideConfig or CutOff last changed an answer, or the zero time.
 func (v View) LastFault() time.Time { return v.cluster.lastFault }
 
-// Hindered reports whether Traffic makes a partition grow, or StallMove stops a move between log dirs.
+// Hindered reports whether a test is slowing copies down: Traffic makes a partition grow, or
+// StallMove stops a move between log dirs.
 func (v View) Hindered() bool {
 	for _, b := range v.cluster.brokers {
 		if slices.ContainsFunc(b.futures, func(f *future) bool { return f.p.stalled }) {

@@ -10,6 +10,8 @@ import (
 	"ballast/state"
 )
 
+// This file answers the requests for a group's coordinator and its committed offsets.
+
 func findCoordinator(c *call, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) {
 	if req.Version < 4 {
 		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: req.CoordinatorKey}}
@@ -58,12 +60,13 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 	}
 }
 
-// committer returns the group whose offsets a request may set: as a member of
-// the present generation, or as nobody in a group without members.
+// committer returns the group whose offsets a request commits, or an error code. The request must
+// come from a member of the current generation. A request without a member can commit only for a
+// group without members.
 func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	if req.Generation >= 0 || req.MemberID != "" {
 		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
-		if m != nil { // it can still commit while the others join again
+		if m != nil { // A member can still commit while the group prepares a rebalance.
 			code = 0
 		}
 		if code == 0 && g.state == groupCompleting {
@@ -87,7 +90,7 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 	if g.keepsUp {
 		c.catchUp(g)
 	}
-	if req.Topics == nil { // all that it has
+	if req.Topics == nil { // Nil asks for all offsets of the group.
 		for _, at := range slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare) {
 			resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{
 				Topic:      at.Topic,

@@ -5,20 +5,23 @@ import (
 	"time"
 )
 
-// How long Kafka takes to restart a broker, to add a replica that has its last byte
-// to the ISR, and to show a new replica in DescribeLogDirs.
+// This file advances the cluster through time. It computes when the next event is due, copies bytes
+// at constant rates until then, and carries out the event.
+
+// These are the times that Kafka takes to restart a broker, to add a replica to the ISR once it has
+// caught up, and to show a new replica in DescribeLogDirs.
 const (
 	restartTime = 100 * time.Millisecond
 	joinDelay   = 50 * time.Millisecond
 	logDelay    = 50 * time.Millisecond
 )
 
-// minEventInterval is the least time between two events of copying, so that a thousand
-// moves that end at nearly the same time are one event.
+// minEventInterval is the shortest time until the next event of a copy. It merges a thousand moves
+// that end at nearly the same time into one event.
 const minEventInterval = time.Millisecond
 
-// advance simulates the cluster up to a moment, event by event: a session
-// expires, a broker comes back, a replica has all bytes, a replica joins.
+// advance simulates the cluster up to a moment, event by event. Examples of events are an expired
+// session, a restarted broker, a full disk, and a replica that catches up or joins the ISR.
 func (c *cluster) advance(to time.Time) {
 	c.runDueEvents()
 	for c.now.Before(to) {
@@ -51,6 +54,7 @@ func (s *Sandbox) UntilNextEvent() time.Duration {
 	return 0
 }
 
+// nextEvent returns the time of the next event at the current rates, or to if that is sooner.
 func (c *cluster) nextEvent(to time.Time) time.Time {
 	next := to
 	consider := func(t time.Time) {
@@ -86,7 +90,8 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 	return next
 }
 
-// after returns the moment in so many seconds, at least a quantum away.
+// after returns the time that is some seconds from now, and at least minEventInterval from now. It
+// returns noEvent for a time that is decades away.
 func (c *cluster) after(seconds float64) time.Time {
 	if seconds > 1e9 || math.IsNaN(seconds) {
 		return noEvent
@@ -94,7 +99,7 @@ func (c *cluster) after(seconds float64) time.Time {
 	return c.now.Add(max(minEventInterval, time.Duration(math.Ceil(seconds*1e9))))
 }
 
-// copyFor lets producers produce and followers copy for d at their rates.
+// copyFor lets producers write and followers copy for the duration d, at their current rates.
 func (c *cluster) copyFor(d time.Duration) {
 	seconds := d.Seconds()
 	for _, p := range c.growing {
@@ -131,7 +136,7 @@ func (c *cluster) copyFor(d time.Duration) {
 	}
 }
 
-// runDueEvents carries out what is due by now.
+// runDueEvents carries out the events that are due by now.
 func (c *cluster) runDueEvents() {
 	for _, b := range c.brokers {
 		if !b.fenceAt.IsZero() && !b.fenceAt.After(c.now) {

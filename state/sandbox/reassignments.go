@@ -9,7 +9,9 @@ import (
 	"ballast/state"
 )
 
-// maxEntries is how many changes of partitions the controller takes at once.
+// This file starts, lists, cancels and completes reassignments, following Kafka's controller.
+
+// maxEntries is how many partitions one request can change.
 const maxEntries = 10_000
 
 // alterReassignments checks every entry against the state before the request, as the
@@ -28,18 +30,21 @@ func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, res
 			item.ErrorCode, item.ErrorMessage = encodeError(err)
 		}
 	}
-	for _, t := range req.Topics { // in their order, so that each run is the same
+	// The moves start in the order of the request, not that of the map, so that tests are
+	// repeatable.
+	for _, t := range req.Topics {
 		for _, entry := range t.Partitions {
 			p := c.partition(t.Topic, entry.Partition)
 			if target, ok := targets[p]; ok {
 				delete(targets, p)
-				_ = c.reassign(p, target) // checked above
+				_ = c.reassign(p, target) // checkReassignment has accepted it.
 			}
 		}
 	}
 }
 
-// checkReassignment returns the partition of an entry, or why the entry is refused.
+// checkReassignment returns the partition of the n-th entry of a request, or the reason why the
+// entry is refused.
 func (c *call) checkReassignment(name string, entry kmsg.AlterPartitionAssignmentsRequestTopicPartition, n int) (*partition, error) {
 	if c.topics[name] == nil {
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
@@ -84,9 +89,9 @@ func (c *cluster) movesInFlight() []*partition {
 	return c.moved
 }
 
-// reassign starts a reassignment, or cancels it for nil
-// (ReplicationControlManager.changePartitionReassignment). As in Kafka, an empty set of adding
-// or removing replicas does not replace the previous one. So a second reassignment of a moving
+// reassign starts a reassignment, or cancels one if target is nil
+// (ReplicationControlManager.changePartitionReassignment). As in Kafka, an empty set of adding or
+// removing replicas does not replace the previous set. So a second reassignment of a moving
 // partition can end with other replicas than it asked for.
 func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
@@ -139,7 +144,7 @@ func (c *cluster) completeMove(p *partition) {
 	c.setAssignment(p, target, isr)
 }
 
-// setAssignment gives a partition its replicas and ISR and ends what was in flight.
+// setAssignment sets a partition's replicas and ISR, and ends any move in flight.
 func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	c.saveView(p)
 	before := p.replicas
@@ -161,9 +166,9 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	c.ratesStale = true
 }
 
-// reverted returns what a cancel makes of a partition
-// (PartitionReassignmentRevert): the set of replicas is as before the move,
-// their order need not be.
+// reverted returns the replicas and the ISR that a partition has after its move is cancelled
+// (PartitionReassignmentRevert). The set of replicas is the same as before the move, but their
+// order can differ.
 func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 	if !p.inFlight() {
 		return nil, nil, refuse(kerr.NoReassignmentInProgress, "")
@@ -183,8 +188,8 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 // anyRF lets checkAssignment accept any replication factor.
 const anyRF = -1
 
-// checkTarget is checkAssignment for a list that a client asks for. It must not name a cordoned
-// broker, not even one that has the replica already.
+// checkTarget is like checkAssignment, for a replica list in a client's request. Such a list must
+// also not name a cordoned broker, even one that already has the replica.
 func (c *cluster) checkTarget(list []int32, rf int) error {
 	if err := c.checkAssignment(list, rf); err != nil {
 		return err
@@ -198,7 +203,8 @@ func (c *cluster) checkTarget(list []int32, rf int) error {
 	return nil
 }
 
-// checkAssignment follows Kafka's validateManualPartitionAssignment.
+// checkAssignment checks that a list has distinct, registered brokers, and rf of them. It follows
+// Kafka's validateManualPartitionAssignment.
 func (c *cluster) checkAssignment(list []int32, rf int) error {
 	if len(list) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")

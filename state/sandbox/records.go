@@ -10,11 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// This file answers the requests that write, read and delete records, and holds a partition's log.
+
 // maxStoredBytes limits the produced records that are kept in memory. Later ones count only as
 // bytes and offsets.
 const maxStoredBytes = 256 << 20
 
-// The positions of a record batch's fields (magic 2).
+// batchHeader is the size of a record batch's header (magic 2). The others are the byte positions
+// of its fields. The producer id, epoch and first sequence number lie between atProducer and
+// atRecords.
 const (
 	batchHeader = 61
 	atEpoch     = 12
@@ -23,7 +27,7 @@ const (
 	atFirstTime = 27
 	atMaxTime   = 35
 	atProducer  = 43
-	atRecords   = 57 // after the batch's first sequence number
+	atRecords   = 57
 )
 
 func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
@@ -42,7 +46,7 @@ func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
 	}
 }
 
-// ledPartition returns a partition that this broker leads, or the error's code.
+// leaderPartition returns a partition if the receiving broker leads it, or else an error code.
 func (c *call) ledPartition(topic string, id int32) (*partition, int16) {
 	p := c.partition(topic, id)
 	switch {
@@ -55,7 +59,7 @@ func (c *call) ledPartition(topic string, id int32) (*partition, int16) {
 	return p, 0
 }
 
-// append takes a batch into the log and returns its first offset.
+// append adds a batch to the log. It returns the batch's first offset and an error code.
 func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	if len(records) < batchHeader || records[atMagic] != 2 {
 		return -1, kerr.InvalidRecord.Code
@@ -82,7 +86,7 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 		p.log.batches = append(p.log.batches, batch{first: first, last: first + n - 1, data: records})
 	}
 	p.log.end += n
-	p.committed = p.log.end // the answer does not wait
+	p.committed = p.log.end // The answer is sent at once, so the records count as committed.
 	c.grow(p, int64(len(records)))
 	return first, 0
 }
@@ -95,7 +99,8 @@ func exceeds(size int, limit string) bool {
 
 func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {
 	if req.TransactionalID != nil {
-		resp.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code // the sandbox has no transactions: not authorised
+		// The sandbox has no transactions, so it denies them.
+		resp.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
 		return
 	}
 	c.sandbox.lastProducerID++
@@ -103,15 +108,16 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 	resp.ProducerEpoch = 0
 }
 
-// fetch answers when there are enough bytes, an error, or the wait is over.
-// It keeps no fetch sessions: every request names all its partitions.
+// fetch answers as soon as there are enough bytes, there is an error, or the request's wait is
+// over. It keeps no fetch sessions, so every request must name all of its partitions.
 func fetch(c *call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	deadline := time.Now().Add(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 	c.await(func() bool { return c.read(req, resp) || time.Now().After(deadline) })
 	c.sandbox.mu.Unlock()
 }
 
-// read fills in the records that there are. It returns whether they are enough.
+// read fills a response with the available records. It reports whether the response can be sent
+// without waiting for more.
 func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 	size := 0
 	enough := len(req.Topics) == 0
@@ -139,7 +145,8 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			for _, b := range p.log.batches[p.log.batchIndex(want.FetchOffset):] {
 				partitionFull := len(item.RecordBatches)+len(b.data) > int(want.PartitionMaxBytes)
 				responseFull := size+len(b.data) > int(req.MaxBytes)
-				if size > 0 && (partitionFull || responseFull) { // the first batch is returned at any size (KIP-74)
+				// Kafka returns the first batch even if it exceeds the limits (KIP-74).
+				if size > 0 && (partitionFull || responseFull) {
 					break
 				}
 				item.RecordBatches = append(item.RecordBatches, b.data...)
@@ -236,8 +243,10 @@ const recordBytes = 1000
 type log struct {
 	start, end int64
 	batches    []batch
-	remainder  int64  // bytes of fill that did not make a record yet
-	spans      []span // when the records of simulated producers were written, oldest first
+	// remainder is the bytes passed to fill that do not yet add up to a record.
+	remainder int64
+	// spans says when simulated producers wrote their records, oldest first.
+	spans []span
 }
 
 // batch is a record batch as it was produced, with its offset set.
@@ -258,7 +267,8 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate drops the share of the offsets by which the log shrinks from before to size bytes.
+// truncate shortens the offsets in the same proportion as the log's bytes, which shrink from before
+// to size.
 func (l *log) truncate(size, before int64) {
 	l.end = l.start + int64(float64(l.end-l.start)*float64(size)/float64(before))
 	l.batches = l.batches[:l.batchIndex(l.end)]
@@ -270,8 +280,9 @@ func (l *log) batchIndex(offset int64) int {
 	return sort.Search(len(l.batches), func(i int) bool { return l.batches[i].last >= offset })
 }
 
-// findDuplicate returns the offset of a batch that an idempotent producer sends again: its
-// newest one here has the same producer, epoch and sequence.
+// findDuplicate detects a batch that an idempotent producer sends again, and returns the offset of
+// the original. A batch is a duplicate if the producer's newest batch in the log has the same epoch
+// and sequence number.
 func (l *log) findDuplicate(records []byte) (int64, bool) {
 	if int64(binary.BigEndian.Uint64(records[atProducer:])) < 0 {
 		return 0, false
@@ -284,8 +295,9 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 	return 0, false
 }
 
-// offsetAt returns the first record at or after a timestamp in milliseconds, or that of one of Kafka's
-// special timestamps: -2 earliest, -4 earliest on the local disk. Without such a record, it returns -1.
+// offsetAt returns the offset and time of the first record at or after a timestamp in milliseconds,
+// or -1 if there is none. For Kafka's special timestamps -2 (earliest) and -4 (earliest on the
+// local disk), it returns the start of the log.
 func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	if timestamp == -2 || timestamp == -4 {
 		return l.start, -1
@@ -299,8 +311,9 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	return offset, recordTime
 }
 
-// offsetAt is log.offsetAt for the records of a batch from an offset on. It does not decode them, and takes
-// their times as evenly spread between the first and the highest.
+// offsetAt is like log.offsetAt, for the records of one batch from the offset start on. It does not
+// decode the records, and assumes that their times are evenly spread between the batch's first and
+// highest timestamp.
 func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {
 	first, highest := int64(binary.BigEndian.Uint64(b.data[atFirstTime:])), int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
 	timeOf := func(offset int64) int64 {

@@ -10,20 +10,28 @@ import (
 	"ballast/state"
 )
 
+// The sandbox keeps a log of the requests that it receives, so that tests can check what a client
+// has sent.
+
 // Request is one request that a broker has received, answered or not.
 type Request struct {
-	At       time.Time // by the cluster's clock
-	Broker   state.BrokerID
-	Key      int16
-	Writes   bool         // it asks for a change of the cluster (validate-only ones do not)
-	InFlight []string     // set for a write: the topics that were being reassigned when it came
-	Message  kmsg.Request // as decoded; nil for Produce
+	// At is the time on the cluster's clock.
+	At     time.Time
+	Broker state.BrokerID
+	Key    int16
+	// Writes means that the request asks for a change. A request that only validates does not.
+	Writes bool
+	// InFlight is set for a write. It lists the topics that were being reassigned when the write
+	// arrived.
+	InFlight []string
+	// Message is the decoded request. It is nil for Produce.
+	Message kmsg.Request
 }
 
-// maxLogged is how many requests the log keeps at least; then the oldest go.
+// maxLogged is how many of the latest requests the log always keeps. It drops older ones.
 const maxLogged = 20_000
 
-// log adds a request to those that Requests returns.
+// logRequest adds a request to those that Requests returns.
 func (s *Sandbox) log(c *cluster, broker int32, r received) {
 	entry := Request{At: c.now, Broker: state.BrokerID(broker), Key: r.key, Writes: isWrite(r.request), Message: r.request}
 	if r.key == kmsg.Produce.Int16() {
@@ -54,8 +62,8 @@ func isWrite(request kmsg.Request) bool {
 	return apiOf[request.Key()].writes
 }
 
-// Requests returns the requests received so far, oldest first, of the keys
-// that are given or of all.
+// Requests returns the requests received so far, oldest first. If API keys are given, it returns
+// only the requests with those keys.
 func (s *Sandbox) Requests(keys ...int16) []Request {
 	return s.logged(func(r Request) bool { return len(keys) == 0 || slices.Contains(keys, r.Key) })
 }
@@ -80,7 +88,7 @@ func (s *Sandbox) ForgetRequests() {
 // Load counts answered requests, and the bytes of the answers.
 type Load struct{ Requests, Bytes int64 }
 
-// Loads returns what clients have asked of the cluster, by API key.
+// Loads returns the number of answered requests and the size of the answers, by API key.
 func (s *Sandbox) Loads() map[int16]Load {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,12 +12,15 @@ import (
 	"ballast/state"
 )
 
+// This file prepares the response to any request, so that each handler only has to fill in its
+// results.
+
 // refuse returns Kafka's error for one item of a request.
 func refuse(kind *kerr.Error, format string, args ...any) error {
 	return &state.Error{Code: kind.Code, Name: kind.Message, Message: fmt.Sprintf(format, args...)}
 }
 
-// encodeError returns the code and message for a response. Nil has the code 0.
+// encodeError returns the error code and message for a response. A nil error has the code 0.
 func encodeError(err error) (code int16, message *string) {
 	var e *state.Error
 	if !errors.As(err, &e) {
@@ -42,12 +45,12 @@ func answerTo(r kmsg.Request, code int16) kmsg.Response {
 	return resp
 }
 
-// requestFieldFor has the fields of responses that have another name in the request.
+// requestFieldFor maps fields of responses to the differently named request fields that fill them.
 var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys"}
 
-// mirror fills an answer from its request: fields of the same name and type
-// are copied, a slice of structs gets an element for each of the request's,
-// and every ErrorCode is set.
+// mirror fills a response struct from its request struct. It copies the fields with the same name
+// and type, gives each slice of structs one element per element in the request, and sets every
+// ErrorCode to code.
 func mirror(req, resp reflect.Value, code int16) {
 	if d, ok := resp.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
@@ -60,7 +63,7 @@ func mirror(req, resp reflect.Value, code int16) {
 		}
 		from := req.Field(field.from)
 		if from.IsZero() && from.Kind() == reflect.Slice {
-			continue // another field of the request may have the items
+			continue // Another field of the request may have the items.
 		}
 		switch {
 		case to.Type() == from.Type():
@@ -114,7 +117,7 @@ func isStructs(v reflect.Value) bool {
 	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct
 }
 
-// mirrorItem makes an item for a partition's number or a name.
+// mirrorItem fills a response item for a request item that is only a partition number or a name.
 func mirrorItem(from, to reflect.Value, code int16) {
 	if d, ok := to.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()

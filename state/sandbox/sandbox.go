@@ -14,22 +14,28 @@ import (
 	"ballast/state"
 )
 
-// DefaultCopyRate is the bytes per second of a broker's unthrottled copies, as estimates assume it.
+// DefaultCopyRate is the bytes per second at which a broker copies without a throttle. The
+// planner's estimates assume the same rate.
 const DefaultCopyRate = 200_000_000
 
-// Options say what cluster to start. The zero value of every field but
-// Snapshot is usable.
+// Options describe the cluster to start. Only Snapshot is required.
 type Options struct {
-	Snapshot *state.Snapshot // the initial state; it is not changed
+	// Snapshot is the initial state. The sandbox does not change it.
+	Snapshot *state.Snapshot
 
 	// Listen is the HOST:PORT of the first broker. The others use the next ports. Port 0
 	// chooses free ones. The default is 127.0.0.1:0.
-	Listen  string
-	Network *Network // nil: TCP
+	Listen string
+	// Network connects clients and brokers in memory. If it is nil, brokers listen on TCP.
+	Network *Network
 
-	Speed    float64  // relative to the wall clock; default 1; ignored if Clock is set
-	Clock    Clock    // default NewScaled(Speed)
-	Observer Observer // nil: none
+	// Speed is the speed of time relative to the wall clock. The default is 1. It is ignored if
+	// Clock is set.
+	Speed float64
+	// Clock is NewScaled(Speed) by default.
+	Clock Clock
+	// Observer is optional.
+	Observer Observer
 
 	// Link is the bytes per second that a broker can send, and receive, for clients and copies
 	// together. The default is WideLink(0), at least 10 Gbit/s.
@@ -59,29 +65,31 @@ type Options struct {
 	// 0 is no limit.
 	MutationRate float64
 
-	// Before43 ends moves as Kafka 4.0 to 4.2 do: only once every target is in
-	// sync, those that stay included.
+	// Before43 ends a move as Kafka 4.0 to 4.2 do: only once all replicas of the target are in
+	// sync, including those that the move does not add.
 	Before43 bool
 
 	// Behaviors make the cluster differ from Apache Kafka. It also lacks what Snapshot.NotOffered lists.
 	Behaviors []Behavior
-	// Voters are the brokers that vote in the metadata quorum; none: the
-	// controllers are separate nodes.
+	// Voters are the brokers that vote in the metadata quorum. If there are none, the controller is
+	// a separate node.
 	Voters []state.BrokerID
 
-	// Stalled replicas are out of the ISR in Snapshot and stay out until
-	// ResumeMove; others catch up by themselves.
+	// Stalled lists partitions that start as if StallMove had been called. Their replicas that are
+	// out of sync in Snapshot stay so until ResumeMove. All other replicas catch up by themselves.
 	Stalled []state.TopicPartition
 }
 
 // Sandbox is a running cluster. It is safe for concurrent use.
 type Sandbox struct {
-	clock   Clock
-	ctx     context.Context // ends with Close
+	clock Clock
+	// ctx ends when Close is called.
+	ctx     context.Context
 	stop    context.CancelFunc
 	serving sync.WaitGroup
 
-	mu             sync.Mutex // guards what follows
+	// mu guards the fields below it.
+	mu             sync.Mutex
 	cluster        *cluster
 	groups         map[string]*group
 	requests       []Request
@@ -126,8 +134,8 @@ func Start(o Options) (*Sandbox, error) {
 	return s, nil
 }
 
-// listen opens the ports of all brokers. Those of dead brokers are closed again, but
-// RestartBroker uses the same number.
+// listen opens the ports of all brokers. It closes those of dead brokers again, after it has noted
+// their numbers for RestartBroker.
 func (s *Sandbox) listen(first string) error {
 	host, text, err := net.SplitHostPort(first)
 	port, notNumber := strconv.Atoi(text)

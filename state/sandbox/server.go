@@ -11,6 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// This file reads requests from the brokers' connections, applies faults, and passes each request
+// to its handler in api.go.
+
 // maxRequest is the longest request that is read, Kafka's socket.request.max.bytes.
 const maxRequest = 100 << 20
 
@@ -37,8 +40,8 @@ func (s *Sandbox) serve(b *broker, l net.Listener) {
 	})
 }
 
-// serveConnection answers the requests of one connection, one after the other as
-// Kafka does, until it is cut or the client sends what cannot be read.
+// serveConnection answers the requests of one connection one after another, as Kafka does. It stops
+// when the connection is cut or a request cannot be parsed.
 func (s *Sandbox) serveConnection(broker int32, conn net.Conn) {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	for {
@@ -75,11 +78,12 @@ type received struct {
 	key, version int16
 	correlation  int32
 	client       string
-	request      kmsg.Request // nil: this version is not served
+	// request is nil if the sandbox does not support this version.
+	request kmsg.Request
 }
 
-// parse decodes a request with its header. A request of a version that is not
-// served comes back without its body, and one of an unknown key is an error.
+// parse decodes a request with its header. For an unsupported version, it decodes only the header.
+// An unknown API key is an error.
 func parse(raw []byte) (received, error) {
 	b := kbin.Reader{Src: raw}
 	r := received{key: b.Int16(), version: b.Int16(), correlation: b.Int32()}
@@ -140,7 +144,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 		fault.Rewrite(resp)
 	}
 	if p, ok := r.request.(*kmsg.ProduceRequest); ok && p.Acks == 0 {
-		return nil, !fault.NoAnswer // the producer waits for no answer
+		return nil, !fault.NoAnswer // With acks=0, the producer expects no answer.
 	}
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok {
 		t.SetThrottle(int32(fault.Throttle.Milliseconds()))

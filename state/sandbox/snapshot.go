@@ -9,6 +9,8 @@ import (
 	"ballast/state"
 )
 
+// This file converts the sandbox's state to a state.Snapshot. load.go does the reverse.
+
 const defaultClusterID = "ballast-sandbox-000001"
 
 func itoa(id int32) string { return strconv.Itoa(int(id)) }

@@ -10,13 +10,20 @@ import (
 	"ballast/state"
 )
 
-// outdatedMetadata is what a broker that is cut off answers.
+// This file simulates stale metadata in two ways: one broker that is cut off from the controller,
+// and a delay with which all brokers show changes (Options.MetadataLag).
+
+// outdatedMetadata is the frozen metadata of a broker that is cut off.
 type outdatedMetadata struct {
-	answer kmsg.MetadataResponse // about all topics
-	left   int                   // answers; 0: any number
+	// answer has all topics.
+	answer kmsg.MetadataResponse
+	// left is how many more times the broker gives this answer. If it is not positive, there is no
+	// limit.
+	left int
 }
 
-// answerTo fills in an answer about all topics, or about those that it lists.
+// answerTo fills a response from the frozen metadata, with all topics or with those that resp
+// already lists.
 func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 	version := resp.Version
 	wanted := resp.Topics
@@ -38,8 +45,8 @@ func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 	}
 }
 
-// CutOff freezes the metadata that a broker returns, as if it had lost its connection
-// to the controller, for its next n responses, or for good if n is 0.
+// CutOff freezes the metadata that a broker returns, as if it had lost its connection to the
+// controller. This lasts for the broker's next n answers, or until Reconnect if n is 0.
 func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -70,7 +77,7 @@ func (p *partition) view() view {
 	return view{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
 }
 
-// past is a partition before a change that metadata does not show yet.
+// pastView is an earlier state of a partition, which the metadata shows until the given time.
 type past struct {
 	view
 	until time.Time

@@ -2,9 +2,9 @@ package sandbox
 
 import "slices"
 
-// The sandbox has no tiered storage. It only replays the skipped_bytes of a snapshot: a new
-// replica does not copy them. It gets them on its disk when it has caught up, which in Kafka
-// takes as long as the local retention.
+// The sandbox has no tiered storage. It only simulates Partition.Skipped of a snapshot: a new
+// replica does not copy these bytes. They are added to its disk as soon as it has caught up. In
+// Kafka, the replica takes as long as the local retention to reach its full size.
 
 // pendingUploadOffset is the timestamp with which ListOffsets asks for the first offset that is
 // not in tiered storage (KIP-1023).
@@ -19,7 +19,7 @@ func (p *partition) firstUntiered() int64 {
 	return p.log.start + int64(share*float64(p.log.end-p.log.start))
 }
 
-// skipTiered gives the replicas that a move adds their head start.
+// skipTiered credits the replicas that a move adds with the bytes that they skip.
 func (p *partition) skipTiered() {
 	for _, f := range p.followers {
 		if f.skipped == 0 && !f.caughtUp && slices.Contains(p.adding, f.broker) {

@@ -15,6 +15,9 @@ import (
 	"ballast/state"
 )
 
+// This file answers the requests that create and delete topics and add partitions, with the checks
+// and error messages of Kafka's controller.
+
 func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	partitions := 0
 	for i := range req.Topics {
@@ -34,8 +37,9 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 	}
 }
 
-// spendQuota charges the partitions of a new topic to Options.MutationRate, also in a trial. Kafka
-// accepts any topic unless the quota is overdrawn, and saves up 11 seconds of it (KIP-599).
+// spendQuota charges the partitions of a new topic to Options.MutationRate, even if the request
+// only validates. Like Kafka, it accepts a topic of any size unless the quota is already overdrawn,
+// and saves up at most 11 seconds of unused quota (KIP-599).
 func (c *cluster) spendQuota(partitions int) error {
 	if c.MutationRate == 0 {
 		return nil
@@ -51,7 +55,8 @@ func (c *cluster) spendQuota(partitions int) error {
 	return nil
 }
 
-// newTopic checks a new topic and returns the replicas of its partitions.
+// newTopic checks a new topic, and returns the replicas of its partitions. It adds their number to
+// *partitions, the total of the request.
 func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]int32, error) {
 	if problem := nameProblem(t.Topic); problem != "" {
 		return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
@@ -177,9 +182,9 @@ func createPartitions(c *call, req *kmsg.CreatePartitionsRequest, resp *kmsg.Cre
 	}
 }
 
-// addPartitions grows a topic. The replication factor of the new partitions
-// is the length of partition 0's list as it stands: adding and removing
-// replicas of a move in flight count.
+// addPartitions adds partitions to a topic. As in Kafka, their replication factor is the current
+// length of partition 0's replica list, including the replicas that a move in flight adds or
+// removes.
 func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	t := c.topics[r.Topic]
 	if t == nil {
@@ -205,7 +210,8 @@ func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, validateOnly 
 	return nil
 }
 
-// assignNewPartitions returns the replicas of new partitions, from the request or chosen by spread.
+// assignNewPartitions returns the replicas of new partitions, from the request or else from
+// autoAssign.
 func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopic) ([][]int32, error) {
 	have := len(t.partitions)
 	rf := len(t.partitions[0].replicas)
@@ -248,7 +254,7 @@ func deleteTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsR
 	}
 }
 
-// deleteTopic deletes a topic with what groups have committed for it.
+// deleteTopic deletes a topic, and the offsets that groups have committed for it.
 func (s *Sandbox) deleteTopic(t *topic) {
 	s.cluster.removeTopic(t)
 	for _, g := range s.groups {
@@ -256,8 +262,9 @@ func (s *Sandbox) deleteTopic(t *topic) {
 	}
 }
 
-// autoAssign chooses replicas for new partitions of a topic: one broker after another, in
-// turn from each rack, as Kafka does. Kafka starts anywhere, this always at the same one.
+// autoAssign chooses the replicas for count new partitions of a topic. Like Kafka, it takes the
+// brokers round-robin, alternating between racks. Kafka starts at a random broker, but autoAssign
+// always starts at the same one.
 func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	live := c.live()
 	switch {
@@ -280,7 +287,7 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	order := slices.Clone(live)
 	slices.SortStableFunc(order, func(a, b *broker) int { return cmp.Or(place[a]-place[b], strings.Compare(a.rack, b.rack)) })
 	for _, b := range c.brokers {
-		if b.fenced { // only if there are not enough others
+		if b.fenced { // Dead brokers are used only if there are too few live ones.
 			order = append(order, b)
 		}
 	}
@@ -316,7 +323,8 @@ func nameProblem(name string) string {
 	return ""
 }
 
-// collision returns the topic that differs from name in . and _ only, or "".
+// collision returns an existing topic whose name differs from name only in "." and "_", or "".
+// Kafka refuses such a pair, because their metric names would be equal.
 func (c *cluster) collision(name string) string {
 	if !strings.ContainsAny(name, "._") {
 		return ""

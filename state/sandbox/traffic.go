@@ -9,16 +9,17 @@ import (
 	"ballast/state"
 )
 
-// A partition whose snapshot has rates keeps them. It is taken to be at its retention limit:
-// its offsets advance, and copies have to fetch the new records, but its size stays the same.
+// This file simulates producers and consumers for the partitions that have rates in the snapshot.
+// Such a partition counts as being at its retention limit. Its offsets advance and copies must
+// fetch the new records, but its size stays the same. This kind of traffic is called turnover.
 
-// maxReaders is how many consumer groups stand for the read rates of a snapshot, at most.
+// maxReaders limits the consumer groups that addReaders creates.
 const maxReaders = 100
 
 // writeRate returns the bytes per second of the partition's producers.
 func (p *partition) writeRate() float64 { return p.traffic + p.turnover }
 
-// written yields each partition that has producers and a leader.
+// withProducers yields each partition that has simulated producers and a leader.
 func (c *cluster) written() iter.Seq[*partition] {
 	return func(yield func(*partition) bool) {
 		for _, p := range c.steady {
@@ -34,7 +35,7 @@ func (c *cluster) written() iter.Seq[*partition] {
 	}
 }
 
-// turnOver advances the offsets of such a partition to the present.
+// applyTurnover advances the offsets of a partition with turnover to the present.
 func (p *partition) turnOver(now time.Time) {
 	if p.turnover == 0 {
 		return
@@ -45,11 +46,13 @@ func (p *partition) turnOver(now time.Time) {
 	p.log.end += records
 }
 
-// span is a time in which simulated producers wrote at one rate. Records outside of all spans, such as
-// those of a snapshot without rates, have no timestamp that a lookup finds.
+// span is a period in which simulated producers wrote at one rate. It gives their records
+// timestamps. A lookup by time does not find records outside of all spans, such as those of a
+// snapshot without rates.
 type span struct {
-	first, end int64     // offsets; end is set with to
-	from, to   time.Time // to is zero while the span lasts
+	// first and end are offsets. end and to are zero until the span has ended.
+	first, end int64
+	from, to   time.Time
 }
 
 // startSpan notes that the rate of a partition's producers has just changed.
@@ -63,7 +66,8 @@ func (p *partition) startSpan(now time.Time) {
 	}
 }
 
-// startTurnover gives a partition of a snapshot its rates, as if all its records were written at that speed.
+// startTurnover gives a partition the rates that it has in the snapshot. Its existing records get
+// timestamps as if they had all been written at that rate.
 func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	const maxAge = 100 * 365 * state.Day
 	p.turnover = float64(from.WriteRate.BytesPerSecond)
@@ -74,8 +78,9 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	p.log.spans = []span{{first: p.log.end - int64(records), from: now.Add(-age)}}
 }
 
-// simulatedOffsetAt is offsetAt for the records of simulated producers. Clients have the wall clock, so a
-// record has the same age on that as on the cluster's clock.
+// simulatedOffsetAt is like offsetAt, for the records of simulated producers. Clients use the wall
+// clock, so it shifts the times until a record has the same age on the wall clock as on the
+// cluster's clock.
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	ahead := now.Sub(time.Now().Round(0))
 	since := time.UnixMilli(timestamp).Add(ahead)
@@ -109,7 +114,7 @@ func (s *Sandbox) addReaders() {
 	}
 }
 
-// catchUp commits the latest offsets for a group of addReaders.
+// catchUp commits the latest offsets for a group that addReaders created.
 func (c *cluster) catchUp(g *group) {
 	for tp := range g.offsets {
 		if p := c.partition(tp.Topic, tp.Partition); p != nil {

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// The sandbox stores plain values, and answers their requests. It enforces no quota. Broker defaults are
-// configs, so configs.go has their requests.
+// This file stores plain values, and answers the requests for quotas. The sandbox does not enforce
+// these quotas. Broker defaults are configs, so configs.go answers their requests.
 
 // valueAPIs are the requests for plain values.
 var valueAPIs = []api{
@@ -22,8 +22,8 @@ var valueAPIs = []api{
 	{key: kmsg.AlterClientQuotas, min: 0, max: 1, handle: on(alterQuotas), writes: true},
 }
 
-// ValueWrites returns the changes of plain values that a request asks for, one for each of its items.
-// It returns nil for the requests in configs.go, and for all others.
+// ValueWrites returns the changes of plain values that a request asks for, one for each of its
+// items. It returns nil for all other requests, including those that change broker defaults.
 func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
 	r, isQuotas := request.(*kmsg.AlterClientQuotasRequest)
 	if !isQuotas {
@@ -47,7 +47,7 @@ func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
 	return writes
 }
 
-// loadValues takes over the plain values of a snapshot.
+// loadValues copies the plain values of a snapshot into the cluster.
 func (c *cluster) loadValues(s *state.Snapshot) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	if _, known := s.ValuesOf(defaults); known {
@@ -64,7 +64,7 @@ func (c *cluster) loadValues(s *state.Snapshot) {
 	}
 }
 
-// setValue sets a plain value, or deletes it for nil.
+// setValue sets a plain value, or deletes it if value is nil.
 func (c *cluster) setValue(e state.Entity, key string, value *string) {
 	if c.values[e] == nil {
 		c.values[e] = map[string]string{}
@@ -94,7 +94,8 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 	return sets
 }
 
-// valuesError returns why requests for a kind are refused, as in the first snapshot, or nil.
+// valuesError returns the error for requests about a kind of plain value, or nil. The sandbox
+// refuses them if the initial snapshot has the kind as not offered or unreadable.
 func (c *cluster) valuesError(kind *state.ValueKind) error {
 	switch set := c.Snapshot.Values[kind.Block]; {
 	case set != nil && set.NotOffered:
@@ -105,7 +106,7 @@ func (c *cluster) valuesError(kind *state.ValueKind) error {
 	return nil
 }
 
-// quotaParts has Kafka's types of entities, with the parts of a state.QuotaEntity that they are.
+// quotaParts maps Kafka's entity types to the parts of a state.QuotaEntity.
 var quotaParts = map[string]string{"user": state.QuotaPrincipal, "client-id": state.QuotaClientID, "ip": state.QuotaIP}
 
 func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) {
@@ -132,7 +133,7 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 	}
 }
 
-// matchesQuota follows Kafka's class ClientQuotaFilter.
+// matchesQuota reports whether a filter matches an entity, as Kafka's class ClientQuotaFilter does.
 func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEntity) bool {
 	for _, wanted := range filter.Components {
 		name, has := entity[quotaParts[wanted.EntityType]]
@@ -156,7 +157,8 @@ func alterQuotas(c *call, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterCl
 	}
 }
 
-// checkQuota follows Kafka's class ClientQuotaControlManager.
+// checkQuota returns the error for an invalid change of quotas, as Kafka's class
+// ClientQuotaControlManager does.
 func checkQuota(w state.AlterValues) error {
 	entity := state.ParseQuotaEntity(w.Name)
 	_, isAddress := entity[state.QuotaIP]

@@ -9,6 +9,9 @@ import (
 	"ballast/state"
 )
 
+// This file simulates how long writes with acks=all wait. A client measures that delay as the time
+// that the high watermark takes to reach an earlier log end.
+
 // maxReplicaLag is Kafka's default replica.lag.time.max.ms.
 const maxReplicaLag = 30 * time.Second
 
@@ -18,12 +21,14 @@ const debuggingReplica = -2
 
 // write is a record that a client has seen at the log end, and that is not committed yet.
 type write struct {
-	end int64 // the offset after it
+	// end is the offset after the record.
+	end int64
 	at  time.Time
 }
 
-// writeDelay returns how long the oldest write with acks=all to a partition has been waiting:
-// for the slowest link of its replicas in sync, and for a follower that does not fetch it.
+// writeDelay returns how long the oldest write with acks=all to a partition has been waiting. That
+// is the delay of the slowest link among its in-sync replicas, plus the longest time for which a
+// follower has held up writes.
 func (c *cluster) writeDelay(p *partition) time.Duration {
 	c.allocateBandwidth()
 	var link, follower time.Duration
@@ -43,8 +48,8 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 }
 
 // waitsFor reports whether writes wait for a follower outside the ISR. They do if its broker is
-// back, and it was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A throttle
-// that lists such a follower holds it back, and so stops the writes.
+// running again, and it was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A
+// throttle that slows such a follower therefore stops the writes.
 func (c *cluster) waitsFor(f *follower) bool {
 	return !f.caughtUp && c.now.Sub(f.inSyncAt) < maxReplicaLag && c.canCopy(f)
 }
@@ -71,10 +76,11 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	return p.committed
 }
 
-// logEnd returns the offset after a partition's last record. Its producers write one more record
-// at this moment, so that even the slowest of them show the whole write delay.
+// logEnd returns the offset after a partition's last record. It first lets the partition's
+// producers write one more record, so that a client can measure the whole write delay even if the
+// producers are slow.
 func (c *cluster) logEnd(p *partition) int64 {
-	c.highWatermark(p) // forgets the writes that are committed
+	c.highWatermark(p) // This drops the committed writes from p.pending.
 	if p.writeRate() > 0 {
 		p.log.end++
 		p.pending = append(p.pending, write{end: p.log.end, at: c.now})
