@@ -124,7 +124,7 @@ func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
 		if warning == "" {
 			d.Apply.MaxWriteDelay = 0
 		} else {
-			l.Order(sandbox.DenyLogEnds(kerr.TopicAuthorizationFailed.Code))
+			l.InjectFault(sandbox.DenyLogEnds(kerr.TopicAuthorizationFailed.Code))
 		}
 		slow := l.watchDelay()
 		res := l.mustApply(d)
@@ -206,7 +206,7 @@ func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {
 		l.once(copying, func() {
 			l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, state.FollowerList, nil))
 			if refused {
-				l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+				l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 			}
 			close(stop)
 		})

@@ -105,7 +105,7 @@ func TestACopyLeavesRoomForThatOfAnotherTool(t *testing.T) {
 func TestNoCopyStartsWhileTheFreeSpaceIsUnknown(t *testing.T) {
 	l := newLab(t, stored("orders", 10*mb, list(1)))
 	l.once(began, func() {
-		l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
+		l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	})
 	l.stopped(l.plan(limited(5*mb, pinned("orders", list(2)))))
 	l.expectMessage("broker 2 does not report its free space")
@@ -114,7 +114,7 @@ func TestNoCopyStartsWhileTheFreeSpaceIsUnknown(t *testing.T) {
 func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
 	for silent, why := range map[state.BrokerID]string{1: "its size", 2: "its free space"} {
 		l := newLab(t, stored("orders", 10*mb, list(1)))
-		heal := l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(silent), Code: kerr.KafkaStorageError.Code})
+		heal := l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(silent), Code: kerr.KafkaStorageError.Code})
 		l.after(time.Minute, heal)
 		l.done(l.plan(limited(5*mb, pinned("orders", list(2)))))
 		l.expectMessage("does not report " + why)
@@ -147,7 +147,7 @@ func TestApplyChoosesAgainIfThePlannedDiskHasFilled(t *testing.T) {
 
 func TestAForgottenChoiceIsCorrected(t *testing.T) {
 	l, d := crowdedDisk(t)
-	l.Order(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.ReplicaNotAvailable.Code, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.ReplicaNotAvailable.Code, Times: 1})
 	l.mustApply(d)
 	l.expectMessage(`Moving it to "/a"`)
 	l.inDirs("orders", "/a")
@@ -155,7 +155,7 @@ func TestAForgottenChoiceIsCorrected(t *testing.T) {
 
 func TestIfKafkaChoosesACopyMustFitIntoEveryDisk(t *testing.T) {
 	l, d := crowdedDisk(t)
-	l.Order(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.PolicyViolation.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.after(time.Minute, func() { l.must(l.SetLogDir(2, "/b", 500*mb)) })
 	l.mustApply(d)
 	l.expectMessage("does not let ballast choose log dirs")
@@ -287,7 +287,7 @@ func TestNoCopyStartsIfAllBrokersStopReportingTheirLogDirs(t *testing.T) {
 	l := newLab(t, stored("orders", 10*mb, list(1)))
 	d := limited(5*mb, pinned("orders", list(2)))
 	withSizes := l.plan(d)
-	l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	l.stopped(withSizes)
 	l.expectMessage("broker 2 does not report its free space")
 	l.done(l.plan(d))
@@ -298,7 +298,7 @@ func TestACopyThatCannotBeMeasuredIsNotSaidToStandStill(t *testing.T) {
 	d := limited(5*mb, pinned("orders", list(2)))
 	d.Apply.StallTimeout = 30
 	l.once(copying, func() {
-		l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.KafkaStorageError.Code})
+		l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.KafkaStorageError.Code})
 	})
 	l.stopped(l.plan(d))
 	l.expectMessage("broker 2 does not report the progress of its copies")

@@ -27,11 +27,13 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics} {
 		for name, order := range map[string]func(*lab){
-			"not controller": func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), Code: 41, Times: 2}) },
-			"lost request":   func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 2}) },
-			"lost answer":    func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), NoAnswer: true, Times: 1}) },
-			"late":           func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), Delay: 5 * time.Second, Times: 2}) },
-			"quota":          func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), Throttle: 100 * time.Millisecond, Times: 2}) },
+			"not controller": func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), Code: 41, Times: 2}) },
+			"lost request":   func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 2}) },
+			"lost answer":    func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoAnswer: true, Times: 1}) },
+			"late":           func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), Delay: 5 * time.Second, Times: 2}) },
+			"quota": func(l *lab) {
+				l.InjectFault(sandbox.Fault{Key: int16(key), Throttle: 100 * time.Millisecond, Times: 2})
+			},
 		} {
 			t.Run(kmsg.NameForKey(int16(key))+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -48,9 +50,9 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets} {
 		for name, order := range map[string]func(*lab){
-			"lost request": func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 5}) },
-			"lost answer":  func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), NoAnswer: true, Times: 5}) },
-			"late":         func(l *lab) { l.Order(sandbox.Fault{Key: int16(key), Delay: 5 * time.Second, Times: 5}) },
+			"lost request": func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 5}) },
+			"lost answer":  func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoAnswer: true, Times: 5}) },
+			"late":         func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), Delay: 5 * time.Second, Times: 5}) },
 		} {
 			t.Run(kmsg.NameForKey(int16(key))+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -70,7 +72,7 @@ func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 	l := newLab(t, stored("orders", mb, list(1, 2)))
 	l.must(l.KillBroker(2))
 	p := l.plan(limited(5*mb, pinned("orders", list(1, 2, 3))))
-	l.Order(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
+	l.InjectFault(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
 	l.apply(p)
 	l.expectMessage("Broker 2 is down. If it was unregistered, declare dead = true for it")
 }
@@ -197,7 +199,7 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	l, d := slow(t)
 	p := l.plan(d)
 	heal := func() {}
-	l.once(copying, func() { heal = l.Order(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
+	l.once(copying, func() { heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
 	res := l.stopped(p)
 	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || !res.CanResume || len(l.partition("orders", 0).ISR) != 3 {
 		t.Errorf("%+v\n%s", res, l.story())
@@ -297,7 +299,7 @@ func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
 	l := newLab(t)
 	p := l.plan(limited(0, wanted("t", 1, 3)))
-	l.Order(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.ThrottlingQuotaExceeded.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.ThrottlingQuotaExceeded.Code})
 	l.stopped(p)
 	l.expectMessage("Raise that quota, or gate_timeout")
 }

@@ -53,7 +53,7 @@ func TestMinISRStaysWhileAPartitionDependsOnEligibleLeaders(t *testing.T) {
 	l.must(l.StopBroker(3))
 	l.must(l.StopBroker(5))
 	l.held(l.stopped(p), "min_isr_change", "would rule out brokers [3 5]")
-	l.Order(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
 	l.held(l.stopped(p), "min_isr_change", "eligible leader replicas are unknown")
 	l.wantNoWrites()
 }
@@ -77,7 +77,7 @@ func TestATopicIsNotDeletedUnlessItIsKnownToBeSmall(t *testing.T) {
 			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: c.maxBytes}}
 			l.once(began, func() {
 				l.must(l.Fill("old", 0, mb))
-				l.Order(c.fault)
+				l.InjectFault(c.fault)
 			})
 			l.stopped(l.plan(d))
 			l.expectMessage(why)

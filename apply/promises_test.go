@@ -143,7 +143,7 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 		simulate(t, fmt.Sprint("broker ", id+1), func(l *lab) {
 			d := limited(5*mb, pinned("orders", list(1, 3)))
 			var heal func()
-			l.once(copying, func() { heal = l.Order(staleConfigs(id + 1)) })
+			l.once(copying, func() { heal = l.InjectFault(staleConfigs(id + 1)) })
 			res := l.apply(l.plan(d))
 			heal()
 			if res.Exit != apply.ExitDone {
@@ -182,7 +182,7 @@ func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
 				d := limited(5*mb, led, pinned("orders", list(2, 1)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				p := l.plan(d)
-				l.Order(missingTopic(topic, number))
+				l.InjectFault(missingTopic(topic, number))
 				l.done(p)
 			}, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", mb, list(1)))
 		}
@@ -203,7 +203,7 @@ func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
 				d := limited(5*mb, wanted("new", 1, 1), pinned("orders", list(2, 1), list(3, 4)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				heal := func() {}
-				l.once(began, func() { heal = l.Order(fault) })
+				l.once(began, func() { heal = l.InjectFault(fault) })
 				l.stopped(l.plan(d))
 				heal()
 				l.done(nil)
@@ -223,7 +223,7 @@ func TestMaxDurationAlsoLimitsElectionsGatesAndRetries(t *testing.T) {
 	}{
 		"elections":      {elections, func(*lab) {}},
 		"a closed gate":  {move, func(l *lab) { l.must(l.StopBroker(5)) }},
-		"not controller": {move, func(l *lab) { l.Order(notController) }},
+		"not controller": {move, func(l *lab) { l.InjectFault(notController) }},
 	} {
 		simulate(t, name, func(l *lab) {
 			l.run = func(o *apply.Options) {
@@ -244,7 +244,7 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	d := draining(limited(0), 6)
 	heal := func() {}
 	l.once(began, func() {
-		heal = l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+		heal = l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	})
 	l.stopped(l.plan(d))
 	heal()
@@ -355,7 +355,7 @@ func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 func TestAWriteThatPartlySucceedsLeavesNoThrottle(t *testing.T) {
 	simulate(t, "not controller", func(l *lab) {
 		l.once(began, func() {
-			heal := l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: list(1), Code: kerr.NotController.Code})
+			heal := l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: list(1), Code: kerr.NotController.Code})
 			l.after(time.Second, heal)
 		})
 		l.mustApply(limited(5*mb, pinned("orders", list(3, 5))))

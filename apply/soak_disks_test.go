@@ -92,5 +92,5 @@ func (s *soak) logDirRequestsFail() func() {
 	f.Key = kmsg.AlterReplicaLogDirs.Int16()
 	f.Times = pick(s.random, 0, 1, 3)
 	s.note("AlterReplicaLogDirs fails: %+v", f)
-	return s.Order(f)
+	return s.InjectFault(f)
 }

@@ -131,7 +131,7 @@ func TestWithoutSizesATopicMustStillBeEmptyAtItsDeletion(t *testing.T) {
 
 func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
 	behaving(t, sandbox.LackReassignments, func(l *lab) {
-		l.Order(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
+		l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
 		l.stopped(l.plan(limited(0, wanted("new", 1, 2))))
 		l.expectMessage("place_replicas = false")
 		if l.cancel(false); l.recorded().Unfinished() {

@@ -309,7 +309,7 @@ func (s *soak) requestsFail() func() {
 	f.Times = pick(s.random, 0, 1, 3)
 	f.Brokers = pick(s.random, nil, list(s.anyBroker()))
 	s.note("%s fails: %+v", key.Name(), f)
-	return s.Order(f)
+	return s.InjectFault(f)
 }
 
 func (s *soak) answersAreStale() func() {
@@ -317,7 +317,7 @@ func (s *soak) answersAreStale() func() {
 	switch s.random.IntN(3) {
 	case 0:
 		s.note("broker %d shows no throttle lists", id)
-		return s.Order(staleConfigs(id))
+		return s.InjectFault(staleConfigs(id))
 	case 1:
 		s.note("broker %d shows old metadata", id)
 		s.CutOff(id, 0)
@@ -325,7 +325,7 @@ func (s *soak) answersAreStale() func() {
 	}
 	topic := s.anyTopic()
 	s.note("one answer lacks %s", topic)
-	return s.Order(missingTopic(topic, 0))
+	return s.InjectFault(missingTopic(topic, 0))
 }
 
 func (s *soak) copyStalls() func() {

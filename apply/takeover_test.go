@@ -62,7 +62,7 @@ func TestACopyKeepsItsThrottleWhileMovesCannotBeRead(t *testing.T) {
 		l.interrupted(l.plan(d))
 		before := l.throttles()
 		l.once(began, func() {
-			l.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+			l.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 		})
 		l.stopped(l.plan(d))
 		if after := l.throttles(); after != before {

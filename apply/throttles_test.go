@@ -284,7 +284,7 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 	}, stored("orders", mb, list(1)))
 	simulate(t, "the moves cannot be listed", func(l *lab) {
 		startMove(l)
-		l.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+		l.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 		tryToClear(l, func() {})
 	}, stored("orders", mb, list(1)))
 }
@@ -292,7 +292,7 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 	l := newLabOf(t, twoDisks, stored("orders", mb, list(2)))
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.LogDirRate, new("5")))
-	l.Order(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	l.journal(func(j *journal.Journal) {
 		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(l.Writes()) > 0 {
@@ -303,7 +303,7 @@ func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 
 func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
 	l := newLab(t, with(stored("orders", mb, list(1)), state.LeaderList, "*"))
-	l.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+	l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.journal(func(j *journal.Journal) {
 		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(removed) > 0 {

@@ -122,7 +122,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	const offsetCommit, unknownMember = 8, 25
 	first := l.shared()
 	l.run = func(o *apply.Options) { o.Journal = first }
-	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.Order(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
+	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.InjectFault(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
 	if res := l.stopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
 		t.Fatalf("%s\n%s", res.Reason, l.story())
 	}

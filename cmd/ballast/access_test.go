@@ -54,7 +54,7 @@ func (r *replacement) apply(wantExit int, topic string, flags ...string) string 
 
 func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 	r := newReplacement(t)
-	heal := r.box.Order(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), Code: kerr.PolicyViolation.Code})
+	heal := r.box.InjectFault(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), Code: kerr.PolicyViolation.Code})
 	t.Log(r.apply(exitPartWay, "old"))
 	heal()
 
@@ -71,14 +71,14 @@ func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 
 func TestACLsChangeAlthoughAnswersAreLost(t *testing.T) {
 	r := newReplacement(t)
-	r.box.Order(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), NoAnswer: true, Times: 1})
-	r.box.Order(sandbox.Fault{Key: kmsg.DeleteACLs.Int16(), Code: kerr.NotController.Code, Times: 1})
+	r.box.InjectFault(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), NoAnswer: true, Times: 1})
+	r.box.InjectFault(sandbox.Fault{Key: kmsg.DeleteACLs.Int16(), Code: kerr.NotController.Code, Times: 1})
 	r.apply(exitDone, "new")
 }
 
 func TestOnlyPrincipalBlocksNeedToReadACLs(t *testing.T) {
 	r := newReplacement(t)
-	r.box.Order(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	r.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	if out := r.apply(exitError, "old"); !strings.Contains(out, "needs Describe on the cluster") {
 		t.Error(out)
 	}

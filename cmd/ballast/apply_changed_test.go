@@ -259,7 +259,7 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
 		kmsg.CreateACLs, kmsg.DeleteACLs,
 	} {
-		defer b.box.Order(sandbox.Fault{Key: request.Int16(), Only: isNth, NoRequest: isLost, Rewrite: func(kmsg.Response) { close(handled) }})()
+		defer b.box.InjectFault(sandbox.Fault{Key: request.Int16(), Only: isNth, NoRequest: isLost, Rewrite: func(kmsg.Response) { close(handled) }})()
 	}
 	b.ok(cmd.Start())
 	close(started)
@@ -398,14 +398,14 @@ func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 
 func TestWhatApplyWouldRefuseStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicA)
-	b.box.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	b.merge(exitPartWay, `Pending: topic "a": replication_factor: This plan moves replicas`, topicWith("a", "replication_factor = 3")+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }
 
 func TestWhatIsNotOfferedStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicA)
-	b.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
 	b.merge(exitPartWay, `Pending: topic "a": replication_factor: The cluster does not offer`, topicWith("a", "replication_factor = 3")+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }

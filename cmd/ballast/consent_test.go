@@ -76,7 +76,7 @@ func TestALivePlanShowsWhatTheBrokersPolicyRefuses(t *testing.T) {
 	l := newConsentLab(t, sandbox.Empty(2, 1))
 	const change = `topic "t" { config = { "compression.type" = "gzip" } }`
 	for answer, exit := range map[*kerr.Error]int{kerr.PolicyViolation: exitError, kerr.TopicAuthorizationFailed: exitDone} {
-		remove := l.box.Order(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: answer.Code})
+		remove := l.box.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: answer.Code})
 		l.run(exit, change, "plan", l.dir)
 		remove()
 	}

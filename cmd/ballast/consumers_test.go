@@ -117,7 +117,7 @@ func (g *groupTest) checkPrediction() {
 func TestHiddenGroupsAreErrors(t *testing.T) {
 	t.Parallel()
 	g := newGroupTest(t, "range")
-	defer g.box.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.GroupAuthorizationFailed.Code})()
+	defer g.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.GroupAuthorizationFailed.Code})()
 	if got := g.consumers(exitError); !strings.Contains(got.Error, "needs Describe on the group") || len(got.Members) > 0 {
 		t.Errorf("%+v", got)
 	}
@@ -143,7 +143,7 @@ func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
 func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
 	t.Parallel()
 	g := newGroupTest(t, "range")
-	defer g.box.Order(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})()
+	defer g.box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})()
 	got := g.consumers(exitDone) // it was named, so that no list is needed
 	if len(got.Forecasts) != 1 {
 		t.Errorf("%+v", got)

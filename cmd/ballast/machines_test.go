@@ -117,7 +117,7 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	a.awaitMoves()
 	b := a.another()
 	b.checkContains(b.ballast(exitError, "apply", "-auto-approve"), "Another run holds the lock")
-	undo := a.box.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code})
+	undo := a.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code})
 	b.checkContains(b.ballast(exitDone, "status"), "may still be running", "Cannot read the journal's lock")
 	undo()
 	bare, said := a.command("apply", plan) // without a configuration the plan knows its journal
@@ -203,8 +203,8 @@ func TestPlansWarnOfAnUnreadableJournal(t *testing.T) {
 // Some managed services do not know the requests that move replicas.
 func TestClustersWithoutMovesGetEverythingElse(t *testing.T) {
 	s := newSmallCluster(t)
-	s.box.Order(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
-	s.box.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Unknown: true})
+	s.box.InjectFault(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Unknown: true})
+	s.box.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Unknown: true})
 	s.declare("audit.hcl", "topic \"audit\" {\n  partitions = 2\n  replication_factor = 2\n}\n")
 	s.ballast(exitDone, "plan")
 	s.ballast(exitDone, "apply", "-auto-approve")

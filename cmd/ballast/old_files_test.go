@@ -58,7 +58,7 @@ func (k *kindTest) saveInterruptedRun(file string) {
 	box, bootstrap := k.start("cluster.json")
 	records := func() string { return read(filepath.Join(k.dir, kindsJournal)) }
 	isRecorded := func() bool { return strings.Contains(records(), `"op":"`+string(k.kind)+`"`) }
-	box.Order(sandbox.Fault{Key: k.request.Int16(), Only: func(kmsg.Request) bool { return isRecorded() }, Delay: 1000 * time.Hour})
+	box.InjectFault(sandbox.Fault{Key: k.request.Int16(), Only: func(kmsg.Request) bool { return isRecorded() }, Delay: 1000 * time.Hour})
 	cmd := exec.Command(os.Args[0], "apply", "-bootstrap", bootstrap, "-config", k.dir, file+".plan")
 	if err := cmd.Start(); err != nil {
 		k.Fatal(err)

@@ -231,7 +231,7 @@ func TestInterruptsBeforeTheFirstWriteAreNamed(t *testing.T) {
 		cmd, out := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
 		started := make(chan struct{})
 		requests := 0
-		remove := s.box.Order(sandbox.Fault{Key: sandbox.AnyKey, Only: func(kmsg.Request) bool {
+		remove := s.box.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Only: func(kmsg.Request) bool {
 			if requests++; requests == nth {
 				<-started
 				cmd.Process.Signal(os.Interrupt)

@@ -69,7 +69,7 @@ func TestATopicIsNotIdleIfItsLogShowsLessThanTheDay(t *testing.T) {
 func TestRatesAreUnknownWithoutTheLookup(t *testing.T) {
 	t.Parallel()
 	onRemote(t, writtenAt(1e6, state.CleanupPolicy, "delete"), func(r *remote) {
-		r.Order(sandbox.Fault{Key: kmsg.ListOffsets.Int16(), Brokers: []state.BrokerID{3}, Code: kerr.KafkaStorageError.Code, Times: 1})
+		r.InjectFault(sandbox.Fault{Key: kmsg.ListOffsets.Int16(), Brokers: []state.BrokerID{3}, Code: kerr.KafkaStorageError.Code, Times: 1})
 		r.expect(exitDone, "topics", "Cannot read the offsets of broker 3", "Traffic is unknown.")
 	})
 }

@@ -231,7 +231,7 @@ var verdicts = []struct {
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") },
 	}},
 	{"an apply has stopped", "drift", exitChanges, scene{hcl: `broker "1" { leaders = false }`, after: func(r *remote) {
-		defer r.Order(sandbox.Fault{Key: state.AlterReassignmentsAPI.Key, Code: kerr.PolicyViolation.Code})()
+		defer r.InjectFault(sandbox.Fault{Key: state.AlterReassignmentsAPI.Key, Code: kerr.PolicyViolation.Code})()
 		r.expect(exitPartWay, "apply -auto-approve")
 	}}},
 	{"a topic grows", "plan -detailed-exitcode -json", exitChanges, scene{
@@ -270,7 +270,7 @@ func TestNoVerdictWithoutItsFacts(t *testing.T) {
 						fault.Key, fault.Brokers = key, brokers
 						var got outcome
 						onRemote(t, v.scene, func(r *remote) {
-							r.Order(fault)
+							r.InjectFault(fault)
 							got = r.run(v.command)
 						})
 						what := fmt.Sprintf("%s %s on brokers %v", kmsg.NameForKey(key), failure.name, brokers)
@@ -391,7 +391,7 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 		"the number of moves":     {scene{}, hang(moves), "status", exitDone, "unknown moves in progress"},
 	} {
 		onRemote(t, c.scene, func(r *remote) {
-			r.Order(c.fault)
+			r.InjectFault(c.fault)
 			if o := r.run(c.command); o.code != c.code || !strings.Contains(o.out+o.errOut, c.says) {
 				t.Errorf("%s: %s", name, o)
 			}
@@ -405,10 +405,10 @@ func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 		onRemote(t, scene{}, func(r *remote) {
 			hosted := strings.Replace(remoteConfig, `{ bootstrap = ["`+forwardedPort+`"] }`, "{\nbootstrap = [\""+forwardedPort+"\"]\nplace_replicas = false\n}", 1)
 			r.ok(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(hosted), 0o600))
-			remove := r.Order(sandbox.Fault{Key: api.Key, NoRequest: true})
+			remove := r.InjectFault(sandbox.Fault{Key: api.Key, NoRequest: true})
 			r.expect(exitDone, "check -without-broker 3", "the cluster does not offer it")
 			remove()
-			r.Order(sandbox.Fault{Key: api.Key, Delay: time.Hour})
+			r.InjectFault(sandbox.Fault{Key: api.Key, Delay: time.Hour})
 			if o := r.run("check -without-broker 3"); o.code != exitChanges || !strings.Contains(o.out, "Cannot read "+says) {
 				t.Error(o)
 			}
@@ -446,17 +446,17 @@ func TestImportSetsPlaceReplicasOnlyOnTheWordOfTheBrokers(t *testing.T) {
 	t.Parallel()
 	denied := kerr.ClusterAuthorizationFailed.Code
 	onRemote(t, scene{}, func(r *remote) {
-		r.Order(sandbox.Fault{Key: state.AlterReassignmentsAPI.Key, Code: denied})
+		r.InjectFault(sandbox.Fault{Key: state.AlterReassignmentsAPI.Key, Code: denied})
 		if o := r.expect(exitDone, "import"); strings.Contains(o.String(), "place_replicas") {
 			t.Errorf("only the right to move replicas is missing:\n%s", o)
 		}
 		const allOperations = -1
-		r.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: func(resp kmsg.Response) {
+		r.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: func(resp kmsg.Response) {
 			resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = allOperations
 		}})
 		r.expect(exitDone, "import", "The new cluster block has place_replicas = false", "The cluster denies reassignments")
 
-		r.Order(sandbox.Fault{Key: state.ListReassignmentsAPI.Key, Code: denied})
+		r.InjectFault(sandbox.Fault{Key: state.ListReassignmentsAPI.Key, Code: denied})
 		o := r.expect(exitDone, "import", "The new cluster block has place_replicas = false", "--operation Describe --cluster")
 		before, _, _ := strings.Cut(o.files, "place_replicas")
 		line := fmt.Sprintf("place_replicas = false (main.hcl:%d)", strings.Count(before, "\n")+1)
@@ -477,12 +477,12 @@ func TestMissingRightsAreNamedWithTheirCommands(t *testing.T) {
 		}
 	}
 	onRemote(t, scene{}, func(r *remote) {
-		r.Order(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: hideTopics})
-		r.Order(sandbox.Fault{Key: state.DescribeLogDirsAPI.Key, Code: kerr.ClusterAuthorizationFailed.Code})
+		r.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: hideTopics})
+		r.InjectFault(sandbox.Fault{Key: state.DescribeLogDirsAPI.Key, Code: kerr.ClusterAuthorizationFailed.Code})
 		r.expect(exitError, "import", "cannot see any topic", "--allow-principal User:ANONYMOUS --operation Describe --topic '*'")
 	})
 	onRemote(t, scene{hcl: "topic \"new\" {\npartitions = 1\nreplication_factor = 3\n}"}, func(r *remote) {
-		r.Order(sandbox.Fault{Key: kmsg.JoinGroup.Int16(), Code: kerr.GroupAuthorizationFailed.Code})
+		r.InjectFault(sandbox.Fault{Key: kmsg.JoinGroup.Int16(), Code: kerr.GroupAuthorizationFailed.Code})
 		if o := r.expect(exitError, "apply -auto-approve", "--operation Read --group ballast-journal"); strings.Contains(o.errOut, "lost") {
 			t.Error(o)
 		}

@@ -214,7 +214,7 @@ func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 
 func TestTheRightsForValuesAreCheckedBeforeTheFirstWrite(t *testing.T) {
 	b := newBranch(t, topicC+quotaOf("1MB/s"))
-	b.box.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: func(r kmsg.Response) {
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: func(r kmsg.Response) {
 		r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = math.MaxInt32 &^ (1 << kmsg.ACLOperationAlterConfigs)
 	}})
 	b.ballast(exitError, "AlterConfigs on the cluster", "apply", "-auto-approve")

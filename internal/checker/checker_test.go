@@ -67,7 +67,7 @@ func (r *rogue) move() {
 }
 
 func (r *rogue) waitForFault() {
-	r.box.Order(sandbox.Fault{Key: sandbox.AnyKey, Delay: 191 * time.Second, Times: 1})
+	r.box.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Delay: 191 * time.Second, Times: 1})
 	r.set(state.FollowerList, "0:2")
 }
 

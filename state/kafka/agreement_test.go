@@ -72,8 +72,8 @@ func asksForAllTopics(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).To
 func TestASnapshotWaitsForASlowBrokerIfTheOtherFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(2, 2))
-		s.Order(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Code: kerr.UnknownServerError.Code})
-		s.Order(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: 8 * time.Second})
+		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Code: kerr.UnknownServerError.Code})
+		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: 8 * time.Second})
 		_, err := dial(t, options).Snapshot(t.Context())
 		must(t, err)
 	})
@@ -104,7 +104,7 @@ func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
 			fault.Key = metadataKey
 			fault.Only = asksForAllTopics
 			fault.Brokers = []state.BrokerID{3}
-			s.Order(fault)
+			s.InjectFault(fault)
 			for range 10 { // the brokers are chosen at random
 				snap, err := dial(t, options).Snapshot(t.Context())
 				must(t, err)

@@ -65,8 +65,8 @@ func TestAGroupIsReadWithItsMembers(t *testing.T) {
 func TestAnUnauthorizedGroupHasAnError(t *testing.T) {
 	for name, key := range map[string]int16{"its coordinator": findCoordinatorKey, "the group": describeGroupsKey} {
 		s, _ := withGroup(t)
-		s.Order(sandbox.Fault{Key: listGroupsKey, Code: kerr.ClusterAuthorizationFailed.Code}) // so its coordinator is unknown
-		s.Order(sandbox.Fault{Key: key, Code: kerr.GroupAuthorizationFailed.Code})
+		s.InjectFault(sandbox.Fault{Key: listGroupsKey, Code: kerr.ClusterAuthorizationFailed.Code}) // so its coordinator is unknown
+		s.InjectFault(sandbox.Fault{Key: key, Code: kerr.GroupAuthorizationFailed.Code})
 		_, errs := describe(t, connect(t, s), "g")
 		var of *state.Error
 		if !errors.As(errs[0], &of) || of.Code != kerr.GroupAuthorizationFailed.Code {
@@ -84,7 +84,7 @@ func TestACoordinatorThatIsNotReadyIsAskedAgain(t *testing.T) {
 		"it loads, asked for its list": {listGroupsKey, kerr.CoordinatorLoadInProgress.Code},
 	} {
 		s, c := withGroup(t)
-		s.Order(sandbox.Fault{Key: fault[0], Code: fault[1], Times: 1})
+		s.InjectFault(sandbox.Fault{Key: fault[0], Code: fault[1], Times: 1})
 		list, unread, err := c.ListGroups(t.Context())
 		if err != nil || len(unread) > 0 || len(list) != 1 || list[0].Name != "g" {
 			t.Errorf("%s: %v %v %v", name, list, unread, err)
@@ -97,7 +97,7 @@ func TestACoordinatorThatIsNotReadyIsAskedAgain(t *testing.T) {
 
 func TestABrokerThatDoesNotListItsGroupsIsReported(t *testing.T) {
 	s, c := withGroup(t)
-	s.Order(sandbox.Fault{Key: listGroupsKey, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
+	s.InjectFault(sandbox.Fault{Key: listGroupsKey, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
 	_, unread, err := c.ListGroups(t.Context())
 	if err != nil || len(unread) != 1 || unread[0].Name != "2" || !strings.Contains(unread[0].Reason, "CLUSTER_AUTHORIZATION_FAILED") {
 		t.Errorf("%v %v", unread, err)
@@ -107,7 +107,7 @@ func TestABrokerThatDoesNotListItsGroupsIsReported(t *testing.T) {
 // To look for the coordinator of a group makes Kafka create the topic for groups.
 func TestNoCoordinatorIsRequestedIfThereAreNoGroups(t *testing.T) {
 	s := start(t, nil)
-	s.Order(sandbox.Fault{Key: findCoordinatorKey, Code: kerr.CoordinatorNotAvailable.Code})
+	s.InjectFault(sandbox.Fault{Key: findCoordinatorKey, Code: kerr.CoordinatorNotAvailable.Code})
 	_, errs := describe(t, connect(t, s), "g")
 	var of *state.Error
 	if !errors.As(errs[0], &of) || of.Code != kerr.GroupIDNotFound.Code {

@@ -47,7 +47,7 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 				}
 				for _, api := range state.OptionalAPIs {
 					denial.Key = api.Key
-					box.Order(denial)
+					box.InjectFault(denial)
 				}
 				began := time.Now()
 				snap, err := client.Snapshot(t.Context())
@@ -75,7 +75,7 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 func TestWithoutLogDirsASilentBrokerIsStillNoticed(t *testing.T) {
 	for _, behavior := range []sandbox.Behavior{sandbox.LackLogDirs, sandbox.DenyLogDirs} {
 		simulate(t, []sandbox.Behavior{behavior}, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-			box.Order(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
+			box.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
 			snap, err := client.Snapshot(t.Context())
 			if err != nil {
 				t.Fatal(err)

@@ -136,7 +136,7 @@ func (lab *logLab) compact() {
 		}
 		return b.FirstOffset >= end
 	}
-	lab.box.Order(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
+	lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
 		p := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		rest := p.RecordBatches
 		p.RecordBatches = []byte{}
@@ -226,7 +226,7 @@ func TestARecordThatFailedCanArriveLate(t *testing.T) {
 		l := lab.lock()
 		lab.must(l.Checkpoint(ctx, []byte("a")))
 		late := l.split(recordID{l.epoch, 2}, l.epoch, []byte("late"))
-		lab.box.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
 		if l.Append(ctx, []byte("late")) == nil {
 			lab.Fatal("no error")
 		}

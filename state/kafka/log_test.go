@@ -51,7 +51,7 @@ func TestAppendFailsIfTheRecordIsNotStored(t *testing.T) {
 		l := openLog(t, c)
 		take(t, l)
 		must(t, l.Checkpoint(t.Context(), []byte("a")))
-		undo := s.Order(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.NotEnoughReplicas.Code})
+		undo := s.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.NotEnoughReplicas.Code})
 		defer undo()
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
@@ -98,7 +98,7 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 	take(t, holder)
 	must(t, holder.Checkpoint(t.Context(), []byte("a")))
 	// The others cannot see the holder, so they join the group and cause a rebalance.
-	s.Order(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.NotCoordinator.Code})
+	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.NotCoordinator.Code})
 	for range 3 {
 		if err := openLog(t, c).Lock(t.Context(), []byte("other")); !errors.As(err, new(*kafka.LogHeldError)) {
 			t.Fatal(err)
@@ -202,7 +202,7 @@ func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
 
 func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 	s := start(t, nil)
-	s.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) {
+	s.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) {
 		topics := r.(*kmsg.MetadataResponse).Topics
 		for i := range topics {
 			topics[i].ErrorCode = kerr.TopicAuthorizationFailed.Code
@@ -238,7 +238,7 @@ func TestALockIsTakenWhileAnotherBrokerDoesNotAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(6, 3))
 		options.Bootstrap = options.Bootstrap[1:2]
-		s.Order(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Brokers: []state.BrokerID{1}, NoRequest: true})
+		s.InjectFault(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Brokers: []state.BrokerID{1}, NoRequest: true})
 		take(t, openLog(t, dial(t, options)))
 	})
 }
@@ -252,7 +252,7 @@ func TestAnUnknownHolderIsNotAFreeLock(t *testing.T) {
 		"loading":     {Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code},
 		"rebalancing": {Key: kmsg.DescribeGroups.Int16(), Rewrite: rebalancing},
 	} {
-		undo := s.Order(fault)
+		undo := s.InjectFault(fault)
 		if _, held, err := l.Holder(t.Context()); !held && err == nil {
 			t.Errorf("%s: nobody holds the lock", name)
 		}

@@ -70,7 +70,7 @@ func failRequests(f sandbox.Fault) func(networked, state.BrokerID) func() {
 	return func(n networked, id state.BrokerID) func() {
 		f := f
 		f.Key, f.Brokers = sandbox.AnyKey, []state.BrokerID{id}
-		return n.Order(f)
+		return n.InjectFault(f)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestBrokersThatAllStopAnsweringAreWaitedForTogether(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
 		c := dial(t, n.options)
 		synctest.Wait()
-		n.Order(sandbox.Fault{Key: sandbox.AnyKey, Delay: time.Hour})
+		n.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Delay: time.Hour})
 		began := time.Now()
 		if _, err := c.Snapshot(t.Context()); state.CauseOf(err) != state.CauseSilent || time.Since(began) > silenceCost {
 			t.Errorf("after %s: %v", time.Since(began), err)
@@ -179,7 +179,7 @@ func TestASlowBrokerIsNotCutOff(t *testing.T) {
 		"the moves at the source": {Key: state.ListReassignmentsAPI.Key, Delay: time.Minute},
 	} {
 		onNetwork(t, func(t *testing.T, n networked) {
-			n.Order(slow)
+			n.InjectFault(slow)
 			if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
 				t.Errorf("%s: %v, %v", name, snap, err)
 			}
@@ -203,11 +203,11 @@ func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
 		},
 		"this address leads to broker 5": func(n networked) { n.network.Forward(n.address(6), n.address(5)) },
 		"broker 1 advertises the same address": func(n networked) {
-			n.Order(sandbox.Fault{Key: metadataKey, Rewrite: sameAddress})
-			n.Order(sandbox.Fault{Key: configsKey, Code: kerr.ClusterAuthorizationFailed.Code})
+			n.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: sameAddress})
+			n.InjectFault(sandbox.Fault{Key: configsKey, Code: kerr.ClusterAuthorizationFailed.Code})
 		},
 		"this address leads to another broker": func(n networked) {
-			n.Order(sandbox.Fault{Key: apiVersionsKey, Brokers: []state.BrokerID{6}, Code: kerr.RebootstrapRequired.Code})
+			n.InjectFault(sandbox.Fault{Key: apiVersionsKey, Brokers: []state.BrokerID{6}, Code: kerr.RebootstrapRequired.Code})
 		},
 	} {
 		onNetwork(t, func(t *testing.T, n networked) {
@@ -222,7 +222,7 @@ func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
 
 func TestAClosedConnectionRefusesOnlyItsOwnRequest(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
-		n.Order(sandbox.Fault{Key: logDirsKey, NoRequest: true})
+		n.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
 		began := time.Now()
 		snap, err := dial(t, n.options).Snapshot(t.Context())
 		must(t, err)
@@ -245,7 +245,7 @@ func TestAConnectionThatBreaksIsNotARefusal(t *testing.T) {
 	} {
 		onNetwork(t, func(t *testing.T, n networked) {
 			c.fault.Brokers = []state.BrokerID{3}
-			n.Order(c.fault)
+			n.InjectFault(c.fault)
 			if _, errs, _ := dial(t, n.options).LogDirs(t.Context(), c.fault.Brokers); state.CauseOf(errs[0]) != c.want {
 				t.Errorf("%s: %v", name, errs[0])
 			}
@@ -265,7 +265,7 @@ func TestAReadFollowsABrokerToItsNewAddress(t *testing.T) {
 		}()
 		synctest.Wait()
 		n.network.Forward("127.0.0.1:1", n.address(3))
-		n.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).Brokers[2].Port = 1 }})
+		n.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).Brokers[2].Port = 1 }})
 		_, err := c.Metadata(t.Context(), nil)
 		must(t, errors.Join(err, <-read))
 	})
@@ -274,9 +274,9 @@ func TestAReadFollowsABrokerToItsNewAddress(t *testing.T) {
 // With ZooKeeper, only the controller lists the moves and takes most writes.
 func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
-		n.Order(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).ControllerID = 3 }})
+		n.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).ControllerID = 3 }})
 		for _, key := range []int16{state.ListReassignmentsAPI.Key, createTopicsKey} {
-			n.Order(sandbox.Fault{Key: key, Brokers: []state.BrokerID{1, 2, 4, 5, 6}, Code: kerr.NotController.Code})
+			n.InjectFault(sandbox.Fault{Key: key, Brokers: []state.BrokerID{1, 2, 4, 5, 6}, Code: kerr.NotController.Code})
 		}
 		if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
 			t.Fatal(snap, err)

@@ -46,8 +46,8 @@ func TestUnauthorizedConfigsAreListedAsUnread(t *testing.T) {
 
 func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
-	s.Order(sandbox.Fault{Key: logDirsKey, Code: kerr.ClusterAuthorizationFailed.Code})
-	s.Order(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	s.InjectFault(sandbox.Fault{Key: logDirsKey, Code: kerr.ClusterAuthorizationFailed.Code})
+	s.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	snap, err := connect(t, s).Snapshot(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
 		cluster := sandbox.Empty(6, 3)
 		topics([]string{"a"}, 6)(cluster)
 		s, options := startInMemory(t, cluster)
-		s.Order(sandbox.Fault{Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Hour})
+		s.InjectFault(sandbox.Fault{Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Hour})
 		options.Timeout = time.Second
 		c := dial(t, options)
 		began := time.Now()
@@ -123,7 +123,7 @@ func TestReadsFailOverToAnotherBroker(t *testing.T) {
 			t.Fatalf("with its connections to %d cut: %v", id, err)
 		}
 	}
-	s.Order(sandbox.Fault{Key: metadataKey, NoRequest: true, Times: 2})
+	s.InjectFault(sandbox.Fault{Key: metadataKey, NoRequest: true, Times: 2})
 	if _, err := c.Metadata(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func BenchmarkSnapshot(b *testing.B) {
 func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
 	must(t, s.StopBroker(1))
-	s.Order(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
+	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
 	snap, err := connect(t, s).Snapshot(t.Context())
 	must(t, err)
 	if !slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == "a" }) {
@@ -185,7 +185,7 @@ func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
 func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
 	noRights := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
-	s.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
+	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
 	snap := s.Snapshot()
 	must(t, connect(t, s).AddOffsets(t.Context(), snap))
 	if committed := snap.Topics[0].Partitions[0].Offsets.Committed; committed != nil || !snap.IsUnread(state.PartGroups) {

@@ -21,8 +21,10 @@ func newTopic(name string) state.NewTopic {
 
 func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 	for name, order := range map[string]func(*sandbox.Sandbox){
-		"carried out":     func(s *sandbox.Sandbox) { s.Order(sandbox.Fault{Key: createTopicsKey, NoAnswer: true, Times: 1}) },
-		"not carried out": func(s *sandbox.Sandbox) { s.Order(sandbox.Fault{Key: createTopicsKey, NoRequest: true, Times: 1}) },
+		"carried out": func(s *sandbox.Sandbox) { s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoAnswer: true, Times: 1}) },
+		"not carried out": func(s *sandbox.Sandbox) {
+			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoRequest: true, Times: 1})
+		},
 	} {
 		s := start(t, nil)
 		c := connect(t, s)
@@ -41,7 +43,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 func TestAWriteGoesToTheController(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
-	s.Order(sandbox.Fault{Key: createTopicsKey, Code: kerr.NotController.Code, Times: 2})
+	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Code: kerr.NotController.Code, Times: 2})
 	if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}
@@ -67,7 +69,7 @@ func TestAWriteGoesToABrokerThatCanBeReached(t *testing.T) {
 func TestAQuotaIsWaitedFor(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
-	s.Order(sandbox.Fault{Key: createTopicsKey, Throttle: 300 * time.Millisecond, Times: 1})
+	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Throttle: 300 * time.Millisecond, Times: 1})
 	began := time.Now()
 	for _, name := range []string{"a", "b"} {
 		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)}); err != nil || errs[0] != nil {
@@ -137,7 +139,7 @@ func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
 	second := func(r kmsg.Request) bool { return r.(*kmsg.CreateTopicsRequest).Topics[0].Topic == "t1000" }
-	s.Order(sandbox.Fault{Key: createTopicsKey, Only: second, NoAnswer: true})
+	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Only: second, NoAnswer: true})
 	var many []state.NewTopic
 	for i := range 2500 {
 		many = append(many, newTopic(fmt.Sprintf("t%d", i)))

@@ -87,7 +87,7 @@ func (c *cluster) resetLimits() {
 		}
 		c.shareDirRate(b)
 	}
-	for p := range c.written() {
+	for p := range c.withProducers() {
 		if p.topic.leaderThrottled.empty() && p.topic.followerThrottled.empty() {
 			continue
 		}

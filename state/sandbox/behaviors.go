@@ -70,13 +70,13 @@ func (c *cluster) behaves(b Behavior) bool { return slices.Contains(c.Behaviors,
 
 // disableRequests injects permanent faults for the requests that the snapshot or a behavior says
 // the cluster lacks or denies.
-func (s *Sandbox) withholdRequests() {
+func (s *Sandbox) disableRequests() {
 	c := s.cluster
 	withhold := func(api state.API, lacks, denies bool) {
 		if lacks || c.Snapshot.Lacks(api) {
-			s.Order(Fault{Key: api.Key, Unknown: true, permanent: true})
+			s.InjectFault(Fault{Key: api.Key, Unknown: true, permanent: true})
 		} else if denies {
-			s.Order(Fault{Key: api.Key, Code: kerr.ClusterAuthorizationFailed.Code, permanent: true})
+			s.InjectFault(Fault{Key: api.Key, Code: kerr.ClusterAuthorizationFailed.Code, permanent: true})
 		}
 	}
 	for _, api := range []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI, state.ElectLeadersAPI} {
@@ -114,13 +114,13 @@ func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopic
 }
 
 // lacksConfig reports whether the cluster never shows a topic config.
-func (c *cluster) hides(key string) bool {
+func (c *cluster) lacksConfig(key string) bool {
 	return c.Snapshot.LacksConfig(key) || (c.behaves(LackConfigs) && slices.Contains(state.OptionalConfigs, key))
 }
 
 // drops reports whether the cluster accepts a topic config, and does not store it.
 func (c *cluster) drops(key string) bool {
-	return c.hides(key) || (c.behaves(DropConfigs) && slices.Contains(state.OptionalConfigs, key))
+	return c.lacksConfig(key) || (c.behaves(DropConfigs) && slices.Contains(state.OptionalConfigs, key))
 }
 
 // FixSegmentBytes sets this override on every topic.
@@ -186,21 +186,21 @@ func (c *cluster) shownPrincipal(principal string, byName bool) string {
 }
 
 // automationInterval is how often a cluster with MoveReplicas or RemoveThrottles acts by itself.
-const choreInterval = 2 * time.Minute
+const automationInterval = 2 * time.Minute
 
 // runAutomation carries out MoveReplicas and RemoveThrottles for each interval that has begun by
 // now.
-func (c *cluster) doChores(now time.Time) {
+func (c *cluster) runAutomation(now time.Time) {
 	moves, removes := c.behaves(MoveReplicas), c.behaves(RemoveThrottles)
-	for ; (moves || removes) && !c.choresAt.After(now); c.choresAt = c.choresAt.Add(choreInterval) {
-		c.advance(c.choresAt)
+	for ; (moves || removes) && !c.nextAutomation.After(now); c.nextAutomation = c.nextAutomation.Add(automationInterval) {
+		c.advance(c.nextAutomation)
 		if moves && len(c.movesInFlight()) == 0 && len(c.names) > 0 {
-			c.moveOneReplica(c.topics[c.names[c.chores%len(c.names)]])
+			c.moveOneReplica(c.topics[c.names[c.automationRuns%len(c.names)]])
 		}
 		if removes {
 			c.removeThrottleLists()
 		}
-		c.chores++
+		c.automationRuns++
 	}
 }
 

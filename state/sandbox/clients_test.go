@@ -275,7 +275,7 @@ func coordinator(l *lab) int32 {
 func TestCloseEndsEverything(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1))
-	l.Order(sandbox.Fault{Key: keyReassign, Delay: time.Hour})
+	l.InjectFault(sandbox.Fault{Key: keyReassign, Delay: time.Hour})
 	ended := make(chan error)
 	go func() {
 		_, err := try(l, 1, reassignment("t", 0, ids(2)))

@@ -85,7 +85,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 	out := make([]configEntry, 0, cmp.Or(len(keys), len(state.TopicConfigs)))
 	for i := range state.TopicConfigs {
 		k := &state.TopicConfigs[i]
-		if (keys != nil && !slices.Contains(keys, k.Name)) || c.hides(k.Name) {
+		if (keys != nil && !slices.Contains(keys, k.Name)) || c.lacksConfig(k.Name) {
 			continue
 		}
 		e := entry(k.Name, k.Type, c.topicSettings(t, k.Name, c.broker))
@@ -194,7 +194,7 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 		return nil
 	}
 	for name, value := range next {
-		c.hide(r.ResourceType, r.ResourceName, name)
+		c.saveOldConfig(r.ResourceType, r.ResourceName, name)
 		delete(values, name)
 		if value != nil {
 			values[name] = *value

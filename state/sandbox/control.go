@@ -100,8 +100,8 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 		return fmt.Errorf("no partition %s-%d", topic, id)
 	}
 	c.growing = slices.DeleteFunc(c.growing, func(x *partition) bool { return x == p })
-	p.turnOver(c.now)
-	p.traffic = float64(bytesPerSecond)
+	p.applyTurnover(c.now)
+	p.growth = float64(bytesPerSecond)
 	p.startSpan(c.now)
 	if bytesPerSecond > 0 {
 		c.growing = append(c.growing, p)
@@ -114,9 +114,9 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 func (s *Sandbox) ScaleTraffic(factor float64) {
 	c, unlock := s.lock()
 	defer unlock()
-	for p := range c.written() {
-		p.turnOver(c.now)
-		p.traffic *= factor
+	for p := range c.withProducers() {
+		p.applyTurnover(c.now)
+		p.growth *= factor
 		p.turnover *= factor
 		p.startSpan(c.now)
 	}

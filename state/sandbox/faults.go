@@ -53,7 +53,7 @@ type Fault struct {
 }
 
 // InjectFault adds a fault, and returns a function that removes it.
-func (s *Sandbox) Order(f Fault) (remove func()) {
+func (s *Sandbox) InjectFault(f Fault) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults = append(s.faults, &f)
@@ -78,7 +78,7 @@ func (s *Sandbox) DropConnections(id state.BrokerID) {
 func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 	c, unlock := s.lock()
 	defer unlock()
-	s.log(c, broker, r)
+	s.logRequest(c, broker, r)
 	for _, f := range s.faults {
 		if !f.matches(state.BrokerID(broker), r) {
 			continue
@@ -117,7 +117,7 @@ func (s *Sandbox) isUnsupported(key int16) bool {
 }
 
 // configDelay holds the arguments of one call of HideConfig.
-type hiding struct {
+type configDelay struct {
 	key   string
 	delay time.Duration
 	reads int
@@ -146,13 +146,13 @@ func (h *hiddenConfig) expired(now time.Time) bool { return h.reads <= 0 && !now
 func (s *Sandbox) HideConfig(key string, delay time.Duration, reads int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hiding = append(s.hiding, hiding{key: key, delay: delay, reads: reads})
+	s.configDelays = append(s.configDelays, configDelay{key: key, delay: delay, reads: reads})
 }
 
 // saveOldConfig must be called before a config changes. If HideConfig applies to the key, it saves
 // the value that readers see now.
-func (c *call) hide(kind kmsg.ConfigResourceType, name, key string) {
-	for _, h := range c.sandbox.hiding {
+func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
+	for _, h := range c.sandbox.configDelays {
 		k := hiddenKey{kind: kind, name: name, key: key}
 		if h.key != key {
 			continue

@@ -23,7 +23,7 @@ const (
 func TestARequestThatFailsDoesNothing(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	l.Order(sandbox.Fault{Key: keyReassign, Code: kerr.InvalidReplicaAssignment.Code, Times: 2})
+	l.InjectFault(sandbox.Fault{Key: keyReassign, Code: kerr.InvalidReplicaAssignment.Code, Times: 2})
 	for range 2 {
 		if code, _ := l.reassign("t", 0, ids(1, 3)); code != kerr.InvalidReplicaAssignment.Code {
 			t.Errorf("code %d", code)
@@ -37,21 +37,21 @@ func TestEveryRequestCanBeMadeToFail(t *testing.T) {
 	l := newLab(t)
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
-	l.Order(sandbox.Fault{Key: keyDelete, Code: kerr.NotController.Code, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: keyDelete, Code: kerr.NotController.Code, Times: 1})
 	out := ask[*kmsg.DeleteTopicsResponse](l, 1, del).Topics
 	if len(out) != 1 || out[0].ErrorCode != kerr.NotController.Code || *out[0].Topic != "t" {
 		t.Errorf("%+v", out)
 	}
 	elect := kmsg.NewPtrElectLeadersRequest()
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: ids(3, 4)}}
-	l.Order(sandbox.Fault{Key: kmsg.ElectLeaders.Int16(), Code: kerr.ClusterAuthorizationFailed.Code, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: kmsg.ElectLeaders.Int16(), Code: kerr.ClusterAuthorizationFailed.Code, Times: 1})
 	e := ask[*kmsg.ElectLeadersResponse](l, 1, elect)
 	if e.ErrorCode != kerr.ClusterAuthorizationFailed.Code || len(e.Topics[0].Partitions) != 2 || e.Topics[0].Partitions[1].Partition != 4 || e.Topics[0].Partitions[1].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
 		t.Errorf("%+v", e)
 	}
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{"g"}
-	l.Order(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Code: kerr.CoordinatorNotAvailable.Code, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Code: kerr.CoordinatorNotAvailable.Code, Times: 1})
 	f := ask[*kmsg.FindCoordinatorResponse](l, 1, find).Coordinators
 	if len(f) != 1 || f[0].Key != "g" || f[0].ErrorCode != kerr.CoordinatorNotAvailable.Code {
 		t.Errorf("%+v", f)
@@ -63,7 +63,7 @@ func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
 	l.create("a", ids(1, 2))
 	l.create("b", ids(1, 2))
 	ofB := func(r kmsg.Request) bool { return r.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Topic == "b" }
-	remove := l.Order(sandbox.Fault{Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
+	remove := l.InjectFault(sandbox.Fault{Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
 	l.move("a", 0, 1, 3)
 	if code, _ := l.reassign("b", 0, ids(1, 3)); code != kerr.ClusterAuthorizationFailed.Code {
 		t.Errorf("code %d", code)
@@ -78,13 +78,13 @@ func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
 func TestAWriteTakesEffectIfOnlyItsAnswerIsLost(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	l.Order(sandbox.Fault{Key: keyReassign, NoAnswer: true, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: keyReassign, NoAnswer: true, Times: 1})
 	if resp, err := try(l, 2, reassignment("t", 0, ids(1, 3))); err == nil {
 		t.Fatalf("an answer came: %v", resp)
 	}
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
-	l.Order(sandbox.Fault{Key: keyReassign, NoRequest: true, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: keyReassign, NoRequest: true, Times: 1})
 	if resp, err := try(l, 2, reassignment("t", 0, ids(1, 4))); err == nil {
 		t.Fatalf("an answer came: %v", resp)
 	}
@@ -94,7 +94,7 @@ func TestAWriteTakesEffectIfOnlyItsAnswerIsLost(t *testing.T) {
 func TestADelayFollowsTheClock(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	remove := l.Order(sandbox.Fault{Key: keyReassign, Delay: 30 * time.Second})
+	remove := l.InjectFault(sandbox.Fault{Key: keyReassign, Delay: 30 * time.Second})
 	answered := make(chan error)
 	go func() {
 		_, err := try(l, 2, reassignment("t", 0, ids(1, 3)))
@@ -114,7 +114,7 @@ func TestADelayFollowsTheClock(t *testing.T) {
 
 func TestAQuotaSetsTheThrottleTime(t *testing.T) {
 	l := newLab(t)
-	l.Order(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Throttle: 15 * time.Millisecond, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Throttle: 15 * time.Millisecond, Times: 1})
 	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(15))
 	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(0))
 }
@@ -230,7 +230,7 @@ func TestForeignChangesTakeEffectAndAreNotLogged(t *testing.T) {
 func TestABrokerThatIsCutOffAnswersNothing(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	remove := l.Order(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
+	remove := l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
 	if _, err := try(l, 3, kmsg.NewPtrDescribeClusterRequest()); err == nil {
 		t.Error("it answers")
 	}

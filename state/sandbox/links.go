@@ -49,7 +49,7 @@ func (c *cluster) resetLinks() {
 		b.sending = direction{}
 		b.receiving = direction{}
 	}
-	for p := range c.written() {
+	for p := range c.withProducers() {
 		for _, d := range p.dirs {
 			b := d.broker
 			if slices.Contains(p.isr, b.id) {

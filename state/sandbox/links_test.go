@@ -127,6 +127,6 @@ func TestWritesWaitForARestartedFollowerThatAThrottleHoldsBack(t *testing.T) {
 func TestLogEndsCanBeDenied(t *testing.T) {
 	l := newBusyLab(t, MB)
 	denied := kerr.TopicAuthorizationFailed.Code
-	l.Order(sandbox.DenyLogEnds(denied))
+	l.InjectFault(sandbox.DenyLogEnds(denied))
 	same(t, "codes", []int16{l.latest(-2).ErrorCode, l.latest(-1).ErrorCode}, []int16{denied, 0})
 }

@@ -18,17 +18,17 @@ import (
 func load(o Options) (*cluster, error) {
 	s := o.Snapshot
 	c := &cluster{
-		Options:    o,
-		id:         cmp.Or(s.ClusterID, defaultClusterID),
-		byID:       map[int32]*broker{},
-		topics:     map[string]*topic{},
-		topicIDs:   map[[16]byte]*topic{},
-		defaults:   map[string]string{},
-		static:     map[string]string{},
-		now:        o.Clock.Now(),
-		choresAt:   o.Clock.Now(),
-		ratesStale: true,
-		controller: -1,
+		Options:        o,
+		id:             cmp.Or(s.ClusterID, defaultClusterID),
+		byID:           map[int32]*broker{},
+		topics:         map[string]*topic{},
+		topicIDs:       map[[16]byte]*topic{},
+		defaults:       map[string]string{},
+		static:         map[string]string{},
+		now:            o.Clock.Now(),
+		nextAutomation: o.Clock.Now(),
+		ratesStale:     true,
+		controller:     -1,
 	}
 	for i := range s.Brokers {
 		if err := c.loadBroker(&s.Brokers[i]); err != nil {
@@ -84,7 +84,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 		dynamic: map[string]string{},
 		static:  map[string]string{},
 	}
-	b.unlisted = from.Unregistered
+	b.unregistered = from.Unregistered
 	if b.id < 0 || c.byID[b.id] != nil {
 		return fmt.Errorf("sandbox: broker id %d is negative or listed twice", b.id)
 	}

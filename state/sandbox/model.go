@@ -28,7 +28,7 @@ type broker struct {
 	fenced  bool
 	// unregistered means that the initial snapshot has the broker as unregistered; see
 	// isUnregistered.
-	unlisted bool
+	unregistered bool
 	// fenceAt is when the session of a killed broker expires.
 	fenceAt time.Time
 	// joinAt is when a restarted broker is unfenced.
@@ -96,7 +96,7 @@ type partition struct {
 	skipped int64
 	// growth is the bytes per second by which producers make the partition grow; see
 	// Sandbox.Traffic.
-	traffic float64
+	growth float64
 	// grown is the fraction of a byte of growth that is not yet part of size.
 	grown float64
 	// turnover is the bytes per second that producers add and retention deletes; see traffic.go.
@@ -110,7 +110,7 @@ type partition struct {
 	// pending has the writes that are not committed yet, oldest first.
 	pending []write
 	// past has the earlier states that the metadata still shows; see Options.MetadataLag.
-	past []past
+	past []pastView
 }
 
 // follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas
@@ -220,8 +220,8 @@ type cluster struct {
 	// lastFault is when a fault last changed an answer.
 	lastFault time.Time
 	// automationRuns counts how often runAutomation has acted. nextAutomation is when it acts next.
-	chores   int
-	choresAt time.Time
+	automationRuns int
+	nextAutomation time.Time
 	// ratesStale means that allocateBandwidth must compute the rates of the copies again.
 	ratesStale bool
 	// created counts the topics that were ever created, so that each gets a new id.
@@ -319,4 +319,4 @@ func (c *cluster) grow(p *partition, bytes int64) {
 
 // isUnregistered reports whether the controller does not know the broker. An unregistered broker
 // registers when it starts.
-func (b *broker) isUnregistered() bool { return b.unlisted && b.fenced }
+func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }

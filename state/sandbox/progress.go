@@ -71,7 +71,7 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 			}
 		}
 		for _, f := range b.futures {
-			if net := f.rate - f.p.traffic; net > 0 {
+			if net := f.rate - f.p.growth; net > 0 {
 				consider(c.after(f.missing() / net))
 			}
 		}
@@ -83,7 +83,7 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 		consider(f.startAt)
 		if f.caughtUp {
 			consider(f.joinAt)
-		} else if net := f.rate - f.p.traffic; f.rate > 0 && net > 0 {
+		} else if net := f.rate - f.p.growth; f.rate > 0 && net > 0 {
 			consider(c.after((float64(f.p.size) + f.p.grown - f.bytes) / net))
 		}
 	}
@@ -106,7 +106,7 @@ func (c *cluster) copyFor(d time.Duration) {
 		if p.leader < 0 || !c.running(p.leader) {
 			continue
 		}
-		p.grown += p.traffic * seconds
+		p.grown += p.growth * seconds
 		if whole := int64(p.grown); whole > 0 {
 			p.grown -= float64(whole)
 			p.log.fill(whole)

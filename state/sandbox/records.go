@@ -36,7 +36,7 @@ func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
 			item := &resp.Topics[i].Partitions[j]
 			item.BaseOffset = -1
 			item.LogAppendTime = -1
-			part, code := c.ledPartition(t.Topic, p.Partition)
+			part, code := c.leaderPartition(t.Topic, p.Partition)
 			if code == 0 {
 				item.BaseOffset, code = c.append(part, p.Records, req.Acks)
 				item.LogStartOffset = part.log.start
@@ -47,7 +47,7 @@ func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
 }
 
 // leaderPartition returns a partition if the receiving broker leads it, or else an error code.
-func (c *call) ledPartition(topic string, id int32) (*partition, int16) {
+func (c *call) leaderPartition(topic string, id int32) (*partition, int16) {
 	p := c.partition(topic, id)
 	switch {
 	case p == nil:
@@ -55,7 +55,7 @@ func (c *call) ledPartition(topic string, id int32) (*partition, int16) {
 	case p.leader != c.broker.id:
 		return nil, kerr.NotLeaderForPartition.Code
 	}
-	p.turnOver(c.now)
+	p.applyTurnover(c.now)
 	return p, 0
 }
 
@@ -128,7 +128,7 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			item.LastStableOffset = -1
 			item.PreferredReadReplica = -1
 			item.RecordBatches = []byte{}
-			p, code := c.ledPartition(t.Topic, want.Partition)
+			p, code := c.leaderPartition(t.Topic, want.Partition)
 			if code == 0 {
 				item.HighWatermark = p.log.end
 				item.LastStableOffset = p.log.end
@@ -166,7 +166,7 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			item := &resp.Topics[i].Partitions[j]
 			item.Offset = -1
 			item.Timestamp = -1
-			part, code := c.ledPartition(t.Topic, p.Partition)
+			part, code := c.leaderPartition(t.Topic, p.Partition)
 			item.ErrorCode = code
 			if code != 0 {
 				continue
@@ -191,7 +191,7 @@ func deleteRecords(c *call, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRec
 		for j, p := range t.Partitions {
 			item := &resp.Topics[i].Partitions[j]
 			item.LowWatermark = -1
-			part, code := c.ledPartition(t.Topic, p.Partition)
+			part, code := c.leaderPartition(t.Topic, p.Partition)
 			if code == 0 {
 				item.LowWatermark, code = c.deleteBefore(part, p.Offset)
 			}

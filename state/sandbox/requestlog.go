@@ -32,7 +32,7 @@ type Request struct {
 const maxLogged = 20_000
 
 // logRequest adds a request to those that Requests returns.
-func (s *Sandbox) log(c *cluster, broker int32, r received) {
+func (s *Sandbox) logRequest(c *cluster, broker int32, r received) {
 	entry := Request{At: c.now, Broker: state.BrokerID(broker), Key: r.key, Writes: isWrite(r.request), Message: r.request}
 	if r.key == kmsg.Produce.Int16() {
 		entry.Message = nil

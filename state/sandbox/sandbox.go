@@ -95,7 +95,7 @@ type Sandbox struct {
 	requests       []Request
 	loads          map[int16]Load
 	faults         []*Fault
-	hiding         []hiding
+	configDelays   []configDelay
 	hidden         map[hiddenKey]*hiddenConfig
 	lastProducerID int64
 }
@@ -121,7 +121,7 @@ func Start(o Options) (*Sandbox, error) {
 		return nil, err
 	}
 	s := &Sandbox{clock: o.Clock, cluster: c, loads: map[int16]Load{}, groups: map[string]*group{}, hidden: map[hiddenKey]*hiddenConfig{}}
-	s.withholdRequests()
+	s.disableRequests()
 	if o.Link == 0 {
 		s.SetLink(s.WideLink(0))
 	}
@@ -192,7 +192,7 @@ func (s *Sandbox) Close() error {
 func (s *Sandbox) lock() (*cluster, func()) {
 	s.mu.Lock()
 	now := s.clock.Now()
-	s.cluster.doChores(now)
+	s.cluster.runAutomation(now)
 	s.cluster.advance(now)
 	return s.cluster, s.mu.Unlock
 }

@@ -78,7 +78,7 @@ func (p *partition) view() view {
 }
 
 // pastView is an earlier state of a partition, which the metadata shows until the given time.
-type past struct {
+type pastView struct {
 	view
 	until time.Time
 }
@@ -98,6 +98,6 @@ func (c *cluster) laggingView(p *partition) view {
 func (c *cluster) saveView(p *partition) {
 	until := c.now.Add(c.MetadataLag)
 	if c.MetadataLag > 0 && (len(p.past) == 0 || p.past[len(p.past)-1].until.Before(until)) {
-		p.past = append(p.past, past{view: p.view(), until: until})
+		p.past = append(p.past, pastView{view: p.view(), until: until})
 	}
 }

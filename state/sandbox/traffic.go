@@ -17,10 +17,10 @@ import (
 const maxReaders = 100
 
 // writeRate returns the bytes per second of the partition's producers.
-func (p *partition) writeRate() float64 { return p.traffic + p.turnover }
+func (p *partition) writeRate() float64 { return p.growth + p.turnover }
 
 // withProducers yields each partition that has simulated producers and a leader.
-func (c *cluster) written() iter.Seq[*partition] {
+func (c *cluster) withProducers() iter.Seq[*partition] {
 	return func(yield func(*partition) bool) {
 		for _, p := range c.steady {
 			if p.leader >= 0 && !yield(p) {
@@ -36,7 +36,7 @@ func (c *cluster) written() iter.Seq[*partition] {
 }
 
 // applyTurnover advances the offsets of a partition with turnover to the present.
-func (p *partition) turnOver(now time.Time) {
+func (p *partition) applyTurnover(now time.Time) {
 	if p.turnover == 0 {
 		return
 	}

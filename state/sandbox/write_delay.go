@@ -58,7 +58,7 @@ func (c *cluster) waitsFor(f *follower) bool {
 // It trails the log end by what the simulated producers write during the write delay. As in Kafka,
 // it does not trail if the leader waits for no follower, however full its link is.
 func (c *cluster) highWatermark(p *partition) int64 {
-	p.turnOver(c.now)
+	p.applyTurnover(c.now)
 	var delay time.Duration
 	alone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
 	if p.writeRate() > 0 && !alone {
@@ -100,7 +100,7 @@ func (v View) WriteDelay(tp state.TopicPartition) time.Duration {
 
 // WorstWriteDelay returns the longest WriteDelay of the partitions that have producers.
 func (v View) WorstWriteDelay() (worst time.Duration) {
-	for p := range v.cluster.written() {
+	for p := range v.cluster.withProducers() {
 		worst = max(worst, v.cluster.writeDelay(p))
 	}
 	return worst
