@@ -355,8 +355,12 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
 				"ballast needs Describe on the cluster (DescribeLogDirs).", a.MaxBytes))
 	case held.Bytes > a.MaxBytes:
+		problem := "is too large"
+		if a.MaxBytes == 0 {
+			problem = "is not empty"
+		}
 		t.reject("absent_topic_too_large", a.Source,
-			fmt.Sprintf("Topic %q is not empty (%s), so it will not be deleted", t.name, phrase.Bytes(held.Bytes)),
+			fmt.Sprintf("Topic %q %s (%s), so it will not be deleted", t.name, problem, phrase.Bytes(held.Bytes)),
 			fmt.Sprintf("To delete it anyway, raise max_bytes from %d to %d or more.", a.MaxBytes, held.Bytes))
 	case t.live.HasRemoteData() && !a.AllowRemote:
 		t.reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -108,13 +109,27 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	}
 	file := c.String("snapshot")
 	if file == "" {
-		return emptyCluster(c.Int("brokers"), c.Int("racks"))
+		snap, err := emptyCluster(c.Int("brokers"), c.Int("racks"))
+		if err == nil {
+			snap.ClusterID = sandboxID(c.String("listen"))
+		}
+		return snap, err
 	}
 	if c.IsSet("brokers") || c.IsSet("racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")
 	}
 	snap, _, err := files.ReadSnapshot(file)
 	return snap, err
+}
+
+// sandboxID returns the cluster id of an empty sandbox. Sandboxes need different ids, so that one
+// configuration can have several of them. A sandbox on a fixed port keeps its id after a
+// restart, so that the cluster_id in a configuration stays valid.
+func sandboxID(listen string) string {
+	if _, port, _ := net.SplitHostPort(listen); port != "" && port != "0" {
+		return "ballast-sandbox-" + port
+	}
+	return "ballast-sandbox-" + rand.Text()[:6]
 }
 
 const maxSandboxBrokers = 1_000 // each listens on its own port

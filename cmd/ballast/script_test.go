@@ -99,8 +99,8 @@ func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 var codeBlock = regexp.MustCompile("(?s)```(sh|hcl)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
 
 // runGuide is `guide NAME[#SECTION] [OLD NEW]…`. It follows a page of docs/guides, or one section of it, after
-// replacing words such as addresses. Shell commands must succeed. HCL that begins with a comment such as
-// "# kafka/teams.hcl" is written to that file. Other HCL shows a result, so some file must have it.
+// replacing words such as addresses. Shell commands must succeed, and need no confirmation. HCL that begins with
+// a comment such as "# kafka/teams.hcl" is written to that file. Other HCL shows a result, so some file must have it.
 func runGuide(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args)%2 != 1 {
 		ts.Fatalf("usage: guide NAME[#SECTION] [OLD NEW]…")
@@ -118,7 +118,7 @@ func runGuide(ts *testscript.TestScript, neg bool, args []string) {
 	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
 		switch language, file, text := m[1], m[2], m[3]; {
 		case language == "sh":
-			ts.Check(ts.Exec("sh", "-ec", text))
+			ts.Check(ts.Exec("sh", "-ec", "export BALLAST_AUTO_APPROVE=true\n"+text))
 		case file != "":
 			ts.Check(os.MkdirAll(filepath.Dir(ts.MkAbs(file)), 0o755))
 			ts.Check(os.WriteFile(ts.MkAbs(file), []byte(text), 0o644))
