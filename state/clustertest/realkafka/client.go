@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// awaitAlive waits until all running brokers show the given ones as alive. It does not use the
-// client under test.
+// awaitAlive waits until all running brokers show the given brokers as alive. It uses franz-go, so
+// that it does not depend on the client under test.
 func (c *Cluster) awaitAlive(ctx context.Context, ids ...state.BrokerID) error {
 	err := c.awaitMetadata(ctx, append(ids, ControllerID), nil, func(m *kmsg.MetadataResponse) error {
 		for _, id := range ids {
@@ -29,7 +29,7 @@ func (c *Cluster) awaitAlive(ctx context.Context, ids ...state.BrokerID) error {
 	return nil
 }
 
-// awaitDead waits until no running broker shows another one as alive.
+// awaitDead waits until no running broker shows the given broker as alive.
 func (c *Cluster) awaitDead(ctx context.Context, id state.BrokerID) error {
 	return c.awaitMetadata(ctx, nil, nil, func(m *kmsg.MetadataResponse) error {
 		if listsBroker(m, id) {
@@ -43,8 +43,8 @@ func listsBroker(m *kmsg.MetadataResponse, id state.BrokerID) bool {
 	return slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == int32(id) })
 }
 
-// AwaitTopics waits until every running broker knows the topics. A busy broker
-// knows of a new topic later than the controller.
+// AwaitTopics waits until every running broker shows the topics, with a leader for each partition.
+// A busy broker learns of a new topic later than the controller.
 func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -100,7 +100,7 @@ func (c *Cluster) checkAllBrokers(ctx context.Context, topics []string, check me
 	return nil
 }
 
-// metadata asks one broker for what it knows of brokers and the named topics.
+// metadata asks one broker for the live brokers and the named topics.
 func (c *Cluster) metadata(ctx context.Context, asked state.BrokerID, topics ...string) (*kmsg.MetadataResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -112,8 +112,8 @@ func (c *Cluster) metadata(ctx context.Context, asked state.BrokerID, topics ...
 	return req.RequestWith(ctx, c.client.SeedBrokers()[asked-1])
 }
 
-// Fill appends about that many bytes to a partition, acknowledged by all
-// replicas in sync. The client keeps topic ids, so tests on one cluster need different names.
+// Fill appends about the given number of bytes to a partition, with acks=all. The client caches
+// topic ids, so tests that share a cluster must use different topic names.
 func (c *Cluster) Fill(ctx context.Context, topic string, partition int32, bytes int64) error {
 	value := make([]byte, 10_000)
 	for i := range value {

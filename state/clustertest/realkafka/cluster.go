@@ -24,7 +24,7 @@ const ControllerID state.BrokerID = 1000
 // clusterID is the id of every KRaft cluster that is started here.
 const clusterID = "4L6g3nShT-eMCtK--X86sw"
 
-// startTimeout is how long a cluster may take until all brokers are alive.
+// startTimeout is how long a cluster can take until all brokers are alive.
 const startTimeout = 6 * time.Minute
 
 // Cluster is a running cluster.
@@ -35,8 +35,10 @@ type Cluster struct {
 	lock    *flock.Flock
 	id      string
 	network network
-	nodes   map[state.BrokerID]*node // ControllerID included
-	client  *kgo.Client              // its seeds are the brokers, in order
+	// nodes has the brokers and the node with ControllerID.
+	nodes map[state.BrokerID]*node
+	// client has the brokers as its seeds, in the order of their ids.
+	client *kgo.Client
 }
 
 // Start runs a cluster until the test ends. It returns when all brokers are alive. If the test
@@ -62,8 +64,8 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// start runs a cluster. If it fails half way it returns the cluster as well, to be
-// stopped.
+// start runs a cluster. If it fails after it has taken the lock, it returns the cluster with the
+// error, and the caller must stop it.
 func start(ctx context.Context, dir string, o Options, network network) (*Cluster, error) {
 	jarDir, err := Jars(ctx, o.release())
 	if err != nil {
@@ -93,7 +95,7 @@ func start(ctx context.Context, dir string, o Options, network network) (*Cluste
 	return c, c.run(ctx)
 }
 
-// prepare writes the nodes' properties.
+// prepare creates the nodes, with their ports, directories and properties files.
 func (c *Cluster) prepare() error {
 	brokers := c.Options.Brokers
 	ports, err := freePorts(2*brokers + 1)
@@ -209,11 +211,12 @@ func (c *Cluster) ControllerAddress() string { return c.Address(ControllerID) }
 // ID returns the cluster's id.
 func (c *Cluster) ID() string { return c.id }
 
-// Kill ends a node as a power cut would (SIGKILL). The others know of it when
-// its session, six seconds, has expired.
+// Kill ends a node at once (SIGKILL). The other nodes notice when its session expires, after six
+// seconds.
 func (c *Cluster) Kill(id state.BrokerID) error { return c.nodes[id].end(syscall.SIGKILL) }
 
-// Stop ends a node as an operator would (SIGTERM): a broker hands its leaders over first.
+// Stop ends a node as an operator would (SIGTERM). A broker first hands its partitions over to
+// other leaders.
 func (c *Cluster) Stop(id state.BrokerID) error { return c.nodes[id].end(syscall.SIGTERM) }
 
 // Restart starts a node that was killed, and waits until it is alive.

@@ -11,15 +11,15 @@ import (
 	"ballast/state"
 )
 
-// LogDir returns the path of a broker's log dir with an index in Options.Disks.
+// LogDir returns the path of one of a broker's log dirs. disk is an index into Options.Disks.
 func (c *Cluster) LogDir(id state.BrokerID, disk int) string { return diskPath(c.nodes[id].dir, disk) }
 
 func diskPath(nodeDir string, disk int) string {
 	return filepath.Join(nodeDir, fmt.Sprintf("disk-%d", disk))
 }
 
-// mountDisks mounts a memory file system for each log dir, until the test ends. It skips the
-// test if that is not allowed.
+// mountDisks mounts a tmpfs for each log dir, until the test ends. It skips the test if this
+// process cannot mount file systems.
 func mountDisks(t testing.TB, dir string, o Options) {
 	t.Helper()
 	for id := 1; id <= o.Brokers; id++ {
@@ -41,8 +41,8 @@ func mountDisks(t testing.TB, dir string, o Options) {
 	}
 }
 
-// diskProperties returns the server properties of a broker with Options.Disks. The metadata log
-// is elsewhere, so that the broker survives a full disk.
+// diskProperties returns the server properties of a broker with Options.Disks. The metadata log is
+// on another file system, so that the broker survives a full disk.
 func diskProperties(n *node, o Options) map[string]string {
 	if len(o.Disks) == 0 {
 		return nil

@@ -2,8 +2,8 @@ package realkafka
 
 import "syscall"
 
-// ownGroup puts a process into a group of its own, so that a terminal's
-// interrupt goes to the test alone, and has the kernel end it with the test.
+// ownGroup returns attributes that put a process into its own process group, so that Ctrl-C reaches
+// only the test. They also make the kernel kill the process when the test ends.
 func ownGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

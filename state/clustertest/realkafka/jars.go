@@ -11,7 +11,7 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// pom asks Maven for some dependencies.
+// pom is the template of a Maven project that has only dependencies.
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ballast</groupId><artifactId>kafka-jars</artifactId><version>1</version><packaging>pom</packaging>
@@ -22,24 +22,27 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 </project>
 `
 
-// brokerJars are Kafka's brokers and tools of a version, and a logger.
+// brokerJars are the Maven dependencies for Kafka's brokers and tools, and for a logger. The
+// format's argument is Kafka's version.
 const brokerJars = `
   <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
   <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version></dependency>
   <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>`
 
-// streamsJar is Kafka Streams of a version. The brokers' jars have what it needs, except for RocksDB.
+// streamsJar is the Maven dependency for Kafka Streams. It excludes its own dependencies, because
+// brokerJars has all of them except RocksDB.
 const streamsJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>%s</version>
   <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>`
 
-// tieredStorageJar has LocalTieredStorage, with which Kafka's own tests keep remote segments in a directory.
+// tieredStorageJar is the Maven dependency for LocalTieredStorage, the plugin with which Kafka's
+// own tests keep remote segments in a directory.
 const tieredStorageJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-storage</artifactId>
   <version>` + DefaultVersion + `</version><classifier>test-fixtures</classifier>
   <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>`
 
-// cacheDir is where jars of all versions are kept, outside of the repository.
+// cacheDir returns the directory that keeps the jars of all versions, outside of the repository.
 func cacheDir() (string, error) {
-	base, err := os.UserCacheDir() // XDG_CACHE_HOME, or .cache in the home directory
+	base, err := os.UserCacheDir()
 	if err != nil {
 		return "", fmt.Errorf("no place for Kafka's jars: %w", err)
 	}
@@ -56,8 +59,9 @@ func Jars(ctx context.Context, version string) (string, error) {
 	return cachedJars(ctx, version, dependencies)
 }
 
-// cachedJars returns a directory of the cache. Maven downloads its jars if it does not exist. A
-// directory in the cache is complete: it is filled under another name first.
+// cachedJars returns the directory with the given name in the cache. If it does not exist, Maven
+// downloads the dependencies into it. Such a directory is always complete, because it is filled
+// under a temporary name and then renamed.
 func cachedJars(ctx context.Context, name, dependencies string) (string, error) {
 	cache, err := cacheDir()
 	if err != nil {
@@ -91,7 +95,7 @@ func fetch(ctx context.Context, cache, name, dependencies string) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+out,
-		"-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j") // slf4j-simple is the logger
+		"-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j") // These would compete with slf4j-simple.
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", name, err, output)
 	}

@@ -16,15 +16,16 @@ import (
 	"ballast/state"
 )
 
-// With Options.Links, each broker has its own network namespace, and a link to a bridge in one
-// more: the hub. The controller and all clients are in the hub, so the machine's network is not
-// touched.
+// With Options.Links, each broker runs in its own network namespace. A virtual link connects it to
+// a bridge in one more namespace, called the hub. The controller and all clients run in the hub.
+// Limiting a link therefore does not affect the machine's own network.
 
-// namespace is a network namespace, by the id of the process that keeps it. 0 is the machine's.
+// namespace identifies a network namespace by the id of the process that keeps it alive. 0 stands
+// for the machine's own namespace.
 type namespace int
 
-// network has the namespace of each broker, and the hub as that of ControllerID. It is nil
-// without Options.Links.
+// network maps each broker to its namespace, and ControllerID to the hub. It is nil without
+// Options.Links.
 type network map[state.BrokerID]namespace
 
 // host returns the IP address of a node.
@@ -35,8 +36,8 @@ func (n network) host(id state.BrokerID) string {
 	return fmt.Sprintf("10.0.0.%d", min(id, 254))
 }
 
-// newNetwork connects the namespaces of a cluster, until the test ends. It skips the test if that
-// is not allowed.
+// newNetwork creates and connects the namespaces of a cluster. They last until the test ends. It
+// skips the test if this process cannot create them.
 func newNetwork(t testing.TB, o Options) network {
 	t.Helper()
 	if !o.Links {
@@ -63,7 +64,8 @@ func newNetwork(t testing.TB, o Options) network {
 	return n
 }
 
-// newNamespace starts a process in a new namespace. It ends with its input, also if the test is killed.
+// newNamespace starts a process that keeps a new namespace alive. The process ends when its
+// standard input is closed, which also happens if the test is killed.
 func newNamespace(t testing.TB) (namespace, error) {
 	keeper := exec.Command("unshare", "--net", "sh", "-c", "echo ready; exec cat")
 	in, err := keeper.StdinPipe()
@@ -151,7 +153,7 @@ func (c *Cluster) LimitLinks(bytesPerSecond int64) error {
 // BytesSent returns what a broker's link has sent so far, with the headers of packets. It needs
 // Options.Links.
 func (c *Cluster) BytesSent(id state.BrokerID) (int64, error) {
-	const column = 8 // the first one of "Transmit", see proc_net(5)
+	const column = 8 // This is the first column of "Transmit"; see proc_net(5).
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", c.network[id]))
 	_, counters, _ := strings.Cut(string(text), "eth0:")
 	fields := strings.Fields(counters)
@@ -169,7 +171,9 @@ func (c *Cluster) Command(ctx context.Context, program string, args ...string) *
 // Dial connects to a broker, also with Options.Links.
 func (c *Cluster) Dial(ctx context.Context, protocol, address string) (conn net.Conn, err error) {
 	done := make(chan struct{})
-	go func() { // a socket belongs to the namespace of the thread that opens it
+	// A socket belongs to the namespace of the thread that opens it, so a separate goroutine enters
+	// the hub.
+	go func() {
 		defer close(done)
 		if hub := c.network[ControllerID]; hub != 0 {
 			err = hub.enter()

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// enter moves the calling goroutine into the namespace for good. Its thread ends with it.
+// enter moves the calling goroutine into the namespace for the rest of its life. The goroutine
+// stays locked to its thread, so no other goroutine runs in the namespace.
 func (ns namespace) enter() error {
 	file, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", ns))
 	if err != nil {

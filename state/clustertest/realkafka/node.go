@@ -15,29 +15,32 @@ import (
 	"ballast/state"
 )
 
-// jvmFlags keep a node small: 260 MB, and quick to start.
+// jvmFlags keep a node small, at about 260 MB, and quick to start.
 var jvmFlags = []string{"-Xmx220m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 	"-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-Dorg.slf4j.simpleLogger.showDateTime=true"}
 
 // node is one JVM: a broker, the KRaft controller, or ZooKeeper.
 type node struct {
-	id             state.BrokerID
-	class          string
-	namespace      namespace
-	host           string
-	port           int
-	securePort     int    // the port of a broker's second listener
-	dir            string // its properties, data and log
+	id        state.BrokerID
+	class     string
+	namespace namespace
+	host      string
+	port      int
+	// securePort is the port of a broker's second listener; see Secure.
+	securePort int
+	// dir holds the node's properties, data and log.
+	dir            string
 	jars           string
 	propertiesFile string
 
-	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has ended
+	cmd *exec.Cmd
+	// done is closed when the process has ended.
+	done chan struct{}
 }
 
 func (n *node) address() string { return fmt.Sprintf("%s:%d", n.host, n.port) }
 
-// java is a command that runs a class of Kafka's.
+// java returns a command that runs one of Kafka's classes in the namespace.
 func (ns namespace) java(ctx context.Context, jars string, flags []string, class string, args ...string) *exec.Cmd {
 	if _, err := os.Stat(classArchive(jars)); err == nil {
 		flags = append(slices.Clip(flags), "-XX:SharedArchiveFile="+classArchive(jars), "-Xlog:disable")
@@ -60,8 +63,8 @@ func (n *node) start() error {
 	started := make(chan error)
 	done := make(chan struct{})
 	go func() {
-		// The kernel ends the child with the thread that started it, so the
-		// thread is kept for it.
+		// The kernel kills the child when the thread that started it ends (see ownGroup). So this
+		// goroutine keeps its thread until the child has exited.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer log.Close()
@@ -116,7 +119,7 @@ func (n *node) end(sig syscall.Signal) error {
 	}
 }
 
-// tail is the end of the node's log.
+// tail returns the last size bytes of the node's log.
 func (n *node) tail(size int) string {
 	data, err := os.ReadFile(n.log())
 	if err != nil {

@@ -14,24 +14,31 @@ import (
 // DefaultVersion is the newest Kafka that ballast is tested with.
 const DefaultVersion = "4.4.0"
 
-// versionVariable names another version for all tests whose Options name none,
-// e.g. 3.9.1-zookeeper. `make test-versions` sets it.
+// versionVariable is the environment variable that sets the version for all tests whose Options
+// name none, such as 3.9.1-zookeeper. `make test-versions` sets it.
 const versionVariable = "BALLAST_TEST_KAFKA"
 
-// withZooKeeper ends a version that runs with ZooKeeper instead of KRaft.
+// withZooKeeper is the suffix of a version that runs with ZooKeeper instead of KRaft.
 const withZooKeeper = "-zookeeper"
 
 // Options say which cluster to start. The zero value is six brokers, 1 to 6, in
 // three racks: r1 has 1 and 2, r2 has 3 and 4, r3 has 5 and 6.
 type Options struct {
-	Brokers    int
-	Racks      int
-	Version    string            // Kafka's version, such as "4.4.0" or "2.8.2-zookeeper"
-	Config     map[string]string // more server properties, for every node that runs Kafka
-	Disks      []int64           // sizes in bytes of the file systems that each broker gets as log dirs; only with Start
-	Links      bool              // each broker is behind a link that LimitLinks can slow; only with Start, and without Secure
-	Secure     *Secure           // a second listener of every broker, or nil
-	Authorizer bool              // ACLs decide what clients of the secure listener can do
+	Brokers int
+	Racks   int
+	// Version is Kafka's version, such as "4.4.0" or "2.8.2-zookeeper".
+	Version string
+	// Config has more server properties for every node that runs Kafka.
+	Config map[string]string
+	// Disks gives each broker one log dir per entry, on a file system with that many bytes.
+	Disks []int64
+	// Links puts each broker behind a link that LimitLinks can slow down. It cannot be combined
+	// with Secure.
+	Links bool
+	// Secure adds a second listener to every broker, unless it is nil.
+	Secure *Secure
+	// Authorizer makes ACLs decide what the clients of the secure listener can do.
+	Authorizer bool
 }
 
 func (o Options) withDefaults() Options {
@@ -62,8 +69,8 @@ func (o Options) rack(id state.BrokerID) string {
 	return fmt.Sprintf("r%d", 1+(int(id)-1)/perRack)
 }
 
-// RequireAll is for tests that `make test` leaves out because they take long.
-// BALLAST_TEST_STORIES=all runs them.
+// RequireAll is like Require, for slow tests that `make test` leaves out. It also skips the test
+// unless BALLAST_TEST_STORIES is "all".
 func RequireAll(t testing.TB) {
 	t.Helper()
 	Require(t)

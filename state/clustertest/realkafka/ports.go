@@ -6,9 +6,8 @@ import (
 	"net"
 )
 
-// freePorts finds n ports of loopback that nobody listens on. They lie under
-// the range from which systems number outgoing connections, so that a broker
-// that was killed finds its port free when it comes back.
+// freePorts finds n loopback ports that nobody listens on. They are below the range that systems
+// use for outgoing connections, so that a killed broker finds its port free when it restarts.
 func freePorts(n int) ([]int, error) {
 	var ports []int
 	for range 1000 {

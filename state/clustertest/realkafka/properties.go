@@ -27,7 +27,7 @@ func properties(n *node, o Options, controller string) map[string]string {
 		"log.dirs":                                 n.dir + "/data",
 		"listener.security.protocol.map":           "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
 		"auto.create.topics.enable":                "false",
-		"auto.leader.rebalance.enable":             "false", // leaders move only when a test says so
+		"auto.leader.rebalance.enable":             "false", // Leaders move only when a test asks for it.
 		"group.initial.rebalance.delay.ms":         "0",
 		"offsets.topic.replication.factor":         "1",
 		"offsets.topic.num.partitions":             "4",
@@ -68,7 +68,7 @@ func properties(n *node, o Options, controller string) map[string]string {
 		if o.ZooKeeper() {
 			p["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer"
 		}
-		p["super.users"] = "User:ANONYMOUS" // clients of the listener without authentication
+		p["super.users"] = "User:ANONYMOUS" // These are the clients of the plain listener.
 	}
 	maps.Copy(p, o.Config)
 	return p

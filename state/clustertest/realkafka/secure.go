@@ -13,15 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// Secure is a second listener of every broker, with TLS. One user can
-// authenticate by SCRAM-SHA-512, and anybody by OAUTHBEARER with an unsigned
-// token. The certificate is valid for 127.0.0.1; texts are PEM.
+// Secure describes a second listener of every broker, with TLS. One user can authenticate with
+// SCRAM-SHA-512, and anybody can use OAUTHBEARER with an unsigned token. The certificates and the
+// key are PEM texts. Certificate must be valid for 127.0.0.1.
 type Secure struct {
 	User, Password string
 	Certificate    string
-	Key            string // PKCS #8, without a passphrase
+	// Key is in PKCS #8, without a passphrase.
+	Key string
 
-	// ClientAuthorities, if set, must have signed the certificate of each client, and Certificate.
+	// ClientAuthorities, if set, makes the listener require client certificates from these
+	// authorities. They must also have signed Certificate, which addUser uses to log in.
 	ClientAuthorities string
 }
 

@@ -15,10 +15,9 @@ var shared struct {
 	err     error
 }
 
-// Shared returns the cluster that all tests of a test binary use, with the
-// default options; the first that asks starts it. Tests leave it as they found
-// it: no throttle, no dead broker, no topic of theirs. A package that uses it
-// ends its TestMain with Main.
+// Shared returns the cluster with default options that all tests of a test binary share. The first
+// call starts it. Tests must leave it as they found it, without throttles, dead brokers or topics
+// of their own. A package that uses Shared must call Main in its TestMain.
 func Shared(t testing.TB) *Cluster {
 	t.Helper()
 	Require(t)

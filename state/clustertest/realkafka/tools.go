@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The command line tools of Kafka that tests use, as classes.
+// These are the Java classes of the Kafka command line tools that tests use.
 const (
 	TopicCommand    = "org.apache.kafka.tools.TopicCommand"
 	ReassignCommand = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
@@ -20,7 +20,7 @@ const (
 	ConfigCommand   = "org.apache.kafka.tools.ConfigCommand"
 )
 
-// oldTools are the names of the same tools before a version.
+// oldTools has the class name that each tool had before a certain version of Kafka.
 var oldTools = map[string]struct{ before, class string }{
 	TopicCommand:    {"3", "kafka.admin.TopicCommand"},
 	ReassignCommand: {"3", "kafka.admin.ReassignPartitionsCommand"},
@@ -38,12 +38,12 @@ var toolFlags = []string{
 	"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 }
 
-// Tool runs one of Kafka's command line tools, e.g.
+// Tool runs one of Kafka's command line tools, for example:
 //
 //	c.Tool(realkafka.TopicCommand, "--bootstrap-server", c.Address(1), "--describe")
 //
-// and returns what it prints, with its errors. On a busy machine the tools give up
-// before the brokers answer, so it runs them up to three times.
+// It returns the tool's standard output and standard error. On a busy machine, a tool can time out
+// before the brokers answer, so Tool runs it up to three times.
 func (c *Cluster) Tool(class string, args ...string) (string, error) {
 	if old := oldTools[class]; c.Options.Version < old.before {
 		class = old.class
@@ -56,7 +56,8 @@ func (c *Cluster) Tool(class string, args ...string) (string, error) {
 	}
 }
 
-// RunTool runs a tool from a directory of jars. Its arguments name the cluster.
+// RunTool runs a tool from a directory of jars, without a Cluster. The arguments must say which
+// cluster to use.
 func RunTool(jars, class string, args ...string) (string, error) {
 	return namespace(0).runTool(jars, class, args...)
 }
@@ -71,8 +72,9 @@ func (ns namespace) runTool(jars, class string, args ...string) (string, error) 
 	return string(out), err
 }
 
-// Application returns a command that runs a Java source file with Kafka's clients and Kafka Streams,
-// until ctx ends. Streams must keep its state in memory.
+// Application returns a command that runs a Java source file with Kafka's clients and Kafka
+// Streams, until ctx ends. The program must use in-memory state stores, because RocksDB is not
+// available.
 func (c *Cluster) Application(ctx context.Context, source string, args ...string) (*exec.Cmd, error) {
 	release := c.Options.release()
 	streams, err := cachedJars(ctx, release+"-streams", fmt.Sprintf(streamsJar, release))
