@@ -26,6 +26,10 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
+// NearLimit is the [Reading.Ratio] above which producers are probably queueing. If their own writes fill a
+// link, the measured delay stops growing at about its limit, while their backlog keeps growing.
+const NearLimit = 0.7
+
 // Monitor follows the write delay of brokers.
 type Monitor struct {
 	cluster  Cluster
@@ -55,7 +59,7 @@ const (
 // ErrNoFollowers means that the brokers have no partition whose delay could be measured.
 var ErrNoFollowers = errors.New("no partition on these brokers has all of its followers in sync")
 
-// NewMonitor returns a monitor for copies that can raise the delay of a broker by allowed. RealTime is
+// NewMonitor returns a monitor whose limit for each broker is its baseline plus allowed. RealTime is
 // false for a simulated clock, which advances when somebody sleeps on it.
 func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Duration) *Monitor {
 	return &Monitor{
@@ -121,12 +125,12 @@ func (m *Monitor) Due() bool {
 	return since >= idleProbeEvery || (since >= probeEvery && m.SeesProducers())
 }
 
-// Measure returns a reading for each of some brokers that has a partition to measure. That takes
-// as long as the longest delay, and a second or more if that has just exceeded its limit. It returns an
+// Measure returns a reading for each of the brokers that has a partition to measure. The call takes
+// as long as the longest delay, or more than a second if a delay has just exceeded its limit. It returns an
 // error if no leader reports its offsets.
 //
-// A delay only exceeds its limit if it does so in all probes for confirmFor. One that is over by the next
-// probe was a pause of a broker or a short burst, and not a queue.
+// A delay above its limit only counts if all probes during confirmFor stay above [NearLimit]. A delay that
+// is gone by the next probe was a pause of a broker or a short burst, and not a queue.
 func (m *Monitor) Measure(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
 	began := m.clock.Now()
 	readings, err := m.probe(ctx, cluster, brokers)
@@ -135,11 +139,11 @@ func (m *Monitor) Measure(ctx context.Context, cluster *state.Snapshot, brokers 
 		var again map[state.BrokerID]Reading
 		again, err = m.probe(ctx, cluster, brokers)
 		for _, id := range unconfirmed {
-			if r, measured := again[id]; measured {
+			if r, measured := again[id]; measured && (r.Ratio() > 1 || r.Ratio() <= NearLimit) {
 				readings[id] = r
 			}
 		}
-		unconfirmed = lists.Filter(unconfirmed, func(id state.BrokerID) bool { return again[id].Ratio() > 1 })
+		unconfirmed = lists.Filter(unconfirmed, func(id state.BrokerID) bool { return again[id].Ratio() > NearLimit })
 	}
 	if err != nil && !errors.Is(err, ErrNoFollowers) {
 		return nil, err
@@ -156,7 +160,7 @@ func (m *Monitor) before(id state.BrokerID) time.Duration {
 	return m.usual
 }
 
-// probe returns one reading for each of some brokers that has a partition to measure.
+// probe returns one reading for each of the brokers that has a partition to measure.
 func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
 	m.probedAt = m.clock.Now()
 	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
@@ -188,8 +192,8 @@ func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []
 	return readings, nil
 }
 
-// addLateAnswers raises the delay of each leader that has answered later than it can. Its producers wait
-// as long, although its offsets do not show that.
+// addLateAnswers raises the delay of each leader that took longer to answer than its shortest round trip.
+// Its producers wait just as long for their answers, although its offsets do not show that.
 func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
 	for id, roundTrip := range roundTrips {
 		if shortest, known := m.roundTrips[id]; !known || roundTrip < shortest {

@@ -206,6 +206,31 @@ func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
 	}
 }
 
+func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
+	for afterwards, counts := range map[time.Duration]bool{20 * ms: false, 85 * ms: true, 150 * ms: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var began time.Time
+			w := wired{newFake(12), func(leader state.BrokerID) time.Duration {
+				switch {
+				case leader != 3 || began.IsZero():
+					return ms
+				case time.Since(began) < 100*ms:
+					return 150 * ms
+				}
+				return afterwards
+			}}
+			m := NewMonitor(w, w, true, 100*ms)
+			if err := m.MeasureBaseline(t.Context(), w.Snapshot, all); err != nil {
+				t.Fatal(err)
+			}
+			began = time.Now()
+			if readings, err := m.Measure(t.Context(), w.Snapshot, all); err != nil || (readings[3].Ratio() > 1) != counts {
+				t.Errorf("150ms and then %s read as %v, %v", afterwards, readings[3], err)
+			}
+		})
+	}
+}
+
 func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
 	f := newFake(12)
 	f.delays[3] = 400 * ms

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// Cluster reads offsets from the leader of some partitions. Those that it does not report are
-// missing from the result. It returns an error if all are.
+// Cluster reads the offsets of partitions from their leader. A partition that the leader does not report is
+// missing from the result. The methods return an error only if the leader reports no partition at all.
 type Cluster interface {
 	LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
 	HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
@@ -30,7 +30,7 @@ type probe struct {
 	cluster  Cluster
 	clock    Clock
 	realTime bool          // several goroutines can sleep on the clock at once
-	longest  time.Duration // it waits no longer, and reports that as the delay
+	longest  time.Duration // the probe gives up after this time, and reports it as the delay
 }
 
 // leaderProbe is the part of a probe that asks one leader.
@@ -137,8 +137,8 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 	p.compare(ctx, l, p.clock.Now().Sub(l.began))
 }
 
-// compare gives the delay waited to the partitions whose high watermark has reached their log end. At the
-// first reading that is exactly 0, since any delay shows that a partition has producers.
+// compare reads a leader's high watermarks. Each partition that has reached its noted log end gets waited
+// as its delay. The first reading passes 0, because the sampler takes any delay above 0 as a sign of producers.
 func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))

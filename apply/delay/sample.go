@@ -57,13 +57,13 @@ func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state
 	return chosen
 }
 
-// showsDelay reports whether a partition has followers, and all that it should have. Below its
-// min ISR, its high watermark can stand still whatever the copies do (KIP-966).
+// showsDelay reports whether a partition has followers, and all of them are in sync. Below its
+// min ISR, a partition's high watermark can stand still whatever the copies do (KIP-966).
 func showsDelay(p *state.Partition) bool {
 	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
 }
 
-// spread returns at most sampleSize partitions from all over a list, and others for each turn.
+// spread returns at most sampleSize partitions, evenly spaced over a list. Each turn selects different ones.
 func spread(list []state.TopicPartition, turn int) (out []state.TopicPartition) {
 	stride := max(1, (len(list)+sampleSize-1)/sampleSize)
 	for i := turn % stride; i < len(list); i += stride {
@@ -86,12 +86,12 @@ func (s *sampler) note(now time.Time, m measurement) {
 // attribution decides which brokers cause the delays of partitions. A write waits for all replicas in sync,
 // so one slow broker shows in the partitions of many.
 //
-// It has for each broker the sum of its partitions' delays beyond the harmless one. That is a moving sum,
-// since one probe sees too few writes.
+// For each broker, it sums up by how much the delays of its partitions exceed a harmless delay. The sum
+// decays by a fifth with each probe, since a single probe sees too few writes.
 type attribution map[state.BrokerID]time.Duration
 
-// byBroker adds a probe, and returns the longest delay among the partitions of each broker. A delay above
-// harmless counts only for those of the partition's brokers with the highest sum, or nearly as much.
+// byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.
+// If a partition's delay is above harmless, only the replicas with about the highest sum are charged with it.
 func (excess attribution) byBroker(
 	delays map[state.TopicPartition]time.Duration, partitions map[state.TopicPartition]*state.Partition, harmless time.Duration,
 ) map[state.BrokerID]time.Duration {

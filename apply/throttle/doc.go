@@ -7,8 +7,8 @@
 //  2. Congestion avoidance: every 20 s, it rises in proportion to the distance from a target delay, or falls
 //     above it. Below the target is a dead band as wide as the delay's jitter, in which nothing is written.
 //  3. Multiplicative decrease: a delay above the limit cuts the rate at once, by a fifth.
-//  4. If the delay stays there or comes back soon, the copies pause and the rate halves every 2 s.
-//     Slow start then returns to the rate after the first cut, which is the slow start threshold.
+//  4. If the delay stays there or comes back soon, the copies pause until the queues have drained, and the
+//     rate halves every 2 s. Slow start then returns to the rate after the first cut (its threshold).
 //     For 30 s after a cut, a broker that copies much less than before aims at a lower delay.
 //  5. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
@@ -20,5 +20,5 @@
 //	lists.go  a copy, and its entries in the lists
 //	rates.go  what must pass each throttle, from the brokers' rates and the copies that run
 //	quota.go  the value of one throttle, and when it is worth a write
-//	pace.go   what people see of all that
+//	pace.go   the speed and its limit, as progress and the summary show them
 package throttle

@@ -10,6 +10,9 @@ import (
 )
 
 // broker is the gate's state of one broker. Rates are bytes per second.
+//
+// A broker is either on a ramp or at rest. On a ramp, its rate changes every second: at the start of a run,
+// in slow start and after a pause. At rest, its rate changes at most every 20 seconds, apart from cuts.
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
@@ -48,9 +51,13 @@ const (
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
-// Delays are parts of max_write_delay. These are below 1, since the slowest writes wait many times as long as
-// the measured ones. At rest, the dead band reaches down from easingDelay by some mean deviations of the delay.
-const rampTarget, easingDelay, deviations = 0.5, 0.7, 2.5
+// The gate aims at these values of [delay.Reading.Ratio]. They are below 1, since the slowest writes wait
+// many times as long as the measured ones.
+const (
+	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
+	easingDelay = delay.NearLimit // above this, a rate falls
+	deviations  = 2.5             // at rest, the dead band reaches this many mean deviations below easingDelay
+)
 
 // The largest change of a rate in one adjustment, and the factors of a cut.
 const (
@@ -80,7 +87,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		wasHigh := b.isHigh
 		b.addReading(now, readings[id].Ratio())
-		b.paused = b.paused && b.isHigh
+		b.paused = b.paused && (b.isHigh || b.isDraining(now))
 		switch {
 		case b.used() == 0, now.Sub(b.cutAt) < cutInterval:
 		case b.isHigh:
@@ -99,7 +106,8 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 	}
 }
 
-// used returns the part of the broker's rate that its copies can use.
+// used returns how much of the broker's rate its copies can use, in bytes per second. It is 0 if the broker
+// has no copy.
 func (b *broker) used() float64 {
 	if b.movesLogDir {
 		return b.rate
@@ -124,7 +132,7 @@ func (b *broker) interval(now time.Time) time.Duration {
 	return restInterval
 }
 
-// addReading adds to the moving average, which covers about one interval.
+// addReading adds a delay ratio to the broker's moving averages, which cover about one interval.
 func (b *broker) addReading(now time.Time, ratio float64) {
 	weight := 1 - math.Exp(-now.Sub(b.measuredAt).Seconds()/b.interval(now).Seconds())
 	weighted := min(ratio*b.sensitivity(now), 1)
@@ -134,14 +142,20 @@ func (b *broker) addReading(now time.Time, ratio float64) {
 	b.measuredAt = now
 }
 
-// sensitivity returns how many times a delay counts: up to twice for a while after a cut, if the broker cannot
-// copy what it once could. Its clients then fill its links, and their writes queue up behind each other for
-// many times the measured delay. That queue only drains well below the usual target.
+// sensitivity returns the factor, from 1 to 2, by which a measured delay is multiplied. It is above 1 for a
+// while after a cut, if the broker's rate is far below its best. Clients are then filling the broker's links,
+// and their backlog only drains if the delay stays well below the usual target.
 func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
 	}
 	return min(max(cutFactor*b.highest/b.rate, 1), 2)
+}
+
+// isDraining reports whether the writes that queued up before a recent cut are still waiting. One low
+// reading does not show that they are gone, so this uses the moving average.
+func (b *broker) isDraining(now time.Time) bool {
+	return b.delayRatio > easingDelay && now.Sub(b.cutAt) < relapseTime
 }
 
 // isCalm reports whether the delay is nearer to the baseline than to the target of a ramp.
@@ -150,7 +164,7 @@ func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
 // cut lowers the rate of a broker whose delay is above its limit.
 //
 // A single cut at rest needs no pause, and only one write: Kafka stops the copies by itself until their
-// average is below the new throttle.
+// average is below the new throttle. WasHigh is true if the previous reading was above the limit, too.
 func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b := r.brokers[id]
 	sinceCut := now.Sub(b.cutAt)
@@ -172,7 +186,7 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b.isRising = false
 }
 
-// lower sets a broker's rate to a part of the one that is really in use.
+// lower sets a broker's rate to factor times the rate that its copies really use, but not below the floor.
 func (r *Rates) lower(b *broker, inUse, factor float64) {
 	b.rate = max(factor*min(inUse, r.rateOf(b)), r.floor())
 }
@@ -182,6 +196,8 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
 	before := b.rate
 	switch {
+	case b.paused: // the longer the queues take to drain, the less room there is for copies
+		r.lower(b, b.rate, math.Sqrt(deepCutFactor))
 	case b.delayRatio > easingDelay:
 		r.lower(b, r.achieved(now, id), 1-restStep*(b.delayRatio-easingDelay)/(1-easingDelay))
 		if !b.isRamping(now) { // on a ramp, the average is too short to say much
@@ -249,9 +265,11 @@ func (r *Rates) updateUsual(now time.Time) {
 	}
 }
 
-// SingleCopyRate returns how fast a broker really copies if it should have only one large copy in each
-// direction, and otherwise 0. That is while the gate limits it, and a second one would not make it faster.
-// Each copy adds its live writes, and a piece to every fetch that producers wait for.
+// SingleCopyRate returns the bytes per second that a broker copies, if the gate limits it to one large copy
+// in each direction. It returns 0 if the broker can have more copies.
+//
+// A second copy would not make a limited broker faster. It would add its live writes, and enlarge every
+// fetch that producers wait for.
 func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
 	b := r.brokers[id]
 	if r.Of(id) >= r.ceiling || (b != nil && b.waitsForPeer) {

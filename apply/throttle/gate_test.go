@@ -184,6 +184,22 @@ func TestProducersSoonRecoverIfTheyNeedMore(t *testing.T) {
 	}
 }
 
+func TestCopiesPauseUntilTheQueuesHaveDrained(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(40)
+	l.added = time.Second
+	l.run(2)
+	l.added = 85 * time.Millisecond
+	cut := l.Of(2)
+	if o := l.run(8); o.rate > minRate || l.Of(2) > cut/4 {
+		t.Errorf("%+v, and the rate goes from %d to %d", o, cut, l.Of(2))
+	}
+	l.added = 0
+	if l.run(15); l.Of(2) < cut/2 {
+		t.Errorf("afterwards the rate is %d", l.Of(2))
+	}
+}
+
 func TestAModerateDelayAfterADeepCutLowersTheRateFurther(t *testing.T) {
 	l := newLink(30 * mb)
 	l.run(40)

@@ -16,7 +16,7 @@ type Copy struct {
 	Sources   []state.BrokerID // the leader, and the replicas that can take its place
 	Receivers []state.BrokerID // new replicas that are not in sync yet
 	Stalled   []state.BrokerID // those of them that are down or make no progress
-	Followers int              // live followers, without the receivers; one that has restarted needs the live writes, too
+	Followers int              // how many other followers are alive, whether in sync or not
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
 }
@@ -28,7 +28,7 @@ type Side struct {
 	Brokers []state.BrokerID
 }
 
-// Sides returns the throttle of the receivers, and with both also that of the sources.
+// Sides returns the throttle of the receivers. If both is true, it also returns the throttle of the sources.
 func (c *Copy) Sides(both bool) []Side {
 	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
 	if both {

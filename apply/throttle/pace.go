@@ -32,7 +32,7 @@ type Pace struct {
 	Gate       string                 `json:"gate,omitempty"`                // set for ByGate: the gate's name
 	Behind     []state.TopicPartition `json:"falling_behind,omitempty"`      // copies that do not catch up with their leader
 
-	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // brokers that have been there for five minutes or more
+	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // brokers that have copied at the lowest rate for five minutes
 }
 
 // String returns words such as "42 MB/s, write delay 31ms, limited by the throttle".

@@ -8,12 +8,13 @@ import (
 // (replication.quota.window.num and alter.log.dirs.replication.quota.window.num).
 const quotaWindow = 11 * time.Second
 
-// leastChange is the part by which a rate must change to be worth a write.
+// leastChange is the fraction by which a rate must change to be worth a write.
 const leastChange = 0.03
 
 // demand is what should pass a throttle, in bytes per second.
 type demand struct {
-	backlog, live float64
+	backlog float64 // the records that the partitions already have
+	live    float64 // the records that producers write meanwhile
 
 	standby bool      // the broker would only send if it became a leader
 	paused  bool      // nothing should pass for now
@@ -61,11 +62,13 @@ func (q *quota) next(now time.Time, want demand) float64 {
 	return max(value, want.lowest())
 }
 
-// onRamp returns the value that lets one second of a demand pass, beside what the window already has.
+// onRamp returns the throttle that lets exactly the demand pass in the next second, given the bytes that
+// Kafka has already counted in its window.
 func (q *quota) onRamp(now time.Time, want demand) float64 {
 	const before = quotaWindow - rampInterval
 	bytes, seconds := q.demanded.lastOf(before)
-	// Kafka would let copies make up at once for all that they have left unused. After a cut, they get little of it.
+	// Kafka lets copies use in one burst all that they have left unused in the window. After a cut, this
+	// credit is limited to a fraction of a second.
 	const creditSeconds = 0.25
 	if len(q.copied) > 1 && !want.cutAt.IsZero() {
 		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)
@@ -80,14 +83,14 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 // isUrgent reports whether a new value cannot wait: the copies would not end, the gate has cut or
 // paused them, or they would run at a very different rate.
 func (q *quota) isUrgent(value float64, want demand) bool {
-	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isOff(value, want)
+	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isWorthWriting(value, want)
 	isFarOff := q.value > 1.5*value || q.value-want.live < (value-want.live)/2
 	return q.value < want.lowest() || isCut || (isFarOff && !want.ramping)
 }
 
-// isOff reports whether a new value is worth a write. The rate of live writes is never exact, so the
-// throttle keeps a little of what they no longer need.
-func (q *quota) isOff(value float64, want demand) bool {
+// isWorthWriting reports whether a new value differs enough from the present one. The rate of live writes
+// is only an estimate, so a throttle can stay slightly too high when that rate falls.
+func (q *quota) isWorthWriting(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
 	kept := min(0.1*want.live, max(0.25*want.backlog, firstRate))
 	return value > q.value+tolerance || value < q.value-tolerance-kept

@@ -48,7 +48,7 @@ func (r *Rates) SetCeiling(ceiling int64) {
 }
 
 // Inherit keeps the rates for the backlog at or below the throttles that an earlier run has set.
-// With nil, they are free again.
+// Passing nil removes that limit.
 func (r *Rates) Inherit(throttles map[temporary.Key]int64) { r.inherited = throttles }
 
 // Of returns the rate at which a broker can copy its backlog now.
@@ -132,7 +132,7 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 		next[key] = q.next(now, want)
 		id, _ := key.Broker()
 		b := r.brokers[id]
-		isDue := now.Sub(b.writtenAt) >= b.interval(now) && q.isOff(next[key], want)
+		isDue := now.Sub(b.writtenAt) >= b.interval(now) && q.isWorthWriting(next[key], want)
 		if isDue || q.isUrgent(next[key], want) {
 			b.writtenAt = now
 		}
@@ -205,8 +205,8 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 	return flows
 }
 
-// limitToSenders lowers the demands of receivers to their shares, for senders that have no throttle. The
-// receivers then also follow the cuts, pauses and ramps of their senders.
+// limitToSenders protects senders that have no throttle of their own. It lowers the demand of each receiver
+// to its share of the senders' rates, and makes it follow their cuts, pauses and ramps.
 func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, flows []flow) {
 	for key, want := range demands {
 		id, _ := key.Broker()
@@ -231,8 +231,8 @@ func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, 
 	}
 }
 
-// NoteCopied adds how many bytes have passed some throttles in this run, up to a moment. That includes
-// the live writes of the copied partitions, less what retention has deleted. A negative number is unknown.
+// NoteCopied records the total bytes that have passed each throttle in this run, at the given time. A total
+// includes the live writes of the copied partitions, less what retention has deleted. A negative total is unknown.
 func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 	for key, total := range bytes {
 		if q := r.quota(key); total < 0 {
@@ -263,7 +263,8 @@ func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float
 	return fastest, true
 }
 
-// achieved returns the most that a broker can have copied per second lately, or +Inf if that is unknown.
+// achieved returns an upper estimate of the bytes per second that a broker has copied lately, or +Inf if
+// there are too few measurements.
 func (r *Rates) achieved(now time.Time, id state.BrokerID) float64 {
 	const (
 		showsAfter = 3 * time.Second // bytes arrive in bursts, so it takes this long to see a rate
