@@ -86,7 +86,7 @@ test-versions:
 	  echo "Kafka $$version"; \
 	  export BALLAST_TEST_STORIES=all BALLAST_TEST_KAFKA=$$version; \
 	  $(RUNTESTS) -skip Sandbox ./state/clustertest || exit 1; \
-	  $(RUNTESTS) -run '(Import.*|AnotherMachine.*|WholeStory)OnRealKafka' ./cmd/ballast || exit 1; \
+	  $(RUNTESTS) -run '(Import.*|TLS|WholeStory)OnRealKafka' ./cmd/ballast || exit 1; \
 	done
 	BALLAST_TEST_STORIES=all BALLAST_TEST_KAFKA=3.9.1 $(RUNTESTS) -run ProducersKeepWriting ./apply
 

@@ -114,6 +114,27 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	importsToNoChanges(t, live.Bootstrap())
+	if live.Options.Major() < 4 {
+		storyOn(t, live).importsASmallSegment()
+	}
+}
+
+// importsASmallSegment imports a topic whose segments are smaller than Kafka 4 accepts.
+func (s *story) importsASmallSegment() {
+	s.createTopic(state.NewTopic{Name: "small", Assignments: [][]state.BrokerID{{1, 2, 3}}, Config: map[string]string{"segment.bytes": "100000"}})
+	s.client.AwaitAgreement(s.Context(), []string{"small"})
+	s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0])
+	if topics := read(filepath.Join(s.dir, "topics.hcl")); !strings.Contains(topics, "segment.bytes") || strings.Contains(topics, "ignore_config") {
+		s.Errorf("import wrote:\n%s", topics)
+	}
+	s.ballast(exitDone, "plan", "-detailed-exitcode")
+	for _, command := range []string{"status", "check", "drift"} {
+		cmd, out := s.command(command)
+		_ = cmd.Run() // the other topics are placed badly on purpose
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "segment.bytes = 100000, which Kafka 4 does not accept") {
+			s.Errorf("%s says:\n%s", command, out)
+		}
+	}
 }
 
 func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {

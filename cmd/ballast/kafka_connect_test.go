@@ -15,10 +15,9 @@ func unsignedToken(user string, expires time.Time) string {
 		user, time.Now().Add(-2*time.Hour).Unix(), expires.Unix())) + "."
 }
 
-// TestConnectionErrorsSayWhatToAddOnRealKafka connects to the listeners of a real cluster in
+// connectionErrorsSayWhatToAdd connects to the listeners of a real cluster in
 // every wrong way.
-func TestConnectionErrorsSayWhatToAddOnRealKafka(t *testing.T) {
-	s := newSecureStory(t, false)
+func connectionErrorsSayWhatToAdd(t *testing.T, s *story) {
 	stranger := newAuthority(t)
 	s.put("stranger.pem", string(stranger.pem))
 	s.put("valid.jwt", unsignedToken("me", time.Now().Add(time.Hour)))

@@ -8,10 +8,9 @@ import (
 	"ballast/state"
 )
 
-// TestEverydayTasksNeedNoRightOnTheClusterOnRealKafka gives ballast all rights on topics and
+// everydayTasksNeedNoRightOnTheCluster gives ballast all rights on topics and
 // groups, and none on the cluster. That is how hosted clusters treat their customers.
-func TestEverydayTasksNeedNoRightOnTheClusterOnRealKafka(t *testing.T) {
-	s := newSecureStory(t, true)
+func everydayTasksNeedNoRightOnTheCluster(t *testing.T, s *story) {
 	var acls []state.ACL
 	for _, kind := range []state.ResourceKind{state.OnTopic, state.OnGroup} {
 		all := state.Resource{Kind: kind, Name: state.Wildcard}

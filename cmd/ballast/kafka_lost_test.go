@@ -9,11 +9,9 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// TestTheAdviceForLostPartitionsWorksOnRealKafka loses broker 2 with its disk. It has the only
+// adviceForLostPartitionsWorks loses broker 2 with its disk. It has the only
 // replica of orders-1, and the only one in sync of payments-0.
-func TestTheAdviceForLostPartitionsWorksOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
-	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1})
+func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -12,11 +12,9 @@ import (
 
 const realPassword = "s3same-open"
 
-// TestAnotherMachineFinishesOnRealKafka: over TLS and SCRAM, with the journal in
-// the cluster, a run is killed in a batch, and a run from another directory
-// adopts what is in flight and finishes it.
-func TestAnotherMachineFinishesOnRealKafka(t *testing.T) {
-	s := newSecureStory(t, false)
+// anotherMachineFinishes kills a run in a batch, over TLS and SCRAM and with the journal in the cluster.
+// A run from another directory then adopts the moves in progress, and finishes them.
+func anotherMachineFinishes(t *testing.T, s *story) {
 	s.declares(1)
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.fill("orders", 4, 5_000_000)

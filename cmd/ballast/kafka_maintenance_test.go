@@ -15,19 +15,12 @@ import (
 
 	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 )
 
-// TestBrokersInMaintenanceOnRealKafka restarts one broker and replaces another under
+// brokersAreMaintained restarts one broker and replaces another under
 // producers with acks=all. Only one of the topics is declared, and the journal is in the
 // cluster itself.
-func TestBrokersInMaintenanceOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
-	s := newStoryOn(t, realkafka.Options{
-		Brokers: 4,
-		Racks:   4,
-		Config:  map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"},
-	})
+func brokersAreMaintained(t *testing.T, s *story) {
 	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{
 		{Name: "theirs", Assignments: [][]state.BrokerID{{1, 2, 3}, {2, 3, 4}, {3, 4, 1}, {4, 1, 2}}},
 	})

@@ -9,19 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 )
 
-// The documented loop restarts every broker under a producer with acks=all. Kafka's own
+// rollingRestartLosesNothing runs the documented loop under a producer with acks=all. Kafka's own
 // leader rebalancing is off, so only `ballast elect` can bring the leaders back.
-func TestRollingRestartOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
-	cluster := realkafka.Start(t, realkafka.Options{
-		Brokers: 4,
-		Racks:   4,
-		Config:  map[string]string{"auto.leader.rebalance.enable": "false"},
-	})
+func rollingRestartLosesNothing(t *testing.T, s *story) {
+	cluster := s.kafka
 	bootstrap := cluster.Bootstrap()
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})
 	if err != nil {

@@ -53,10 +53,9 @@ func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
 	return b.Clusters()
 }
 
-// TestTheDocumentedRightsAreEnoughAndNeededOnRealKafka runs plan, apply and drift over TLS and
+// documentedRightsAreEnoughAndNeeded runs plan, apply and drift over TLS and
 // SCRAM with exactly the rights of docs/operations.md, and with each missing in turn.
-func TestTheDocumentedRightsAreEnoughAndNeededOnRealKafka(t *testing.T) {
-	s := newSecureStory(t, true)
+func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)

@@ -96,8 +96,10 @@ func TestWholeStoryOnRealKafka(t *testing.T) {
 
 func newStory(t *testing.T) *story { return newStoryOn(t, realkafka.Options{}) }
 
-func newStoryOn(t *testing.T, o realkafka.Options) *story {
-	s := &story{T: t, kafka: realkafka.Start(t, o), dir: t.TempDir(), binary: builtProgram(t)}
+func newStoryOn(t *testing.T, o realkafka.Options) *story { return storyOn(t, realkafka.Start(t, o)) }
+
+func storyOn(t *testing.T, cluster *realkafka.Cluster) *story {
+	s := &story{T: t, kafka: cluster, dir: t.TempDir(), binary: builtProgram(t)}
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.kafka.Bootstrap()})
 	if err != nil {
 		t.Fatal(err)
@@ -105,6 +107,21 @@ func newStoryOn(t *testing.T, o realkafka.Options) *story {
 	t.Cleanup(func() { client.Close() })
 	s.client = client
 	return s
+}
+
+// run plays another story on the same cluster, which saves the start of one. The story gets a directory
+// of its own, and begins with all brokers running and without topics or ACLs.
+func (s *story) run(name string, play func(*testing.T, *story)) {
+	s.Run(name, func(t *testing.T) {
+		if err := s.kafka.Reset(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		next := storyOn(t, s.kafka)
+		if err := os.CopyFS(next.dir, os.DirFS(s.dir)); err != nil { // such as the certificate of the cluster
+			t.Fatal(err)
+		}
+		play(t, next)
+	})
 }
 
 func (s *story) write(c storyConfig) {

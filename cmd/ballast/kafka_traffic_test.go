@@ -14,7 +14,6 @@ import (
 
 	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/workflow"
 )
 
@@ -159,15 +158,9 @@ func (s *story) isSteady(workloads []*workload) bool {
 	return true
 }
 
-// TestTrafficOnRealKafka measures clients with very different rates, and balances by them. Then it
+// trafficIsMeasuredAndBalanced measures clients with very different rates, and balances by them. Then it
 // reads the last day from back-dated logs.
-func TestTrafficOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
-	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Config: map[string]string{
-		"log.retention.check.interval.ms": "1000",
-		"log.initial.task.delay.ms":       "0",
-		"log.cleaner.backoff.ms":          "500",
-	}})
+func trafficIsMeasuredAndBalanced(t *testing.T, s *story) {
 	workloads := []*workload{
 		{topic: "orders", recordBytes: 1000, groups: []string{"billing", "search", "audit"}},
 		{topic: "clicks", recordBytes: 20_000, codec: kgo.Lz4Compression(), groups: []string{"reports"}},

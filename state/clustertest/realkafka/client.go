@@ -1,11 +1,14 @@
 package realkafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,6 +56,46 @@ func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 			leaderless := slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })
 			if t.ErrorCode != 0 || leaderless {
 				return fmt.Errorf("the topic %q, or a leader of it, is not known", *t.Topic)
+			}
+		}
+		return nil
+	})
+}
+
+// Reset prepares the cluster for another story. It restarts the brokers that have ended, deletes all ACLs and
+// all topics but Kafka's own, and waits until every broker knows that. Groups, quotas and broker configs stay.
+func (c *Cluster) Reset(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for _, id := range c.Brokers() {
+		if c.nodes[id].running() {
+			continue
+		}
+		if err := c.Restart(id); err != nil {
+			return err
+		}
+	}
+	admin := kadm.NewClient(c.client)
+	if c.Options.Authorizer {
+		all := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Allow().AllowHosts().Deny().DenyHosts().Operations()
+		if _, err := admin.DeleteACLs(ctx, all); err != nil {
+			return err
+		}
+	}
+	listed, err := admin.ListTopics(ctx)
+	if err != nil || len(listed) == 0 {
+		return err
+	}
+	topics := listed.Names()
+	c.client.PurgeTopicsFromClient(topics...) // a new topic of the same name has another id
+	// Brokers learn of changes in order, so one that has lost the topics has also lost the ACLs.
+	if deleted, err := admin.DeleteTopics(ctx, topics...); err != nil || deleted.Error() != nil {
+		return cmp.Or(err, deleted.Error())
+	}
+	return c.awaitMetadata(ctx, nil, topics, func(m *kmsg.MetadataResponse) error {
+		for _, t := range m.Topics {
+			if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+				return fmt.Errorf("the topic %q still exists", *t.Topic)
 			}
 		}
 		return nil

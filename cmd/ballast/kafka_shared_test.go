@@ -1,0 +1,43 @@
+package main
+
+import (
+	"testing"
+
+	"ballast/state/clustertest/realkafka"
+)
+
+// Stories that need the same kind of cluster share one, since its start takes as long as a short story.
+
+func TestTLSOnRealKafka(t *testing.T) {
+	s := newSecureStory(t, false)
+	s.run("connection errors", connectionErrorsSayWhatToAdd)
+	s.run("another machine", anotherMachineFinishes)
+}
+
+func TestRightsOnRealKafka(t *testing.T) {
+	s := newSecureStory(t, true)
+	s.run("none on the cluster", everydayTasksNeedNoRightOnTheCluster)
+	s.run("as documented", documentedRightsAreEnoughAndNeeded) // last, since it leaves a quota
+}
+
+func TestThreeBrokersOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Config: map[string]string{
+		"log.retention.check.interval.ms": "1000",
+		"log.initial.task.delay.ms":       "0",
+		"log.cleaner.backoff.ms":          "500",
+	}})
+	s.run("lost partitions", adviceForLostPartitionsWorks)
+	s.run("traffic", trafficIsMeasuredAndBalanced)
+}
+
+func TestMaintenanceOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := newStoryOn(t, realkafka.Options{
+		Brokers: 4,
+		Racks:   4,
+		Config:  map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"},
+	})
+	s.run("rolling restart", rollingRestartLosesNothing)
+	s.run("drain and replace", brokersAreMaintained)
+}
