@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// AccessChange has all changes to one principal's ACLs on the resources of one team, or on
-// those of no team.
+// AccessChange has all changes to the ACLs of one grantee. A grantee is a principal together with
+// the team that owns the resources. Its team is "" for ACLs that no team declares.
 type AccessChange struct {
 	config.Grantee
 	Source      diag.Source `json:"source"`
@@ -32,10 +32,11 @@ func (a Address) Grantee() (g config.Grantee, ok bool) {
 	return g, ok
 }
 
-// TeamAddress returns the address of a team as a whole.
+// TeamAddress returns the address of a team as a whole, such as "team.payments".
 func TeamAddress(name string) Address { return Address((&config.Team{Name: name}).Address()) }
 
-// Team returns the team that owns an address in a configuration, or "".
+// Team returns the name of the team that owns the address in configuration d, or "" if no team
+// does.
 func (a Address) Team(d *config.Desired) string {
 	if topic, ok := a.Topic(); ok {
 		return d.TeamOf(topic)
@@ -47,7 +48,7 @@ func (a Address) Team(d *config.Desired) string {
 	return ""
 }
 
-// ChangedACLs returns all ACLs that some changes grant and revoke, sorted.
+// ChangedACLs returns the ACLs that the changes grant and the ACLs that they revoke, each sorted.
 func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 	for i := range changes {
 		grants = append(grants, changes[i].Grants...)
@@ -56,8 +57,9 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 	return state.SortedACLs(grants), state.SortedACLs(revocations)
 }
 
-// checkAccess refuses ACLs that no block of their principal can express. Views would show them
-// under the wrong principal, or as another right.
+// checkAccess returns an error if a change has an ACL that the block of its principal could not
+// declare. Only an edited plan has such an ACL. A view would show it under the wrong principal or
+// as another right, and so hide it from the reviewer.
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
@@ -104,8 +106,9 @@ func SplitDenials(acls []state.ACL) (allowed, denied []state.ACL) {
 	return allowed, denied
 }
 
-// addGrants come first, so that a new topic can be used at once. A new DENY comes even earlier, and
-// the grants that it can limit need it.
+// addGrants adds the steps that create ACLs. They are the first steps of a plan, so that clients
+// can use a new topic at once. DENY rules come before ALLOW rules. An ALLOW rule is created only if
+// the DENY rules that can limit it were created, so nobody gets more access than is declared.
 func (o *stepBuilder) addGrants(changes []AccessChange) {
 	for _, c := range changes {
 		if _, denied := SplitDenials(c.Grants); denied != nil {
@@ -120,10 +123,13 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 	}
 }
 
-// addRevocations come last, and need the grants that can replace them. They do not wait for
-// copies: a leaked password must not stay useful until a drain ends. As with deletions, one
-// of them waits for the earlier steps, and the others wait for that one. A DENY is removed only
-// after the ALLOW rules that it can limit.
+// addRevocations adds the steps that delete ACLs. They are the last steps of a plan. Each runs only
+// if the grants that can replace its ACLs succeeded, so a client does not lose access in between. A
+// DENY rule is deleted only after the ALLOW rules that it can limit.
+//
+// Revocations do not wait for steps that copy data: a leaked password must not stay useful until a
+// drain ends. To keep waits_for short, only the first revocation waits for the earlier steps, and
+// the other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	var after []int
 	for _, s := range o.steps {
@@ -158,7 +164,8 @@ func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {
 	return steps
 }
 
-// aclStep returns a step that needs those of some earlier ones that can apply to the same client.
+// aclStep returns a step that grants or revokes ACLs. The step needs the success of each earlier
+// step whose ACLs can apply to the same client: both have the same principal, or one has User:*.
 func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step {
 	s := Step{Kind: kind, Address: AccessAddress(g), ACLs: acls}
 	for i := range earlier {

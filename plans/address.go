@@ -11,7 +11,7 @@ import (
 // Steps, targets, keys and the journal all use addresses.
 type Address string
 
-// BalanceAddress is the balance of load over the cluster.
+// BalanceAddress is the address of the balance block, which evens out the load of the brokers.
 const BalanceAddress Address = "balance"
 
 // TopicAddress returns the address of a topic.

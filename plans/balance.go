@@ -6,30 +6,38 @@ import (
 	"ballast/state"
 )
 
-// Balance is what a plan does for the balance block.
+// Balance describes what a plan does because of the balance block, which asks for an even load on
+// the brokers.
 type Balance struct {
-	TolerancePercent float64          `json:"tolerance_percent"`
-	Copies           int              `json:"copies"`               // replicas copied beyond those that rules need
-	Bytes            int64            `json:"bytes"`                // their bytes, without unknown sizes
-	Measures         []MeasureBalance `json:"measures"`             // those that are asked for and known; none if paused
-	PausedFor        []state.BrokerID `json:"paused_for,omitempty"` // brokers that are down and have replicas, or are refilling
+	TolerancePercent float64 `json:"tolerance_percent"`
+	// Copies counts the replicas that are copied only for balance, and not because a placement rule
+	// requires it.
+	Copies int `json:"copies"`
+	// Bytes is the size of those copies, without partitions of unknown size.
+	Bytes int64 `json:"bytes"`
+	// Measures has each kind of load that the block asks for and that is known. It is empty while
+	// balancing is paused.
+	Measures []MeasureBalance `json:"measures"`
+	// PausedFor lists the brokers that balancing waits for. Each is down and has replicas, or is
+	// still refilling its replicas.
+	PausedFor []state.BrokerID `json:"paused_for,omitempty"`
 }
 
-// MeasureBalance is how even one kind of load is. Its percentages are the largest distance of
-// any broker from its share, to one decimal place.
+// MeasureBalance says how evenly one kind of load is spread, before and after the plan. Each
+// percentage is the largest distance of any broker from its share, to one decimal place.
 type MeasureBalance struct {
 	Measure       Measure `json:"measure"`
 	BeforePercent float64 `json:"before_percent"`
 	AfterPercent  float64 `json:"after_percent"`
-	// Obstacle says why some broker stays beyond the tolerance, such as "max_copy". It is empty
-	// if none does, or if the difference is too small to matter.
+	// Obstacle says why a broker stays outside of the tolerance, such as "max_copy". It is empty if
+	// all brokers are within the tolerance, or if the excess is too small to matter.
 	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // Measure is a kind of load on a broker.
 type Measure string
 
-// The measures.
+// These are the kinds of load that the balance block can even out.
 const (
 	DiskUse      Measure = "disk"
 	NetworkIn    Measure = "network_in"

@@ -11,43 +11,51 @@ import (
 // Action is what happens to a topic.
 type Action string
 
-// The actions.
+// A plan can create, update or delete a topic.
 const (
 	Create Action = "create"
 	Update Action = "update"
 	Delete Action = "delete"
 )
 
-// Change has all changes to one topic.
+// Change has all changes that a plan makes to one topic. Partitions and ReplicationFactor are nil
+// if an update leaves them as they are.
 type Change struct {
-	Topic             string         `json:"topic"`
-	TopicID           string         `json:"topic_id,omitempty"` // the existing topic's id; "" if it is unknown
+	Topic string `json:"topic"`
+	// TopicID is Kafka's id of the existing topic, or "" if it is unknown. Stale uses it to notice
+	// that the topic was deleted and created again.
+	TopicID           string         `json:"topic_id,omitempty"`
 	Action            Action         `json:"action"`
 	Source            *diag.Source   `json:"source,omitempty"`
 	Partitions        *BeforeAfter   `json:"partitions,omitempty"`
 	ReplicationFactor *BeforeAfter   `json:"replication_factor,omitempty"`
 	Config            []ConfigChange `json:"config,omitempty"`
-	Assignments       []Assignment   `json:"assignments,omitempty"`
-	MaxBytes          *int64         `json:"max_bytes,omitempty"`    // set for a deletion: the largest size to delete
-	HeldBytes         int64          `json:"held_bytes,omitempty"`   // set for a deletion: the topic's present size
-	AllowRemote       bool           `json:"allow_remote,omitempty"` // set for a deletion: also if part of it is in tiered storage
-	Risks             []Risk         `json:"risks,omitempty"`
-	// Hosted means that the cluster places the replicas (place_replicas = false). The change then
-	// has only numbers of partitions and replicas, and no Assignments.
+	// Assignments has the partitions that are new, move or get another leader, sorted by number.
+	Assignments []Assignment `json:"assignments,omitempty"`
+	// MaxBytes is set for a deletion. Apply does not delete the topic if it holds more bytes than
+	// this.
+	MaxBytes *int64 `json:"max_bytes,omitempty"`
+	// HeldBytes is set for a deletion. It is the size of the topic when the plan was made.
+	HeldBytes int64 `json:"held_bytes,omitempty"`
+	// AllowRemote allows a deletion even if part of the topic is in tiered storage.
+	AllowRemote bool   `json:"allow_remote,omitempty"`
+	Risks       []Risk `json:"risks,omitempty"`
+	// Hosted is true if the cluster places the replicas itself (place_replicas = false). The change
+	// then has the numbers of partitions and replicas, but no Assignments.
 	Hosted bool `json:"hosted,omitempty"`
 
-	// AllowUnknownSize is the consent to a deletion in a cluster that offers no sizes.
+	// AllowUnknownSize allows a deletion even if the cluster does not report the sizes of topics.
 	AllowUnknownSize bool `json:"allow_unknown_size,omitempty"`
 
-	// Rules are the declared placement rules, as HCL attributes
-	// with JSON values: "replicas.racks": `["r1","r2"]`.
+	// Rules has the topic's declared placement rules, for readers of the plan. Each key is an HCL
+	// attribute such as "replicas.racks", and each value is JSON such as `["r1","r2"]`.
 	Rules map[string]string `json:"rules,omitempty"`
-	// AllowDataLoss is the consent of the topic's block to the records that Config
-	// deletes. It is false if Config deletes none.
+	// AllowDataLoss is true if the changes in Config delete records, and the topic's block allows
+	// that with allow_data_loss.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 }
 
-// HostedAdvice is for a cluster that does not let ballast choose brokers.
+// HostedAdvice ends the errors that suggest that a cluster does not let ballast choose brokers.
 const HostedAdvice = "If the cluster places replicas itself, set place_replicas = false in the cluster block"
 
 // BeforeAfter is a count that changes.
@@ -56,17 +64,22 @@ type BeforeAfter struct {
 	After  int `json:"after"`
 }
 
-// ConfigChange is one override that is set, changed or reset. Before and After are effective
-// values, so a reset has the inherited value as After. They are nil if they are unknown.
+// ConfigChange is one override of a topic that is set, changed or removed. Before and After are
+// effective values: if the override is removed, After is the value that the topic then inherits.
+// They are nil if they are unknown.
 type ConfigChange struct {
 	Name         string             `json:"name"`
 	Before       *string            `json:"before"`
 	BeforeSource state.ConfigSource `json:"before_source,omitempty"`
 	After        *string            `json:"after"`
 	AfterSource  state.ConfigSource `json:"after_source,omitempty"`
-	Pins         bool               `json:"pins,omitempty"`      // the override equals the inherited value
-	Loss         RecordLoss         `json:"loss,omitempty"`      // the records that it deletes
-	DataLoss     string             `json:"data_loss,omitempty"` // Loss in words, only for readers
+	// Pins is true if the new override equals the value that the topic inherits today, so the
+	// effective value stays the same.
+	Pins bool `json:"pins,omitempty"`
+	// Loss describes the records that Kafka can delete because of the change.
+	Loss RecordLoss `json:"loss,omitempty"`
+	// DataLoss is Loss in words. It is shown to readers, and is not part of the digest.
+	DataLoss string `json:"data_loss,omitempty"`
 }
 
 // SetLoss sets the records that the change deletes.
@@ -78,7 +91,7 @@ func (c *ConfigChange) LosesData() bool { return len(c.Loss) > 0 }
 // Reason says why an assignment changes.
 type Reason string
 
-// The reasons.
+// These are the reasons. Most of them name the declaration that the old replicas do not meet.
 const (
 	ReasonNew               Reason = "new"
 	ReasonReplicationFactor Reason = "replication_factor"
@@ -88,24 +101,34 @@ const (
 	ReasonDrain             Reason = "drain"
 	ReasonBalance           Reason = "balance"
 	ReasonLeader            Reason = "leader"
-	ReasonFailover          Reason = "failover" // only followers are reordered, for an even load after a failure
-	ReasonPin               Reason = "pin"
-	ReasonInFlight          Reason = "in_flight" // a move has to end before this one
+	// ReasonFailover means that only the order of followers changes, so that the load stays even
+	// after a broker fails.
+	ReasonFailover Reason = "failover"
+	ReasonPin      Reason = "pin"
+	// ReasonInFlight means that a running reassignment of the partition must end first.
+	ReasonInFlight Reason = "in_flight"
 )
 
-// Assignment is one partition that changes. Before is empty for a new partition. For one that
-// is already moving, Before is the target of that move.
+// Assignment is one partition that is new, moves or gets another leader. Before and After are
+// replica lists, with the preferred leader first. Before is empty for a new partition. If the
+// partition is already being reassigned, Before is the target of that reassignment.
 type Assignment struct {
-	Partition    int32             `json:"partition"`
-	Before       []state.BrokerID  `json:"before"`
-	After        []state.BrokerID  `json:"after"`
-	LeaderBefore state.BrokerID    `json:"leader_before"`      // the live leader; -1 if there is none, or the partition is new
-	LeaderAfter  state.BrokerID    `json:"leader_after"`       // the first of After that is alive
-	Bytes        *int64            `json:"bytes,omitempty"`    // the bytes of all its copies together; nil if unknown
-	LogDirs      state.ReplicaDirs `json:"log_dirs,omitempty"` // the log dirs of new replicas; apply takes others if these have no room
-	Reasons      []Reason          `json:"reasons"`
-	// Causes has one address for each copy that is charged to a broker or to the balance.
-	// All other copies are charged to the topic. Without copies it has at most one address.
+	Partition int32            `json:"partition"`
+	Before    []state.BrokerID `json:"before"`
+	After     []state.BrokerID `json:"after"`
+	// LeaderBefore is the live leader. It is state.NoLeader if the partition is new or has no leader.
+	LeaderBefore state.BrokerID `json:"leader_before"`
+	// LeaderAfter is the first broker in After that is alive.
+	LeaderAfter state.BrokerID `json:"leader_after"`
+	// Bytes is the total size of the partition's copies, or nil if it is unknown.
+	Bytes *int64 `json:"bytes,omitempty"`
+	// LogDirs has the log dir that is chosen for each new replica. Apply chooses another log dir if
+	// that one no longer has enough space.
+	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
+	Reasons []Reason          `json:"reasons"`
+	// Causes says which declarations other than the topic's ask for the change. It has one address
+	// per copy that a broker block or the balance block causes. The topic causes all other copies. If
+	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
 }
 
@@ -114,10 +137,12 @@ type Risk struct {
 	Code     string        `json:"code"`
 	Severity diag.Severity `json:"severity"`
 	Message  string        `json:"message"`
-	Ignored  bool          `json:"ignored,omitempty"` // the configuration turns it off, so only policies see it
+	// Ignored is true if an ignore_warning block turns the risk off. Views then hide it, but policies
+	// still see it.
+	Ignored bool `json:"ignored,omitempty"`
 }
 
-// Changed returns the change of a config by name, or nil.
+// Changed returns the change of a config key, or nil if the key does not change.
 func (c *Change) Changed(key string) *ConfigChange {
 	for i := range c.Config {
 		if c.Config[i].Name == key {
@@ -144,7 +169,7 @@ func (a *Assignment) Copies() int {
 	return state.CountWithout(a.After, a.Before)
 }
 
-// CopySize returns the size of one of the copies. It is unknown if there are none.
+// CopySize returns the size of one copy of the partition. The size is unknown if nothing is copied.
 func (a *Assignment) CopySize() state.Size {
 	if a.Bytes == nil || a.Copies() == 0 {
 		return state.Size{}
@@ -152,8 +177,8 @@ func (a *Assignment) CopySize() state.Size {
 	return state.KnownSize(*a.Bytes / int64(a.Copies()))
 }
 
-// ChargedTo returns one address for each copy of an assignment of a topic. Without copies,
-// it returns the one address that causes the change.
+// ChargedTo returns the address that causes each copy of the assignment, which belongs to the given
+// topic. If nothing is copied, it returns the one address that causes the change.
 func (a *Assignment) ChargedTo(topic string) []Address {
 	return a.chargedTo(TopicAddress(topic))
 }

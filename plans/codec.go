@@ -24,8 +24,8 @@ import (
 // MaxDocument is the largest plan document that Decode reads, in bytes.
 const MaxDocument = 4 << 30
 
-// Encode writes the plan document: one line of JSON, the same bytes for the
-// same plan, with the checksum over all that it says.
+// Encode writes the plan as one line of JSON that ends with a checksum of everything before it. The
+// same plan always gives the same bytes.
 func Encode(w io.Writer, p *Plan) error {
 	checksum, err := writeUpToChecksum(w, p)
 	if err != nil {
@@ -56,7 +56,9 @@ func decode(r io.Reader) (*Plan, error) {
 	dec := json.NewDecoder(bytes.NewReader(src))
 	dec.DisallowUnknownFields()
 	p := &Plan{}
-	err = dec.Decode(p) // another version has other fields, but its format and version are read
+	// A plan of another version can have unknown fields. Decode still fills in the format and
+	// the version then, so the cases below check those before they report err.
+	err = dec.Decode(p)
 	var syntax *json.SyntaxError
 	switch {
 	case err == io.EOF:
@@ -84,8 +86,9 @@ func decode(r io.Reader) (*Plan, error) {
 	return p, checkNotEdited(p)
 }
 
-// checkNotEdited refuses an edited document. Anybody can compute a new checksum, so the changes
-// must also be consistent, and the steps and the digest must follow from them.
+// checkNotEdited returns an error if the document was edited. The checksum alone does not prove
+// that it was not, since anybody can compute a new one. So the changes must also be consistent, and
+// the steps and the digest must follow from them.
 func checkNotEdited(p *Plan) error {
 	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
 		return err
@@ -104,13 +107,14 @@ func checkNotEdited(p *Plan) error {
 	return nil
 }
 
-// writeUpToChecksum writes the document up to the value of its last field, and returns that value:
-// the checksum of what it wrote. It makes no copy of the document, which can have 100 MB.
+// writeUpToChecksum writes the document up to the value of its last field, which is the checksum.
+// It returns the checksum of what it wrote. It streams the text, since a document can have 100 MB.
 func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
 	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
-	r, pipe := io.Pipe() // one processor encodes, while another hashes and writes
+	// One goroutine encodes the plan into the pipe, while this one hashes and writes the text.
+	r, pipe := io.Pipe()
 	var encoding sync.WaitGroup
 	encoding.Go(func() {
 		out := bufio.NewWriterSize(pipe, chunkBytes)
@@ -138,7 +142,8 @@ func copyAllBut(w io.Writer, r io.Reader, n int) error {
 		} else if err != nil {
 			return err
 		}
-		text, _ := in.Peek(in.Buffered() - n) // cannot fail for buffered bytes, and neither can Discard
+		// Peek and Discard cannot fail for bytes that are already buffered.
+		text, _ := in.Peek(in.Buffered() - n)
 		if _, err := w.Write(text); err != nil {
 			return err
 		}
@@ -146,14 +151,18 @@ func copyAllBut(w io.Writer, r io.Reader, n int) error {
 	}
 }
 
-// Digest returns "sha256:…" over the cluster id, the settings of apply, the journal and the
-// changes, so that the same decision has the same digest in review and deploy. Whatever only
-// informs a reader does not count: sizes, places in files, reasons and messages.
+// Digest returns a hash of what apply would do, in the form "sha256:…". It covers the cluster id,
+// the settings of apply, the journal's location and all changes. It leaves out what only informs a
+// reader: sizes, positions in files, reasons and messages. So a plan in a review and the plan at
+// deployment have the same digest if they make the same changes.
 func Digest(p *Plan) string {
 	h := sha256.New()
 	enc := json.NewEncoder(h)
-	_ = enc.Encode([]any{p.Format, p.Version, p.Revision, p.Cluster.ID}) // writing to a hash cannot fail
+	// Encoding these types into a hash cannot fail.
+	_ = enc.Encode([]any{p.Format, p.Version, p.Revision, p.Cluster.ID})
 	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
+	// The changes of topics are most of a large plan. They are encoded in parallel, and hashed in
+	// order.
 	var texts [64]bytes.Buffer
 	for batch := range slices.Chunk(p.Changes, len(texts)) {
 		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(withoutExplanations(batch[i])) })
@@ -192,7 +201,8 @@ func withoutExplanations(c Change) Change {
 	for i := range c.Config {
 		k := &c.Config[i]
 		k.Pins = false
-		k.DataLoss = "" // the loss counts, but not its wording
+		// The digest covers Loss, but not its wording.
+		k.DataLoss = ""
 	}
 	c.Assignments = slices.Clone(c.Assignments)
 	for i := range c.Assignments {

@@ -8,11 +8,14 @@ import (
 	"ballast/state"
 )
 
-// splitConfigs divides overrides into those that are set before a topic's moves and after them.
+// splitConfigs divides a topic's config changes into those that apply makes before the topic's
+// partitions move, and those that it makes afterwards. These changes come afterwards:
 //
-// A higher min.insync.replicas comes after, since it needs the new replicas. So does
-// whatever deletes records, unless space is reclaimed first. All retention keys change in
-// one request: Kafka can refuse a mix of old and new values, or delete records by it.
+//   - A higher min.insync.replicas, since it needs the new replicas.
+//   - A change of retention that deletes records, unless reclaimFirst asks to free space first.
+//     All retention keys then change in the same request: with a mix of old and new values,
+//     Kafka can refuse the request or delete records that neither set would delete.
+//   - Turning on unclean leader election, unless partitions are offline.
 func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
 	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool { return state.IsRetentionKey(c.Name) && c.LosesData() })
 	for i := range changes {
@@ -25,7 +28,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		case state.IsRetentionKey(c.Name):
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:
-			// With a loss it brings offline partitions back, which cannot move before that.
+			// The change loses data only if partitions are offline. It must then come first,
+			// because those partitions cannot move until they have a leader.
 			afterMoves = strings.EqualFold(after, "true") && !c.LosesData()
 		}
 		if afterMoves {
@@ -37,7 +41,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 	return early, late
 }
 
-// Step returns the override that a step sets or deletes.
+// Step returns the change in terms of the topic's own override, which is what apply writes.
+// Inherited values become nil.
 func (c *ConfigChange) Step() StepConfig {
 	s := StepConfig{Name: c.Name}
 	if c.BeforeSource == state.SourceTopic {

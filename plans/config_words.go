@@ -18,7 +18,8 @@ func ConfigWords(key, value string) string {
 	switch {
 	case err != nil:
 		return value
-	case n == -2 && strings.HasPrefix(key, "local.retention."): // KIP-405
+	// In tiered storage (KIP-405), -2 means that the local limit equals the total limit.
+	case n == -2 && strings.HasPrefix(key, "local.retention."):
 		return "the same as " + strings.TrimPrefix(key, "local.")
 	case n < 0 && strings.Contains(key, "retention."):
 		return "unlimited"
@@ -30,7 +31,7 @@ func ConfigWords(key, value string) string {
 	return value
 }
 
-// durationWords returns a duration in the largest unit that divides it.
+// durationWords returns n milliseconds in the largest unit that divides them, such as "36 hours".
 func durationWords(n int64) string {
 	units := []struct {
 		ms   int64
@@ -56,8 +57,9 @@ func (c *ConfigChange) Words() string {
 	return fmt.Sprintf("%s changes from %s to %s", c.Name, words(c.Before), words(c.After))
 }
 
-// Values returns the values before and after the change. If the cluster does
-// not show one, it is Kafka's default: good enough for a warning, but never for consent.
+// Values returns the values before and after the change. In place of an unknown value it returns
+// Kafka's default. That guess is good enough for a warning, but must never decide whether a change
+// needs consent.
 func (c *ConfigChange) Values() (before, after string) {
 	info, _ := topicconfig.KnownKey(c.Name)
 	before = info.Default

@@ -8,6 +8,9 @@ import (
 	"ballast/state"
 )
 
+// A config change that deletes records needs consent: the topic's block must set allow_data_loss.
+// This file checks for that consent, both in the plan and against the live cluster.
+
 // LosesData reports whether a config change of the topic deletes records. It is false for the
 // deletion of a topic.
 func (c *Change) LosesData() bool {
@@ -19,8 +22,8 @@ func (c *Change) LosesData() bool {
 	return false
 }
 
-// ChangesWithoutConsent returns the changes that delete records of topics whose blocks do
-// not allow it. apply refuses a plan that has any.
+// ChangesWithoutConsent returns the changes that delete records although the topic's block does not
+// allow that. Apply refuses a plan that has any.
 func ChangesWithoutConsent(p *Plan) []Change {
 	var out []Change
 	for _, c := range p.Changes {
@@ -31,10 +34,12 @@ func ChangesWithoutConsent(p *Plan) []Change {
 	return out
 }
 
-// UnconsentedLosses returns a sentence for each config of a change that would delete
-// records now, unless the plan shows that very loss and has consent to it. live must be a
-// whole snapshot, with the configs of topics and brokers. A config that is already applied
-// loses nothing. Stale, not this function, reports a topic that no longer exists.
+// UnconsentedLosses checks a change against the live cluster, which can differ from the cluster
+// that was planned. It returns a sentence for each config that would now delete records without
+// consent. Consent counts only if the plan shows the same loss, or a loss that includes it.
+//
+// live must be a complete snapshot, with the configs of topics and brokers. Configs that are
+// already applied are skipped. So is a topic that no longer exists, which Stale reports.
 func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	topic := live.Topic(c.Topic)
 	if c.Action != Update || topic == nil {

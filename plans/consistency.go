@@ -6,8 +6,10 @@ import (
 	"fmt"
 )
 
-// checkChanges refuses changes that contradict themselves. -resume compares a
-// change's counts with the configuration, but its steps follow from its assignments.
+// checkChanges returns an error if the changes of topics contradict themselves, which means that
+// the plan was edited. Such a plan could pass one check and do something else. For example, -resume
+// compares the number of partitions with the configuration, but the steps follow from the
+// assignments.
 func checkChanges(changes []Change) error {
 	seen := map[string]bool{}
 	for i := range changes {
@@ -23,6 +25,7 @@ func checkChanges(changes []Change) error {
 	return nil
 }
 
+// checkAction checks that the action is known, and that a creation or deletion has its counts.
 func (c *Change) checkAction() error {
 	switch {
 	case c.Action == Update:
@@ -36,8 +39,8 @@ func (c *Change) checkAction() error {
 	return nil
 }
 
-// checkAssignments checks that partitions are sorted, and that the new ones are exactly those
-// by which the topic grows.
+// checkAssignments checks that the assignments are sorted by partition. It also checks that the new
+// partitions among them are exactly those that the change in Partitions adds.
 func (c *Change) checkAssignments() error {
 	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {
@@ -47,7 +50,8 @@ func (c *Change) checkAssignments() error {
 		return nil
 	}
 	previous := int32(-1)
-	next := count.Before // the next new partition
+	// next is the number that the next new partition must have.
+	next := count.Before
 	for _, a := range c.Assignments {
 		isNew := len(a.Before) == 0
 		switch {
@@ -68,7 +72,8 @@ func (c *Change) checkAssignments() error {
 	return nil
 }
 
-// checkLosses checks that readers are shown each loss that the digest has, and no other.
+// checkLosses checks that a config change has a description of lost records if and only if it loses
+// records. Readers see the description, but consent and the digest use Loss.
 func (c *Change) checkLosses() error {
 	for i := range c.Config {
 		if k := &c.Config[i]; k.LosesData() != (k.DataLoss != "") {

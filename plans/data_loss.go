@@ -9,15 +9,17 @@ import (
 	"ballast/state"
 )
 
-// ConfigTransition is a topic's effective configs before and after a change of its overrides.
+// ConfigTransition has the effective configs of a topic before and after a change. Its method Loss
+// is the one place that decides whether a config change deletes records.
 type ConfigTransition struct {
 	Before state.ConfigLookup
 	After  state.ConfigLookup
 	topic  *state.Topic
 }
 
-// NewConfigTransition returns what changes do to a topic, which is nil if it is new. It
-// takes only the overrides from the changes. All other values come from the cluster.
+// NewConfigTransition returns the transition that the changes cause in a topic. topic is nil for a
+// new topic. Only the new overrides are taken from the changes. All other values come from the
+// topic and the cluster, so the result is right even if the cluster has changed since the plan.
 func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *state.Inheritance) ConfigTransition {
 	if topic == nil {
 		topic = &state.Topic{Config: map[string]state.ConfigValue{}}
@@ -37,10 +39,11 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 	return ConfigTransition{Before: before, After: after, topic: topic}
 }
 
-// Loss returns the records that Kafka can delete because a key changes. An unknown value counts
-// as the worst one.
+// Loss returns the records that Kafka can delete because a key changes. If a value is unknown, Loss
+// assumes the value that deletes the most.
 //
-// TestEveryTopicConfigIsClassified gives the reason for each key that deletes nothing.
+// TestEveryTopicConfigIsClassified lists all other keys, each with the reason why it deletes
+// nothing.
 func (t ConfigTransition) Loss(key string) RecordLoss {
 	switch key {
 	case state.RetentionMs, state.RetentionBytes:
@@ -69,13 +72,15 @@ func CanDeleteRecords(key string) bool {
 	return len(worstCase.Loss(key)) > 0
 }
 
-// lostToLowerLimit returns the loss by a limit that only counts under one cleanup policy.
-// If the topic gets that policy only now, the loss is charged to the policy.
+// lostToLowerLimit returns the records that are lost because the limit in key is lowered. The limit
+// has an effect only under the given cleanup policy. If the topic gets that policy only with this
+// change, lostToNewPolicy reports the loss instead.
 func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	if !t.Before.MayHave(state.CleanupPolicy, policy) || !t.After.MayHave(state.CleanupPolicy, policy) {
 		return nil
 	}
-	before, _ := t.Before(key) // an unknown one is unlimited
+	// An unknown value is "", which ParseLimit takes as no limit.
+	before, _ := t.Before(key)
 	after, known := t.After(key)
 	if known && ParseLimit(after) >= ParseLimit(before) {
 		return nil
@@ -83,7 +88,7 @@ func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	return t.beyondLimit(key, ParseLimit(before))
 }
 
-// limitRules has the rule that each limit belongs to.
+// limitRules maps each config that is a limit to the way in which it deletes records.
 var limitRules = map[string]LossRule{
 	state.RetentionMs:        LossByAge,
 	state.RetentionBytes:     LossBySize,
@@ -91,8 +96,8 @@ var limitRules = map[string]LossRule{
 	state.MinCompactionLag:   LossByCompaction,
 }
 
-// beyondLimit returns the records that a limit does not keep after the change. from is the limit
-// that has held until now, or math.MaxInt64.
+// beyondLimit returns the records that the new value of the limit in key does not keep. from is the
+// limit that was in effect before, or math.MaxInt64 if there was none.
 func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	value, known := t.After(key)
 	if !known {
@@ -108,7 +113,8 @@ func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	return RecordLoss{lost}
 }
 
-// lostToNewPolicy returns the loss by cleanup policies that the topic did not have.
+// lostToNewPolicy returns the records that are lost because cleanup.policy gains "delete" or
+// "compact".
 func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 	gains := func(policy string) bool {
 		return !t.Before.Has(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
@@ -128,8 +134,9 @@ func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 	return loss
 }
 
-// lostToUncleanElection returns the loss in partitions without a leader. Kafka elects a
-// replica that is out of sync, and the others truncate their logs to match it.
+// lostToUncleanElection returns the records that are lost if unclean leader election is turned on.
+// In each partition without a leader, Kafka then elects a replica that is out of sync. The other
+// replicas truncate their logs to match that replica.
 func (t ConfigTransition) lostToUncleanElection() RecordLoss {
 	var offline []int32
 	for i := range t.topic.Partitions {
@@ -143,8 +150,8 @@ func (t ConfigTransition) lostToUncleanElection() RecordLoss {
 	return RecordLoss{{Rule: LossByElection, Partitions: offline}}
 }
 
-// ParseLimit returns a limit as a number. A negative or unknown value means no limit, which is
-// math.MaxInt64.
+// ParseLimit parses the value of a config such as retention.ms. A negative, empty or invalid value
+// means no limit, for which it returns math.MaxInt64.
 func ParseLimit(value string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	if err != nil || n < 0 {
@@ -153,7 +160,8 @@ func ParseLimit(value string) int64 {
 	return n
 }
 
-// Describe returns the effective values of a key and its loss, without sources.
+// Describe returns a ConfigChange with the effective values of a key and the records that it loses.
+// BeforeSource and AfterSource are not set.
 func (t ConfigTransition) Describe(key string) ConfigChange {
 	k := ConfigChange{Name: key}
 	k.SetLoss(t.Loss(key))

@@ -1,11 +1,12 @@
-// Package plans has the plan document and its checks. Package planner makes plans, and
+// Package plans defines the plan document and the checks on it. Package planner makes plans, and
 // package apply carries them out.
 //
-// Read plan.go first, then change.go and step.go for its main parts. edit.go lists all changes in
-// one form, for code that reads a plan. codec.go reads and writes the document, and order.go
-// derives the steps from its changes.
+// Read plan.go first, then change.go and step.go for the main parts of a plan. edit.go lists all
+// changes of a plan in one form, for code that counts or filters them. order.go derives the steps
+// from the changes, and codec.go reads and writes the document.
 //
-// Before a plan is applied, staleness.go compares it with the cluster. data_loss.go finds the
-// records that a config change deletes, as a value of loss.go. consent.go checks that somebody
-// agreed to that.
+// Four checks protect a cluster from a plan. consistency.go refuses a document that contradicts
+// itself. staleness.go finds out whether the cluster has changed since the plan was made.
+// consent.go checks that the configuration allows each loss of records that data_loss.go finds.
+// lockout.go finds changes of ACLs that would take rights from ballast itself.
 package plans

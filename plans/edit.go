@@ -10,49 +10,77 @@ import (
 	"ballast/state"
 )
 
-// Key names one value of a cluster, such as topic.orders, config, retention.ms.
+// A plan stores each kind of change in a type of its own. This file presents all of them in one
+// form: an Edit changes the value of a Key. Code that counts, filters or compares changes reads
+// edits, and so does not need to know every type.
+
+// Key names one value of a cluster. For example, the retention of a topic has the address
+// "topic.orders", the field "config" and the item "retention.ms".
 type Key struct {
 	Address Address `json:"address"`
 	Field   Field   `json:"field"`
-	Item    string  `json:"item,omitempty"` // "" if the field has only one value
+	// Item selects one of the field's values. It is "" if the field has only one value.
+	Item string `json:"item,omitempty"`
 }
 
 // Field is a kind of value at an address.
 type Field string
 
-// The fields.
+// These are the fields that edits change.
 const (
-	FieldExists            Field = "exists"             // a topic is Absent or Present
-	FieldPartitions        Field = "partitions"         // a topic's number of partitions
-	FieldReplicationFactor Field = "replication_factor" // a topic's replicas per partition
-	FieldConfig            Field = "config"             // a topic's config; the item is the name, and the value is the effective one
-	FieldReplicas          Field = "replicas"           // the item is a topic's partition, and the value a list such as "1,2,3"
-	FieldLeaders           Field = "leaders"            // the item is a topic's partition, and the value a broker
-	FieldCordon            Field = "cordon"             // a broker's cordon is Absent or Present
-	FieldLogDir            Field = "log_dir"            // the item is a broker's replica such as "orders-0", and the value a path
-	FieldACL               Field = "acl"                // the item is a principal's rule, and the value Absent or Present
-	FieldValue             Field = "value"              // of an entity with plain values; the item is the key, and the value Absent if it is not set
-
-	// These are only declared. Edits of other fields carry them out.
-	FieldDrain    Field = "drain"    // the item is a log dir, or "" for the whole broker
-	FieldDead     Field = "dead"     // the item is a log dir, or "" for the whole broker
-	FieldBalance  Field = "balance"  // see BalanceKey
-	FieldThrottle Field = "throttle" // see ThrottleKey
-	FieldConsent  Field = "consent"  // of a topic or an entity; the item is an attribute such as "max_bytes"
-	FieldAbsent   Field = "absent"   // see AbsentKey
+	// FieldExists says whether a topic is Absent or Present.
+	FieldExists Field = "exists"
+	// FieldPartitions is a topic's number of partitions.
+	FieldPartitions Field = "partitions"
+	// FieldReplicationFactor is a topic's number of replicas per partition.
+	FieldReplicationFactor Field = "replication_factor"
+	// FieldConfig is the effective value of a topic's config. The item is the name of the config.
+	FieldConfig Field = "config"
+	// FieldReplicas is a replica list such as "1,2,3". The item is the number of the partition.
+	FieldReplicas Field = "replicas"
+	// FieldLeaders is the id of a partition's leader. The item is the number of the partition.
+	FieldLeaders Field = "leaders"
+	// FieldCordon says whether a broker's cordon is Absent or Present.
+	FieldCordon Field = "cordon"
+	// FieldLogDir is the path of the log dir in which a broker keeps a replica. The item is the
+	// partition, such as "orders-0".
+	FieldLogDir Field = "log_dir"
+	// FieldACL says whether an ACL of a principal is Absent or Present. The item is the ACL as text.
+	FieldACL Field = "acl"
+	// FieldValue is a plain value, such as a quota, or Absent if it is not set. The item is the name
+	// of the value.
+	FieldValue Field = "value"
 )
 
-// The keys of the balance block, and of the throttle in the apply block.
+// These fields name declarations only. No edit has them, since edits of the fields above carry
+// such a declaration out. For example, a drain results in edits of FieldReplicas.
+const (
+	// FieldDrain and FieldDead declare a broker as draining or as dead. The item is the path of a log
+	// dir, or "" for the whole broker.
+	FieldDrain Field = "drain"
+	FieldDead  Field = "dead"
+	// FieldBalance and FieldThrottle are the fields of BalanceKey and ThrottleKey.
+	FieldBalance  Field = "balance"
+	FieldThrottle Field = "throttle"
+	// FieldConsent is an attribute that allows a destructive change of a topic or an entity. The item
+	// is its name, such as "max_bytes".
+	FieldConsent Field = "consent"
+	// FieldAbsent is an absent_principal block. AbsentKey returns its key.
+	FieldAbsent Field = "absent"
+)
+
+// BalanceKey names the balance block, and ThrottleKey names the throttle in the apply block.
 var (
 	BalanceKey  = Key{Address: BalanceAddress, Field: FieldBalance}
 	ThrottleKey = Key{Address: "apply", Field: FieldThrottle}
 )
 
-// Values of edits that are not numbers, lists or configs.
+// An edit has these values in place of a number, a replica list or the value of a config.
 const (
 	Absent  = "absent"
 	Present = "present"
-	Unknown = "unknown" // a config whose value the cluster does not show
+	// Unknown is the value of a config that the cluster does not show.
+	Unknown = "unknown"
 )
 
 // TopicKey returns the key of a value of a topic.
@@ -65,7 +93,7 @@ func BrokerKey(id state.BrokerID, field Field, logDir string) Key {
 	return Key{Address: BrokerAddress(id), Field: field, Item: logDir}
 }
 
-// Words returns the key for a sentence: `topic "orders": retention.ms`.
+// Words returns the key as part of a sentence, such as `topic "orders": retention.ms`.
 func (k Key) Words() string {
 	switch {
 	case k == BalanceKey, k == ThrottleKey:
@@ -86,8 +114,8 @@ func ACLKey(acl state.ACL) Key {
 	return Key{Address: AccessAddress(config.Grantee{Principal: acl.Principal}), Field: FieldACL, Item: acl.String()}
 }
 
-// IsKnown reports whether this version of ballast has keys of that kind. A journal can have others,
-// from a newer version.
+// IsKnown reports whether this version of ballast understands the key. A journal that a newer
+// version wrote can have keys that it does not understand.
 func (k Key) IsKnown() bool {
 	_, isTopic := k.Address.Topic()
 	_, isPrincipal := k.Address.Grantee()
@@ -118,25 +146,35 @@ func (k Key) Compare(other Key) int {
 type Edit struct {
 	Key
 	Before, After string
-	// Causes are the declarations that ask for the edit. There is at least one. A scope must have
-	// them all. The first Copies of them are each charged with one copy.
-	Causes   []Address
-	Copies   int        // replicas that are copied, to another broker or another log dir
-	CopySize state.Size // the size of each copy
+	// Causes has the addresses of the declarations that ask for the edit, and is never empty. If the
+	// edit copies replicas, Causes[i] is the cause of copy i. Further causes can follow.
+	Causes []Address
+	// Copies counts the replicas that are copied to another broker or another log dir.
+	Copies int
+	// CopySize is the size of each copy.
+	CopySize state.Size
 
-	// These point to the parts of the plan that the edit comes from. The others are nil.
-	Change     *Change       // set for all fields of a topic
-	Config     *ConfigChange // set for FieldConfig
-	Assignment *Assignment   // set for FieldReplicas and FieldLeaders
-	Broker     *Broker       // set for FieldCordon
-	LogDirMove *LogDirMove   // set for FieldLogDir
-	Access     *AccessChange // set for FieldACL
-	ACL        *state.ACL    // set for FieldACL
-	Values     *ValueChange  // for FieldValue
-	Value      *ValueEdit    // for FieldValue
+	// The remaining fields point to the part of the plan that the edit comes from. Those that do not
+	// apply to the edit are nil.
+	//
+	// Change is set in all edits of a topic. Config is also set for FieldConfig, and Assignment for
+	// FieldReplicas and FieldLeaders.
+	Change     *Change
+	Config     *ConfigChange
+	Assignment *Assignment
+	// Broker is set for FieldCordon.
+	Broker *Broker
+	// LogDirMove is set for FieldLogDir.
+	LogDirMove *LogDirMove
+	// Access and ACL are set for FieldACL.
+	Access *AccessChange
+	ACL    *state.ACL
+	// Values and Value are set for FieldValue.
+	Values *ValueChange
+	Value  *ValueEdit
 }
 
-// Bytes returns what the edit copies, or 0 if the size is unknown.
+// Bytes returns how many bytes the edit copies, or 0 if the size is unknown.
 func (e *Edit) Bytes() int64 { return int64(e.Copies) * e.CopySize.Bytes }
 
 // Topic returns the topic that the edit changes or moves, or "".
@@ -150,8 +188,9 @@ func (e *Edit) Topic() string {
 	return ""
 }
 
-// Edits returns everything that the plan changes: topics in the order of Changes, then moves
-// between log dirs, cordons, ACLs and plain values. Reassignments that the plan only waits for are not edits.
+// Edits returns everything that the plan changes. Topics come first, in the order of Changes. Moves
+// between log dirs, cordons, ACLs and plain values follow. Reassignments that the plan only waits
+// for are not edits.
 //
 // Scopes, summaries, policies and drift read edits, so a new kind of change must be added here.
 func (p *Plan) Edits() iter.Seq[Edit] {
@@ -192,13 +231,13 @@ func (p *Plan) Empty() bool {
 	return true
 }
 
-// Edits returns the edits of one topic. A deletion is a single edit. A new topic has an edit for
-// each of its values, after that of its existence.
+// Edits returns the edits of one topic. A deletion is a single edit. A creation is an edit of
+// FieldExists, followed by an edit for each of the new topic's values.
 func (c *Change) Edits() iter.Seq[Edit] {
 	return func(yield func(Edit) bool) { c.edits(yield) }
 }
 
-// edits yields the edits of a topic, and reports whether the caller wants more.
+// edits yields the edits of a topic. It returns false as soon as yield does.
 func (c *Change) edits(yield func(Edit) bool) bool {
 	address := TopicAddress(c.Topic)
 	own := Edit{Key: Key{Address: address}, Causes: []Address{address}, Change: c}
@@ -233,6 +272,7 @@ func (e Edit) with(field Field, item, before, after string) Edit {
 	return e
 }
 
+// withConfig returns a copy of a topic's edit for one config change.
 func (e Edit) withConfig(k *ConfigChange) Edit {
 	e = e.with(FieldConfig, k.Name, Unknown, Unknown)
 	e.Config = k
@@ -247,7 +287,8 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 	return e
 }
 
-// edits yields the new replica list and the new leader of a partition, as copies of the topic's edit e.
+// edits yields an edit if the partition's replica list changes, and another if its leader changes.
+// Both are copies of e, which has the topic's address. It returns false as soon as yield does.
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
@@ -255,7 +296,8 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
-		e.Causes = append(e.Causes, e.Address) // only the topic's own declaration takes replicas away
+		// Only the topic's own block can lower the number of replicas, so it is one of the causes.
+		e.Causes = append(e.Causes, e.Address)
 	}
 	onlyElects := slices.Equal(a.Before, a.After)
 	if !onlyElects {

@@ -12,15 +12,18 @@ import (
 	"ballast/state"
 )
 
-// A default of the cluster is a change of each topic that inherits it, declared or not.
+// Changing a broker default changes the config of every topic that inherits it, whether the topic
+// is declared or not. This file finds those topics, and the records that they would lose.
 
-// InheritedLoss is the records that some topics lose because a default changes.
+// InheritedLoss describes the records that some topics lose because a default changes.
 type InheritedLoss struct {
-	Topics []string   `json:"topics"` // sorted
+	// Topics is sorted by name.
+	Topics []string   `json:"topics"`
 	Loss   RecordLoss `json:"loss"`
 }
 
-// HiddenTopics stands, in a list of topics, for those that ballast has no right to see.
+// HiddenTopics is an entry in a list of topic names. It stands for all topics that ballast has no
+// right to list.
 const HiddenTopics = "(hidden topics)"
 
 // String returns the loss as the object of a sentence: `records older than 1 day in topic "orders"`.
@@ -28,7 +31,8 @@ func (l InheritedLoss) String() string {
 	return l.Loss.String() + " in " + phrase.NounAndList("topic", "%q", l.Topics)
 }
 
-// LossWords returns the records that an edit deletes, as the object of a sentence, or "".
+// LossWords returns the records that the edit deletes, as the object of a sentence. It returns ""
+// if the edit deletes none.
 func (v *ValueEdit) LossWords() string {
 	return strings.Join(lists.Map(v.Losses, InheritedLoss.String), ", and ")
 }
@@ -38,12 +42,14 @@ func (c *ValueChange) LosesData() bool {
 	return slices.ContainsFunc(c.Values, func(v ValueEdit) bool { return len(v.Losses) > 0 })
 }
 
-// ValueChangesWithoutConsent is Unconfirmed for plain values.
+// ValueChangesWithoutConsent returns the changes of defaults that delete records although their
+// block does not allow that. Apply refuses a plan that has any.
 func ValueChangesWithoutConsent(p *Plan) []ValueChange {
 	return lists.Filter(p.Values, func(c ValueChange) bool { return c.LosesData() && !c.AllowDataLoss })
 }
 
-// InheritedAs returns the edit of the default for a topic config, or nil.
+// InheritedAs returns the edit of the default that topics inherit as the config topicKey, or nil.
+// For "retention.ms", that is the edit of "log.retention.ms".
 func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 	for i := range c.Values {
 		if topic := c.Kind().Key(c.Values[i].Name).Topic; topic == topicKey && topic != "" {
@@ -53,9 +59,10 @@ func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 	return nil
 }
 
-// FindInheritingTopics sets the Topics and Losses of the change's edits. The changes of topics, sorted by name, are made
-// first. A topic that they create or delete has no records to lose.
-func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, first []Change) {
+// FindInheritingTopics sets Topics and Losses in each edit of the change. topicChanges has the
+// changes of topics that are applied before this change, sorted by name. Topics that they create or
+// delete are skipped, since those have no records to lose.
+func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Change) {
 	for i := range c.Values {
 		c.Values[i].Topics, c.Values[i].Losses = nil, nil
 	}
@@ -65,8 +72,9 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, first []Change) {
 	inheritance := state.NewInheritance(s)
 	for _, t := range withHiddenTopics(s) {
 		var own Change
-		if i, found := slices.BinarySearchFunc(first, t.Name, func(c Change, name string) int { return strings.Compare(c.Topic, name) }); found {
-			own = first[i]
+		byName := func(c Change, name string) int { return strings.Compare(c.Topic, name) }
+		if i, found := slices.BinarySearchFunc(topicChanges, t.Name, byName); found {
+			own = topicChanges[i]
 		}
 		if own.Action != Create && own.Action != Delete {
 			c.addInheritingTopic(t, &own, inheritance)
@@ -74,8 +82,9 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, first []Change) {
 	}
 }
 
-// withHiddenTopics returns the topics of a snapshot, and those that it cannot show, sorted by name. These
-// have no configs.
+// withHiddenTopics returns the topics of a snapshot, sorted by name. It adds a placeholder without
+// configs for each topic that could not be read, and one named HiddenTopics if the list of topics
+// is incomplete.
 func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 	for _, u := range s.Unread {
 		if u.What == state.PartTopicList {
@@ -91,8 +100,12 @@ func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 	return topics
 }
 
-// addInheritingTopic adds a topic to the edits that it inherits after its own change. If its configs are unknown, it
-// inherits all. The value below a default is unknown, since the default hides it.
+// addInheritingTopic adds a topic, and the records that it loses, to each edit whose default it
+// inherits. own is the topic's own change, which is applied first and can add or remove overrides.
+// A topic whose configs are unknown is assumed to inherit every default.
+//
+// If an edit removes a default, the new effective value counts as unknown. The cluster does not
+// show which value would apply without the default.
 func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritance *state.Inheritance) {
 	inherited := func(key string) *ValueEdit {
 		isOverridden := t.Config[key].Source == state.SourceTopic
@@ -130,6 +143,7 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	}
 }
 
+// addLoss records what a topic loses. Topics with the same loss share one entry.
 func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 	if len(loss) == 0 {
 		return
@@ -141,14 +155,17 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 	v.Losses[i].Topics = append(v.Losses[i].Topics, topic)
 }
 
-// UnconsentedLosses returns a sentence for each loss that the change would cause now, unless it shows that
-// very loss and has consent to it. live must be a whole snapshot with the change's values. first is as for
-// FindHeirs.
-func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, first []Change) (sentences []string) {
+// UnconsentedLosses checks the change against the live cluster. It returns a sentence for each loss
+// of records that the change would now cause without consent. Consent counts only for the topics
+// and losses that the plan shows.
+//
+// live must be a complete snapshot that includes the entity's values. topicChanges is as in
+// FindInheritingTopics.
+func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
 	now := ValueChange{Entity: c.Entity, Values: c.Pending(values)}
 	shown := slices.Clone(now.Values)
-	now.FindInheritingTopics(live, first)
+	now.FindInheritingTopics(live, topicChanges)
 	for i, v := range now.Values {
 		for _, lost := range v.Losses {
 			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool { return !c.AllowDataLoss || !shown[i].showsLoss(topic, lost.Loss) })
@@ -160,6 +177,7 @@ func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, first []Change) (s
 	return sentences
 }
 
+// showsLoss reports whether the edit lists a loss for the topic that includes the given loss.
 func (v *ValueEdit) showsLoss(topic string, loss RecordLoss) bool {
 	return slices.ContainsFunc(v.Losses, func(shown InheritedLoss) bool {
 		_, isListed := slices.BinarySearch(shown.Topics, topic)

@@ -8,11 +8,12 @@ import (
 	"ballast/state"
 )
 
-// This file finds out whom a change of ACLs locks out. Brokers do not show super.users and
-// allow.everyone.if.no.acl.found, so it concludes from the ACLs alone.
+// This file finds out whether a change of ACLs locks somebody out, above all ballast itself.
+// Brokers do not show super.users and allow.everyone.if.no.acl.found, so the checks rely on the
+// ACLs alone.
 
-// WhyACLsCannotChange says why a cluster's ACLs cannot be changed, and what to do. The code is "" if they
-// can.
+// WhyACLsCannotChange returns the code, the summary and the advice of an error if ballast cannot
+// change the cluster's ACLs. All three are "" if it can.
 func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 	switch {
 	case !live.Authorizer:
@@ -25,11 +26,12 @@ func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 	return "", "", ""
 }
 
-// Unprotected has the existing topics and groups, and the cluster, if no ACL covers them; each sorted. With
-// allow.everyone.if.no.acl.found, everybody can use them until they get their first ACL.
+// Unprotected has the sorted names of the existing topics and groups that no ACL covers. It
+// includes the cluster resource if no ACL covers that. With allow.everyone.if.no.acl.found,
+// everybody can use such a resource. Its first ACL then locks out all other principals.
 type Unprotected map[state.ResourceKind][]string
 
-// FindUnprotected returns the unprotected topics and groups of a snapshot whose ACLs are known.
+// FindUnprotected returns the resources that no ACL covers. The snapshot's ACLs must be known.
 func FindUnprotected(s *state.Snapshot) Unprotected {
 	hasACL := map[state.Resource]bool{}
 	for _, acl := range s.ACLs() {
@@ -56,7 +58,7 @@ func FindUnprotected(s *state.Snapshot) Unprotected {
 	return found
 }
 
-// Within returns the unprotected topics or groups that a resource covers.
+// Within returns the unprotected resources that r covers. r can be a name, a prefix or a wildcard.
 func (u Unprotected) Within(r state.Resource) []state.Resource {
 	prefix, _ := r.Prefix()
 	start, _ := slices.BinarySearch(u[r.Kind], prefix)
@@ -74,7 +76,8 @@ func (u Unprotected) Within(r state.Resource) []state.Resource {
 // Lockout is a change after which ballast lacks a right that it uses.
 type Lockout struct {
 	Change *AccessChange
-	Why    string // a sentence without its full stop
+	// Why names the lost right. It is a sentence without the final full stop.
+	Why string
 }
 
 // LockoutAdvice says what to do about a Lockout.
@@ -108,17 +111,23 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 	return found
 }
 
-// ownRights are the rights of a principal that can be ballast's.
+// ownRights describes the rights of one principal that ballast logs in as, or may log in as.
 type ownRights struct {
-	principal   string
-	isAdmin     bool // an ACL lets it change ACLs
-	needsACLs   bool // ballast logs in as it, and it has an admin's ACL, so it is probably not a super user
+	principal string
+	// isAdmin is true if an ACL lets the principal change ACLs.
+	isAdmin bool
+	// needsACLs is true if ballast logs in as the principal, and isAdmin is true. A super user would
+	// not need that ACL, so the principal's rights probably depend on ACLs.
+	needsACLs   bool
 	journal     config.Journal
 	unprotected Unprotected
-	after       []state.ACL // the ACLs that apply to it after the plan
+	// after has the ACLs that apply to the principal once the plan is applied.
+	after []state.ACL
 }
 
-// describeLostRight names the first right that a change takes away, or returns "".
+// describeLostRight returns a sentence about the first right that a change takes from the
+// principal, or "" if it takes none. A change can do so by revoking an ALLOW rule, by adding a DENY
+// rule, or by giving an unprotected resource its first ACL.
 func (o *ownRights) describeLostRight(c *AccessChange) string {
 	if c.Principal == o.principal || (c.Principal == state.AnyUser && o.needsACLs) {
 		for _, revoked := range c.Revocations {
@@ -147,8 +156,8 @@ func (o *ownRights) describeLostRight(c *AccessChange) string {
 	return ""
 }
 
-// deniedBy returns a right of ballast that a new rule denies. Ballast's host is unknown, so a rule
-// for its own principal counts on any host.
+// deniedBy returns a right that ballast uses and that a new rule denies. The host that ballast
+// connects from is unknown, so a rule for its own principal counts whichever host it names.
 func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
 	isForEverybody := rule.Principal == state.AnyUser && rule.Host == state.Wildcard && o.isAdmin
 	if rule.Deny && (rule.Principal == o.principal || isForEverybody) {
@@ -161,8 +170,8 @@ func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
 	return state.ACL{}, false
 }
 
-// missingRights returns the rights on the resource of a rule that ballast uses, and that no ACL gives it
-// after the plan from the rule's host.
+// missingRights returns the rights that ballast uses on the rule's resource, but will not have
+// after the plan. Only ACLs for all hosts, or for the rule's host, count as giving a right.
 func (o *ownRights) missingRights(rule state.ACL) []state.ACL {
 	return slices.DeleteFunc(o.usedRights(rule.Resource), func(right state.ACL) bool {
 		return slices.ContainsFunc(o.after, func(a state.ACL) bool {
@@ -171,7 +180,8 @@ func (o *ownRights) missingRights(rule state.ACL) []state.ACL {
 	})
 }
 
-// usedRights returns the rights within a resource that ballast uses. docs/operations.md lists them.
+// usedRights returns the rights that ballast uses on the resources that within covers.
+// docs/operations.md lists them for users.
 func (o *ownRights) usedRights(within state.Resource) (rights []state.ACL) {
 	need := func(r state.Resource, operations ...state.Operation) {
 		for _, op := range operations {

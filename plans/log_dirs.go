@@ -11,15 +11,18 @@ import (
 // replicas, ISR and leader stay the same.
 type LogDirMove struct {
 	state.TopicPartition
-	Broker   state.BrokerID `json:"broker"`
-	From     string         `json:"from"`
-	To       string         `json:"to"`
-	Bytes    *int64         `json:"bytes,omitempty"`     // left to copy; nil if unknown
-	Cause    Address        `json:"cause"`               // the broker, for a drain of From, or the balance
-	InFlight bool           `json:"in_flight,omitempty"` // it already runs: apply only waits for it
+	Broker state.BrokerID `json:"broker"`
+	From   string         `json:"from"`
+	To     string         `json:"to"`
+	// Bytes is how much is left to copy, or nil if that is unknown.
+	Bytes *int64 `json:"bytes,omitempty"`
+	// Cause is the broker's address if the log dir From is drained, and BalanceAddress otherwise.
+	Cause Address `json:"cause"`
+	// InFlight is true if the move is already running. Apply then only waits for it.
+	InFlight bool `json:"in_flight,omitempty"`
 }
 
-// Size returns what is left to copy.
+// Size returns how much is left to copy.
 func (m *LogDirMove) Size() state.Size {
 	if m.Bytes == nil {
 		return state.Size{}
@@ -37,8 +40,8 @@ func CompareLogDirMoves(a, b LogDirMove) int {
 	return cmp.Or(cmp.Compare(a.Broker, b.Broker), a.Compare(b.TopicPartition))
 }
 
-// LogDirMovesInFlight returns the moves between log dirs that a cluster shows, without sizes and
-// causes.
+// LogDirMovesInFlight returns the moves between log dirs that are running in a cluster, sorted.
+// Their Bytes and Cause are not set.
 func LogDirMovesInFlight(s *state.Snapshot) (moves []LogDirMove) {
 	for tp, p := range s.Partitions {
 		for id, future := range p.Future {
@@ -49,15 +52,18 @@ func LogDirMovesInFlight(s *state.Snapshot) (moves []LogDirMove) {
 	return moves
 }
 
-// LogDir is a log dir before and after a plan. Used bytes are those of the volume, including
-// other data. Without a known capacity, they are those of the replicas.
+// LogDir shows how full a log dir is before and after a plan. If the capacity is known, the used
+// bytes are those of the whole volume, including data that is not Kafka's. Otherwise they are the
+// sum of the replicas' sizes.
 type LogDir struct {
-	Path       string `json:"path"`
-	TotalBytes int64  `json:"total_bytes,omitempty"` // 0 if unknown
-	UsedBefore int64  `json:"used_bytes_before"`
-	UsedAfter  int64  `json:"used_bytes_after"`
-	Offline    bool   `json:"offline,omitempty"`
-	Closed     bool   `json:"closed,omitempty"` // it gets no replicas: its block empties it
+	Path string `json:"path"`
+	// TotalBytes is the capacity of the volume, or 0 if it is unknown.
+	TotalBytes int64 `json:"total_bytes,omitempty"`
+	UsedBefore int64 `json:"used_bytes_before"`
+	UsedAfter  int64 `json:"used_bytes_after"`
+	Offline    bool  `json:"offline,omitempty"`
+	// Closed is true if the configuration empties the log dir, so that it must get no new replicas.
+	Closed bool `json:"closed,omitempty"`
 }
 
 // ClosesLogDir reports whether the configuration keeps new replicas out of a log dir.
@@ -67,8 +73,8 @@ func (p *Plan) ClosesLogDir(id state.BrokerID, path string) bool {
 	})
 }
 
-// addLogDirMoves adds a step for each broker and cause. It comes after the moves of the broker's
-// partitions: they free the space, and would compete for its disks.
+// addLogDirMoves adds one step per broker and cause. Each step waits for the reassignments that
+// involve its broker, because those can free space, and would compete for the same disks.
 func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	if len(moves) == 0 {
 		return
@@ -98,7 +104,7 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	}
 }
 
-// LogDirBytes returns what the moves between log dirs copy, as far as sizes are known.
+// LogDirBytes returns how many bytes the moves between log dirs copy, without unknown sizes.
 func (p *Plan) LogDirBytes() int64 {
 	var sum int64
 	for i := range p.LogDirMoves {

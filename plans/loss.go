@@ -10,28 +10,34 @@ import (
 	"ballast/state"
 )
 
-// RecordLoss is the records that Kafka can delete because a config changes. It is empty if there
-// are none. Consent is given to a RecordLoss, and compared with Covers.
+// RecordLoss describes the records that Kafka can delete because a config changes. It is empty if
+// there are none. A user's consent applies to the RecordLoss that the plan shows. Before apply
+// changes the config, it uses Covers to check that the loss has not grown.
 type RecordLoss []LostRecords
 
-// LostRecords is the records that one of Kafka's rules deletes.
+// LostRecords describes the records that Kafka deletes in one way, such as by their age.
 type LostRecords struct {
 	Rule LossRule `json:"rule"`
-	// The records between two limits are lost, in ms or in bytes per partition. Both are 0 for
-	// a rule without a limit.
-	From *int64 `json:"from,omitempty"` // the limit before; nil if there was none, or it is unknown
-	To   int64  `json:"to,omitempty"`   // the limit after
+	// From and To are the limit before and after the change, so the records between them are lost.
+	// Their unit is milliseconds, or bytes per partition for LossBySize. From is nil if there was no
+	// limit, or if it is unknown. A rule without a limit sets neither.
+	From *int64 `json:"from,omitempty"`
+	To   int64  `json:"to,omitempty"`
 
-	Partitions []int32 `json:"partitions,omitempty"`  // set for LossByElection: the offline partitions
-	EvenLatest bool    `json:"even_latest,omitempty"` // the topic was only compacted, so each key kept its latest record
+	// Partitions lists the offline partitions. It is set only for LossByElection.
+	Partitions []int32 `json:"partitions,omitempty"`
+	// EvenLatest is true if the topic was only compacted until now. It kept the latest record of each
+	// key forever, and can now lose that record too.
+	EvenLatest bool `json:"even_latest,omitempty"`
 }
 
 // LossRule is a way in which Kafka deletes records.
 type LossRule string
 
-// The rules.
+// These are the ways in which a config change can delete records.
 const (
-	LossUnknown         LossRule = "unknown" // the cluster does not show the new limit or policy
+	// LossUnknown means that the cluster does not show the new limit or cleanup policy.
+	LossUnknown         LossRule = "unknown"
 	LossByAge           LossRule = "age"
 	LossBySize          LossRule = "size"
 	LossOfTombstones    LossRule = "tombstones"
@@ -40,8 +46,8 @@ const (
 	LossByElection      LossRule = "unclean_election"
 )
 
-// Covers reports whether consent to this loss is also consent to another one: whether all
-// records of the other are part of it. Consent to an unknown loss covers any loss.
+// Covers reports whether all records that other loses are also lost in l. Consent to l is then also
+// consent to other. A loss with the rule LossUnknown covers any loss.
 func (l RecordLoss) Covers(other RecordLoss) bool {
 	for _, lost := range other {
 		if !slices.ContainsFunc(l, lost.isPartOf) {
@@ -51,6 +57,7 @@ func (l RecordLoss) Covers(other RecordLoss) bool {
 	return true
 }
 
+// isPartOf reports whether all includes every record that r describes.
 func (r LostRecords) isPartOf(all LostRecords) bool {
 	startsWithin := all.From == nil || (r.From != nil && *r.From <= *all.From)
 	isElsewhere := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })

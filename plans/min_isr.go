@@ -6,27 +6,35 @@ import (
 )
 
 // TemporaryMinISR says that apply lowers a topic's min.insync.replicas while its partitions move,
-// and restores it afterwards.
+// and restores the value afterwards.
 //
-// Since Kafka 3.7, a partition with fewer replicas than min.insync.replicas accepts writes
-// with acks=all if all of them are in sync (Partition.effectiveMinIsr). A replica that a move
-// adds counts from the start, so without the hold all writes fail until it is in sync.
+// Since Kafka 3.7, a partition with fewer replicas than min.insync.replicas accepts writes with
+// acks=all if all its replicas are in sync (Partition.effectiveMinIsr). A replica that a move adds
+// counts as soon as the move starts. So without the lower value, all such writes would fail until
+// the new replica is in sync.
 type TemporaryMinISR struct {
-	Topic    string `json:"topic"`
-	Value    int    `json:"value"`              // during the moves: the number of replicas of the smallest partition that moves
-	Before   int    `json:"before"`             // without the hold
-	Weakened int    `json:"weakened,omitempty"` // partitions with more replicas, whose writes need fewer of them meanwhile
+	Topic string `json:"topic"`
+	// Value is min.insync.replicas during the moves. It is the smallest number of replicas of any
+	// partition that gains a replica.
+	Value int `json:"value"`
+	// Before is the value that would be in effect if apply did not lower it.
+	Before int `json:"before"`
+	// Weakened counts the partitions with more replicas than Value. While the value is lowered, their
+	// writes need fewer in-sync replicas than usual.
+	Weakened int `json:"weakened,omitempty"`
 }
 
-// TemporaryMinISRFor returns the hold that the remaining moves of a change need in a cluster, or
-// nil. minISR is the topic's value before the change, or 0 if that is unknown.
+// TemporaryMinISRFor returns the lower value that the remaining moves of a change need in a
+// cluster, or nil if they need none. minISR is the topic's value before the change, or 0 if that is
+// unknown.
 func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinISR {
 	t := s.Topic(c.Topic)
 	if c.Action != Update || t == nil || !s.CapsMinISR() {
 		return nil
 	}
 	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
-		minISR = min(minISR, topicconfig.IntValue(*k.After)) // a lower value is set before the moves
+		// If the plan itself lowers the value, it does so before the moves.
+		minISR = min(minISR, topicconfig.IntValue(*k.After))
 	}
 	hold := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {

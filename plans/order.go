@@ -10,11 +10,11 @@ import (
 	"ballast/state"
 )
 
-// Order returns the steps that carry out a plan. They follow from the plan's other fields
-// alone, so that Decode can verify them.
+// Order returns the steps that carry out a plan, and which steps each of them waits for. The steps
+// follow from the plan's other fields alone, so Decode can compute them again to detect an edit.
 //
-// Topics do not wait for one another, with one exception: deletions come after all moves, or
-// with reclaim_first before them.
+// The steps of different topics do not wait for one another, with one exception. Deletions of
+// topics come after all moves, or before all moves if reclaim_first is set.
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
@@ -45,17 +45,21 @@ func Order(p *Plan) []Step {
 	return o.steps
 }
 
-// stepBuilder is a list of steps that is being written.
+// stepBuilder collects the steps of a plan, and remembers the ids that later steps must wait for.
 type stepBuilder struct {
-	settings     config.Apply
-	steps        []Step
-	lastDeletion int                    // the deletion that all moves wait for; 0 if there is none
-	uncordons    map[state.BrokerID]int // the steps that remove a cordon
-	reassigns    []int                  // the steps that move something
+	settings config.Apply
+	steps    []Step
+	// lastDeletion is the step that all moves wait for if reclaim_first is set. It is 0 if there is
+	// none.
+	lastDeletion int
+	// uncordons has the step that removes each broker's cordon.
+	uncordons map[state.BrokerID]int
+	// reassigns has the reassign steps so far.
+	reassigns []int
 }
 
-// topicUpdates returns the changes of existing topics, sorted by name. A topic gets an empty change
-// if the plan only waits for its moves in flight.
+// topicUpdates returns the changes of existing topics, sorted by name. It adds an empty change for
+// each topic that does not change, but has a running reassignment that the plan waits for.
 func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	known := map[string]bool{}
 	for i := range changes {
@@ -74,7 +78,9 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	return out
 }
 
-// add appends a step that comes after others, and returns its id. An id of 0 is no step.
+// add appends a step that waits for the steps in after, and returns its id. Ids of 0 are ignored.
+// If the step puts a replica on a broker whose cordon the plan removes, it needs that removal to
+// succeed.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
@@ -99,15 +105,16 @@ func (o *stepBuilder) add(s Step, after ...int) int {
 // step returns the step with an id. The pointer is valid until the next add.
 func (o *stepBuilder) step(id int) *Step { return &o.steps[id-1] }
 
-// need makes the step depend on the success of another one. An id of 0 is no step.
+// need makes the step depend on the success of another step. An id of 0 is ignored.
 func (s *Step) need(id int) {
 	if id > 0 {
 		s.Needs = append(s.Needs, id)
 	}
 }
 
-// addCordons come first. A drain does not depend on its cordon, but a broker gets new replicas
-// only once its cordon is removed.
+// addCordons adds the steps that set or remove cordons. They come before the steps of topics, since
+// a broker can get new replicas only once its cordon is removed. A drain does not wait for its
+// broker's cordon to be set.
 func (o *stepBuilder) addCordons(brokers []Broker) {
 	for _, b := range brokers {
 		if b.Cordons == nil {
@@ -138,9 +145,9 @@ func moveOf(topic string, a *Assignment) Move {
 	return Move{Topic: topic, Partition: a.Partition, Before: a.Before, After: a.After}
 }
 
-// addDeletions adds the steps that delete topics. To keep waits_for short, only the first one
-// waits for all moves, and the others wait for the first. With reclaim_first, the last one
-// waits for the others, and all moves wait for the last.
+// addDeletions adds the steps that delete topics. To keep waits_for short, only the first deletion
+// waits for all moves, and the other deletions wait for the first. With reclaim_first the order is
+// reversed: the last deletion waits for the other deletions, and all moves wait for the last.
 func (o *stepBuilder) addDeletions(changes []Change) {
 	var ids []int
 	for i := range changes {
@@ -158,12 +165,14 @@ func (o *stepBuilder) addDeletions(changes []Change) {
 	if len(ids) > 0 && o.settings.ReclaimFirst {
 		last := len(ids) - 1
 		o.lastDeletion = ids[last]
-		o.step(o.lastDeletion).WaitsFor = append([]int(nil), ids[:last]...) // nil if empty, as in a decoded plan
+		// An empty list must be nil, because checkNotEdited compares the steps with decoded ones.
+		o.step(o.lastDeletion).WaitsFor = append([]int(nil), ids[:last]...)
 	}
 }
 
-// addUpdate adds the steps of an existing topic. Configs that its moves may need come first,
-// and then the moves. New partitions, elections and the other configs come after them.
+// addUpdate adds the steps of an existing topic. The config changes that its moves may need come
+// first, and then the moves. New partitions, elections and the remaining config changes wait for
+// the moves.
 func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	early, late := splitConfigs(c.Config, o.settings.ReclaimFirst)
 	var earlyID int
@@ -194,7 +203,8 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	}
 	if len(late) > 0 {
 		last := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
-		last.need(earlyID) // the configs were only checked together
+		// The late changes were validated only in combination with the early ones.
+		last.need(earlyID)
 		if last.Changed(state.MinISRConfig) != nil {
 			last.need(reassignID)
 		}
@@ -202,8 +212,8 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	}
 }
 
-// addReassign adds the step that moves a topic's partitions, after the step with configID. It
-// returns the id of the new step, or 0 if nothing moves.
+// addReassign adds the step that moves a topic's partitions. The step waits for the step configID,
+// unless that is 0. It returns the id of the new step, or 0 if nothing moves.
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
 	for _, f := range moving {
@@ -227,27 +237,30 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	slices.SortFunc(s.Moves, func(a, b Move) int { return cmp.Compare(a.Partition, b.Partition) })
 	s.Seconds = copySeconds(c, s.Throttle)
 	if configID > 0 && o.step(configID).Changed(state.MinISRConfig) != nil {
-		s.need(configID) // fewer replicas need the lower value
+		// A move to fewer replicas would stop producers if min.insync.replicas were not lowered first.
+		s.need(configID)
 	}
 	id := o.add(s, o.lastDeletion, configID)
 	o.reassigns = append(o.reassigns, id)
 	return id
 }
 
-// needsElection reports whether the preferred leader of a partition may have to be elected. If
-// a move removes the leader's replica, Kafka itself elects the first of the new list
-// (KIP-455). The election then only confirms that.
+// needsElection reports whether apply may have to elect the preferred leader of a partition. If a
+// move removes the leader's replica, Kafka itself elects the first replica of the new list
+// (KIP-455). The election step then only confirms the result.
 func needsElection(a *Assignment, moving []*InFlight) bool {
 	if a.LeaderAfter != a.After[0] {
-		return false // the preferred one is dead
+		// The preferred leader is down, so it cannot be elected.
+		return false
 	}
 	isMoving := slices.ContainsFunc(moving, func(f *InFlight) bool { return f.Partition == a.Partition })
 	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }
 
-// copySeconds returns how long a topic's copies take the busiest broker if nothing else is
-// copied. The rate is in bytes per second. Without one, the result is 0.
+// copySeconds returns how long the busiest broker needs to send or receive a topic's copies, if
+// nothing else is copied. rate is the throttle in bytes per second. Without a throttle, the result
+// is 0.
 func copySeconds(c *Change, rate int64) int64 {
 	if rate <= 0 {
 		return 0

@@ -1,5 +1,3 @@
-// Package reassignment reads and writes the JSON of kafka-reassign-partitions, for
-// teams that move replicas with Kafka's own tool.
 package plans
 
 import (
@@ -15,10 +13,12 @@ import (
 	"ballast/state"
 )
 
-// ReassignmentFile is the file that kafka-reassign-partitions reads with
-// --reassignment-json-file and prints with --generate.
+// ReassignmentFile is the JSON file that kafka-reassign-partitions reads with
+// --reassignment-json-file and prints with --generate. ballast reads and writes it for teams that
+// move replicas with Kafka's own tool.
 type ReassignmentFile struct {
-	Version    int                   `json:"version"` // 1
+	// Version is always 1.
+	Version    int                   `json:"version"`
 	Partitions []ReassignedPartition `json:"partitions"`
 }
 
@@ -27,11 +27,12 @@ type ReassignedPartition struct {
 	Topic     string           `json:"topic"`
 	Partition int32            `json:"partition"`
 	Replicas  []state.BrokerID `json:"replicas"`
-	LogDirs   []string         `json:"log_dirs,omitempty"` // one per replica: a path or "any"
+	// LogDirs has one entry per replica: a path, or "any".
+	LogDirs []string `json:"log_dirs,omitempty"`
 }
 
-// ReassignmentOf returns all existing partitions that a plan moves or reorders, with their
-// replicas after the plan. The tool cannot create partitions, so it leaves out new ones.
+// ReassignmentOf returns all existing partitions that a plan moves or reorders, with their replicas
+// after the plan. It leaves out new partitions, since Kafka's tool cannot create them.
 func ReassignmentOf(p *Plan) ReassignmentFile {
 	d := ReassignmentFile{Version: 1, Partitions: []ReassignedPartition{}}
 	for _, c := range p.Changes {
@@ -46,7 +47,8 @@ func ReassignmentOf(p *Plan) ReassignmentFile {
 	return d
 }
 
-// anyLogDir lets Kafka choose the log dir of a new replica, and leaves others where they are.
+// anyLogDir lets Kafka choose the log dir of a new replica. An existing replica stays in its log
+// dir.
 const anyLogDir = "any"
 
 // logDirsOf returns a log dir for each replica of an assignment, or nil if it chooses none.
@@ -60,14 +62,15 @@ func logDirsOf(a Assignment) (paths []string) {
 	return paths
 }
 
-// ChoosesLogDirs reports whether the document names any log dir. Pins cannot keep that.
+// ChoosesLogDirs reports whether the file names any log dir. WritePins drops such choices, since a
+// pin names only brokers.
 func (d ReassignmentFile) ChoosesLogDirs() bool {
 	return slices.ContainsFunc(d.Partitions, func(p ReassignedPartition) bool {
 		return slices.ContainsFunc(p.LogDirs, func(path string) bool { return path != anyLogDir })
 	})
 }
 
-// Encode writes the document.
+// Encode writes the file as indented JSON.
 func (d ReassignmentFile) Encode(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
@@ -75,7 +78,8 @@ func (d ReassignmentFile) Encode(w io.Writer) error {
 	return e.Encode(d)
 }
 
-// DecodeReassignment reads a document and checks it like Kafka.
+// DecodeReassignment reads a file, and returns an error for anything that Kafka's tool would
+// refuse.
 func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
 	var d ReassignmentFile
 	text, err := io.ReadAll(r)
@@ -96,8 +100,8 @@ func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
 	return d, d.check()
 }
 
-// checkNumbersPresent refuses numbers that are missing or null. A Document would have them as
-// partition 0 or broker 0.
+// checkNumbersPresent returns an error if a partition number or a broker id is missing or null.
+// Decoding into a ReassignmentFile would silently turn those into partition 0 or broker 0.
 func checkNumbersPresent(text []byte) error {
 	var d struct {
 		Partitions []struct {
@@ -141,7 +145,7 @@ func (d ReassignmentFile) check() error {
 	return nil
 }
 
-// topicHeader opens a topic block, up to its pins.
+// topicHeader is the beginning of a topic block, up to the first pin.
 const topicHeader = `topic %q {
   ignore_config = ["*"] # keeps the configs that the topic has
 
@@ -149,8 +153,8 @@ const topicHeader = `topic %q {
     pin = {
 `
 
-// WritePins writes the document as HCL topic blocks that pin each partition to its
-// replicas. The caller must check the topic names: they are not escaped for HCL.
+// WritePins writes the file as HCL topic blocks that pin each partition to its replicas. The caller
+// must validate the topic names, because they are not escaped for HCL.
 func (d ReassignmentFile) WritePins(w io.Writer) error {
 	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b ReassignedPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))

@@ -6,28 +6,36 @@ import (
 	"ballast/config"
 )
 
-// Scope is the set of addresses that a plan can change. Declarations outside of it restrict
-// where replicas go, but start nothing. The zero Scope is everything.
+// Scope is the set of addresses that a plan can change. Flags such as -target and -changed limit
+// it. Declarations outside of the scope still restrict where replicas can go, but cause no changes.
+// The zero Scope includes everything.
 type Scope struct {
-	Limited   bool      `json:"limited"`
-	Addresses []Address `json:"addresses,omitempty"` // sorted; set if the scope is limited
+	Limited bool `json:"limited"`
+	// Addresses is sorted, and has a meaning only if Limited is true.
+	Addresses []Address `json:"addresses,omitempty"`
 
-	// ByKeys limits the plan further, to Keys. These are keys of declarations: their item is ""
-	// for the placement rules, and "" or a partition for the replication factor.
-	ByKeys     bool         `json:"by_keys,omitempty"`
-	Keys       []Key        `json:"keys,omitempty"`       // sorted
-	Unfinished []Unfinished `json:"unfinished,omitempty"` // those that the plan cannot complete
-	Unmoved    []string     `json:"unmoved,omitempty"`    // topics whose partitions stay on their brokers, sorted
+	// ByKeys limits the plan further, to the single declared values in Keys. A merge uses that to
+	// apply only what its commits changed.
+	ByKeys bool `json:"by_keys,omitempty"`
+	// Keys is sorted. A key of placement rules (FieldReplicas or FieldLeaders) has the item "", and
+	// applies to the whole topic. A key of the replication factor has the item "" or one partition.
+	Keys []Key `json:"keys,omitempty"`
+	// Unfinished lists the Keys that this plan cannot complete.
+	Unfinished []Unfinished `json:"unfinished,omitempty"`
+	// Unmoved lists the topics whose partitions must stay on their brokers, sorted. A merge sets it
+	// so that a topic that cannot move does not block a drain of all the others.
+	Unmoved []string `json:"unmoved,omitempty"`
 }
 
-// Unfinished is a key that a later plan can take further, for instance once a broker is back.
+// Unfinished is a key that a plan cannot complete, with the reason. A later plan can continue with
+// it, for example once a broker is back.
 type Unfinished struct {
 	Key
 	Reason string `json:"reason"`
 }
 
-// OnlyKeys returns the scope of exactly these keys. The addresses are those of ACLs with their
-// teams, which keys leave out.
+// OnlyKeys returns the scope of exactly these keys. The key of an ACL does not name a team, so the
+// caller must also pass the addresses of the grantees whose ACLs are among the keys.
 func OnlyKeys(keys []Key, addresses ...Address) Scope {
 	for _, key := range keys {
 		addresses = append(addresses, key.Address)
@@ -57,7 +65,9 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether the scope has a declaration that asks for an edit.
+// Covers reports whether the scope has a declaration that asks for an edit. In a scope of keys, the
+// key that creates a topic covers all of its values. A move is covered if one of its causes has a
+// key in the scope that is not a config, an ACL or a plain value.
 func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)
@@ -82,26 +92,32 @@ func (s Scope) Has(a Address) bool {
 	return found || !s.Limited
 }
 
-// Outside is what a plan leaves as it is, because it is outside of the scope.
+// Outside counts the problems that a plan leaves as they are, because they are outside of its
+// scope.
 type Outside struct {
-	Drifted int `json:"drifted"` // addresses that differ from their declarations
+	// Drifted counts the addresses that differ from their declarations.
+	Drifted int `json:"drifted"`
 	Errors  int `json:"errors"`
 }
 
-// Review is what a pull request changes in the configuration.
+// Review lists what a pull request changes in the configuration, compared with its base commit.
 type Review struct {
 	Blocks []config.BlockChange `json:"blocks,omitempty"`
-	Keys   []KeyChange          `json:"keys,omitempty"` // revocations and losses first
+	// Keys begins with the changes that revoke access or delete records.
+	Keys []KeyChange `json:"keys,omitempty"`
 }
 
-// KeyChange is a key that a pull request declares differently. Its values are for people, and are
-// "" if the key is undeclared.
+// KeyChange is a key whose declaration a pull request changes. Before and After are worded for
+// people. Each is "" if the key is not declared in that version.
 type KeyChange struct {
 	Key
-	Before   string `json:"before,omitempty"`
-	After    string `json:"after,omitempty"`
-	Loss     string `json:"loss,omitempty"`     // the records that it deletes or allows to delete, such as "records older than 7 days"
-	Conflict string `json:"conflict,omitempty"` // how the snapshot differs from the base
+	Before string `json:"before,omitempty"`
+	After  string `json:"after,omitempty"`
+	// Loss names the records that the change deletes or allows to be deleted, such as "records older
+	// than 7 days".
+	Loss string `json:"loss,omitempty"`
+	// Conflict says how the cluster differs from what the base commit declares, if it does.
+	Conflict string `json:"conflict,omitempty"`
 }
 
 // Revokes reports whether the key is an ACL that is no longer declared, or a principal that is now declared absent.

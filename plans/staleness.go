@@ -12,8 +12,8 @@ import (
 )
 
 // Stale returns a sentence for each change in the cluster that makes a plan unsafe to apply.
-// Changes that the plan itself has made do not count. Whether brokers are alive does not
-// matter here: the gates of apply check it.
+// Changes that the plan itself has made do not count, so an interrupted plan can be resumed. Stale
+// does not check whether brokers are alive, because the health gates of apply wait for that.
 func Stale(p *Plan, live *state.Snapshot) []string {
 	s := &staleCheck{plan: p, live: live}
 	s.compare("the cluster", p.Cluster.ID, live.ClusterID)
@@ -27,7 +27,8 @@ func Stale(p *Plan, live *state.Snapshot) []string {
 	return append(s.found, StaleValues(p, live)...)
 }
 
-// StaleValues is the part of Stale for plain values. It skips those that the snapshot does not have.
+// StaleValues is the part of Stale that checks plain values, such as quotas. It skips the entities
+// whose values the snapshot does not have.
 func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 	for i := range p.Values {
 		c := &p.Values[i]
@@ -40,13 +41,15 @@ func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 
 // staleCheck compares what a plan assumes with a cluster.
 type staleCheck struct {
-	plan           *Plan
-	live           *state.Snapshot
-	placesReplicas bool // some replicas are not yet on their planned brokers
+	plan *Plan
+	live *state.Snapshot
+	// placesReplicas is true if some replicas are not yet on their planned brokers. Only then does a
+	// change of the brokers or their racks make the plan stale.
+	placesReplicas bool
 	found          []string
 }
 
-// compare records a difference, unless both descriptions are equal.
+// compare records a difference if the planned and the live description of a subject differ.
 func (s *staleCheck) compare(subject, planned, live string) {
 	if planned != live {
 		s.found = append(s.found, fmt.Sprintf("%s: planned from %s, is now %s", subject, planned, live))
@@ -60,7 +63,8 @@ func (s *staleCheck) checkTopic(c *Change) {
 	switch {
 	case isRecreated:
 		s.compare(subject, "the topic with id "+c.TopicID, "another topic of that name")
-	case c.Action == Delete: // its step measures the topic again
+	case c.Action == Delete:
+		// Nothing needs to be compared: the step checks the topic's size right before it deletes.
 	case t != nil:
 		s.checkPartitions(subject, c, t)
 		s.checkConfigs(subject, c, t)
@@ -71,7 +75,8 @@ func (s *staleCheck) checkTopic(c *Change) {
 	}
 }
 
-// checkPartitions accepts each partition as it is before the change, or after it.
+// checkPartitions checks that the number of partitions, and each changed replica list, is either as
+// before the change or as after it.
 func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) {
 	count := len(t.Partitions)
 	grows := c.Partitions != nil && count != c.Partitions.After
@@ -96,8 +101,8 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 	}
 }
 
-// checkConfigs accepts each override as it is before the change, or after it. That includes
-// the overrides that the plan keeps, but not those of other tools.
+// checkConfigs checks that each override is either as before the change or as after it. It also
+// checks the overrides that the plan keeps, but not those that other tools manage.
 func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	before, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
 	if c.Action == Update && (!wasReadable || t.Config == nil) {
@@ -115,7 +120,8 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	for _, key := range keysOf(before, after, managed) {
 		switch {
 		case haveSameOverride(live, after, key):
-		case c.Action == Create && t.Config != nil: // somebody else has created it
+		case c.Action == Create && t.Config != nil:
+			// Somebody else has created the topic, with other configs.
 			s.compare(subject+", "+key, "no topic", "a topic with "+describeOverride(live, key))
 		case !haveSameOverride(live, before, key):
 			s.compare(subject+", "+key, describeOverride(before, key), describeOverride(live, key))
@@ -149,8 +155,9 @@ func describeOverride(overrides map[string]string, key string) string {
 	return "no override"
 }
 
-// checkLogDirs accepts a replica in the log dir that it moves from or to. A replica that its
-// broker does not report is left to the gates of apply.
+// checkLogDirs checks that each replica that moves between log dirs is in its source or its target.
+// If the broker does not report the replica's log dir, the health gates of apply wait until it
+// does.
 func (s *staleCheck) checkLogDirs() {
 	for _, m := range s.plan.LogDirMoves {
 		subject := fmt.Sprintf("%s on broker %d", m.TopicPartition, m.Broker)
@@ -163,8 +170,9 @@ func (s *staleCheck) checkLogDirs() {
 	}
 }
 
-// checkBrokers compares the registered brokers and their racks. Some clusters do not list a
-// broker that is down, or not its rack. Such a broker counts as unchanged.
+// checkBrokers compares the registered brokers and their racks with those of the plan. Some
+// clusters do not list a broker that is down, or list it without its rack. Such a broker counts as
+// unchanged, as long as a missing broker still has replicas.
 func (s *staleCheck) checkBrokers() {
 	const unregistered = "not registered"
 	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }

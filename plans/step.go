@@ -9,7 +9,7 @@ import (
 // Kind is a kind of step.
 type Kind string
 
-// The kinds of steps.
+// These are the kinds of steps. Package apply has an implementation of each.
 const (
 	Cordon        Kind = "cordon"
 	CreateTopic   Kind = "create_topic"
@@ -24,36 +24,50 @@ const (
 	SetValues     Kind = "set_values"
 )
 
-// Step is one thing that apply does for one address. See Order.
+// Step is one unit of work for apply, such as creating a topic or moving its partitions. Order
+// derives the steps of a plan. Kind decides which of the optional fields are set.
 type Step struct {
-	ID          int             `json:"id"` // from 1
-	Kind        Kind            `json:"kind"`
-	Address     Address         `json:"address"`
-	Topic       string          `json:"topic,omitempty"`
-	Broker      *state.BrokerID `json:"broker,omitempty"`
-	WaitsFor    []int           `json:"waits_for,omitempty"`     // the steps that it comes after, whether they succeed or not
-	Needs       []int           `json:"needs,omitempty"`         // those of them that have to succeed
-	Cordon      *bool           `json:"cordon,omitempty"`        // set for cordon: true sets it, false removes it
-	LogDirMoves []LogDirMove    `json:"log_dir_moves,omitempty"` // set for move_log_dir
-	Config      []StepConfig    `json:"config,omitempty"`
-	ACLs        []state.ACL     `json:"acls,omitempty"` // set for grant and revoke
-	// Instead of Moves, create_topic and add_partitions have numbers if the cluster places the replicas.
+	// ID is the position of the step in Plan.Steps, counted from 1.
+	ID      int             `json:"id"`
+	Kind    Kind            `json:"kind"`
+	Address Address         `json:"address"`
+	Topic   string          `json:"topic,omitempty"`
+	Broker  *state.BrokerID `json:"broker,omitempty"`
+	// WaitsFor has the ids of the steps that must end before this step starts, whether they succeed
+	// or not.
+	WaitsFor []int `json:"waits_for,omitempty"`
+	// Needs has the ids in WaitsFor whose steps must also succeed.
+	Needs []int `json:"needs,omitempty"`
+	// Cordon is set in cordon steps. It is true to cordon the broker, and false to remove the cordon.
+	Cordon *bool `json:"cordon,omitempty"`
+	// LogDirMoves is set in move_log_dir steps.
+	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
+	// Config is set in create_topic, set_config and set_values steps.
+	Config []StepConfig `json:"config,omitempty"`
+	// ACLs is set in grant and revoke steps.
+	ACLs []state.ACL `json:"acls,omitempty"`
+	// Partitions replaces Moves in create_topic and add_partitions steps if the cluster places the
+	// replicas itself. A create_topic step then also has ReplicationFactor.
 	Partitions        *BeforeAfter `json:"partitions,omitempty"`
-	ReplicationFactor int          `json:"replication_factor,omitempty"` // set for create_topic
+	ReplicationFactor int          `json:"replication_factor,omitempty"`
 
-	// Moves are the partitions concerned: new ones (Before empty) of create_topic
-	// and add_partitions, changed ones of reassign, and for elect_leaders those whose
-	// preferred leader is elected. If Before and After are the same list, a reassign
-	// step waits for a move that is in flight already.
-	Moves       []Move `json:"moves,omitempty"`
-	Throttle    int64  `json:"throttle_bytes_per_second,omitempty"`
-	Bytes       int64  `json:"bytes,omitempty"`        // the bytes to copy, without unknown sizes
-	Seconds     int64  `json:"seconds,omitempty"`      // how long its copies take if nothing else is copied
-	MaxBytes    *int64 `json:"max_bytes,omitempty"`    // set for delete_topic
-	AllowRemote bool   `json:"allow_remote,omitempty"` // set for delete_topic
+	// Moves lists the partitions that the step works on. In create_topic and add_partitions steps
+	// these are the new partitions, whose Before is empty. In an elect_leaders step they are the
+	// partitions whose preferred leader is elected. In a reassign step they are the partitions that
+	// move. If Before equals After there, the step only waits for a reassignment that is already
+	// running.
+	Moves    []Move `json:"moves,omitempty"`
+	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
+	// Bytes is how much the step copies, without partitions of unknown size.
+	Bytes int64 `json:"bytes,omitempty"`
+	// Seconds is how long the step's copies take if nothing else is copied at the same time.
+	Seconds int64 `json:"seconds,omitempty"`
+	// MaxBytes and AllowRemote are set in delete_topic steps. They mean the same as in Change.
+	MaxBytes    *int64 `json:"max_bytes,omitempty"`
+	AllowRemote bool   `json:"allow_remote,omitempty"`
 }
 
-// Changed returns what the step does to a config, or nil.
+// Changed returns the step's change of a config key, or nil if the step does not change it.
 func (s *Step) Changed(key string) *StepConfig {
 	if i := slices.IndexFunc(s.Config, func(c StepConfig) bool { return c.Name == key }); i >= 0 {
 		return &s.Config[i]
@@ -72,10 +86,11 @@ func (s *Step) Growth() BeforeAfter {
 	return BeforeAfter{Before: int(s.Moves[0].Partition), After: int(s.Moves[len(s.Moves)-1].Partition) + 1}
 }
 
-// StepConfig is an override or a plain value that a step sets, or deletes if After is nil.
+// StepConfig is a change of one topic override or plain value, such as a quota. Before is nil if
+// the value was not set, and After is nil if the step deletes it.
 type StepConfig struct {
 	Name   string  `json:"name"`
-	Before *string `json:"before"` // the override before, or nil
+	Before *string `json:"before"`
 	After  *string `json:"after"`
 }
 
@@ -87,7 +102,7 @@ type Move struct {
 	After     []state.BrokerID `json:"after"`
 }
 
-// Key names the partition.
+// Key returns the topic and the number of the partition.
 func (m Move) Key() state.TopicPartition {
 	return state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }

@@ -6,31 +6,41 @@ import (
 	"ballast/state"
 )
 
-// AwaitsSync is the code of the warning for a topic that differs from its declaration, but cannot
-// change until replicas have caught up. It counts neither as changed nor as unchanged.
+// AwaitsSync is the code of the warning about a topic that differs from its declaration, but cannot
+// change until its replicas have caught up. A Summary counts such a topic neither as updated nor as
+// unchanged.
 const AwaitsSync = "awaits_sync"
 
-// Summary counts the changes.
+// Summary counts the changes of a plan. A new topic counts only in TopicsCreate, and a deleted
+// topic only in TopicsDelete. Their partitions, replicas and configs are not counted.
 type Summary struct {
-	TopicsCreate    int   `json:"topics_create"`
-	TopicsUpdate    int   `json:"topics_update"`
-	TopicsDelete    int   `json:"topics_delete"`
-	TopicsUnchanged int   `json:"topics_unchanged"`
-	TopicsUnmanaged int   `json:"topics_unmanaged"`
-	PartitionsAdded int   `json:"partitions_added"` // counts only existing topics
-	ReplicasAdded   int   `json:"replicas_added"`   // copies, of existing partitions
-	ReplicasRemoved int   `json:"replicas_removed"` // counts only existing partitions of topics that stay
-	LeadersMoved    int   `json:"leaders_moved"`    // counts only existing partitions
-	ConfigsChanged  int   `json:"configs_changed"`  // keys of existing topics
-	BytesToCopy     int64 `json:"bytes_to_copy"`    // between brokers
-	ACLsGranted     int   `json:"acls_granted,omitempty"`
-	ACLsRevoked     int   `json:"acls_revoked,omitempty"`
-	CordonsChanged  int   `json:"cordons_changed,omitempty"` // set or removed
-	LogDirMoves     int   `json:"log_dir_moves,omitempty"`   // replicas that move inside their broker
-	ValuesChanged   int   `json:"values_changed,omitempty"`  // plain values, such as those of quotas
+	TopicsCreate    int `json:"topics_create"`
+	TopicsUpdate    int `json:"topics_update"`
+	TopicsDelete    int `json:"topics_delete"`
+	TopicsUnchanged int `json:"topics_unchanged"`
+	// TopicsUnmanaged counts the topics that exist, but are not declared.
+	TopicsUnmanaged int `json:"topics_unmanaged"`
+	PartitionsAdded int `json:"partitions_added"`
+	// ReplicasAdded counts the replicas that are copied to another broker.
+	ReplicasAdded   int `json:"replicas_added"`
+	ReplicasRemoved int `json:"replicas_removed"`
+	LeadersMoved    int `json:"leaders_moved"`
+	// ConfigsChanged counts config keys, not topics.
+	ConfigsChanged int `json:"configs_changed"`
+	// BytesToCopy leaves out moves between the log dirs of one broker.
+	BytesToCopy int64 `json:"bytes_to_copy"`
+	ACLsGranted int   `json:"acls_granted,omitempty"`
+	ACLsRevoked int   `json:"acls_revoked,omitempty"`
+	// CordonsChanged counts the cordons that are set or removed.
+	CordonsChanged int `json:"cordons_changed,omitempty"`
+	// LogDirMoves counts the replicas that move to another log dir of their broker.
+	LogDirMoves int `json:"log_dir_moves,omitempty"`
+	// ValuesChanged counts plain values, such as quotas and broker defaults.
+	ValuesChanged int `json:"values_changed,omitempty"`
 }
 
-// Add counts edits. Those of one topic must follow each other, as they do in a plan.
+// Add counts edits into the summary. The edits of one topic must be next to each other, as they are
+// in Plan.Edits.
 func (s *Summary) Add(edits iter.Seq[Edit]) {
 	var updated *Change
 	for e := range edits {
@@ -50,7 +60,8 @@ func (s *Summary) count(e *Edit) {
 	case FieldExists:
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
-	case FieldPartitions, FieldReplicationFactor: // counted by partition, if the plan lists these
+	case FieldPartitions, FieldReplicationFactor:
+		// The edits of FieldReplicas count these changes. Only a hosted topic has no such edits.
 		if n := e.Change.Partitions; e.Change.Hosted && e.Field == FieldPartitions {
 			s.PartitionsAdded += n.After - n.Before
 		}
@@ -72,7 +83,8 @@ func (s *Summary) count(e *Edit) {
 		s.ACLsRevoked += oneIf(e.After == Absent)
 	case FieldValue:
 		s.ValuesChanged++
-	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent, FieldAbsent: // only declarations have these
+	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent, FieldAbsent:
+		// These fields name declarations. No edit has them.
 	}
 }
 
@@ -83,15 +95,19 @@ func oneIf(condition bool) int {
 	return 0
 }
 
-// Work is what a plan does because of one address.
+// Work is what a plan does because of the declaration at one address.
 type Work struct {
-	Change *Change // set if a topic's own declaration causes an edit
-	Copies int     // replicas that are copied
-	Bytes  int64   // the bytes to copy, without unknown sizes
+	// Change is set if the address is a topic whose own block causes an edit.
+	Change *Change
+	// Copies counts the replicas that are copied.
+	Copies int
+	// Bytes is the size of the copies, without unknown sizes.
+	Bytes int64
 }
 
-// Work returns the work of each address that causes an edit, or a move that the plan waits for.
-// A topic that only a drain or the balance moves has none.
+// Work returns the work of each address that causes an edit, or that causes a running reassignment
+// which the plan waits for. If a topic moves only because of a drain or the balance, the work
+// belongs to the broker or to BalanceAddress, and the topic has no entry.
 func (p *Plan) Work() map[Address]*Work {
 	all := map[Address]*Work{}
 	at := func(a Address) *Work {

@@ -6,12 +6,15 @@ import (
 	"ballast/config/diag"
 )
 
-// The codes of a plan's diagnostics about what could not be read.
+// These are the codes of the diagnostics that say that the planner could not read something.
+// Commands look for them so that they do not report "no changes" about what they have not seen.
 const (
-	Unread            = "unread" // a part of the cluster, whether a declaration depends on it or not
+	// Unread means that a part of the cluster could not be read, whether or not a declaration depends
+	// on it.
+	Unread            = "unread"
 	JournalUnreadable = "journal_unreadable"
 
-	// With each of these, a declaration could not be compared with the cluster.
+	// Each of the following codes means that a declaration could not be compared with the cluster.
 	ACLsUnknown      = "acls_unknown"
 	ConfigUnreadable = "config_unreadable"
 	CordonUnknown    = "cordon_unknown"
@@ -19,12 +22,13 @@ const (
 	ValuesUnknown    = "values_unknown"
 )
 
-// HidesDifferences reports whether a diagnostic says that a declaration could not be compared.
+// HidesDifferences reports whether a diagnostic says that a declaration could not be compared with
+// the cluster. The two can then differ although the plan shows no change.
 func HidesDifferences(d diag.Diagnostic) bool {
 	return slices.Contains([]string{ACLsUnknown, ConfigUnreadable, CordonUnknown, MovesUnknown, ValuesUnknown}, d.Code)
 }
 
-// HasUnread reports whether the plan was made without some part of the cluster.
+// HasUnread reports whether a part of the cluster, or the journal, could not be read for the plan.
 func (p *Plan) HasUnread() bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
 		return d.Code == Unread || d.Code == JournalUnreadable || HidesDifferences(d)

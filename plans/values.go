@@ -16,15 +16,21 @@ import (
 	"ballast/state"
 )
 
-// This file has the changes of plain values, such as quotas. inherited.go has what they do to topics.
+// This file has the changes of plain values. A plain value is a setting that is only a name with a
+// value, such as a quota or a broker default. It belongs to an entity, such as the quotas of one
+// user (see state/values.go). inherited.go finds out how a changed default affects topics.
 
 // ValueChange has all changes to the plain values of one entity.
 type ValueChange struct {
 	state.Entity
 	Source diag.Source `json:"source"`
-	Cause  Address     `json:"cause,omitempty"` // the absent principal that asks for it, or "" for its own block
-	Values []ValueEdit `json:"values"`          // sorted by name
-	// AllowDataLoss is the consent of the block to the records that Values delete. It is false if they delete none.
+	// Cause is the address of the principal whose absent_principal block asks for the change. It is
+	// "" if the entity's own block does.
+	Cause Address `json:"cause,omitempty"`
+	// Values is sorted by name.
+	Values []ValueEdit `json:"values"`
+	// AllowDataLoss is true if the edits in Values delete records, and the entity's block allows that
+	// with allow_data_loss.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 }
 
@@ -32,7 +38,8 @@ type ValueChange struct {
 // if the value is not set.
 type ValueEdit struct {
 	StepConfig
-	Topics []string        `json:"topics,omitempty"` // that inherit it, sorted
+	// Topics has the sorted names of the topics that inherit the value, if it is a default.
+	Topics []string        `json:"topics,omitempty"`
 	Losses []InheritedLoss `json:"losses,omitempty"`
 }
 
@@ -49,13 +56,16 @@ func intValue(value *string) int {
 	return topicconfig.IntValue(*value)
 }
 
-// The codes of errors about a change that the plan still lists. They hide no difference.
+// These are the codes of errors about a change of a plain value. The plan still lists the change,
+// so the errors do not hide a difference between the configuration and the cluster.
 const (
-	ValueRefused = "value_refused" // Kafka would refuse it
-	ValueUnsafe  = "value_unsafe"  // it would harm topics that inherit it
+	// ValueRefused means that Kafka would refuse the value.
+	ValueRefused = "value_refused"
+	// ValueUnsafe means that the value would harm topics that inherit it.
+	ValueUnsafe = "value_unsafe"
 )
 
-// EntityAddress returns "quota.User:app", or "broker_defaults".
+// EntityAddress returns the address of an entity, such as "quota.User:app" or "broker_defaults".
 func EntityAddress(e state.Entity) Address { return Address(e.Address()) }
 
 // Entity is the reverse of EntityAddress. It returns false for other addresses.
@@ -74,7 +84,8 @@ func AbsentKey(principal string) Key {
 	return Key{Address: AccessAddress(config.Grantee{Principal: principal}), Field: FieldAbsent}
 }
 
-// ValueWords returns a plain value as a person would say it, such as "5.0 MB/s" or "7 days". Nil is "unset".
+// ValueWords returns a plain value as a person would say it, such as "5.0 MB/s" or "7 days". It
+// returns "unset" for nil.
 func ValueWords(e state.Entity, name string, value *string) string {
 	if value == nil {
 		return "unset"
@@ -95,8 +106,8 @@ func ValueWords(e state.Entity, name string, value *string) string {
 	return ConfigWords(name, *value)
 }
 
-// Words returns the values before and after an edit of the change. If rounding would make them look the same,
-// they are exact.
+// Words returns the values before and after one of the change's edits, as ValueWords does. If
+// rounding would make the two look the same, it returns the exact values.
 func (c *ValueChange) Words(v *ValueEdit) (before, after string) {
 	before, after = ValueWords(c.Entity, v.Name, v.Before), ValueWords(c.Entity, v.Name, v.After)
 	if before == after && v.Before != nil && v.After != nil {
@@ -129,7 +140,8 @@ func ValueIn(values map[string]string, key string) *string {
 	return nil
 }
 
-// Conflict says which of an entity's live values is neither as before the change nor as after it, or returns "".
+// Conflict describes the first of the entity's live values that is neither as before the change nor
+// as after it. Somebody else has changed such a value. It returns "" if there is none.
 func (c *ValueChange) Conflict(live map[string]string) string {
 	for i := range c.Values {
 		v := &c.Values[i]
@@ -142,7 +154,8 @@ func (c *ValueChange) Conflict(live map[string]string) string {
 	return ""
 }
 
-// Pending returns the edits whose results an entity's live values do not show, each from its live value.
+// Pending returns the edits that are not yet applied, given the entity's live values. In each of
+// them, Before is replaced with the live value.
 func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	for _, v := range c.Values {
 		if v.Before = ValueIn(live, v.Name); !config.SameValue(c.Kind().Key(v.Name), v.Before, v.After) {
@@ -152,7 +165,7 @@ func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	return pending
 }
 
-// edits yields an edit for each value, and reports whether the caller wants more.
+// edits yields an edit for each value. It returns false as soon as yield does.
 func (c *ValueChange) edits(yield func(Edit) bool) bool {
 	causes := []Address{cmp.Or(c.Cause, EntityAddress(c.Entity))}
 	text := func(value *string) string { return *cmp.Or(value, new(Absent)) }
@@ -175,7 +188,9 @@ func (c ValueChange) withoutExplanations() ValueChange {
 	return c
 }
 
-// checkValues refuses changes that no block can express, such as that of a listener.
+// checkValues returns an error if a change is one that no block can declare, such as a change of
+// the brokers' listeners. Only an edited plan has such a change. It also checks that entities and
+// their values are sorted and unique.
 func checkValues(changes []ValueChange) error {
 	for i, c := range changes {
 		isValid := func(j int) bool {
@@ -194,9 +209,15 @@ func checkValues(changes []ValueChange) error {
 	return nil
 }
 
-// addValues adds a step for each entity. A default that topics inherit comes after the steps that change which
-// topics those are, and it needs the overrides that keep a topic from inheriting it. A min ISR also comes
-// after the moves, which were planned for the old one.
+// addValues adds one step per entity. If the entity has defaults that topics inherit, its step
+// depends on the steps of topics:
+//
+//   - It needs the success of each step that changes a topic's override of one of these defaults.
+//     Otherwise a topic could inherit a value that its new override should have kept away.
+//   - It waits for all other config changes and for deletions, since its losses were computed
+//     for the topics as they are afterwards.
+//   - If it changes the default min.insync.replicas, it waits for all steps of topics, since
+//     the moves were planned for the old value.
 func (o *stepBuilder) addValues(changes []ValueChange) {
 	ofTopics := o.steps
 	for i := range changes {
