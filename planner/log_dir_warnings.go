@@ -25,7 +25,7 @@ func checkLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan, r *diagnost
 		l.warnNotEmptied(c, r)
 		l.warnSharedVolume(r)
 		l.warnNearlyFull(r)
-		if balancesLogDirs(c, l, p) && !l.Even(c.config.Balance.Tolerance) {
+		if balancesLogDirs(c, l, p) && !l.IsEven(c.config.Balance.Tolerance) {
 			uneven = append(uneven, l.owner.ID)
 		}
 	}

@@ -8,22 +8,25 @@ import (
 )
 
 const (
-	// negligible is the fraction of a disk below which a difference from its share starts no move.
+	// A log dir counts as even if it differs from its share by less than this fraction of its
+	// capacity, whatever the tolerance is.
 	negligible = 0.01
-	// targetTolerance is the fraction of the tolerance that Balance tries to reach, so that it need not
-	// start again soon.
+	// targetTolerance is the fraction of the tolerance that Balance aims for. The margin keeps a log
+	// dir from leaving the tolerance again as soon as it grows.
 	targetTolerance = 0.5
-	// minMoveSize is the fraction of a disk below which a replica is not worth a move.
+	// minMoveSize is the size of the smallest replica that is worth moving, as a fraction of its log
+	// dir's capacity.
 	minMoveSize = 1e-5
 )
 
-// Balance evens out the log dirs of each broker that has one outside of the tolerance. A log
-// dir's share of the broker's data follows its capacity. The tolerance is a fraction of that
-// share. The brokers take turns, and together copy at most budget bytes. Call Place first.
+// Balance moves replicas between the log dirs of each broker that is not even (see IsEven). A log
+// dir's share of the broker's data is proportional to its capacity, and tolerance is a fraction of
+// that share. All brokers together copy at most budget bytes. They take turns, so that one broker
+// cannot use up the budget. Call Place on each broker first.
 func Balance(brokers []*Broker, tolerance float64, budget int64) {
 	var uneven []*balancer
 	for _, b := range brokers {
-		if !b.Even(tolerance) {
+		if !b.IsEven(tolerance) {
 			uneven = append(uneven, newBalancer(b))
 		}
 	}
@@ -39,13 +42,15 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 	}
 }
 
-// Even reports whether all open log dirs of known capacity are within a tolerance.
-func (b *Broker) Even(tolerance float64) bool {
+// IsEven reports whether each log dir is within the tolerance of its share. It ignores log dirs
+// that are closed or whose capacity is unknown.
+func (b *Broker) IsEven(tolerance float64) bool {
 	s := b.shares()
-	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return s.outside(d, tolerance) })
+	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return s.isOutside(d, tolerance) })
 }
 
-// shares are the log dirs that take part in balance, and how full they are together.
+// shares has the log dirs of a broker that take part in balancing. mean is the used fraction of
+// their total capacity, which each of them should have.
 type shares struct {
 	dirs []*Dir
 	mean float64
@@ -65,8 +70,8 @@ func (b *Broker) shares() shares {
 	return s
 }
 
-// outside reports whether a log dir is further from its share than a tolerance allows.
-func (s shares) outside(d *Dir, tolerance float64) bool {
+// isOutside reports whether a log dir is further from its share than a tolerance allows.
+func (s shares) isOutside(d *Dir, tolerance float64) bool {
 	return math.Abs(d.utilization()-s.mean) > max(tolerance*s.mean, negligible)
 }
 
@@ -77,12 +82,14 @@ func (d *Dir) utilization() float64 { return float64(d.Used) / float64(d.Total) 
 type balancer struct {
 	*Broker
 	shares
-	movable map[*Dir][]*Replica // the replicas that can leave each log dir, the smallest first
+	// movable has the replicas that can leave each log dir, the smallest first.
+	movable map[*Dir][]*Replica
 }
 
 func newBalancer(b *Broker) *balancer {
 	out := &balancer{Broker: b, shares: b.shares(), movable: map[*Dir][]*Replica{}}
-	for _, r := range slices.Backward(b.Replicas) { // Place has put the largest first.
+	// Place has sorted the replicas with the largest first.
+	for _, r := range slices.Backward(b.Replicas) {
 		if r.Movable && r.To != nil {
 			out.movable[r.To] = append(out.movable[r.To], r)
 		}
@@ -90,13 +97,14 @@ func newBalancer(b *Broker) *balancer {
 	return out
 }
 
-// improve moves one replica from a fuller log dir to an emptier one, of which at least one is
-// outside of the tolerance. It reports whether there was such a move.
+// improve moves one replica from a fuller log dir to an emptier one. At least one of the two must
+// be outside of the tolerance. It subtracts the copied bytes from budget, and reports whether it
+// found such a move.
 func (b *balancer) improve(tolerance float64, budget *int64) bool {
 	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirs {
 		for _, to := range slices.Backward(b.dirs[i+1:]) {
-			if !b.outside(from, tolerance) && !b.outside(to, tolerance) {
+			if !b.isOutside(from, tolerance) && !b.isOutside(to, tolerance) {
 				continue
 			}
 			if at, found := b.pick(from, to, *budget); found {
@@ -108,13 +116,16 @@ func (b *balancer) improve(tolerance float64, budget *int64) bool {
 	return false
 }
 
-// pick returns the index of the largest replica that takes neither log dir past its share.
-// If there is none, it takes the smallest, provided that this brings the two closer together.
+// pick chooses a replica to move, and returns its index in movable[from]. It takes the largest
+// replica that takes neither log dir past its share. If there is no such replica, it takes the
+// smallest, provided that moving it brings the two log dirs closer together.
 func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	replicas := b.movable[from]
 	// Moving this many bytes would leave both equally full.
 	equalizing := (from.utilization() - to.utilization()) / (1/float64(from.Total) + 1/float64(to.Total))
-	const overshoot = 1.8 // At 2, the two log dirs would only swap their utilization.
+	// A move can exceed that amount by this factor. At a factor of 2, the two log dirs would only
+	// swap their utilization.
+	const overshoot = 1.8
 	most := min(int64(overshoot*equalizing), b.maxCopySize(to), budget)
 	surplus := (from.utilization() - b.mean) * float64(from.Total)
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
@@ -125,8 +136,9 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	return index, index < len(replicas) && replicas[index].Size <= most
 }
 
-// move moves a replica and returns how many more bytes the broker now copies between its log
-// dirs. Another target for a replica that is copied anyway costs nothing.
+// move moves the replica movable[from][index], and returns how many more bytes the broker now
+// copies between its log dirs. Changing the target of a replica that is copied anyway costs
+// nothing. Returning a replica to its original log dir has a negative cost.
 func (b *balancer) move(from *Dir, index int, to *Dir) (cost int64) {
 	r := b.movable[from][index]
 	b.movable[from] = slices.Delete(b.movable[from], index, index+1)
@@ -141,7 +153,8 @@ func (b *balancer) move(from *Dir, index int, to *Dir) (cost int64) {
 	return 0
 }
 
-// countUpTo returns how many replicas of a sorted list have at most a size.
+// countUpTo returns how many replicas have at most the given size. The list must be sorted with the
+// smallest first.
 func countUpTo(replicas []*Replica, size int64) int {
 	return sort.Search(len(replicas), func(i int) bool { return replicas[i].Size > size })
 }

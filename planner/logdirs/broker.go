@@ -7,21 +7,21 @@ import (
 	"ballast/state"
 )
 
-// Broker is the log dirs of one broker, and their replicas.
+// Broker has the log dirs of one broker, and the replicas that the broker has after the plan.
 type Broker struct {
 	Dirs     []*Dir
 	Replicas []*Replica
 	// Headroom is the free space that a copy needs, as a multiple of its size. It is at least 1.
 	Headroom float64
-	// ByShare sends a copy to the log dir that is then least full in percent. Without it, a copy goes
-	// to the one with the most free bytes.
+	// ByShare sends a copy to the log dir that has the lowest used fraction afterwards. Without it, a
+	// copy goes to the log dir with the most free bytes.
 	ByShare bool
 }
 
 // Dir is a log dir. Its sizes are bytes.
 type Dir struct {
 	Path string
-	// Total is the capacity, or 0 if it is unknown. Everything fits then.
+	// Total is the capacity, or 0 if it is unknown. Every replica is then assumed to fit.
 	Total int64
 	// Used is the used space once the plan has ended, including data that is not Kafka's.
 	Used int64
@@ -30,13 +30,13 @@ type Dir struct {
 	Leaving int64
 	// Closed means that the log dir gets no replicas.
 	Closed bool
-	// Drains means that its replicas must leave. Closed must be set, too.
+	// Drains means that all replicas must leave the log dir. Closed must then be set too.
 	Drains bool
 
 	// movedToOtherDirs is the size of the replicas that move to another Dir. They are not in Used, but
 	// stay on the disk until the plan ends.
 	movedToOtherDirs int64
-	// expectedGrowth is how much small new replicas are expected to grow.
+	// expectedGrowth is how much the small replicas that Place has put here are expected to grow.
 	expectedGrowth int64
 }
 
@@ -44,9 +44,10 @@ type Dir struct {
 type Replica struct {
 	state.TopicPartition
 	Size int64
-	// From is its present log dir, or nil if it arrives from another broker.
+	// From is the replica's present log dir, or nil if it arrives from another broker.
 	From *Dir
-	// To is its log dir after the plan. It is nil until an arriving replica is placed.
+	// To is the replica's log dir after the plan. For an arriving replica, it is nil until Place
+	// chooses one.
 	To *Dir
 	// Movable means that [Balance] can move it.
 	Movable bool
@@ -55,7 +56,8 @@ type Replica struct {
 // Moves reports whether the replica moves from one log dir to another.
 func (r *Replica) Moves() bool { return r.From != nil && r.To != r.From }
 
-// Peak returns the most that the log dir holds in any order of the copies.
+// Peak returns the most bytes that the log dir can hold during the run, which is if all copies
+// arrive before any replica leaves.
 func (d *Dir) Peak() int64 { return d.Used + d.movedToOtherDirs + d.Leaving }
 
 // put assigns a replica to a log dir, and updates the used space.
@@ -74,13 +76,14 @@ func (r *Replica) put(d *Dir) {
 }
 
 // maxCopySize returns the size of the largest copy that fits into a log dir once the replicas that
-// go to other brokers have left. Moves between log dirs never wait for one another's space.
+// go to other brokers have left. It does not count on space that moves between log dirs free,
+// because apply runs those moves without waiting for one another.
 func (b *Broker) maxCopySize(d *Dir) int64 {
 	return state.LargestCopy(d.Total-d.Used-d.movedToOtherDirs, b.Headroom)
 }
 
-// choose returns the best log dir for a copy, or nil if it fits into none. One that has the space
-// now is better than one that has it only after other replicas have left.
+// choose returns the best log dir for a copy, or nil if the copy fits into none. It prefers a log
+// dir that has the space now to one that has it only after other replicas have left.
 func (b *Broker) choose(size int64) *Dir {
 	var now, later []*Dir
 	for _, d := range b.Dirs {
@@ -108,8 +111,9 @@ func (b *Broker) choose(size int64) *Dir {
 	return nil
 }
 
-// Place finds log dirs for the replicas in draining ones and for those that arrive, the largest
-// first. It returns the replicas that fit nowhere, and does not change them.
+// Place chooses log dirs for the replicas that arrive from other brokers, and for those in draining
+// log dirs. It places the largest first, and leaves Replicas sorted in that order. It returns the
+// replicas that fit nowhere, whose To stays unchanged.
 func (b *Broker) Place() (unplaced []*Replica) {
 	slices.SortStableFunc(b.Replicas, func(x, y *Replica) int { return cmp.Compare(y.Size, x.Size) })
 	for _, r := range b.Replicas {
@@ -122,7 +126,8 @@ func (b *Broker) Place() (unplaced []*Replica) {
 			continue
 		}
 		r.put(d)
-		// Empty replicas grow. If they counted as nothing, one log dir would get all of them.
+		// An empty replica will grow. If it counted as 0 bytes, the same log dir would get all empty
+		// replicas.
 		expectedSize := max(d.Total, d.Used)/1000 + 1
 		d.expectedGrowth += max(0, expectedSize-r.Size)
 	}

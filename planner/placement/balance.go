@@ -5,15 +5,17 @@ import (
 	"sync"
 )
 
-// maxPasses bounds how often balance plans again on its own result.
+// maxPasses limits how often balance, and the reordering of followers, repeat their search on their
+// own result.
 const maxPasses = 5
 
-// balance is the second stage: it brings the load of each broker close to its share. It also returns
-// the result of orderFollowers.
+// balance is the second stage: it brings the load of each broker close to its share. It returns a
+// report, and the final replica lists as orderFollowers returns them.
 //
-// The search is a heuristic, so a second run could find more. Its moves can also let a topic
-// spread its leaders better. So balance plans again on its own result, as the user's next plan
-// would. It adds what that finds, until nothing more is found.
+// After a plan is applied, the next plan should be empty. But the search is a heuristic, so a
+// second run could find more, and its moves can let a topic spread its leaders better. So balance
+// runs both stages again on its own result, as the user's next plan would. It adds the changes that
+// they find, until they find no more.
 func (m *model) balance() (report *BalanceReport, lists []int16) {
 	if absent := m.unavailableBrokers(); len(absent) > 0 || len(m.usable) == 0 {
 		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
@@ -21,7 +23,8 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 	b := newBalancer(m)
 	overBudget := b.run(m.Balance.MaxCopy)
 	b.redirectForFailures()
-	// The passes seldom find more, so the followers are ordered meanwhile.
+	// The passes below seldom change anything, so the followers are ordered in parallel with the
+	// first pass. If a pass does change something, they are ordered again.
 	var ordering sync.WaitGroup
 	ordering.Go(func() { lists = m.orderFollowers() })
 	foundMore := false
@@ -34,7 +37,8 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 			overBudget = again.run(budget)
 		}
 		if !next.copiesAtMost(budget) {
-			break // Released disk space lets a rule copy more than the budget has left.
+			// The plan has freed disk space, which lets a rule copy more than is left of the budget.
+			break
 		}
 		ordering.Wait()
 		foundMore = foundMore || next.changesAnyList()
@@ -48,8 +52,9 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 	return b.report(m, overBudget), lists
 }
 
-// unavailableBrokers returns the brokers that keep replicas, and are down or refilling. Other brokers do
-// their work meanwhile, so it is a bad time to copy, and shares would change with their return.
+// unavailableBrokers returns the brokers that have replicas after the plan, but are down or
+// refilling. Balancing pauses while there are any. The other brokers do extra work, so it is a bad
+// time to copy. And all shares would change again when those brokers return.
 func (m *model) unavailableBrokers() (awaited []int16) {
 	for b, n := range m.replicas {
 		if n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills) {
@@ -63,7 +68,7 @@ func (m *model) changesAnyList() bool {
 	return slices.ContainsFunc(m.partitions, func(p partition) bool { return !p.keepsList() })
 }
 
-// copiesAtMost reports whether the placement copies no more than so many bytes.
+// copiesAtMost reports whether the placement so far copies at most the given number of bytes.
 func (m *model) copiesAtMost(bytes int64) bool {
 	for i := range m.partitions {
 		p := &m.partitions[i]
@@ -84,8 +89,9 @@ func (m *model) balanceBytes() (sum int64) {
 	return sum
 }
 
-// afterPlan returns a model of the cluster once the placement so far is applied. It has the
-// same partitions and slots. Both models become one plan, so their copies must fit on a disk together.
+// afterPlan returns a model of the cluster as it is once the placement so far is applied. The new
+// model has the same partitions and slots. The changes of both models end up in one plan, so the
+// new model's disks still count the copies of this one as arriving.
 func (m *model) afterPlan() *model {
 	in := *m.Problem
 	in.Topics = slices.Clone(in.Topics)
@@ -97,8 +103,8 @@ func (m *model) afterPlan() *model {
 			p := &m.topics[i].partitions[j]
 			t.Partitions[j] = p.afterPlan()
 			if len(p.Lost) > 0 && len(m.Sites) > 0 {
-				// The lost replica has left the list. Its rack must still count, or the other racks
-				// of the site could take more.
+				// The lost replica is no longer in the list, so bounds that are computed again would ignore
+				// its rack. The other racks of the site could then take more replicas.
 				t.Partitions[j].Bounds = p.bounds
 			}
 		}
@@ -113,7 +119,7 @@ func (m *model) afterPlan() *model {
 	return next
 }
 
-// afterPlan returns a partition once the placement so far is applied.
+// afterPlan returns the partition as it is once the placement so far is applied.
 func (p *partition) afterPlan() Partition {
 	out := *p.Partition
 	if p.keepsList() {
@@ -127,7 +133,7 @@ func (p *partition) afterPlan() Partition {
 	return out
 }
 
-// adopt takes over the changes of a model that afterPlan returned.
+// adopt copies into m the changes that were made in next, a model that afterPlan returned.
 func (m *model) adopt(next *model) {
 	for i := range m.partitions {
 		p := &m.partitions[i]
@@ -138,9 +144,11 @@ func (m *model) adopt(next *model) {
 		m.assignAll(p, later.brokers)
 		p.leader = later.leader
 		if later.balanced {
-			p.serves = later.serves
+			p.balancedFor = later.balancedFor
 		} else if !p.balanced {
-			p.serves = LeaderCount // Earlier moves have let EvenLeaders spread the topic better.
+			// The first stage made this change: earlier moves have let EvenLeaders spread the topic
+			// better.
+			p.balancedFor = LeaderCount
 		}
 		p.balanced = true
 	}

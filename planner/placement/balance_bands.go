@@ -5,13 +5,17 @@ import (
 	"slices"
 )
 
-// band is a range of load.
+// This file defines when a broker's load is good enough. Each measure of each broker has two ranges
+// around its share. The limit is as wide as the tolerance, and a load outside of it starts a
+// search. The band is narrower, and the search tries to bring the load into it.
+
+// band is a range of load, including both ends.
 type band struct{ low, high float64 }
 
 var anyLoad = band{low: math.Inf(-1), high: math.Inf(1)}
 
-// outside returns how far a load is outside of the band, or 0.
-func (b band) outside(load float64) float64 {
+// distanceOutside returns how far a load is outside of the band, or 0 if it is inside.
+func (b band) distanceOutside(load float64) float64 {
 	if load > b.high {
 		return load - b.high
 	}
@@ -24,50 +28,65 @@ func (b band) outside(load float64) float64 {
 // constraint asks that one measure of one broker stays near its share. With a share of 100 GB and a
 // tolerance of 10 %, its limit is 90 to 110 GB, and its narrowest band is 93 to 107 GB.
 type constraint struct {
-	load       float64
-	band       band    // the range that the search tries to reach
-	perShare   float64 // the factor that turns load into a fraction of the share
-	multiplier float64 // the weight of the penalty for a load outside of the band
+	load float64
+	// band is the range that the search tries to reach.
+	band band
+	// perShare is the factor that turns a load into a fraction of the share.
+	perShare float64
+	// multiplier scales the penalty for a load outside of the band.
+	multiplier float64
 
-	limit     band    // a load outside of this range starts a search
-	fraction  float64 // the share as a fraction of the total load, or 0 if the measure is not balanced
-	share     float64 // the load that the broker should have
-	reachable float64 // its load in the most even placement that the rules allow
-	immovable float64 // the load that the search cannot move
+	// limit is the range that the tolerance allows. A load outside of it starts a search.
+	limit band
+	// fraction is the broker's share as a fraction of the total load. It is 0 if the measure is not
+	// balanced on this broker.
+	fraction float64
+	// share is the load that the broker should have.
+	share float64
+	// reachable is the broker's load in the most even placement that the rules allow.
+	reachable float64
+	// immovable is the part of the broker's load that the search cannot move.
+	immovable float64
 }
 
 // constraints has a broker's constraint for each Measure.
 type constraints [measureCount]constraint
 
 // distance returns how far a load is outside of the band, as a fraction of the share.
-func (c *constraint) distance(load float64) float64 { return c.band.outside(load) * c.perShare }
+func (c *constraint) distance(load float64) float64 { return c.band.distanceOutside(load) * c.perShare }
 
-// negligibleRate is traffic that is too little to start a plan, in bytes per second.
+// negligibleRate is a difference in traffic, in bytes per second, that is too small to justify a
+// plan.
 const negligibleRate = 100_000
 
-// negligible returns a difference from the share that is too small to start a plan.
+// negligible returns the largest difference from a broker's share that is too small to justify a
+// plan, whatever the tolerance is. Its unit is that of the measure.
 func (b *balancer) negligible(broker int16, m Measure) float64 {
 	switch {
 	case m.isCount():
-		return 0.999 // A share can be rounded up or down.
+		// A count cannot equal a fractional share, so the share can be rounded up or down.
+		return 0.999
 	case m.isTraffic():
 		return negligibleRate
 	case b.disks[broker].capacity() == 0:
-		return 1_000_000 // bytes
+		// The capacity is unknown, so 1 MB takes the place of 1 % of the disk.
+		return 1_000_000
 	}
 	return b.disks[broker].capacity() / 100
 }
 
-// These are the widths of the bands, as fractions of the tolerance. The gap between a band and
-// the tolerance absorbs noise and growth, so that the next plan is empty. Counts have no noise.
+// These are the widths of the bands, as fractions of the tolerance. The search tries the narrow
+// widths first. The gap between a band and the limit absorbs noise and growth, so that the next
+// plan is empty. Counts have no noise, so their bands are wider.
 var (
 	narrowWidths = loads{DiskUse: 0.7, NetworkIn: 0.7, ReplicaCount: 0.9, NetworkOut: 0.7, LeaderCount: 0.9}
 	widerWidths  = loads{DiskUse: 0.95, NetworkIn: 0.8, ReplicaCount: 0.99, NetworkOut: 0.8, LeaderCount: 0.99}
 	widestWidths = loads{DiskUse: 0.99, NetworkIn: 0.95, ReplicaCount: 0.99, NetworkOut: 0.95, LeaderCount: 0.99}
 )
 
-// widen returns the widths to try next, after a search has left some excess. Traffic is the noisiest
-// measure, so its bands widen only if it has an excess itself.
+// widen returns the widths to try next, after a search has failed to reach the bands. excess says
+// by how much it failed in each measure. Traffic is the noisiest measure and needs its gap most, so
+// its bands widen only if traffic itself is outside of them.
 func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
 		switch {
@@ -83,19 +102,23 @@ func widen(widths, excess loads) loads {
 
 // These margins are fractions of the tolerance.
 const (
-	noiseMargin = 0.15 // Two measurements of a broker's traffic can differ by this much.
-	reachMargin = 0.3  // A narrow band extends this far beyond the load that the rules allow.
+	// noiseMargin is how much two measurements of a broker's traffic can differ.
+	noiseMargin = 0.15
+	// reachMargin is how far a narrow band extends beyond the reachable load, if the rules keep a
+	// broker from its share.
+	reachMargin = 0.3
 )
 
-// center returns the middle of a constraint's bands. That is its share, unless the rules keep it far
-// from there. Then the bands move just far enough to include what it can reach.
+// center returns the middle of a constraint's band and limit. That is the broker's share, unless
+// the rules keep the broker far from its share. The center then moves just far enough for the band
+// to include the reachable load.
 func (b *balancer) center(c *constraint, m Measure) float64 {
 	slack := (narrowWidths[m] - reachMargin) * b.Balance.Tolerance * max(c.share, c.reachable)
 	return min(max(c.share, c.reachable-slack), c.reachable+slack)
 }
 
-// bandAround returns a band around a constraint's center. On each side, it is a part of the tolerance
-// wide, and at least minWidth.
+// bandAround returns a range around a constraint's center. On each side it extends by part times
+// the tolerance, but at least by minWidth, which is in the unit of the measure.
 func (b *balancer) bandAround(c *constraint, m Measure, part, minWidth float64) band {
 	if c.fraction == 0 {
 		return anyLoad
@@ -108,7 +131,8 @@ func (b *balancer) bandAround(c *constraint, m Measure, part, minWidth float64) 
 	return band{low: center - width, high: center + width}
 }
 
-// setLimits sets the limit of each constraint, and notes the measures that exceed one.
+// setLimits sets the limit of each constraint. It marks a measure as triggered if any broker is
+// outside of its limit.
 func (b *balancer) setLimits() {
 	for broker := range b.constraints {
 		for m := range Measure(measureCount) {
@@ -116,7 +140,7 @@ func (b *balancer) setLimits() {
 			negligible := b.negligible(int16(broker), m)
 			c.perShare = 1 / max(c.share, negligible, 1)
 			c.limit = b.bandAround(c, m, 1+roundingError, negligible)
-			if c.limit.outside(c.load) > 0 {
+			if c.limit.distanceOutside(c.load) > 0 {
 				b.triggered[m] = true
 			}
 		}
@@ -130,9 +154,12 @@ func (b *balancer) setBands(widths loads) {
 			c := &b.constraints[broker][m]
 			minWidth := b.negligible(int16(broker), m)
 			switch {
-			case m.isCount(): // Rounding needs the whole width.
+			case m.isCount():
+				// The band of a count must include the share rounded both up and down.
 			case b.triggered[m] && widths[m] <= narrowWidths[m]:
-				minWidth /= 10 // If anything moves, the load should end within the tolerance.
+				// If replicas move for this measure anyway, the load should end within the tolerance, even
+				// if the tolerance is less than a negligible amount.
+				minWidth /= 10
 			default:
 				minWidth *= widths[m]
 			}
@@ -141,7 +168,8 @@ func (b *balancer) setBands(widths loads) {
 	}
 }
 
-// excess sums up how far the brokers are outside of their bands, weighed by importance.
+// excess returns, for each measure, the sum of the brokers' distances from their bands, multiplied
+// by the importance of the measure.
 func (b *balancer) excess() (sum loads) {
 	for _, broker := range b.usable {
 		for m := range sum {
@@ -155,7 +183,8 @@ func (b *balancer) excess() (sum loads) {
 // isWithinBands reports whether all loads are within their bands, or so close that no step is
 // worth its cost.
 func (b *balancer) isWithinBands() bool {
-	const closeEnough = 0.005 // as a fraction of the tolerance
+	// closeEnough is a fraction of the tolerance.
+	const closeEnough = 0.005
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
 			if c := &b.constraints[broker][m]; c.distance(c.load) > closeEnough*b.Balance.Tolerance {
@@ -166,11 +195,12 @@ func (b *balancer) isWithinBands() bool {
 	return !b.isBeyondLimits(0)
 }
 
-// isBeyondLimits reports whether some constraint exceeds its limit by more than a fraction of its share.
+// isBeyondLimits reports whether some load is outside of its limit by more than margin, which is a
+// fraction of the broker's share.
 func (b *balancer) isBeyondLimits(margin float64) bool {
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
-			if c := &b.constraints[broker][m]; c.limit.outside(c.load)*c.perShare > margin {
+			if c := &b.constraints[broker][m]; c.limit.distanceOutside(c.load)*c.perShare > margin {
 				return true
 			}
 		}
@@ -179,7 +209,8 @@ func (b *balancer) isBeyondLimits(margin float64) bool {
 }
 
 // noise returns how much the result of a search can change if the traffic is measured again, as a
-// fraction of a share. Only traffic has noise, but it shifts the compromise between all measures.
+// fraction of a share. Only traffic has noise. But if traffic is balanced, its noise affects all
+// measures, since the search trades them against each other.
 func (b *balancer) noise() float64 {
 	if slices.ContainsFunc(b.Balance.Measures, Measure.isTraffic) {
 		return noiseMargin * b.Balance.Tolerance

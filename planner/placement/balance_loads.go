@@ -7,6 +7,9 @@ import (
 	"ballast/internal/lists"
 )
 
+// This file computes the load of each broker, and the share that the broker should have. It also
+// computes the reachable load, which is as close to that share as the rules of the topics allow.
+
 const measureCount = 5
 
 // loads has a number for each Measure.
@@ -19,16 +22,16 @@ func (l loads) sum() (sum float64) {
 	return sum
 }
 
-// importance weighs the measures if they cannot all be even. Bytes
-// and traffic matter more than counts.
+// importance weights the measures against each other if they cannot all be even. Bytes and traffic
+// matter more than counts.
 var importance = loads{DiskUse: 1, NetworkIn: 1, ReplicaCount: 0.1, NetworkOut: 1, LeaderCount: 0.1}
 
 func (m Measure) isCount() bool    { return m == ReplicaCount || m == LeaderCount }
 func (m Measure) isTraffic() bool  { return m == NetworkIn || m == NetworkOut }
 func (m Measure) isOfLeader() bool { return m >= NetworkOut }
 
-// loadWith returns the load of a partition on its leader's broker, for a number of replicas. A follower
-// has the same load, without the leader's measures.
+// loadWith returns the load that a partition with the given number of replicas puts on its leader's
+// broker. A follower has the same load, but without NetworkOut and LeaderCount.
 func (p *Partition) loadWith(replicas int) loads {
 	return loads{
 		DiskUse:      float64(p.bytes()),
@@ -43,8 +46,8 @@ func (p *Partition) loadWith(replicas int) loads {
 // replicas counts the live replicas, including the leader.
 func networkOut(read, write float64, replicas int) float64 { return read + write*float64(replicas-1) }
 
-// LoadOn returns what the partition puts on a broker if it has this replica list. The unit is that
-// of the measure. Unknown sizes and rates count as 0.
+// LoadOn returns the load that the partition puts on a broker if it has the given replica list. The
+// unit is that of the measure. Unknown sizes and rates count as 0.
 func (p *Partition) LoadOn(broker int16, list []int16, m Measure) int64 {
 	if !has(list, broker) || (m.isOfLeader() && list[0] != broker) {
 		return 0
@@ -52,8 +55,8 @@ func (p *Partition) LoadOn(broker int16, list []int16, m Measure) int64 {
 	return int64(p.loadWith(len(list))[m])
 }
 
-// addLoad adds the load of a partition to that of some brokers. A replica on a failed disk
-// takes no space from the others.
+// addLoad adds the load of a partition to the entries of its brokers in byBroker. A replica on a
+// failed disk adds no DiskUse, since it takes no space on the broker's working disks.
 func (p *Partition) addLoad(byBroker []loads, load loads, brokers []int16, leader int16) {
 	for _, broker := range brokers {
 		for m := range Measure(measureCount) {
@@ -81,8 +84,9 @@ func (b *balancer) setShares() {
 	}
 }
 
-// setFractions divides a measure among the usable brokers: bytes by capacity if capacities
-// are known, and everything else by weight.
+// setFractions divides a measure among the usable brokers. DiskUse is divided by capacity if any
+// capacity is known, and a broker of unknown capacity then gets no share. Everything else is
+// divided by weight.
 func (b *balancer) setFractions(m Measure) {
 	byCapacity := m == DiskUse && slices.ContainsFunc(b.usable, func(broker int16) bool { return b.disks[broker].capacity() > 0 })
 	weight := func(broker int16) float64 {
@@ -103,14 +107,19 @@ func (b *balancer) setFractions(m Measure) {
 	}
 }
 
-// capHeavyPartitions sets loadCap, and the load of each constraint under that cap. No placement helps
-// a partition that exceeds a broker's share by itself. It counts as almost filling the band,
-// so it gets a broker of its own, and the other brokers share the rest. That lowers the
-// shares, so this is repeated until they converge.
+// capHeavyPartitions sets loadCap, and computes the load of each constraint with that cap.
+//
+// If one partition exceeds a broker's share by itself, no placement can bring its broker within the
+// band. So the search counts such a partition as if it almost filled the band. The partition then
+// gets a broker of its own, and the other brokers share the remaining load. A cap lowers the total
+// load and so the shares, so the computation repeats until the cap converges.
 func (b *balancer) capHeavyPartitions() {
 	const maxRepeats = 30
-	const converged = 0.999 // A cap has converged if it keeps this fraction of its value.
-	const filled = 0.6      // This fraction of the tolerance is a little less than narrowWidths.
+	// A cap has converged once a repetition keeps this fraction of its value.
+	const converged = 0.999
+	// A capped partition exceeds the share by this fraction of the tolerance, which is a little less
+	// than narrowWidths.
+	const filled = 0.6
 	for m := range b.loadCap {
 		b.loadCap[m] = math.Inf(1)
 	}
@@ -164,7 +173,7 @@ func (b *balancer) measureLoads() (heaviest loads) {
 	return heaviest
 }
 
-// totalLoad returns the load of all usable brokers.
+// totalLoad returns the sum of the loads of all usable brokers.
 func (b *balancer) totalLoad() (total loads) {
 	for _, broker := range b.usable {
 		for m := range total {
@@ -174,15 +183,19 @@ func (b *balancer) totalLoad() (total loads) {
 	return total
 }
 
-// loadPool is the load of all partitions with the same rules.
+// loadPool combines the partitions that have the same rules, so that the reachable loads can be
+// computed per pool instead of per partition.
 type loadPool struct {
-	sample *partition // any one of the partitions
-	load   loads      // the load of one replica of each partition
+	// sample is any one of the partitions. It stands for the rules of all.
+	sample *partition
+	// load is the sum over one replica of each partition.
+	load loads
 }
 
-// setReachableShares sets the immovable and the reachable load of each constraint. Rules can forbid
-// equal shares: a small rack carries more per broker, a broker class has its own topics, and undeclared
-// topics do not move. The search must not chase what it cannot reach.
+// setReachableShares sets the immovable and the reachable load of each constraint. Rules can make
+// equal shares impossible. For example, a small rack carries more per broker, some topics are
+// restricted to some brokers, and undeclared topics do not move. Without the reachable load, the
+// search would copy data in pursuit of a share that it cannot reach.
 func (b *balancer) setReachableShares() {
 	immovable := make([]loads, len(b.Brokers))
 	for i := range b.partitions {
@@ -192,13 +205,13 @@ func (b *balancer) setReachableShares() {
 	}
 	pools := b.pools()
 	for _, m := range b.Balance.Measures {
-		brokers := make([]fillBroker, len(b.Brokers))
+		brokers := make([]waterFillBroker, len(b.Brokers))
 		for broker := range brokers {
-			brokers[broker] = fillBroker{share: b.constraints[broker][m].share, load: immovable[broker][m]}
+			brokers[broker] = waterFillBroker{share: b.constraints[broker][m].share, load: immovable[broker][m]}
 		}
-		var roots []fillNode
+		var roots []waterFillNode
 		for _, p := range pools {
-			roots = append(roots, b.fillTree(p, m, brokers))
+			roots = append(roots, b.waterFillTree(p, m, brokers))
 		}
 		waterFill(roots)
 		for broker, filled := range brokers {
@@ -211,8 +224,10 @@ func (b *balancer) setReachableShares() {
 // pools groups the items by their rules.
 func (b *balancer) pools() []loadPool {
 	type rules struct {
-		brokers    *brokerSet
-		bounds     *Bound // see internBounds
+		brokers *brokerSet
+		// bounds is the address of the first bound, which is the same for all equal bounds (see
+		// internBounds).
+		bounds     *Bound
 		replicas   int
 		leaderRank int16
 	}
@@ -239,15 +254,17 @@ func (b *balancer) pools() []loadPool {
 	return pools
 }
 
-// fillTree returns the sites, racks and brokers that can carry one measure of a pool.
-func (b *balancer) fillTree(p loadPool, m Measure, brokers []fillBroker) fillNode {
+// waterFillTree returns the tree of the sites, racks and brokers that can carry one measure of a
+// pool, with the bounds that the pool's rules set for each.
+func (b *balancer) waterFillTree(p loadPool, m Measure, brokers []waterFillBroker) waterFillNode {
 	t := p.sample.topic
 	load := p.load[m]
-	nodeFor := func(bound Bound) fillNode {
+	nodeFor := func(bound Bound) waterFillNode {
 		if m.isOfLeader() {
-			bound.Min = 0 // A domain can have a replica of each partition, and lead none.
+			// A rack or site that must hold a replica of each partition does not have to lead any.
+			bound.Min = 0
 		}
-		return fillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
+		return waterFillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
 	}
 	nodes := lists.Map(p.sample.bounds, nodeFor)
 	for _, broker := range t.Eligible {
@@ -261,7 +278,7 @@ func (b *balancer) fillTree(p loadPool, m Measure, brokers []fillBroker) fillNod
 			site.children = append(site.children, nodes[rack])
 		}
 	}
-	children := slices.DeleteFunc(nodes[b.rackCount:], fillNode.isEmpty)
+	children := slices.DeleteFunc(nodes[b.rackCount:], waterFillNode.isEmpty)
 	if len(b.Sites) == 0 && len(children) > 0 {
 		children = children[0].children
 	}
@@ -269,5 +286,5 @@ func (b *balancer) fillTree(p loadPool, m Measure, brokers []fillBroker) fillNod
 	if !m.isOfLeader() {
 		total *= float64(len(p.sample.brokers))
 	}
-	return fillNode{least: total, most: total, children: children}
+	return waterFillNode{least: total, most: total, children: children}
 }

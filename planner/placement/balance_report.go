@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// BalanceReport is what the second stage achieved.
+// BalanceReport says how even the load is after balancing, and why it is not more even.
 type BalanceReport struct {
 	// PausedFor lists the brokers that have replicas, and are down or refilling. If there are any,
 	// nothing was balanced, and Measures is empty.
@@ -14,12 +14,12 @@ type BalanceReport struct {
 	Measures []MeasureReport
 }
 
-// MeasureReport is how even one measure is.
+// MeasureReport says how evenly one measure is spread over the brokers.
 type MeasureReport struct {
 	Measure Measure
-	// Before and After are the largest deviations of any broker.
+	// Before and After are the largest deviation of any broker, without and with the plan.
 	Before, After Deviation
-	// Obstacle is why After is beyond the tolerance, or "" if it is not.
+	// Obstacle is the reason why After is beyond the tolerance. It is "" if After does not matter.
 	Obstacle Obstacle
 	// Topic and Partition name the partition that is too heavy, if Obstacle is HeavyPartition.
 	Topic     int
@@ -38,19 +38,30 @@ type Deviation struct {
 // Obstacle is a reason why balance is out of reach.
 type Obstacle string
 
-// The obstacles.
+// These are the obstacles. Plans show their values.
 const (
-	CopyLimit      Obstacle = "max_copy"       // Balance.MaxCopy is used up
-	HeavyPartition Obstacle = "hot_partition"  // one partition exceeds a broker's share
-	UnequalSites   Obstacle = "sites"          // an even spread gives some site more or less than its share
-	UnequalRacks   Obstacle = "racks"          // rack rules give the broker's rack more or less than its share
-	ImmovableLoad  Obstacle = "immovable"      // partitions that balance cannot move exceed some broker's share
-	TopicRules     Obstacle = "rules"          // topics are restricted to some brokers, or prefer them as leaders
-	DiskSpace      Obstacle = "disk_space"     // brokers lack the space for more copies
-	NoUsefulStep   Obstacle = "no_useful_move" // partitions are too coarse, or measures conflict
+	// CopyLimit means that Balance.MaxCopy is used up.
+	CopyLimit Obstacle = "max_copy"
+	// HeavyPartition means that one partition exceeds a broker's share by itself.
+	HeavyPartition Obstacle = "hot_partition"
+	// UnequalSites means that an even spread over sites gives some site more or less than its share.
+	UnequalSites Obstacle = "sites"
+	// UnequalRacks means that the rules for racks give some rack more or less than its share.
+	UnequalRacks Obstacle = "racks"
+	// ImmovableLoad means that partitions that balancing cannot move exceed some broker's share.
+	ImmovableLoad Obstacle = "immovable"
+	// TopicRules means that topics are restricted to some brokers, or prefer them as leaders.
+	TopicRules Obstacle = "rules"
+	// DiskSpace means that brokers lack the space for more copies.
+	DiskSpace Obstacle = "disk_space"
+	// NoUsefulStep means that the partitions are too large to even out, or that the measures
+	// conflict.
+	NoUsefulStep Obstacle = "no_useful_move"
 )
 
-// report compares the loads before and after the plan in m. The balancer has the same placement.
+// report compares the loads before and after the plan in m. The balancer can belong to a later pass
+// (see balance), but must have the same placement as m. overBudget says whether a larger MaxCopy
+// would achieve more.
 func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	before := make([]loads, len(m.Brokers))
 	after := make([]loads, len(m.Brokers))
@@ -104,7 +115,7 @@ func (b *balancer) largestDeviation(byBroker []loads, m Measure) Deviation {
 // obstacle returns the main reason why a broker stays beyond the tolerance.
 func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	c := &b.constraints[broker][m]
-	couldBeCloser := c.limit.outside(c.load) > 0
+	couldBeCloser := c.limit.distanceOutside(c.load) > 0
 	shiftedByRules := b.center(c, m) != c.share
 	isStuck := func(other int16) bool {
 		o := &b.constraints[other][m]
@@ -133,8 +144,9 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	return NoUsefulStep
 }
 
-// domainsWithoutShare returns the racks and sites whose bounds keep them from their share of the load
-// that can move. Topics that are restricted to some brokers do not count.
+// domainsWithoutShare returns the racks and sites whose bounds force them to carry more or less
+// than their share of the movable load. It ignores topics that are restricted to some brokers,
+// since those are reported as TopicRules.
 func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 	if m.isOfLeader() {
 		return nil
@@ -158,7 +170,7 @@ func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 		shares[b.siteOf[broker]] += share
 	}
 	for domain, share := range shares {
-		if possible[domain].outside(share) > (reachMargin*b.Balance.Tolerance+roundingError)*share {
+		if possible[domain].distanceOutside(share) > (reachMargin*b.Balance.Tolerance+roundingError)*share {
 			domains = append(domains, int16(domain))
 		}
 	}

@@ -5,29 +5,52 @@ import (
 	"slices"
 )
 
-// balancer searches for a placement in which every load is within its band.
+// balancer does one run of the second stage. It searches for a placement in which every load is
+// within its band (see balance_bands.go). This file decides whether to search, and which result to
+// keep. balance_search.go has the search itself.
 type balancer struct {
 	*model
-	constraints      []constraints      // the constraints of each broker
-	items            []item             // sorted during a search, the heaviest first
-	isChanged        []bool             // whether each item's list differs from the one before the plan
-	loadCap          loads              // the most that one partition counts as; see capHeavyPartitions
-	triggered        [measureCount]bool // whether some broker was beyond the tolerance at the start
-	counts           []*topicCounts     // the cache of countsOf
-	maxConcentration float64            // the result of concentrationLimit
+	// constraints has the constraints of each broker.
+	constraints []constraints
+	// items has the partitions that the search can change. During a search, the heaviest come first.
+	items []item
+	// isChanged says for each item whether its brokers or its leader differ from those before the
+	// plan.
+	isChanged []bool
+	// loadCap is the most load that one partition counts as (see capHeavyPartitions).
+	loadCap loads
+	// triggered says for each measure whether some broker was outside of its limit at the start.
+	triggered [measureCount]bool
+	// counts is the cache of countsOf.
+	counts []*topicCounts
+	// maxConcentration is the result of concentrationLimit.
+	maxConcentration float64
 
-	onlyFree    bool   // the search takes only steps that add no copy and no leader change
-	shuffled    bool   // the search visits the items in an arbitrary order
-	budget      int64  // the limit for balanceBytes
-	spent       int64  // the part of the budget that is used
-	lackedSpace []bool // whether each broker was skipped because its disk was too full
+	// onlyFreeSteps restricts the search to steps that add no copy and no leader change.
+	onlyFreeSteps bool
+	// shuffled makes the search visit the items in an arbitrary order.
+	shuffled bool
+	// budget is how many bytes the search can copy beyond those that the rules need, and spent is how
+	// many it copies so far.
+	budget int64
+	spent  int64
+	// lackedSpace says for each broker whether a step to it was rejected because its disk was too
+	// full.
+	lackedSpace []bool
 
-	round        int32
-	slopes       []loads   // the penalty of each broker for one more unit of load
-	underloaded  [][]int16 // the brokers of each rack that were below a band at the start of the round
-	lowestSlopes loads     // the lowest slope of any broker
-	scratch      []float64 // a buffer for stepFinder
-	prefetched   int       // keeps the compiler from dropping the reads of prefetch
+	round int32
+	// slopes has, for each broker, how much its penalty grows with one more unit of load.
+	slopes []loads
+	// underloaded lists, for each rack, the brokers that were below one of their bands at the start
+	// of the round.
+	underloaded [][]int16
+	// lowestSlopes has the lowest slope of any broker at the start of the round, or 0 if that is
+	// lower.
+	lowestSlopes loads
+	// scratch is a buffer for stepFinder.
+	scratch []float64
+	// prefetched is never used. Adding to it keeps the compiler from removing the reads in prefetch.
+	prefetched int
 }
 
 // item is a partition that the search can change.
@@ -36,18 +59,24 @@ type item struct {
 	// brokers is the same slice as partition.brokers. Having it here saves the search a cache miss.
 	brokers []int16
 	load    loads
-	// relativeLoad is its bytes or its traffic as a fraction of an average broker's. The larger one counts.
+	// relativeLoad is the partition's size or its traffic, whichever is larger, as a fraction of an
+	// average broker's.
 	relativeLoad float64
-	// copyCost is the cost of copying one replica. Copying an average broker costs about 1.
+	// copyCost is the cost of copying one replica, and electionCost that of changing the leader.
+	// Copying all data of an average broker costs about 1.
 	copyCost     float64
 	electionCost float64
-	oldBrokers   []int16 // the replicas before the plan
-	oldLeader    int16   // the preferred leader before the plan, or none
-	index        int32   // its place in balancer.items
+	// oldBrokers has the replicas before the plan.
+	oldBrokers []int16
+	// oldLeader is the preferred leader before the plan, or none for a new partition.
+	oldLeader int16
+	// index is the item's position in balancer.items.
+	index int32
 }
 
-// Besides its bytes, each change has a fixed cost, as a fraction of the cost of an average replica.
-// Without it, plans have several times as many moves for the same bytes.
+// Each copy and each leader change has a fixed cost, in addition to the cost of its bytes. These
+// are fractions of the cost of copying an average replica. Without them, plans have several times
+// as many moves for the same number of bytes.
 const (
 	fixedCopyCost     = 0.2
 	fixedElectionCost = fixedCopyCost / 4
@@ -70,7 +99,8 @@ func newBalancer(m *model) *balancer {
 	return b
 }
 
-// collectItems finds the partitions that the search can change, and what that costs.
+// collectItems finds the partitions that the search can change, and computes what changing each of
+// them costs.
 func (b *balancer) collectItems() {
 	total := b.totalLoad()
 	brokers := float64(len(b.usable))
@@ -85,7 +115,8 @@ func (b *balancer) collectItems() {
 		if !p.canBalance() {
 			continue
 		}
-		slices.Sort(p.brokers) // The result must not depend on the order of followers.
+		// Sorting makes the result independent of the present order of followers.
+		slices.Sort(p.brokers)
 		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, index: int32(len(b.items))}
 		for _, m := range b.Balance.Measures {
 			if !m.isCount() {
@@ -103,9 +134,10 @@ func (b *balancer) collectItems() {
 	}
 }
 
-// canBalance reports whether the second stage can change a partition. If it is not Movable,
-// the search can still choose where the copies go that its rules need. A partition with a
-// replica out of sync is left alone: apply would wait for it.
+// canBalance reports whether the second stage can change a partition. If the partition is not
+// Movable, the search can only choose the targets of the copies that its rules need. A partition
+// with a replica that is out of sync is left alone, because apply would have to wait for that
+// replica.
 func (p *partition) canBalance() bool {
 	if p.bounds == nil || p.pinned || p.leader == none {
 		return false
@@ -114,9 +146,11 @@ func (p *partition) canBalance() bool {
 	return !lags && (p.Movable || p.ruleCopies > 0)
 }
 
-// run balances within a budget of bytes. It reports whether a larger budget would achieve more.
+// run balances the load, and copies at most budget bytes for that. It reports whether a larger
+// budget would achieve more.
 //
-// It searches without the budget first, so a budget that is large enough never changes the result.
+// It first searches without a limit, and searches again within the budget only if that result
+// copies too much. So every budget that is large enough gives the same plan.
 func (b *balancer) run(budget int64) (overBudget bool) {
 	triggered := slices.Contains(b.triggered[:], true)
 	if !triggered && !b.changesAnyList() {
@@ -156,8 +190,8 @@ func (b *balancer) sortItems() {
 	}
 }
 
-// searchWithin searches again from start, and spends a budget on the steps that gain most per
-// byte. Even a small gain counts, since the next plans continue the work.
+// searchWithin searches again from start, and spends the budget on the steps that gain most per
+// byte. It keeps even a small gain, since the next plans continue the work with a new budget.
 func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	b.restore(start)
 	b.budget = budget
@@ -168,20 +202,21 @@ func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	}
 }
 
-// takeFreeSteps sends the copies and the leaders that the rules move anyway to the brokers that
-// need them most.
+// takeFreeSteps improves the balance without adding any work. It only chooses other targets for the
+// copies and leader changes that the rules cause anyway.
 func (b *balancer) takeFreeSteps() {
 	start := b.save()
-	b.onlyFree = true
+	b.onlyFreeSteps = true
 	b.descend(compromiseMultiplier, compromiseMultiplier)
-	b.onlyFree = false
+	b.onlyFreeSteps = false
 	if b.excess().sum() >= start.excess.sum() {
 		b.restore(start)
 	}
 }
 
-// search brings all brokers into the narrowest bands that it can. If even the widest are out of
-// reach, it takes the steps that gain much per byte.
+// search brings all brokers into the narrowest bands that it can reach. If even the widest bands
+// are out of reach, it settles for a compromise, with only the steps that gain much per copied
+// byte.
 func (b *balancer) search(start checkpoint) {
 	defer b.setBands(narrowWidths)
 	for widths := narrowWidths; ; {
@@ -203,9 +238,9 @@ func (b *balancer) search(start checkpoint) {
 	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
-// restart searches again from start, with the items in other orders, and reports whether that
-// reaches the bands. With few partitions, a search often ends in a local optimum, and another try
-// is cheap.
+// restart searches again from start several times, with the items in other orders. It reports
+// whether one of the searches reaches the bands. It does so only if there are few partitions: a
+// search then often ends in a local optimum, and another try is cheap.
 func (b *balancer) restart(start checkpoint) bool {
 	const tries = 12
 	const fewItems = 100
@@ -225,8 +260,8 @@ func (b *balancer) restart(start checkpoint) bool {
 	return false
 }
 
-// isWorthwhile reports whether the placement is enough of an improvement over start. Small gains
-// are not, or noise in the measured traffic would cause one plan after the other.
+// isWorthwhile reports whether the placement improves enough on start to justify its moves. If
+// small gains were accepted, noise in the measured traffic would cause one plan after the other.
 func (b *balancer) isWorthwhile(start checkpoint) bool {
 	if start.clearlyUneven && !b.isBeyondLimits(0) {
 		return true
@@ -244,7 +279,8 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		if gain > 0 && gain >= start.excess[m]/3 {
 			return true
 		}
-		// A broker that nothing helps must not hide a large gain on another one.
+		// The total excess can stay high because of a broker that no step helps. That must not hide a
+		// large gain on another broker.
 		large := b.Balance.Tolerance
 		gainsMuch := func(broker int16) bool {
 			c := &b.constraints[broker][m]
@@ -258,15 +294,16 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 }
 
 // isCloserToLimits reports whether the brokers exceed their limits by less in total than at start.
-// Comparing bands is not enough, since they depend on which measures are triggered. Two placements
-// could each look better than the other, and plans would move the same replicas back and forth.
+// Comparing the distances from the bands is not enough, since the bands depend on which measures
+// are triggered. Each of two placements could look better than the other, and successive plans
+// would move the same replicas back and forth.
 func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
 			c := &b.constraints[broker][m]
-			before := c.limit.outside(start.constraints[broker][m].load)
-			gain += importance[m] * (before - c.limit.outside(c.load)) * c.perShare
+			before := c.limit.distanceOutside(start.constraints[broker][m].load)
+			gain += importance[m] * (before - c.limit.distanceOutside(c.load)) * c.perShare
 		}
 	}
 	return gain > roundingError
@@ -274,12 +311,15 @@ func (b *balancer) isCloserToLimits(start checkpoint) bool {
 
 // checkpoint is a placement that the search can return to.
 type checkpoint struct {
-	brokerOf      []int16 // the broker of each slot
-	leaders       []int16 // the preferred leader of each item
-	constraints   []constraints
-	spent         int64
-	excess        loads
-	clearlyUneven bool // some broker is beyond the tolerance by more than noise explains
+	// brokerOf has the broker of each slot.
+	brokerOf []int16
+	// leaders has the preferred leader of each item.
+	leaders     []int16
+	constraints []constraints
+	spent       int64
+	excess      loads
+	// clearlyUneven means that some broker is outside of its limit by more than noise can explain.
+	clearlyUneven bool
 }
 
 func (b *balancer) save() checkpoint {
@@ -312,7 +352,7 @@ func (b *balancer) restore(c checkpoint) {
 	b.spent = c.spent
 }
 
-// markBalanced marks the partitions that differ from a checkpoint.
+// markBalanced sets balanced for the partitions whose brokers or leader differ from the checkpoint.
 func (b *balancer) markBalanced(c checkpoint) {
 	for i := range b.items {
 		it := &b.items[i]

@@ -5,35 +5,44 @@ import (
 	"slices"
 )
 
-// The search is a penalty method. A load outside of its band violates a constraint. The penalty is
-// about the square of the distance, times a multiplier. A step is taken if it saves more in penalties
-// than it costs.
+// This file has the search of the second stage, which is a penalty method. A load outside of its
+// band violates a constraint. Its penalty is about the square of the distance, times the
+// constraint's multiplier. The search takes a step, such as moving one replica, if the step saves
+// more in penalties than it costs.
 //
-// Multipliers start so low that only leader changes are worthwhile. They rise for each constraint that
-// stays violated, so moves follow in the order of their gain per byte. Costs are relative to the
-// present cluster: undoing a step saves its cost, and sending a copy elsewhere is free.
+// The multipliers start so low that only leader changes are worth their cost. They rise for each
+// constraint that stays violated, so copies follow in the order of their gain per byte. Costs are
+// measured against the cluster before the plan. So undoing a step saves its cost, and choosing
+// another target for a copy is free.
 
-// Multipliers of penalties. Copying an average broker costs about 1.
+// These constants control the multipliers of penalties. For scale, copying all data of an average
+// broker costs about 1.
 const (
-	initialMultiplier    = 0.01
-	compromiseMultiplier = 1_000 // the ceiling if the bands are out of reach
+	initialMultiplier = 0.01
+	// compromiseMultiplier is the ceiling if the bands are out of reach. Otherwise the ceiling is
+	// maxMultiplier.
+	compromiseMultiplier = 1_000
 	maxMultiplier        = 30_000
-	multiplierGrowth     = 1.3 // the factor by which a multiplier rises per round
-	fullDiskPriority     = 20  // raises the ceiling for a disk that is nearly full
-	// minMultiplierRatio keeps every multiplier near the highest. Otherwise a heavy partition is handed
-	// from one broker with a low multiplier to the next.
+	// multiplierGrowth is the factor by which a multiplier rises per round.
+	multiplierGrowth = 1.3
+	// fullDiskPriority multiplies the ceiling of DiskUse for a disk that is nearly full.
+	fullDiskPriority = 20
+	// minMultiplierRatio is the lowest ratio between any multiplier and the highest one. Without it,
+	// a heavy partition would be passed from one broker with a low multiplier to the next.
 	minMultiplierRatio = 0.02
 )
 
 const (
-	linearPenalty = 0.02 // makes the last bit outside of a band worth a step
+	// linearPenalty adds a linear term to the squared distance. Without it, a load just outside of
+	// its band would never be worth a step.
+	linearPenalty = 0.02
 	roundingError = 1e-9
 	maxRounds     = 100
 )
 
 // penalty returns the constraint's penalty at a load.
 func (c *constraint) penalty(load float64) float64 {
-	d := c.band.outside(load) * c.perShare
+	d := c.band.distanceOutside(load) * c.perShare
 	return c.multiplier * d * (d + linearPenalty)
 }
 
@@ -52,17 +61,21 @@ func (c *constraint) slope() float64 {
 	return math.Copysign(c.multiplier*(2*d+linearPenalty)*c.perShare, c.load-c.band.low)
 }
 
-// descend searches with multipliers from firstMultiplier up to ceiling. It reports whether all loads end
-// within their bands.
+// descend resets the multipliers to firstMultiplier, and searches while it raises them up to
+// ceiling. It reports whether all loads end within their bands.
 func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
 	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 { return min(firstMultiplier, ceiling*importance[m]) })
 	return b.takeSteps(ceiling)
 }
 
-// takeSteps gives each item its best step and raises the multipliers, round after round.
+// takeSteps runs the rounds of a search. Each round takes the best step of each item, and then
+// raises the multipliers. It stops once all loads are within their bands, or once the multipliers
+// are at their ceiling and a round makes no progress.
 func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
-	const swapEvery = 3       // Looking for swaps is slow, so only every third round does.
-	const minProgress = 0.002 // A round that removes a smaller fraction of the excess has stalled.
+	// Looking for swaps is slow. While the multipliers still rise, only every third round does it.
+	const swapEvery = 3
+	// A round has stalled if it removes less than this fraction of the excess.
+	const minProgress = 0.002
 	rising := true
 	for round := range maxRounds {
 		before := b.excess().sum()
@@ -83,26 +96,28 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 	return false
 }
 
-// stepAll gives each item its best step, the heaviest first unless they are shuffled.
+// stepAll takes the best step of each item that this round visits. The heaviest items come first,
+// unless shuffled is set.
 func (b *balancer) stepAll() {
 	b.round++
 	b.findUnderloaded()
 	for batch := range slices.Chunk(b.itemsToVisit(), 64) {
 		b.prefetch(batch)
 		for _, it := range batch {
-			if !b.isChanged[it.index] && (b.onlyFree || !b.canGain(it)) {
+			if !b.isChanged[it.index] && (b.onlyFreeSteps || !b.canGain(it)) {
 				continue
 			}
 			if s, ok := b.bestStep(it); ok {
-				it.serves = b.measureServed(s)
-				b.take(s)
+				it.balancedFor = b.measureServed(s)
+				b.takeStep(s)
 			}
 		}
 	}
 }
 
-// prefetch reads what steps will need. Items are scattered in memory, and the processor waits
-// for many independent reads at once. That saves a large search a quarter of its time.
+// prefetch reads the memory that the steps of some items will need, to load it into the processor's
+// cache. The data is scattered, and the processor can wait for many independent reads at once. This
+// saves a large search a quarter of its time.
 func (b *balancer) prefetch(items []*item) {
 	for _, it := range items {
 		b.prefetched += int(it.brokers[0])
@@ -131,11 +146,15 @@ func (b *balancer) itemsToVisit() (items []*item) {
 	return items
 }
 
-// isVisited reports whether an item takes part in this round. In a large cluster, each round visits
-// only some of the lighter items: they are many, and one is as good as the next.
+// isVisited reports whether the item with index i takes part in this round. In a large cluster,
+// each round visits only some of the lighter items. There are many of them, and one is about as
+// useful as another.
 func (b *balancer) isVisited(i int) bool {
-	const perRound = 10_000 // Each round visits this many of the heaviest items, and as many others.
-	const changedEvery = 4  // Changed items are visited every few rounds, so that poor steps are soon undone.
+	// Each round visits this many of the heaviest items, and about as many of the others.
+	const perRound = 10_000
+	// A changed item is visited at least once in this many rounds, so that a poor step is soon
+	// undone.
+	const changedEvery = 4
 	if i < perRound {
 		return true
 	}
@@ -182,7 +201,8 @@ func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 	return rose
 }
 
-// updateMultipliers sets the multiplier of every constraint that is balanced.
+// updateMultipliers sets the multiplier of each balanced measure on each usable broker to the
+// result of a function.
 func (b *balancer) updateMultipliers(multiplier func(broker int16, m Measure, c *constraint) float64) {
 	for _, broker := range b.usable {
 		for _, m := range b.Balance.Measures {
@@ -192,8 +212,9 @@ func (b *balancer) updateMultipliers(multiplier func(broker int16, m Measure, c 
 	}
 }
 
-// undoMarginalSteps lowers the multipliers, so that the least useful steps are undone, and searches
-// again. It keeps the result if that is within the bands and cheaper.
+// undoMarginalSteps looks for a cheaper way to reach the bands. It lowers the multipliers, which
+// makes the search undo its least useful steps, and then lets them rise again. It keeps the result
+// only if all loads are within their bands at a lower cost.
 func (b *balancer) undoMarginalSteps() {
 	const multiplierCut = 30
 	first := b.save()
@@ -204,14 +225,16 @@ func (b *balancer) undoMarginalSteps() {
 	}
 }
 
-// centerTraffic brings NetworkOut closer to the shares than the widths ask, if that copies no more
-// bytes. If a few partitions make up a broker's traffic, their noise does not average out. It
-// can then exceed the usual gap to the tolerance.
+// centerTraffic brings NetworkOut closer to the shares than the bands require, as far as that is
+// possible without copying more bytes. It does so only if there are heavy partitions. If a few
+// partitions make up a broker's traffic, their noise does not average out. It could then cross the
+// usual gap between band and limit, and cause another plan.
 func (b *balancer) centerTraffic(widths loads) {
 	const rounds = 5
 	const centeredWidth = 0.3
 	const gentleMultiplier = 3
-	const heavy = 0.1 // as a fraction of an average broker's load
+	// A partition is heavy if it has this fraction of an average broker's load.
+	const heavy = 0.1
 	if b.noise() == 0 || len(b.items) == 0 || b.items[0].relativeLoad < heavy {
 		return
 	}
@@ -219,7 +242,8 @@ func (b *balancer) centerTraffic(widths loads) {
 	defer func(budget int64) { b.budget = budget }(b.budget)
 	b.budget = b.spent
 	centered := widths
-	centered[NetworkOut] = centeredWidth // Leader changes are enough to reach this.
+	// Leader changes alone can reach this narrower band.
+	centered[NetworkOut] = centeredWidth
 	b.setBands(centered)
 	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 {
 		if m == NetworkOut {

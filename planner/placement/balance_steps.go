@@ -5,11 +5,17 @@ import (
 	"slices"
 )
 
+// This file finds the best step for one partition, checks whether the step is allowed, and carries
+// it out. balance_search.go calls it for each partition in each round, and explains costs and
+// penalties.
+
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
 type step struct {
 	*item
-	from, to  int16 // both none if no replica moves
-	newLeader int16 // can be the present one
+	// from and to are the brokers between which a replica moves. Both are none if no replica moves.
+	from, to int16
+	// newLeader is the preferred leader after the step, which can be the present one.
+	newLeader int16
 }
 
 // leaderStep returns the step that only changes the preferred leader.
@@ -42,7 +48,7 @@ func (s step) cost() float64 {
 	return float64(s.addedCopies())*s.copyCost + s.leaderCost(s.newLeader) - s.leaderCost(s.leader)
 }
 
-// leaderCost returns the cost of ending with this preferred leader.
+// leaderCost returns the cost of a plan in which the item ends with the given preferred leader.
 func (it *item) leaderCost(broker int16) float64 {
 	if broker == it.oldLeader {
 		return 0
@@ -50,7 +56,7 @@ func (it *item) leaderCost(broker int16) float64 {
 	return it.electionCost
 }
 
-// replicaCost returns the cost of ending with a replica on a broker.
+// replicaCost returns the cost of a plan in which the item ends with a replica on the given broker.
 func (it *item) replicaCost(broker int16) float64 {
 	if has(it.oldBrokers, broker) {
 		return 0
@@ -58,7 +64,7 @@ func (it *item) replicaCost(broker int16) float64 {
 	return it.copyCost
 }
 
-// Signs say whether a broker gets load or loses it.
+// These values for the parameter sign say whether a broker gets load or loses it.
 const (
 	gets  = 1
 	loses = -1
@@ -81,24 +87,26 @@ func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	return sum
 }
 
-// ofReplica returns the penalty that the slopes in l predict for a replica with a load.
-func (l *loads) ofReplica(load *loads) float64 {
+// replicaPenaltyBound treats l as the slopes of a broker. It returns a lower bound for how the
+// broker's penalty changes if it gets a replica with the given load.
+func (l *loads) replicaPenaltyBound(load *loads) float64 {
 	return l[DiskUse]*load[DiskUse] + l[NetworkIn]*load[NetworkIn] + l[ReplicaCount]
 }
 
-// ofLeader is like ofReplica for the leadership.
-func (l *loads) ofLeader(load *loads) float64 {
+// leaderPenaltyBound is like replicaPenaltyBound, for a broker that gets the leadership.
+func (l *loads) leaderPenaltyBound(load *loads) float64 {
 	return l[NetworkOut]*load[NetworkOut] + l[LeaderCount]
 }
 
-// canGain reports whether any step of an unchanged item could gain, judging by the slopes. That rules
-// out most items without reading their partition, which would be a cache miss.
+// canGain is a quick test whether any step of an unchanged item could be a gain. It uses only the
+// slopes, and never rules out a step that gains at those slopes. It rejects most items without
+// reading their partition, which would be a cache miss.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
-	handover := it.electionCost - b.slopes[it.oldLeader].ofLeader(load)
-	arrival := it.copyCost + b.lowestSlopes.ofReplica(load) + min(0, handover+b.lowestSlopes.ofLeader(load))
+	handover := it.electionCost - b.slopes[it.oldLeader].leaderPenaltyBound(load)
+	arrival := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
 	for _, broker := range it.brokers {
-		if slopes := &b.slopes[broker]; arrival < slopes.ofReplica(load) || handover+slopes.ofLeader(load) < 0 {
+		if slopes := &b.slopes[broker]; arrival < slopes.replicaPenaltyBound(load) || handover+slopes.leaderPenaltyBound(load) < 0 {
 			return true
 		}
 	}
@@ -106,15 +114,17 @@ func (b *balancer) canGain(it *item) bool {
 }
 
 // stepFinder looks for the best step of one item. The delta of a step is its cost plus the change
-// of penalties, so a negative delta is a gain. Replicas and leaders have separate measures, so their
-// deltas add up.
+// of penalties, so a negative delta is a gain. Replicas and leaderships affect different measures,
+// so the delta of a step that moves both is the sum of their deltas.
 type stepFinder struct {
 	*balancer
-	it            *item
-	best          step
-	bestDelta     float64
-	handoverDelta float64   // the delta of taking the leadership from the present leader
-	leaderDeltas  []float64 // the delta of making each replica the leader
+	it        *item
+	best      step
+	bestDelta float64
+	// handoverDelta is the delta of taking the leadership away from the present leader.
+	handoverDelta float64
+	// leaderDeltas has, for each of the item's brokers, the delta of moving the leadership to it.
+	leaderDeltas []float64
 }
 
 // bestStep returns the step of an item that gains most, if any gains.
@@ -135,7 +145,7 @@ func (b *balancer) bestStep(it *item) (step, bool) {
 	return f.best, f.best.item != nil
 }
 
-// consider keeps a step if it is the best so far, and allowed.
+// consider records a step as the best so far, if it has the lowest delta and is allowed.
 func (f *stepFinder) consider(s step, delta float64) {
 	if delta < f.bestDelta && f.isAllowed(s) && f.keepsReplicasSpread(s) && f.keepsLeadersSpread(s) {
 		f.best = s
@@ -147,7 +157,8 @@ func (f *stepFinder) consider(s step, delta float64) {
 func (f *stepFinder) considerMovesFrom(from int16) {
 	it := f.it
 	leaveDelta := f.replicaPenalty(it, from, loses)
-	if f.isChanged[it.index] { // A return to an old broker needs no copy.
+	// Returning the replica to one of the item's old brokers needs no copy, so those are tried first.
+	if f.isChanged[it.index] {
 		leaveDelta -= it.replicaCost(from)
 		for _, to := range it.oldBrokers {
 			f.considerMove(from, to, leaveDelta)
@@ -157,7 +168,8 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
 		return
 	}
-	// Unless leaving the source gains enough by itself, only an underloaded target makes the move a gain.
+	// If relieving the source does not pay for the copy by itself, only an underloaded target can
+	// make the move a gain.
 	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&loads{}) < f.bestDelta
 	for i := range it.topic.groups {
 		g := &it.topic.groups[i]
@@ -171,22 +183,23 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	}
 }
 
-// lowestArrivalDelta returns a lower bound for what a target with these slopes adds to the delta of a
-// move. The target can also become the leader.
+// lowestArrivalDelta returns a lower bound for what a target with the given slopes adds to the
+// delta of a move. It allows for the target also becoming the leader.
 func (f *stepFinder) lowestArrivalDelta(slopes *loads) float64 {
 	load := &f.it.load
-	replica := slopes.ofReplica(load)
-	leader := f.handoverDelta + f.it.electionCost + slopes.ofLeader(load)
+	replica := slopes.replicaPenaltyBound(load)
+	leader := f.handoverDelta + f.it.electionCost + slopes.leaderPenaltyBound(load)
 	if leader < 0 {
 		return replica + leader
 	}
 	return replica
 }
 
-// considerTargets tries brokers for a copy. There are many light partitions, so each tries only a
-// few brokers, and other ones in each round.
+// considerTargets tries some brokers as the target of a copy. In a large cluster, a light partition
+// tries only a few brokers per round, and different ones in the next round.
 func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta float64) {
-	const light = 0.005 // as a fraction of an average broker's load
+	// A partition is light if it has less than this fraction of an average broker's load.
+	const light = 0.005
 	const fewBrokers = 4
 	n := len(brokers)
 	if n == 0 {
@@ -206,11 +219,12 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 	}
 }
 
-// manyItems is the number of partitions from which light ones try only a few brokers.
+// manyItems is the number of items above which light partitions try only a few brokers per round.
 const manyItems = 1000
 
-// considerMove tries a move with each possible leader. delta has all parts of the move except the
-// penalty of its target.
+// considerMove tries moving a replica, combined with each possible leader. delta must include the
+// cost of the copy and the penalty change of the source. considerMove adds the penalty change of
+// the target.
 func (f *stepFinder) considerMove(from, to int16, delta float64) {
 	it := f.it
 	if has(it.brokers, to) {
@@ -225,21 +239,22 @@ func (f *stepFinder) considerMove(from, to int16, delta float64) {
 	f.consider(step{item: it, from: from, to: to, newLeader: to}, delta+f.handoverDelta+f.leaderDelta(it, to, gets))
 }
 
-// ends returns the brokers between which a step moves a measure. They are equal if it moves none.
-func (s step) ends(m Measure) (from, to int16) {
+// endpoints returns the brokers between which a step moves the load of a measure. They are equal if
+// the step does not move that load.
+func (s step) endpoints(m Measure) (from, to int16) {
 	if m.isOfLeader() {
 		return s.leader, s.newLeader
 	}
 	return s.from, s.to
 }
 
-// measureServed returns the measure whose penalty a step lowers most. A step that only saves
-// costs does not change the item's measure.
+// measureServed returns the measure whose penalty a step lowers most. If the step lowers no penalty
+// and only saves costs, it returns the measure that the item was changed for before.
 func (b *balancer) measureServed(s step) Measure {
-	best := s.serves
+	best := s.balancedFor
 	lowest := 0.0
 	for _, m := range b.Balance.Measures {
-		from, to := s.ends(m)
+		from, to := s.endpoints(m)
 		if from == to {
 			continue
 		}
@@ -256,10 +271,11 @@ func (b *balancer) transferPenalty(m Measure, from, to int16, load float64) floa
 	return b.constraints[from][m].penaltyChange(-load) + b.constraints[to][m].penaltyChange(load)
 }
 
-// take carries a step out.
-func (b *balancer) take(s step) {
+// takeStep changes the placement as a step says, and updates the loads, the counts and the spent
+// budget.
+func (b *balancer) takeStep(s step) {
 	for m := range Measure(measureCount) {
-		if from, to := s.ends(m); from != to {
+		if from, to := s.endpoints(m); from != to {
 			b.constraints[from][m].load -= s.load[m]
 			b.constraints[to][m].load += s.load[m]
 			b.slopes[from][m] = b.constraints[from][m].slope()
@@ -281,7 +297,7 @@ func (b *balancer) take(s step) {
 
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step.
 func (b *balancer) isAllowed(s step) bool {
-	if b.onlyFree || !s.Movable {
+	if b.onlyFreeSteps || !s.Movable {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
 		if addsElection || s.wasOn(s.from) {
 			return false
@@ -294,7 +310,8 @@ func (b *balancer) isAllowed(s step) bool {
 		return true
 	}
 	keepsLaggingReplica := has(s.OutOfISR, s.to)
-	mustStay := !s.allows(s.from) // The replica is exempt: see isExempt.
+	// A replica on a broker that is not eligible is there by exemption (see isExempt), and must stay.
+	mustStay := !s.allows(s.from)
 	if keepsLaggingReplica || mustStay {
 		return false
 	}
@@ -309,7 +326,7 @@ func (b *balancer) isAllowed(s step) bool {
 }
 
 // isAffordable reports whether a move fits in the budget. A copy of unknown size fits only if
-// there is no limit.
+// MaxCopy sets no limit.
 func (b *balancer) isAffordable(s step) bool {
 	if s.addedCopies() <= 0 {
 		return true
@@ -320,8 +337,9 @@ func (b *balancer) isAffordable(s step) bool {
 	return b.Balance.MaxCopy > 0 && s.addedBytes() <= b.budget-b.spent
 }
 
-// followsLeaderPreference reports whether the leader after a step ranks no worse than the one
-// before it, or than any other replica.
+// followsLeaderPreference reports whether a step respects the topic's leader preference. A new
+// replica must not rank better than the leader. A new leader must be able to lead, and must not
+// rank worse than any present replica.
 func (b *balancer) followsLeaderPreference(s step) bool {
 	rank := b.leaderRank(s.topic, s.newLeader)
 	ranksBetter := func(broker int16) bool { return b.leaderRank(s.topic, broker) < rank }
@@ -337,12 +355,13 @@ func (b *balancer) followsLeaderPreference(s step) bool {
 
 // topicCounts counts the replicas and the leaders of one topic by broker.
 type topicCounts struct {
-	replicas  []int32
-	leaders   []int32
-	perWeight float64 // replicas per unit of weight, if they are spread evenly
+	replicas []int32
+	leaders  []int32
+	// perWeight is the number of replicas per unit of weight if the topic is spread evenly.
+	perWeight float64
 }
 
-// countsOf returns the counts of a topic. take keeps them up to date.
+// countsOf returns the counts of a topic. takeStep keeps them up to date.
 func (b *balancer) countsOf(t *topic) *topicCounts {
 	if b.counts[t.index] == nil {
 		s := &topicCounts{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
@@ -359,10 +378,11 @@ func (b *balancer) countsOf(t *topic) *topicCounts {
 	return b.counts[t.index]
 }
 
-// keepsReplicasSpread reports whether a step leaves the topic's replicas spread well enough. With
-// EvenReplicas, and for new partitions, whose load is yet to come, the skew must not grow.
-// Otherwise a broker must not end far above its share: an idle topic is cheap to move, and
-// would pile up on a new broker.
+// keepsReplicasSpread reports whether a step leaves the topic's replicas spread well enough.
+//
+// The topic's skew must not grow if it has EvenReplicas, or if the partition is new and its load is
+// still unknown. In other topics the skew can grow, but a broker must not end far above its share
+// of the topic. Otherwise an idle topic, which is cheap to move, would pile up on a new broker.
 func (b *balancer) keepsReplicasSpread(s step) bool {
 	if !s.movesReplica() {
 		return true
@@ -379,9 +399,10 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	return s.wasOn(s.to) || float64(counts.replicas[s.to]) <= b.maxConcentration*max(byWeight, byCapacity)
 }
 
-// concentrationLimit returns how many times its share of a topic a broker can get, plus one replica.
-// With unequal disks the limit is up to twice as high, because small disks must take the topics with
-// much traffic and little data.
+// concentrationLimit returns the factor by which a broker can exceed its share of a topic's
+// replicas and still get one more. If disks have unequal sizes and NetworkIn is balanced, the
+// factor is up to twice as high. Brokers with small disks must then take the topics with much
+// traffic and little data.
 func (b *balancer) concentrationLimit() float64 {
 	const usual = 1.5
 	var perWeight []float64
@@ -396,8 +417,8 @@ func (b *balancer) concentrationLimit() float64 {
 	return usual * min(2, slices.Max(perWeight)/slices.Min(perWeight))
 }
 
-// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders. They need no limit against
-// piling up, since a broker leads only partitions that it has.
+// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders. It needs no concentration
+// limit, since a broker can lead only the partitions of which it has a replica.
 func (b *balancer) keepsLeadersSpread(s step) bool {
 	mustStayEven := s.topic.EvenLeaders || s.isNew()
 	if !s.movesLeader() || !mustStayEven {

@@ -5,26 +5,34 @@ import (
 	"slices"
 )
 
-// If no single step helps, two brokers can still swap: each gives the other a replica, a
-// leadership or both. That moves only the difference between two partitions. Within one topic,
-// it also keeps the counts that EvenReplicas and EvenLeaders ask for.
+// If no single step of the balance search helps, two brokers can still swap: each gives the other a
+// replica, a leadership or both. A swap shifts only the difference between the loads of two
+// partitions, so it is finer than a step. A swap within one topic also keeps the counts that
+// EvenReplicas and EvenLeaders require.
 
-// Limits of the search for swaps, per round.
+// These constants limit the search for swaps in each round.
 const (
-	maxSwappers      = 16 // This many brokers with the highest penalties look for a swap.
-	maxPartners      = 12 // Each of them tries this many other brokers.
-	heavySwapItems   = 24 // Each broker offers this many of its heaviest partitions.
-	sampledSwapItems = 16 // It also offers a sample of about this many others.
+	// maxSwappers is how many brokers look for a swap. They are those with the highest penalties.
+	maxSwappers = 16
+	// maxPartners is how many other brokers each of them tries.
+	maxPartners = 12
+	// heavySwapItems is how many of its heaviest partitions each broker offers.
+	heavySwapItems = 24
+	// sampledSwapItems is about how many of its other partitions it offers as a sample.
+	sampledSwapItems = 16
 )
 
 // halfSwap is the step that one of the two brokers contributes to a swap.
 type halfSwap struct {
 	step
+	// moved is the load that the step gives to the other broker.
 	moved loads
-	delta float64 // the cost of the step
+	// delta is the cost of the step, without the change of penalties.
+	delta float64
 }
 
-// swap is two steps in opposite directions.
+// swap is two steps in opposite directions. A broker gives load to its partner in one, and gets
+// load from it in the other.
 type swap struct {
 	give, get halfSwap
 	partner   int16
@@ -61,7 +69,7 @@ func (b *balancer) swappableItems() [][]*item {
 	out := make([][]*item, len(b.Brokers))
 	for i := range b.items {
 		it := &b.items[i]
-		if b.onlyFree && !b.isChanged[it.index] {
+		if b.onlyFreeSteps && !b.isChanged[it.index] {
 			continue
 		}
 		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
@@ -75,7 +83,8 @@ func (b *balancer) swappableItems() [][]*item {
 	return out
 }
 
-// bestSwap returns the swap of a broker that gains most. Its partner is none if none gains.
+// bestSwap returns the swap of a broker that gains most. If no swap gains, the result's partner is
+// none. items has the items that each broker offers.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, delta: -roundingError}
 	pieces := rotated(b.usable, b.round<<16+int32(broker))
@@ -105,7 +114,8 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	return best
 }
 
-// halfSwaps returns the allowed steps that hand one broker's part in some items to another broker.
+// halfSwaps returns, for each item, the step that gives the role of the broker from to the broker
+// to, if that step is allowed. If to already has a replica, only the leadership can move.
 func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	for _, it := range items {
 		s := step{item: it, from: from, to: to, newLeader: it.leader}
@@ -121,7 +131,7 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 		}
 		o := halfSwap{step: s, delta: s.cost()}
 		for m := range Measure(measureCount) {
-			if source, target := s.ends(m); source != target {
+			if source, target := s.endpoints(m); source != target {
 				o.moved[m] = it.load[m]
 			}
 		}
@@ -143,14 +153,14 @@ func (b *balancer) canCombine(x, y step) bool {
 	return replicasSpread && leadersSpread
 }
 
-// takeSwap carries a swap out, and notes the measure that it serves.
+// takeSwap carries out a swap, and records in both partitions which measure it improved most.
 func (b *balancer) takeSwap(broker int16, s swap) {
 	change := func(m Measure) float64 {
 		return b.transferPenalty(m, broker, s.partner, s.give.moved[m]-s.get.moved[m])
 	}
 	serves := slices.MinFunc(b.Balance.Measures, func(x, y Measure) int { return cmp.Compare(change(x), change(y)) })
 	for _, half := range [2]step{s.give.step, s.get.step} {
-		half.serves = serves
-		b.take(half)
+		half.balancedFor = serves
+		b.takeStep(half)
 	}
 }

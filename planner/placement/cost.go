@@ -4,36 +4,49 @@ import (
 	"math/bits"
 )
 
-// These are the parts of a cost, the most important first.
+// This file defines the cost that the first stage minimizes. Its most important part is the skew, a
+// measure of how unevenly replicas or leaders are spread over brokers.
+
+// These are the indexes of the parts of a cost, the most important first.
 const (
-	topicSkew   = iota // how unevenly the topic is spread
-	changeCount        // how many replicas are copied, or leaders are changed
-	copiedBytes        // how many bytes are copied, rounded down to a power of two
-	disruption         // how much it disturbs clients that replicas are removed
-	clusterSkew        // how unevenly all topics together are spread
+	// topicSkew measures how unevenly the topic is spread.
+	topicSkew = iota
+	// changeCount counts the replicas that are copied, or the leaders that change.
+	changeCount
+	// copiedBytes is the size of the copies, each rounded down to a power of two.
+	copiedBytes
+	// disruption rates how much the removal of replicas disturbs clients.
+	disruption
+	// clusterSkew measures how unevenly all topics together are spread.
+	clusterSkew
 )
 
-// fixedPoint is the value of 1 in a skew. Skews are integers, so that sums are exact.
+// fixedPoint is the integer that stands for a skew of 1. Skews are fixed-point numbers, so that
+// their sums are exact.
 const fixedPoint = 1 << 30
 
-// marginalSkew returns how much one more replica or leader adds to the skew, on a broker that
-// has count of them. The skew is the sum of count² / weight over all brokers.
-// It is lowest if counts follow weights (the Sainte-Laguë method).
+// marginalSkew returns how much the skew grows if broker b, which has count replicas or leaders,
+// gets one more. The skew is the sum of count² / weight over all brokers. It is lowest if the
+// counts are proportional to the weights (the Sainte-Laguë method).
 func (m *model) marginalSkew(b int16, count int32) int64 {
-	skew := (2*int64(count) + 1) * fixedPoint // (count+1)² - count²
+	// The growth of the square is (count+1)² - count² = 2·count + 1.
+	skew := (2*int64(count) + 1) * fixedPoint
 	if weight := m.Brokers[b].Weight; weight > 1 {
 		return skew / weight
 	}
 	return skew
 }
 
-// topicTotals is the number of a topic's replicas or leaders, and the total weight of the brokers
-// that share them. Unusable brokers count too, so that a restart or a drain outside of the scope
-// starts no moves. It is zero if no broker has a weight.
+// topicTotals has the number of a topic's replicas or leaders, and the total weight of the brokers
+// that share them. Both are zero if no broker has a weight above 1.
+//
+// The weight includes Topic.Unusable. Otherwise a broker that restarts, or that drains outside of
+// the plan's scope, would change all shares and so cause moves.
 type topicTotals struct{ units, weight int64 }
 
-// marginalTopicSkew is marginalSkew within one topic, except that rounding a broker's share up
-// costs the same on all brokers. Otherwise the heaviest broker would get every small topic.
+// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. It differs for
+// the unit that rounds a broker's fractional share up: that unit costs the same on every broker.
+// Otherwise the broker with the highest weight would get every small topic.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
 	if totals.weight > 0 {
 		if share, held := totals.units*max(1, m.Brokers[b].Weight), int64(count)*totals.weight; held < share && share < held+totals.weight {
@@ -48,14 +61,14 @@ func (m *model) skewChange(totals topicTotals, counts []int32, from, to int16) i
 	return m.marginalTopicSkew(totals, to, counts[to]) - m.marginalTopicSkew(totals, from, counts[from]-1)
 }
 
-// marginalCost returns the cost of one more replica or leader on a broker. The broker has ofTopic
-// of them from this topic, and total from all topics.
+// marginalCost returns the cost of one more replica or leader on broker b. ofTopic is how many of
+// them the broker has of this topic, and total is how many it has of all topics.
 func (m *model) marginalCost(totals topicTotals, b int16, ofTopic, total int32) cost {
 	return cost{topicSkew: m.marginalTopicSkew(totals, b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
 }
 
-// moveCost returns the cost of moving a partition's replica away from b. That is free if the
-// replica is copied or new anyway.
+// moveCost returns the cost of moving a partition's replica away from broker b. The move is free if
+// the replica must be copied or created anyway.
 func (p *partition) moveCost(b int16) cost {
 	if !p.wasOn(b) {
 		return cost{}
@@ -63,8 +76,8 @@ func (p *partition) moveCost(b int16) cost {
 	return cost{changeCount: 1, copiedBytes: floorPowerOfTwo(p.Size), disruption: p.disruption(b)}
 }
 
-// disruption rates the removal of the present replica on b. One in sync counts more than one
-// out of sync, and a leader more than a follower.
+// disruption rates how much clients notice if the present replica on broker b is removed. Being in
+// sync weighs most, then being the live leader, and then being the preferred leader.
 func (p *partition) disruption(b int16) (n int64) {
 	if !has(p.OutOfISR, b) {
 		n += 4
@@ -78,8 +91,9 @@ func (p *partition) disruption(b int16) (n int64) {
 	return n
 }
 
-// floorPowerOfTwo rounds a size down. Comparing sizes exactly would move the smallest
-// partitions with all their replicas, so that new brokers share them all.
+// floorPowerOfTwo rounds a size down to a power of two, so that partitions of similar size cost the
+// same. With exact sizes, all replicas of the smallest partitions would move first. New brokers
+// would then all hold the same partitions.
 func floorPowerOfTwo(size int64) int64 {
 	if size < 1 {
 		return 0
@@ -101,8 +115,8 @@ func (a *cost) less(b *cost) bool {
 	return false
 }
 
-// plusLess reports whether a + b is less than c. The first parts usually settle that, so it
-// is faster than adding up all of them.
+// plusLess reports whether a + b is less than c. It is faster than plus followed by less, because
+// the first parts usually decide the comparison.
 func (a *cost) plusLess(b, c *cost) bool {
 	for i := range a {
 		if sum := a[i] + b[i]; sum != c[i] {

@@ -1,10 +1,10 @@
 // Package placement decides which broker holds which replica, and which replica is the
-// preferred leader: the first of a partition's list. A move is a list that differs from the
-// present one. The package works on indexes, not on Kafka's names, and always gives the same
-// answer to the same problem. docs/placement.md has examples.
+// preferred leader: the first in a partition's replica list. The package works on indexes, not
+// on Kafka's names and ids. It always gives the same answer to the same problem.
+// docs/placement.md has examples.
 //
-// Read problem.go for the input and the output, then solve.go. There are two stages, and
-// they share these files:
+// Read problem.go for the input and the output, then solve.go. The solver has two stages,
+// and then orders the followers. All of them share these files:
 //
 //	model.go       the problem in flat arrays, with the placement so far
 //	domains.go     racks and sites, and how many replicas of a partition each can hold
@@ -14,12 +14,13 @@
 //
 // # First stage: rules
 //
-// It meets the rules of each topic with the fewest copies. Other topics only break ties between
-// brokers that could receive a replica. Take a partition on brokers [1 2 3], of which 1 drains:
+// The first stage meets the rules of each topic with the fewest copies. It looks at other topics
+// only to choose among equally good brokers. Take a partition on brokers [1 2 3], of which 1 drains:
 //
 //  1. keep.go keeps as many replicas as the rules allow: those on 2 and 3.
-//  2. fill.go gives the missing replica to a legal broker with space and with the fewest replicas
-//     of the topic, say 4. That is greedy: it can take the only good place of a later partition.
+//  2. fill.go gives the missing replica to an allowed broker that has enough space and the fewest
+//     replicas of the topic, say 4. This greedy choice can take the only good broker of a later
+//     partition.
 //  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
 //     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
 //     could stay, the smallest first.
@@ -31,9 +32,10 @@
 //
 // # Second stage: balance
 //
-// It is optional. It brings the load of each broker close to its share, and copies few bytes.
-// Partitions differ in size and traffic, so they are not the equal units that a flow needs.
-// This stage is a local search with growing penalties, and does not prove its result.
+// The second stage runs only if the problem has a [Balance]. It brings the load of each broker
+// close to its share, and copies few bytes for that. A flow needs units of equal size, but
+// partitions differ in size and traffic. So this stage is a local search with growing penalties,
+// and its result is not proven to be optimal.
 //
 //	balance.go                repeats the search until nothing changes
 //	balance_run.go            one run: whether to search, and which result to keep

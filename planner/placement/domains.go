@@ -14,7 +14,8 @@ import (
 //   - each site,
 //   - the racks in no site, which count as one more site. Without sites, these are all racks.
 type Domains struct {
-	siteOf []int16 // the domain of each rack's site
+	// siteOf has the domain of each rack's site.
+	siteOf []int16
 	sites  []site
 }
 
@@ -24,7 +25,8 @@ type site struct {
 	racks  []int16
 }
 
-// NewDomains returns the domains of a cluster with a number of racks. sites has the racks of each site.
+// NewDomains returns the domains of a cluster with the given number of racks. sites lists the racks
+// of each site.
 func NewDomains(racks int, sites [][]int16) *Domains {
 	d := &Domains{siteOf: make([]int16, racks+1), sites: make([]site, len(sites)+1)}
 	for i := range d.sites {
@@ -70,9 +72,9 @@ func (b Bound) Including(replicas int16) Bound {
 	return Bound{Min: min(b.Min, replicas), Max: max(b.Max, replicas)}
 }
 
-// Split returns the bound of each part, if the replicas of a domain are spread evenly over a number of
-// parts. If Min and Max differ by at most one, so do those of the result. So the racks of a site
-// are even for any number of replicas that the site can have.
+// Split divides a domain's bound evenly among a number of parts, such as the racks of a site, and
+// returns the bound of each part. If Min and Max differ by at most one, so do those of the result.
+// So the racks of a site are even, whichever allowed number of replicas the site has.
 func (b Bound) Split(parts int) Bound {
 	least, _ := state.EvenSpread(int(b.Min), parts)
 	_, most := state.EvenSpread(int(b.Max), parts)
@@ -82,9 +84,10 @@ func (b Bound) Split(parts int) Bound {
 // Unbounded returns bounds that allow any placement of rf replicas.
 func (d *Domains) Unbounded(rf int16) []Bound { return slices.Repeat([]Bound{{Max: rf}}, d.Len()) }
 
-// EvenBounds returns the bounds that spread rf replicas evenly over the sites, and evenly over the racks
-// within each. brokersIn has the number of usable brokers in each domain. Only domains with such
-// brokers count for the spread, but the other racks of their sites get the same bound.
+// EvenBounds returns the bounds that spread rf replicas evenly over the sites, and evenly over the
+// racks within each site. brokersIn has the number of usable brokers in each domain. The replicas
+// are divided only among the racks and sites that have usable brokers. A rack without any gets the
+// same bound as the other racks of its site.
 func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
 	racksInUse := func(s site) (n int) {
 		for _, rack := range s.racks {

@@ -5,8 +5,14 @@ import (
 	"slices"
 )
 
-// orderFollowers returns the replica list of each partition, by slot. Lists that change anyway
-// get the order that is best after a failure. Other lists are reordered only for a Balance.
+// If a leader fails, Kafka elects its successor: the first replica in the list that is alive and in
+// sync. So the order of followers decides which brokers carry the load after a failure. This file
+// chooses which lists get a new order. failover_search.go finds the order, and failover_loads.go
+// computes the loads.
+
+// orderFollowers returns the final replica lists of all partitions, in one array that is indexed by
+// slot. Lists that change anyway get the order that gives the most even load after a failure. Other
+// lists are reordered only if the problem has a Balance.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
 	if measure, ok := m.failoverMeasure(); ok && len(m.unavailableBrokers()) == 0 {
@@ -15,8 +21,9 @@ func (m *model) orderFollowers() []int16 {
 	return lists
 }
 
-// orderChangedLists returns the replica lists by slot. It orders the lists that change, first for an
-// even number of leaders after a failure. It then orders those with traffic for even traffic.
+// orderChangedLists returns the replica lists, indexed by slot, and orders the followers of the
+// lists that change anyway. It first orders them for an even number of leaders after a failure. It
+// then reorders the lists of partitions with traffic, for even traffic after a failure.
 func (m *model) orderChangedLists() []int16 {
 	lists := make([]int16, len(m.brokerOf))
 	var changed, busy []*partition
@@ -44,8 +51,9 @@ func (m *model) orderChangedLists() []int16 {
 	return lists
 }
 
-// orderByCounts orders some lists for an even number of leaders after a failure. It also tries orders
-// that are just as good, but keeps them only if a gain follows.
+// orderByCounts orders the lists of some partitions for an even number of leaders after a failure.
+// To get out of a local optimum, it then also tries orders that are equally good. It keeps those
+// only if they lead to a real gain.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	const maxTieVisits = 20_000
 	loads, choices := m.loadsAfterFailures(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)
@@ -59,6 +67,8 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	copy(lists, best)
 }
 
+// forFailover returns the partition as the search sees it, for NetworkOut or LeaderCount. The
+// result shares its list with lists.
 func (p *partition) forFailover(measure Measure, lists []int16) failoverPartition {
 	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline, read: 1}
 	if measure == NetworkOut {
@@ -67,7 +77,7 @@ func (p *partition) forFailover(measure Measure, lists []int16) failoverPartitio
 	return out
 }
 
-// failoverChoices returns partitions in the form and the order that a search needs: the heaviest first.
+// failoverChoices converts partitions for a search, and sorts them with the heaviest first.
 func failoverChoices(partitions []*partition, measure Measure, lists []int16) []failoverPartition {
 	choices := make([]failoverPartition, len(partitions))
 	for i, p := range partitions {
@@ -77,7 +87,8 @@ func failoverChoices(partitions []*partition, measure Measure, lists []int16) []
 	return choices
 }
 
-// failoverMeasure returns the measure that the Balance evens out after a failure, if any.
+// failoverMeasure returns the measure that the Balance evens out after a failure. It returns false
+// if the Balance has no such measure, or the cluster has too many brokers.
 func (m *model) failoverMeasure() (Measure, bool) {
 	for _, measure := range []Measure{NetworkOut, LeaderCount} {
 		if m.Balance != nil && slices.Contains(m.Balance.Measures, measure) {
@@ -92,8 +103,9 @@ func (m *model) hasFailoverChoice(p *partition) bool {
 	return len(p.brokers) > 2 && m.Brokers[p.leader].Alive && canCountPairs(len(m.Brokers))
 }
 
-// successorRank ranks a follower as the next leader, by its health and then by the leader preference.
-// 0 is the best. If the preferred leader is down, the broker that has taken over comes first.
+// successorRank ranks a follower as the next leader, by its health and then by the leader
+// preference. Lower ranks are better. If the preferred leader is down, the broker that has taken
+// over from it has the best rank.
 func (m *model) successorRank(p *partition, b int16) int32 {
 	const lagging, offline = 1 << 16, 1 << 17
 	switch rank := int32(m.leaderRank(p.topic, b)); {
@@ -113,13 +125,14 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 	slices.SortStableFunc(list[1:], func(a, b int16) int { return cmp.Compare(m.successorRank(p, a), m.successorRank(p, b)) })
 }
 
-// fixedReorderCost is what it costs to reorder a list, in the penalties of a mean partition. It is
-// about the gain from moving such a partition between brokers that differ by 2 % of their share.
+// fixedReorderCost is the cost of reordering a list, which keeps the search from changing many
+// lists for tiny gains. Its unit is failoverLoads.meanPartition. It is about the gain from moving
+// an average partition between brokers that differ by 2 % of their share.
 const fixedReorderCost = 2.5
 
-// reorder changes the order of lists that could stay, if that lowers the load of the busiest broker
-// after a failure. It searches again from its result, as the user's next plan would. It stops when a
-// search gains too little.
+// reorder changes the order of followers even in lists that could stay as they are, if that lowers
+// the load of the busiest broker after a failure. It repeats the search on its own result until a
+// search gains too little. Otherwise the user's next plan would find more to reorder.
 func (m *model) reorder(measure Measure, lists []int16) {
 	var movable []*partition
 	for i := range m.partitions {
@@ -141,14 +154,17 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	}
 }
 
-// These are the gains that reordering needs, as fractions of the tolerance.
+// Reordering must lower the peak load by these fractions of the tolerance. gainToStart applies if
+// the plan would otherwise do little. gainToContinue applies once it changes lists anyway.
 const gainToStart, gainToContinue = 0.4, 0.1
 
-// gainToReorder returns by which fraction a peak must fall. A plan that does nothing else needs a
-// larger gain, so that noise alone causes no plan.
+// gainToReorder returns the fraction by which a peak load must fall to justify reordering. A plan
+// that does nothing else needs a larger gain, so that noise in the measured traffic does not cause
+// a plan by itself.
 func (m *model) gainToReorder() float64 {
-	// An order that is best by traffic is up to 12 % worse by counts. A plan without rates must not
-	// undo it. If the balance moves replicas or leaders, that order is out of date anyway.
+	// An order that is best by traffic is up to 12 % worse by the number of leaders. A plan that does
+	// not know the traffic must not undo such an order, so it needs a gain above that. The exception
+	// is a plan that moves replicas or leaders for balance, which makes the old order obsolete.
 	const toOverruleTraffic = 0.15
 	switch tolerance := m.Balance.Tolerance; {
 	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
@@ -167,17 +183,18 @@ func (m *model) copiesAnything() bool {
 }
 
 // reorderingElects reports whether a new order of followers would cause an election that the plan
-// does not have otherwise. Every changed list comes with an election. A topic that chooses its
-// leaders gets its elections anyway.
+// does not otherwise have. Apply elects the preferred leader of every changed list, which matters
+// if another broker leads now. A topic with rules for its leaders gets that election anyway.
 func (p *partition) reorderingElects() bool {
 	choosesLeaders := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
 	return p.keepsList() && p.leader != p.Leader && !choosesLeaders
 }
 
-// lowersPeak reports whether the peak after some kind of failure has fallen by a fraction, and the
-// peaks of all kinds have fallen in total.
+// lowersPeak reports whether the peak load after at least one kind of failure has fallen by the
+// given fraction. The sum of the peaks of all kinds must have fallen too.
 func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fraction float64) bool {
-	negligible := 0.5 // leaders
+	// For LeaderCount, a gain of less than half a leader is negligible.
+	negligible := 0.5
 	if measure == NetworkOut {
 		negligible = negligibleRate
 	}
@@ -191,9 +208,10 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 	return gainsEnough && total > 0
 }
 
-// redirectForFailures sends a copy to another broker of the same rack if a failure would overload its
-// receiver, and the bands allow it. A partition with two replicas has no order of followers to choose,
-// so only this helps it.
+// redirectForFailures changes the target of a copy if that broker would be overloaded once the
+// partition's leader fails. The new target is in the same rack, and must stay within its bands.
+// This is the only help for a partition with two replicas, which has no order of followers to
+// choose.
 func (b *balancer) redirectForFailures() {
 	measure, ok := b.failoverMeasure()
 	if !ok || b.copiesAtMost(0) {
@@ -223,12 +241,13 @@ func (b *balancer) redirectForFailures() {
 			return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
 		})
 		if s.to != none {
-			b.take(s)
+			b.takeStep(s)
 		}
 	}
 }
 
-// staysInBands reports whether the move of a follower takes no load further out of its band.
+// staysInBands reports whether moving a follower leaves both brokers no further outside of their
+// bands than they are now.
 func (b *balancer) staysInBands(s step) bool {
 	for m := DiskUse; m <= ReplicaCount; m++ {
 		source, target := &b.constraints[s.from][m], &b.constraints[s.to][m]

@@ -2,7 +2,10 @@ package placement
 
 import "slices"
 
-// The kinds of failures.
+// This file computes the load that each broker would carry after any one broker, rack or site
+// fails. The search in failover_search.go uses it to compare orders of followers.
+
+// These are the kinds of failures. failureKinds is their number.
 const (
 	brokerFails = iota
 	rackFails
@@ -12,17 +15,20 @@ const (
 
 // failoverBroker is a broker as the search for an order of followers sees it.
 type failoverBroker struct {
-	weight float64 // its share of the load compared with others
-	// failures has the failure of each kind that takes the broker down, as an index of
-	// failoverLoads.failures. It has none for a rack or a site that the broker does not have.
+	// weight is the broker's share of the load, relative to other brokers.
+	weight float64
+	// failures has, for each kind, the failure that takes the broker down, as an index into
+	// failoverLoads.failures. The entry is none if the broker has no rack or no site.
 	failures [failureKinds]int32
 	alive    bool
-	usable   bool // it is alive, and does not drain
-	leads    bool // it should get its share of leaders
+	// usable means that the broker is alive and does not drain.
+	usable bool
+	// leads means that the broker should get its share of leaders.
+	leads bool
 }
 
-// loadsAfterFailures returns the loads after each failure, for NetworkOut or LeaderCount. lists has the
-// replica lists by slot.
+// loadsAfterFailures returns the loads after each failure. measure is NetworkOut or LeaderCount.
+// lists has the replica lists of all partitions, indexed by slot.
 func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
 	f := &failoverLoads{
 		rank:     func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) },
@@ -61,30 +67,42 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 // failoverPartition is a replica list with its traffic. To count leaders instead, set read to 1 and
 // write to 0.
 type failoverPartition struct {
-	list        []int16 // the preferred leader, then the followers, which searches reorder in place
-	offline     []int16 // the replicas on a failed disk
-	read, write float64 // the bytes per second of consumers and of producers
-	id          int32
+	// list has the preferred leader, and then the followers. Searches reorder the followers in place.
+	list []int16
+	// offline lists the replicas on a failed disk.
+	offline []int16
+	// read and write are the bytes per second that consumers read and producers write.
+	read, write float64
+	// id is the partition's first slot.
+	id int32
 }
 
-// load returns what the leader sends, for a number of live replicas.
+// load returns how much the leader sends if the partition has the given number of live replicas.
 func (p *failoverPartition) load(replicas int) float64 { return networkOut(p.read, p.write, replicas) }
 
 // failoverLoads has the load of each broker after the failure of any one broker, rack or site.
 type failoverLoads struct {
-	brokers       []failoverBroker
-	rank          func(id int32, broker int16) int32 // see successorRank; no search makes a successor's rank worse
-	baseline      []float64                          // the load of each broker without a failure
-	failures      []failure                          // the failure of each broker, then of each rack, then of each site
-	meanPartition float64                            // the load of an average partition, as a fraction of a broker's
-	tried, best   []int16                            // buffers for takeBestOrder
+	brokers []failoverBroker
+	// rank returns the successorRank of a partition's replica. A search never chooses a successor
+	// with a worse rank than the present one.
+	rank func(id int32, broker int16) int32
+	// baseline has the load of each broker if nothing fails.
+	baseline []float64
+	// failures has the failure of each broker, then of each rack, and then of each site.
+	failures []failure
+	// meanPartition is the load of an average partition, as a fraction of an average broker's load.
+	meanPartition float64
+	// tried and best are buffers for takeBestOrder.
+	tried, best []int16
 }
 
 // failure is the loss of one broker, rack or site.
 type failure struct {
-	kind  int
-	added []float64 // how the load of each broker changes
-	even  float64   // the load per unit of weight, if the other brokers shared it evenly
+	kind int
+	// added has the change of each broker's load, compared with the baseline.
+	added []float64
+	// even is the load per unit of weight if the surviving brokers shared the load evenly.
+	even float64
 }
 
 // evenLoadAfter returns the load per unit of weight, if the brokers that survive a failure shared it evenly.
@@ -107,18 +125,20 @@ func (f *failoverLoads) failureOf(b int16, kind int) *failure {
 	return nil
 }
 
-// failTogether reports whether two brokers are in the same rack, or in the same site.
+// failTogether reports whether one failure of the given kind takes down both brokers.
 func (f *failoverLoads) failTogether(a, b int16, kind int) bool {
 	failure := f.brokers[a].failures[kind]
 	return failure != none && failure == f.brokers[b].failures[kind]
 }
 
-// isOnline reports whether a replica works before any failure. Replicas that lag are expected to catch up.
+// isOnline reports whether a replica works as long as nothing else fails. A replica that lags
+// counts as online, since it is expected to catch up.
 func (f *failoverLoads) isOnline(p *failoverPartition, b int16) bool {
 	return f.brokers[b].alive && !slices.Contains(p.offline, b)
 }
 
-// add adds the load of a partition, or with a sign of -1 removes it.
+// add adds the load of a partition to the baseline and to each failure. If sign is -1, it removes
+// the load.
 func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	online := make([]int16, 0, 8)
 	for _, b := range p.list {
@@ -144,7 +164,8 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	if p.write == 0 {
 		return
 	}
-	for _, b := range online[1:] { // The leader sends less without a follower.
+	// If a follower fails, the leader no longer sends it the partition's writes.
+	for _, b := range online[1:] {
 		for kind := range failureKinds {
 			if failure := f.failureOf(b, kind); failure != nil && !f.failTogether(leader, b, kind) {
 				failure.added[leader] -= sign * p.write
@@ -153,13 +174,15 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	}
 }
 
-// successors has the broker that takes a partition over from its preferred leader, and the load that
-// it gets, for each kind of failure.
+// successors has, for each kind of failure, the broker that takes over a partition from its
+// preferred leader, and the load that it then carries.
 type successors struct {
-	brokers [failureKinds]int16 // none if no replica is left, or the leader has no rack or site
+	// An entry of brokers is none if no replica survives, or if the leader has no rack or site.
+	brokers [failureKinds]int16
 	loads   [failureKinds]float64
 }
 
+// successorsOf returns the successors that a partition has if its replicas are in the order of list.
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
 	ofLeader := &f.brokers[list[0]].failures
@@ -190,20 +213,22 @@ func (s successors) replace(from, to int16) successors {
 	return s
 }
 
-// relativeLoadAfter returns a broker's load after a failure as a multiple of its even share. It adds
-// more to the load first.
+// relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. more
+// is added to the load first.
 func (f *failoverLoads) relativeLoadAfter(failure *failure, b int16, more float64) float64 {
 	return (f.baseline[b] + failure.added[b] + more) / (failure.even * f.brokers[b].weight)
 }
 
-// penalty returns the relative load to the power of 12, so that the busiest brokers count most.
+// penalty returns relativeLoadAfter to the power of 12, times the broker's weight. With so high a
+// power, lowering the sum of penalties mostly means lowering the load of the busiest brokers.
 func (f *failoverLoads) penalty(failure *failure, b int16, more float64) float64 {
 	level := f.relativeLoadAfter(failure, b, more)
 	cube := level * level * level
 	return cube * cube * cube * cube * f.brokers[b].weight
 }
 
-// penaltyChange returns how the penalties change if a partition of a leader gets other successors.
+// penaltyChange returns how the sum of penalties changes if a partition with the given leader gets
+// the successors in next instead of those in present.
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
@@ -214,7 +239,7 @@ func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (s
 	return sum
 }
 
-// replaceSuccessors gives a partition of a leader other successors.
+// replaceSuccessors updates the loads for the change that penaltyChange rates.
 func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
@@ -225,7 +250,8 @@ func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors
 	}
 }
 
-// overloads reports whether a successor of a partition ends above a multiple of its even share.
+// overloads reports whether a failure of the partition's leader leaves its successor with more than
+// level times its even share.
 func (f *failoverLoads) overloads(p *failoverPartition, level float64) bool {
 	for kind, b := range f.successorsOf(p, p.list).brokers {
 		if b != none && f.relativeLoadAfter(f.failureOf(p.list[0], kind), b, 0) > level {
@@ -237,8 +263,10 @@ func (f *failoverLoads) overloads(p *failoverPartition, level float64) bool {
 
 // failoverPeak is the highest relative load of any broker after any failure of one kind.
 type failoverPeak struct {
-	relativeLoad float64 // its load, as a multiple of its even share
-	share        float64 // that share
+	// relativeLoad is that broker's load, as a multiple of share.
+	relativeLoad float64
+	// share is the load that the broker would have if the load were even.
+	share float64
 }
 
 // peaks returns the peak after each kind of failure.

@@ -2,8 +2,13 @@ package placement
 
 import "iter"
 
-// search gives each partition its best order, round after round, until few partitions gain. An order
-// other than the first one has a fixed cost, in units of the penalty of a mean partition.
+// This file searches for the order of followers that gives the most even load after a failure. It
+// is a local search, which changes one replica list at a time to lower the penalties of
+// failover_loads.go.
+
+// search gives each partition its best order, in rounds, until at most 1 % of the partitions still
+// gain. An order with other successors than at the start costs fixedCost times meanPartition, so a
+// list changes only for a gain above that.
 func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64, rounds int) {
 	first := make([][failureKinds]int16, len(partitions))
 	for i := range partitions {
@@ -22,9 +27,10 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 	}
 }
 
-// searchTies is one round of a search without a fixed cost. It also takes about half of the orders that
-// are just as good. With equal loads, one partition often gains only after another has changed. It
-// reports whether any order gained.
+// searchTies is one round of a search without a fixed cost, in which about half of the partitions
+// also accept an order that is only equally good. That helps if loads are equal, since one
+// partition then often gains only after another has changed. It reports whether any partition
+// gained.
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
 	for i := range partitions {
 		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
@@ -33,8 +39,9 @@ func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (g
 	return gained
 }
 
-// takeBestOrder gives a partition the order with the lowest penalty and cost, and reports whether that
-// gains. first has the successors that cost nothing.
+// takeBestOrder gives a partition the order with the lowest sum of penalty and cost, and reports
+// whether that was a gain. An order costs fixedCost unless its successors are those in first. If
+// takesTies is set, an equally good order also replaces the present one.
 func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool) bool {
 	list := p.list
 	present := f.successorsOf(p, list)
@@ -65,8 +72,9 @@ func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]
 	return lowest < -roundingError
 }
 
-// otherOrders yields the orders of a list that can have other successors, all in the same buffer. The
-// second replica always matters. The third matters if the second is in the leader's rack or site.
+// otherOrders yields the orders of a list that can result in other successors. It reuses one buffer
+// for all of them. The second replica always matters. The third matters only if the second fails
+// together with the leader, because it is in the same rack or site.
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
 		for second := 1; second < len(list); second++ {
@@ -96,16 +104,18 @@ func (f *failoverLoads) ranksNoWorse(p *failoverPartition, next, present success
 	return true
 }
 
-// moveForward moves an element of a list to an earlier place. The others keep their order.
+// moveForward moves an element of a list to a lower index. The other elements keep their order.
 func moveForward(list []int16, from, to int) {
 	moved := list[from]
 	copy(list[to+1:from+1], list[to:from])
 	list[to] = moved
 }
 
-// redirect replaces the second replica of a partition with the candidate that gains most, if the gain
-// exceeds a fixed cost as in search. It returns the new broker, or none. A candidate must also pass
-// isAllowed, which can be slow. Candidates must be in the rack of the replica, and not in the list.
+// redirect replaces the second replica of a partition with the candidate that gains most. The gain
+// must exceed a fixed cost, as in search. It returns the new broker, or none if it changes nothing.
+//
+// The candidates must be in the rack of the second replica, and not in the list. isAllowed must
+// also accept the new broker. It can be slow, so it is called last.
 func (f *failoverLoads) redirect(p *failoverPartition, candidates []int16, fixedCost float64, isAllowed func(to int16) bool) int16 {
 	present := f.successorsOf(p, p.list)
 	best, lowest := int16(none), -fixedCost*f.meanPartition

@@ -5,9 +5,11 @@ import (
 	"slices"
 )
 
-// fill gives every missing replica a broker, topic by topic. Among the brokers with space, it
-// takes the one with the fewest replicas of the topic, then the fewest of all topics.
-func (m *model) fill() {
+// fillMissingReplicas chooses a broker for every replica that has none yet, topic by topic. Among
+// the brokers that the rules allow, it prefers those with enough disk space. Next it prefers the
+// broker with the fewest replicas of the topic, and then the one with the fewest replicas of all
+// topics. The choice is greedy, and spread.go improves it afterwards.
+func (m *model) fillMissingReplicas() {
 	f := filler{model: m, ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
 	var incomplete []*partition
 	for i := range m.partitions {
@@ -29,14 +31,20 @@ func (m *model) fill() {
 // filler places missing replicas.
 type filler struct {
 	*model
-	ofTopic       []int32 // the number of the topic's replicas on each broker
-	inDomain      []int16 // the number of the partition's replicas in each domain
-	ranOutOfSpace bool    // no broker had the space for some replica
-	byFreeSpace   bool    // it chooses brokers by free space instead of numbers of replicas
+	// ofTopic has the number of the current topic's replicas on each broker.
+	ofTopic []int32
+	// inDomain has the number of the current partition's replicas in each domain.
+	inDomain []int16
+	// ranOutOfSpace is true if there was a replica for which no broker had enough space.
+	ranOutOfSpace bool
+	// byFreeSpace makes the filler choose brokers by their free space instead of their numbers of
+	// replicas.
+	byFreeSpace bool
 }
 
-// repack places all copies again, the largest first, each on the broker with the most free
-// space. Small copies then no longer take the only place that a large one fits in.
+// repack is the fallback if disk space ran out. It places all copies again, the largest first, each
+// on the broker with the most free space. Small copies then cannot take the only place in which a
+// large copy fits.
 func (f *filler) repack(partitions []*partition) {
 	partitions = slices.DeleteFunc(partitions, func(p *partition) bool { return p.bytes() == 0 })
 	for _, p := range partitions {
@@ -53,8 +61,8 @@ func (f *filler) repack(partitions []*partition) {
 	}
 }
 
-// complete gives the missing replicas of a partition their brokers. If no replica has the
-// partition's neededRank yet, the first new one goes to a broker with that rank.
+// complete chooses brokers for the missing replicas of a partition. If no replica has the
+// partition's neededRank yet, the first new replica goes to a broker that has it.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {
@@ -73,11 +81,13 @@ func (f *filler) complete(p *partition) {
 	}
 }
 
-// maxTies is how many equally good brokers are compared by the partitions that they share.
+// maxTies limits how many equally good brokers bestBroker compares by their shared partitions (see
+// pairCounts), since that comparison is slow.
 const maxTies = 16
 
-// bestBroker returns the broker for a partition's next replica. There always is one, since
-// the partition is feasible.
+// bestBroker returns the broker for a partition's next replica, among those whose leader rank is
+// worstRank or better. There always is such a broker, since newModel has checked that the rules can
+// be met.
 func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 	f.countByDomain(p, f.inDomain)
 	best := int16(none)

@@ -12,23 +12,32 @@ import "slices"
 //
 //	-lastUnit[A] + the costs of its arcs + nextUnit[C]
 //
-// To augment is to make the moves of a path whose cost is negative. A cycle changes no load, but
-// can save copies: an arc that undoes a move has a negative cost. The flow is optimal if no path
-// and no cycle is negative. The Bellman-Ford algorithm finds both.
+// To augment along a path means to make its moves, which is done if its cost is negative. A cycle
+// changes no broker's load, but can save copies, because an arc that undoes a move has a negative
+// cost. The flow is optimal if no path and no cycle has a negative cost. The Bellman-Ford algorithm
+// finds both.
 
 // flow has the costs of the brokers, and the state of the search for paths.
 type flow struct {
-	nodes    []int16 // the brokers that take part
-	nextUnit []cost  // what one more unit costs on each broker
-	lastUnit []cost  // what the last unit on each broker costs
-	// blocked has the units whose path broke a rule. relaxArcs must leave them out.
+	// nodes lists the brokers that take part.
+	nodes []int16
+	// nextUnit is the cost of one more unit on each broker, and lastUnit the cost of its last unit.
+	// The flowNetwork keeps both up to date.
+	nextUnit []cost
+	lastUnit []cost
+	// blocked has the units that were on a path that broke a rule. relaxArcs must leave them out.
 	blocked map[int32]bool
 
-	labels  []pathLabel // the cheapest path that gives each broker one more unit
-	relaxed bool        // a label has improved in this pass
-	visited []int32     // the stamp of the last walk that passed each broker
-	stamp   int32       // rises with each walk, so that visited needs no clearing
-	path    []arc       // the result of tracePath
+	// labels has, for each broker, the cheapest known path that gives it one more unit.
+	labels []pathLabel
+	// relaxed is true if a label has improved in the current pass of Bellman-Ford.
+	relaxed bool
+	// visited has, for each broker, the stamp of the last walk along the labels that reached it. Each
+	// walk gets a new stamp, so visited never needs to be cleared.
+	visited []int32
+	stamp   int32
+	// path is the result of tracePath.
+	path []arc
 }
 
 // arc is one move of a unit.
@@ -37,21 +46,24 @@ type arc struct {
 	from, to int16
 }
 
-// pathLabel is the last arc of a path, with the cost of the whole path.
+// pathLabel has the last arc of a path, and the cost of the whole path. Following from through the
+// labels gives the earlier arcs.
 type pathLabel struct {
 	cost cost
-	unit int32 // none if the path begins here
+	// unit is none if the path begins at this broker, and so has no arc.
+	unit int32
 	from int16
 }
 
-// flowNetwork has the units that a flow moves. Its arcs are never stored: they change with each move.
+// flowNetwork provides the units that a flow moves. spreader implements it for replicas, and
+// leaderChooser for leaders. Arcs are computed on demand, because every move changes them.
 type flowNetwork interface {
-	// relaxArcs calls flow.relax for each move that the rules allow by itself.
+	// relaxArcs calls flow.relax for each move that the rules would allow if it were the only move.
 	relaxArcs()
 	// move moves a unit, and updates nextUnit and lastUnit of both brokers.
 	move(unit int32, to int16)
-	// legal reports whether the unit's partition still meets its placement rules.
-	legal(unit int32) bool
+	// isLegal reports whether the unit's partition still meets its placement rules.
+	isLegal(unit int32) bool
 	// prefers reports whether a unit should go to a rather than to b, at the same cost.
 	prefers(unit int32, a, b int16) bool
 }
@@ -85,11 +97,11 @@ func (f *flow) optimize(n flowNetwork) (moved bool) {
 	return moved
 }
 
-// maxBlocked bounds how often a search begins again without a blocked unit.
+// maxBlocked limits how often improve blocks a unit and searches again before it gives up.
 const maxBlocked = 100
 
-// improve cancels a negative cycle, or augments along the cheapest paths. It reports whether
-// it found one.
+// improve makes the moves of a negative cycle if there is one, and otherwise those of the cheapest
+// negative paths. It reports whether it moved anything.
 func (f *flow) improve(n flowNetwork) bool {
 	f.blocked = nil
 	for range maxBlocked {
@@ -113,14 +125,15 @@ func (f *flow) improve(n flowNetwork) bool {
 	return false
 }
 
-// findShortestPaths labels each broker with the cheapest path to it. If it finds a negative
-// cycle, it returns a broker on it, and otherwise none.
+// findShortestPaths runs Bellman-Ford, which labels each broker with the cheapest path to it. If it
+// finds a negative cycle, it returns a broker on that cycle. Otherwise it returns none.
 func (f *flow) findShortestPaths(n flowNetwork) int16 {
 	// A path can begin at any broker, which then saves the cost of its last unit.
 	for _, b := range f.nodes {
 		f.labels[b] = pathLabel{cost: new(cost).minus(&f.lastUnit[b]), unit: none}
 	}
-	for range f.nodes { // a path has fewer arcs than there are nodes
+	// A path has fewer arcs than there are nodes, so one pass per node is enough.
+	for range f.nodes {
 		f.relaxed = false
 		n.relaxArcs()
 		if !f.relaxed {
@@ -133,7 +146,8 @@ func (f *flow) findShortestPaths(n flowNetwork) int16 {
 	return none
 }
 
-// findCycle returns a broker that the labels lead back to, or none.
+// findCycle follows the labels backwards from each broker. It returns a broker on a cycle, or none
+// if there is no cycle.
 func (f *flow) findCycle() int16 {
 	firstStamp := f.stamp + 1
 	for _, b := range f.nodes {
@@ -149,10 +163,12 @@ func (f *flow) findCycle() int16 {
 	return none
 }
 
-// cheapestEnd returns the broker at the end of the path that gains most, or none.
+// cheapestEnd returns the broker at the end of the path with the most negative cost, or none if no
+// path is negative.
 func (f *flow) cheapestEnd(n flowNetwork) int16 {
 	best := int16(none)
-	var least cost // zero, so that only negative paths count
+	// least starts at zero, so that only negative paths count.
+	var least cost
 	for _, b := range f.nodes {
 		l := &f.labels[b]
 		if l.unit == none {
@@ -168,7 +184,7 @@ func (f *flow) cheapestEnd(n flowNetwork) int16 {
 	return best
 }
 
-// tracePath sets path to the arcs that lead to a broker, the last one first.
+// tracePath sets f.path to the arcs of the path or cycle that ends at a broker, the last arc first.
 func (f *flow) tracePath(end int16) {
 	f.path = f.path[:0]
 	for b := end; f.labels[b].unit != none; {
@@ -181,14 +197,14 @@ func (f *flow) tracePath(end int16) {
 	}
 }
 
-// augment moves the units of path. Each move is legal by itself, but two of the same
-// partition can break a rule together. Then it undoes all, blocks one of these units for the next
-// search, and returns false.
+// augment makes the moves of f.path, and reports whether it could. Each move is legal by itself,
+// but two moves of the same partition can break a rule together. In that case augment undoes all
+// moves, and blocks one of the offending units for the next search.
 func (f *flow) augment(n flowNetwork) bool {
 	for _, a := range f.path {
 		n.move(a.unit, a.to)
 	}
-	illegal := slices.IndexFunc(f.path, func(a arc) bool { return !n.legal(a.unit) })
+	illegal := slices.IndexFunc(f.path, func(a arc) bool { return !n.isLegal(a.unit) })
 	if illegal < 0 {
 		return true
 	}
@@ -202,8 +218,8 @@ func (f *flow) augment(n flowNetwork) bool {
 	return false
 }
 
-// augmentDisjointPaths augments along all other paths that gain something and share no broker
-// with an earlier one. That saves a search for each.
+// augmentDisjointPaths reuses the labels of the last search. It augments along every other negative
+// path that shares no broker with a path already used. That saves one search per path.
 func (f *flow) augmentDisjointPaths(n flowNetwork) {
 	f.stamp++
 	f.stampPath()

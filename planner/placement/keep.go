@@ -5,10 +5,13 @@ import (
 	"slices"
 )
 
-// keep gives every partition the present replicas that can stay. It looks at the healthiest first,
-// and keeps a replica if the rest can still be placed within the bounds. The sets that can stay form
-// a matroid, so this greedy choice keeps as many as possible. Any plan has to copy what is missing.
-func (m *model) keep() {
+// keepReplicas is the first step of the first stage: it decides which present replicas stay. It
+// goes through the replicas of each partition, the healthiest first. It keeps a replica if the
+// remaining replicas can still be placed within the bounds.
+//
+// This greedy choice keeps as many replicas as possible, because the sets of replicas that can stay
+// form a matroid. So every plan has to copy at least as many replicas as are missing afterwards.
+func (m *model) keepReplicas() {
 	k := keeper{model: m, inDomain: make([]int16, m.domains.Len()), replicasBefore: slices.Clone(m.replicas)}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
@@ -28,45 +31,52 @@ func (m *model) keep() {
 // keeper chooses the replicas that stay, one partition after the other.
 type keeper struct {
 	*model
-	replicasBefore []int32          // the number of replicas on each broker before the plan
-	inDomain       []int16          // the number of the partition's replicas in each domain
-	candidates     []presentReplica // a buffer for bestFirst
-	chosen         []int16          // a buffer for the selections of the partition
+	// replicasBefore has the number of replicas on each broker before the plan.
+	replicasBefore []int32
+	// The remaining fields are buffers that are reused for each partition. inDomain counts its kept
+	// replicas in each rack, and chosen holds the brokers of its selections.
+	inDomain   []int16
+	candidates []presentReplica
+	chosen     []int16
 }
 
-// selection is a choice of replicas that stay.
+// selection is one possible choice of the replicas that stay, with the number of them that are in
+// sync.
 type selection struct {
 	brokers []int16
 	inSync  int
 }
 
-// worse reports whether a selection keeps fewer replicas, or as many with fewer in sync.
-func (s selection) worse(than selection) bool {
+// isWorseThan reports whether a selection keeps fewer replicas, or as many with fewer in sync.
+func (s selection) isWorseThan(than selection) bool {
 	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
 }
 
-// choose returns the replicas of a partition that stay, and sets its neededRank. A better
-// leader rank is not worth a copy, unless it is required.
+// choose returns the replicas of a partition that stay, and sets its neededRank.
+//
+// If the topic has a leader preference, choose looks for the best leader rank that one replica can
+// have without an extra copy. Only if the preference is required does it give up a replica to make
+// room on a preferred broker.
 func (k *keeper) choose(p *partition) selection {
 	t := p.topic
-	replicas := k.bestFirst(p)
-	unranked := k.take(p, replicas, none)
+	replicas := k.healthiestFirst(p)
+	unranked := k.selectWithinBounds(p, replicas, none)
 	complete := len(unranked.brokers) == len(p.brokers)
 	if t.ranks == nil || (complete && !t.LeaderRequired) {
 		return unranked
 	}
 	best := unranked
 	for _, rank := range t.allowedRanks(replicas) {
-		ranked, ok := k.takeWithRank(p, replicas, rank)
+		ranked, ok := k.selectWithRank(p, replicas, rank)
 		if !ok {
 			continue
 		}
-		if !ranked.worse(unranked) {
+		if !ranked.isWorseThan(unranked) {
 			p.neededRank = rank
 			return ranked
 		}
 		isFirst := p.neededRank == anyRank
-		if t.LeaderRequired && (isFirst || best.worse(ranked)) {
+		if t.LeaderRequired && (isFirst || best.isWorseThan(ranked)) {
 			p.neededRank = rank
 			best = ranked
 		}
@@ -74,7 +84,9 @@ func (k *keeper) choose(p *partition) selection {
 	return best
 }
 
-// allowedRanks returns the leader ranks of eligible brokers and present replicas, best first.
+// allowedRanks returns the distinct leader ranks of the eligible brokers and of the present
+// replicas, the best first. If the preference is required, it leaves out the rank of the brokers
+// that it does not name.
 func (t *topic) allowedRanks(replicas []presentReplica) []int16 {
 	var ranks []int16
 	for _, g := range t.groups {
@@ -94,7 +106,7 @@ type presentReplica struct {
 	health health
 }
 
-// health grades a replica, the best first.
+// health grades a replica. Lower values are healthier, and are kept first.
 type health int8
 
 const (
@@ -116,9 +128,9 @@ func (k *keeper) healthOf(p *partition, b int16) health {
 	return inSync
 }
 
-// bestFirst returns the replicas of a partition that can stay. Of equally healthy ones, those
-// on brokers with fewer replicas come first.
-func (k *keeper) bestFirst(p *partition) []presentReplica {
+// healthiestFirst returns the replicas of a partition that can stay, sorted by health. Among
+// equally healthy replicas, those on brokers with fewer replicas come first.
+func (k *keeper) healthiestFirst(p *partition) []presentReplica {
 	k.candidates = slices.Grow(k.candidates[:0], len(p.Replicas))
 	out := k.candidates
 	for _, b := range p.Replicas {
@@ -128,8 +140,9 @@ func (k *keeper) bestFirst(p *partition) []presentReplica {
 	}
 	slices.SortStableFunc(out, func(a, b presentReplica) int {
 		if p.topic.mustBeEven && len(p.Replicas) > len(p.brokers) {
-			// The replicas that are dropped decide which partitions the spreader must copy. If that
-			// depended on other topics, it could differ between the review and the apply.
+			// The replication factor is lowered. Which replicas are dropped here decides which partitions
+			// the spreader must copy later. That must not depend on other topics, or the plan could
+			// change between its review and its deployment.
 			return cmp.Compare(a.health, b.health)
 		}
 		return cmp.Or(cmp.Compare(a.health, b.health), cmp.Compare(k.replicasBefore[a.broker], k.replicasBefore[b.broker]))
@@ -137,9 +150,9 @@ func (k *keeper) bestFirst(p *partition) []presentReplica {
 	return out
 }
 
-// take keeps each of the replicas that fits the bounds, in their order. It leaves a place free in
-// reservedRack, unless that is none.
-func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int16) (out selection) {
+// selectWithinBounds goes through the replicas in their order, and selects each one that still fits
+// within the bounds. Unless reservedRack is none, it leaves room for one new replica in that rack.
+func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, reservedRack int16) (out selection) {
 	clear(k.inDomain)
 	if reservedRack != none {
 		k.inDomain[reservedRack]++
@@ -160,28 +173,29 @@ func (k *keeper) take(p *partition, replicas []presentReplica, reservedRack int1
 	return out
 }
 
-// takeWithRank is like take, but one replica is on a broker of this leader rank or a better
-// one, or a place on such a broker stays free. It reports whether that is possible.
-func (k *keeper) takeWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
+// selectWithRank is like selectWithinBounds, but ensures a replica on a broker of the given leader
+// rank or a better one. It either keeps such a replica, or leaves room for a new one. ok is false
+// if neither is possible.
+func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
 	rackAdmits := func(rack int16) bool {
 		clear(k.inDomain)
 		return k.fitsInRack(p, k.inDomain, rack)
 	}
 	consider := func(s selection) {
-		if !ok || best.worse(s) {
+		if !ok || best.isWorseThan(s) {
 			best = s
 			ok = true
 		}
 	}
 	for _, r := range replicas {
 		if p.topic.rank(r.broker) <= rank && rackAdmits(k.rackOf[r.broker]) {
-			consider(k.take(p, append([]presentReplica{r}, replicas...), none))
+			consider(k.selectWithinBounds(p, append([]presentReplica{r}, replicas...), none))
 		}
 	}
 	for _, g := range p.topic.groups {
 		hasFreeBroker := slices.ContainsFunc(g.brokers, func(b int16) bool { return !p.wasOn(b) && p.allows(b) })
 		if g.rank <= rank && hasFreeBroker && rackAdmits(g.rack) {
-			consider(k.take(p, replicas, g.rack))
+			consider(k.selectWithinBounds(p, replicas, g.rack))
 		}
 	}
 	return best, ok

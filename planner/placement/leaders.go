@@ -4,11 +4,11 @@ import (
 	"slices"
 )
 
-// chooseLeaders chooses each partition's preferred leader among its replicas. That copies nothing.
+// chooseLeaders chooses each partition's preferred leader among its replicas. It causes no copies.
 //
-// Only replicas with the best leader rank can lead. If the present leader is one of them, it
-// stays, unless the topic has EvenLeaders. The other partitions are open: a min-cost flow gives
-// them the leaders that make the topic most even, with the fewest changes.
+// Only the replicas with the best leader rank can lead. If the present leader is one of them, it
+// stays, unless the topic has EvenLeaders. All other partitions are called open. A min-cost flow
+// gives the open partitions the leaders that make their topic most even, with the fewest changes.
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:     m,
@@ -34,25 +34,34 @@ func (m *model) chooseLeaders() {
 	l.levelLeaders()
 }
 
-// leaderChooser moves leadership between the replicas of each partition. It is a flowNetwork whose
-// units are indexes of open.
+// leaderChooser moves the leadership between the replicas of each partition. It implements
+// flowNetwork (see flow.go). A unit is the leadership of one partition, identified by its index in
+// open.
 type leaderChooser struct {
 	*model
-	flow      *flow
-	leadCost  []int8      // the cost of making each slot the leader, or cannotLead
-	total     []int32     // the number of leaders of all topics on each broker
-	followers *pairCounts // the number of partitions for each pair of leader and follower
+	flow *flow
+	// leadCost has, for each slot, the cost of making that replica the leader, or cannotLead.
+	leadCost []int8
+	// total has the number of leaders of all topics on each broker.
+	total []int32
+	// followers counts the partitions for each pair of a leader and a follower.
+	followers *pairCounts
 
-	// These fields describe the topic whose leaders are being spread.
-	totals  topicTotals
-	open    []*partition // the partitions whose leader can change
-	ofTopic []int32      // the number of its leaders on each broker
-	inRack  []int32      // the number of its leaders in each rack
+	// The remaining fields describe the topic whose leaders are being spread.
+	totals topicTotals
+	// open lists the partitions whose leader can change.
+	open []*partition
+	// ofTopic and inRack have the number of the topic's leaders on each broker and in each rack.
+	ofTopic []int32
+	inRack  []int32
 }
 
 const (
-	cannotLead    = -1
-	noLeadersRank = anyRank - 1 // worse than any place in a preference
+	// cannotLead is the leadCost of a replica that must not become the leader.
+	cannotLead = -1
+	// noLeadersRank is the rank of a broker with NoLeaders. It is worse than any rank in a leader
+	// preference.
+	noLeadersRank = anyRank - 1
 )
 
 // leaderRank returns a broker's rank as a leader of the topic. 0 is the best.
@@ -63,8 +72,9 @@ func (m *model) leaderRank(t *topic, b int16) int16 {
 	return t.rank(b)
 }
 
-// canBecomeLeader reports whether a replica on b can be made the preferred leader. A replica that is
-// out of sync can lead only if all others are out of sync, too. A new copy counts as in sync.
+// canBecomeLeader reports whether the replica on broker b can be made the preferred leader. A
+// replica that is out of sync can lead only if all other replicas are out of sync too. A new copy
+// counts as in sync.
 func (p *partition) canBecomeLeader(b int16) bool {
 	if !has(p.OutOfISR, b) {
 		return p.allows(b)
@@ -76,9 +86,10 @@ func (p *partition) hasReplicaInSync() bool {
 	return slices.ContainsFunc(p.brokers, func(b int16) bool { return !has(p.OutOfISR, b) })
 }
 
-// keepLeader keeps a partition's preferred leader, or else its live leader, unless another
-// replica has a better rank. A preferred leader that is down keeps its place, too. It reports
-// whether the leader is still open to choice.
+// keepLeader lets a partition keep its preferred leader if it can, or else makes its live leader
+// the preferred one. Neither stays if another replica has a better rank. Being down is not a reason by
+// itself to replace a preferred leader. keepLeader also sets the leadCost of the partition's slots,
+// and reports whether the flow should still choose the leader.
 func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 	if p.fixed {
 		if len(p.brokers) > 0 {
@@ -106,8 +117,8 @@ func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 	return bestRank != anyRank
 }
 
-// rankFor is leaderRank, except that a broker with KeepsLeaders keeps its rank for the
-// partitions that it leads now.
+// rankFor is like leaderRank, but a broker with KeepsLeaders keeps its normal rank for the
+// partitions whose preferred leader it is now.
 func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 	if l.Brokers[b].KeepsLeaders && !p.isNew() && b == p.Replicas[0] {
 		return p.topic.rank(b)
@@ -115,13 +126,14 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 	return l.leaderRank(p.topic, b)
 }
 
-// canKeepLeading reports whether a present leader on b can stay. bestRank is the best leader rank
-// among the partition's replicas.
+// canKeepLeading reports whether broker b, which is the preferred or the live leader, can stay the
+// leader. bestRank is the best leader rank among the partition's replicas.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToExcluded(p) {
 		return false
 	}
-	// A new list comes with an election, which would have to wait for the replica.
+	// Apply elects the preferred leader after it changes the replicas. If that leader is out of sync,
+	// the election would have to wait for it.
 	if l.Brokers[b].Alive && has(p.OutOfISR, b) && !p.keepsBrokers() && p.hasReplicaInSync() {
 		return false
 	}
@@ -130,15 +142,16 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 }
 
 // failsOverToExcluded reports whether a broker with NoLeaders leads, or would lead, in place of a
-// preferred leader that is down. Kafka elects only preferred leaders, so the list then needs a live one.
+// preferred leader that is down. An election can only choose the preferred leader. So the only way
+// to take the leadership from that broker is to put another live broker first.
 func (l *leaderChooser) failsOverToExcluded(p *partition) bool {
 	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
 	return mustNotLead(p.Leader) || mustNotLead(l.firstAlive(staying, none))
 }
 
-// costToLead returns what it costs that b leads a partition. Reordering the list costs more
-// than an election.
+// costToLead returns the cost of making broker b the leader of a partition, or cannotLead. Changing
+// the preferred leader costs more than electing the replica that is already preferred.
 func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (n int8) {
 	const reorderCost = 2
 	const electionCost = 1
@@ -189,7 +202,8 @@ func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.flow.optimize(l)
 }
 
-// leastBusyReplica returns the broker that can lead a partition and leads the fewest.
+// leastBusyReplica returns, among the replicas that can lead an open partition, the one whose
+// broker leads the fewest partitions.
 func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	p := l.open[unit]
 	best := int16(none)
@@ -207,14 +221,15 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	return best
 }
 
-// updateCosts sets what a broker's last leader and one more cost.
+// updateCosts stores in the flow what the last leader on a broker costs, and what one more would cost.
 func (l *leaderChooser) updateCosts(b int16) {
 	l.flow.nextUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b], l.total[b])
 	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
-// maxExactLeaders is the largest topic for which the number of leader changes is minimal. For
-// larger ones, undoing a change earns nothing: that is much faster, for a few more changes.
+// maxExactLeaders is the most open partitions in a topic for which the flow finds the fewest leader
+// changes. Above it, every arc costs the same, even one that undoes a change. That is much faster,
+// and causes a few more changes.
 const maxExactLeaders = 20_000
 
 // relaxArcs offers the leadership of each open partition to its other replicas.
@@ -258,11 +273,12 @@ func (l *leaderChooser) count(b int16, n int32) {
 	l.updateCosts(b)
 }
 
-// legal is always true: any replica with the best rank can lead.
-func (l *leaderChooser) legal(int32) bool { return true }
+// isLegal always returns true, since any replica with the best rank can lead.
+func (l *leaderChooser) isLegal(int32) bool { return true }
 
-// prefers favours the rack that leads less of the topic per broker. Then it favours the broker that
-// leads fewer partitions with the same followers, since one of those takes over if it fails.
+// prefers reports whether broker a is a better leader than broker b at the same cost. It favours
+// the broker whose rack has fewer of the topic's leaders per broker. Next it favours the broker
+// that leads fewer partitions with the same followers, since those followers take over if it fails.
 func (l *leaderChooser) prefers(unit int32, a, b int16) bool {
 	p := l.open[unit]
 	perBroker := func(rack int16) float64 { return float64(l.inRack[rack]) / float64(p.topic.eligibleIn[rack]) }

@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// The flows of the first stage count replicas and leaders, and leave many choices open: a topic
-// with one partition is even on any broker. This file settles these choices by bytes and traffic.
-// It adds no copy and no leader change, and makes no topic less even.
+// The flows of the first stage only count replicas and leaders, so many placements are equally good
+// for them. For example, a topic with one partition is even on any broker. This file decides among
+// such placements by bytes and traffic, which is called leveling. Leveling adds no copy and no
+// leader change, and makes no topic less even.
 
-// levelReplicas sends copies and new replicas to the brokers with the least load.
+// levelReplicas sends the replicas that must be copied or created anyway to the brokers with the
+// least load.
 func (m *model) levelReplicas() {
 	arrivals := 0
 	for i := range m.partitions {
@@ -36,7 +38,8 @@ func (m *model) levelReplicas() {
 	})
 }
 
-// levelLeaders gives the leaderships that move anyway to the brokers that send least.
+// levelLeaders chooses again for the partitions that get another preferred leader anyway. Among
+// equally good replicas, it takes the one whose broker sends the least traffic.
 func (l *leaderChooser) levelLeaders() {
 	var choices []openChoice
 	for i := range l.partitions {
@@ -59,35 +62,44 @@ func (l *leaderChooser) levelLeaders() {
 	})
 }
 
-// openChoice is a replica or a leadership that could as well go to another broker.
+// openChoice is a replica or a leadership that could go to another broker at no extra cost.
 type openChoice struct {
 	*partition
-	broker *int16 // the broker that has it in the placement so far
+	// broker points into the model, at the broker that has the replica or leadership so far.
+	broker *int16
 	load   loads
 }
 
-// unitKind has the functions that differ between replicas and leaderships.
+// unitKind has what differs between leveling replicas and leveling leaderships.
 type unitKind struct {
 	measures []Measure
 	count    func(t *topic, byBroker []int32)
 	totals   func(t *topic) topicTotals
 	targets  func(u openChoice) []int16
-	canMove  func(u openChoice, to int16) bool // reports whether the move is legal and costs nothing
-	move     func(u openChoice, to int16)
+	// canMove reports whether the rules allow the move, and it adds no cost.
+	canMove func(u openChoice, to int16) bool
+	move    func(u openChoice, to int16)
 }
 
-// leveler moves and swaps open choices while that lowers the sum of the brokers' squared loads.
+// leveler moves and swaps open choices as long as that lowers the sum of the brokers' squared
+// loads.
 type leveler struct {
 	*model
 	unitKind
-	load     []loads   // the load of each broker
-	perShare []loads   // for each broker, the factor that turns load into a multiple of its share
-	weights  loads     // turns load into a multiple of the mean share, times its importance
-	ofTopic  [][]int32 // the cache of countsOf
+	// load has the load of each broker.
+	load []loads
+	// perShare has, for each broker, the factor that turns a load into a multiple of the broker's
+	// share.
+	perShare []loads
+	// weights has the factor that turns a load into a multiple of the mean share, multiplied by the
+	// importance of the measure.
+	weights loads
+	// ofTopic is the cache of countsOf.
+	ofTopic [][]int32
 }
 
 // level evens out the load by changing open choices, which must be sorted by topic. If there are
-// many, each tries only a few brokers, and other ones in each round.
+// many choices, each tries only a few brokers per round, and different ones in the next round.
 func (m *model) level(choices []openChoice, kind unitKind) {
 	const triesPerRound = 200_000
 	const fewestTries = 8
@@ -110,14 +122,14 @@ func (m *model) level(choices []openChoice, kind unitKind) {
 	}
 }
 
-// roundsFor returns how many rounds a search over n items gets, at most limit. With many items, each
-// is small, and the first rounds bring almost all of the gain.
+// roundsFor returns how many rounds a search over n items gets, at most limit. More items get fewer
+// rounds. Each item then carries little load, and the first rounds bring almost all of the gain.
 func roundsFor(n, limit int) int {
 	const visits, fewest = 200_000, 2
 	return min(limit, max(fewest, visits/max(1, n)))
 }
 
-// newLeveler measures the brokers, and sets the load of each open choice.
+// newLeveler computes the load and the share of each broker, and sets the load of each open choice.
 func newLeveler(m *model, kind unitKind, choices []openChoice) *leveler {
 	l := &leveler{
 		model:    m,
@@ -150,11 +162,13 @@ func newLeveler(m *model, kind unitKind, choices []openChoice) *leveler {
 	return l
 }
 
-// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly
-// that. They then receive equal bytes. Otherwise a broker that is a little emptier would receive
-// most, and a drain would wait for it. If no byte is copied, nothing waits, so nothing is ignored.
+// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held
+// exactly their share. Such brokers then receive equal amounts. Otherwise a broker that is slightly
+// emptier would receive most copies, and a drain would take as long as that one broker needs. If no
+// bytes are copied, there is no such delay, and the differences are kept.
 func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
-	const small = 0.1 // This fraction of a share is the default tolerance of balance.
+	// small is a fraction of a share. It equals the default tolerance of the balance block.
+	const small = 0.1
 	held := make([]float64, len(l.Brokers))
 	var total, copied float64
 	for _, b := range l.usable {
@@ -179,9 +193,9 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	}
 }
 
-// assumedLoad returns the load that a new partition is assumed to have: a quarter of the mean. With
-// no load, new partitions would ignore how full brokers are. With more, idle topics would pile up on
-// empty brokers.
+// assumedLoad returns the load that a new partition is assumed to have: a quarter of the mean of
+// the existing partitions. If it were zero, new partitions would be placed regardless of how full
+// brokers are. If it were higher, topics that stay idle would pile up on empty brokers.
 func (m *model) assumedLoad() (load loads) {
 	const part = 0.25
 	existing := 0.0
@@ -198,8 +212,9 @@ func (m *model) assumedLoad() (load loads) {
 	return load
 }
 
-// smallestShare is the lowest share of each measure. If a cluster has almost no bytes and no traffic,
-// the counts then decide.
+// smallestShare is the lowest share that leveling assumes for each measure. It keeps tiny
+// differences from looking large in a cluster with almost no data and no traffic. The counts of
+// replicas and leaders then decide.
 var smallestShare = loads{DiskUse: 10e6, NetworkIn: negligibleRate, ReplicaCount: 1, NetworkOut: negligibleRate, LeaderCount: 1}
 
 // setShares divides a measure among the usable brokers: bytes by capacity if all capacities are
@@ -222,10 +237,11 @@ func (l *leveler) setShares(m Measure) {
 	}
 }
 
-// gain returns how much more even the load gets if some of it moves between two brokers. It
-// is positive only if the brokers differ by more than is worth the trouble.
+// gain returns how much more even the brokers become if the load in moved goes from one to the
+// other. The gain is positive only if the brokers differ by more than a small threshold.
 func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
-	const closeEnough = 0.005 // as a fraction of a share
+	// closeEnough is that threshold, as a fraction of a share.
+	const closeEnough = 0.005
 	for _, m := range l.measures {
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
@@ -234,7 +250,8 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	return sum
 }
 
-// moveToBest moves an open choice to the broker on which it gains most, and reports whether there is one.
+// moveToBest moves an open choice to the broker with the highest gain among those that it tries. It
+// reports whether any broker had a gain.
 func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 	targets := l.targets(*u)
 	start := int(hash(uint64(u.firstSlot)) % uint64(len(targets)))
@@ -254,8 +271,9 @@ func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 	return best != none
 }
 
-// swapWithBest swaps the brokers of two open choices if that gains, and reports whether it did. It tries
-// the next choices in the list, because a swap within one topic never makes the topic uneven.
+// swapWithBest swaps the broker of choices[at] with that of the choice for which the swap gains
+// most. It reports whether it swapped. It tries the choices that follow in the list, since those
+// tend to be of the same topic, and a swap within a topic never makes the topic uneven.
 func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32) bool {
 	u := &choices[at]
 	var best *openChoice
@@ -286,7 +304,8 @@ func (l *leveler) keepsTopicEven(u *openChoice, to int16) bool {
 	return l.skewChange(l.totals(u.topic), l.countsOf(u.topic), *u.broker, to) <= 0
 }
 
-// countsOf returns the replicas or leaders of a topic by broker. put keeps them up to date.
+// countsOf returns the number of a topic's replicas or leaders on each broker. put keeps the counts
+// up to date.
 func (l *leveler) countsOf(t *topic) []int32 {
 	if l.ofTopic[t.index] == nil {
 		l.ofTopic[t.index] = make([]int32, len(l.Brokers))

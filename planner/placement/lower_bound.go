@@ -1,11 +1,12 @@
 package placement
 
-// copiesBound returns a lower bound for the copies of any plan that meets the rules and spreads
-// topics as evenly as this one. It looks only at the present replicas and the final counts,
-// not at how the plan was made.
+// copiesBound returns a lower bound for the number of copies in any plan that meets the rules and
+// spreads topics as evenly as this one. Plans show it next to their own number. It uses only the
+// present replicas and the final counts, so it does not depend on how the plan was made.
 //
-// Each partition has to copy what cannot stay. And if a broker ends with more replicas of a
-// topic than it has now, these must arrive: as copies, or as part of new partitions.
+// It takes the larger of two bounds per topic. First, each partition must copy the replicas that
+// cannot stay. Second, if a broker ends with more replicas of the topic than it has now, the extra
+// replicas must arrive as copies or as part of new partitions.
 func (m *model) copiesBound() int {
 	before := make([]int32, len(m.Brokers))
 	after := make([]int32, len(m.Brokers))
@@ -34,7 +35,7 @@ func (m *model) copiesBound() int {
 	return bound
 }
 
-// forcedCopies returns how many replicas an existing partition copies in every plan.
+// forcedCopies returns how many replicas of an existing partition every valid plan must copy.
 func (m *model) forcedCopies(p *partition) int {
 	if p.fixed {
 		return p.copies()
@@ -66,16 +67,17 @@ func (m *model) forcedCopies(p *partition) int {
 }
 
 // forcedArrivals returns how many replicas must arrive at brokers in any placement that is as even
-// as this one. before and after count the topic's replicas on each broker. In an equally even
-// placement, a broker has at most one replica more or less. Another broker then has it instead,
-// at the same marginal skew.
+// as this one. before and after count the topic's replicas on each broker. Equally even placements
+// differ only in which of several brokers gets a last replica, where that replica adds the same
+// skew on each of them.
 //
-// Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, none
-// must arrive: the first could as well keep its third one. If they hold 4, 3 and 0 and end
-// with 3, 2 and 2, two must arrive at the last broker.
+// Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, no replica
+// must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
+// end with 3, 2 and 2, two replicas must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
 	// For each marginal skew, lastArrivals counts the brokers that receive their last replica at that
-	// skew. It subtracts the brokers that could keep a replica instead.
+	// skew. Each broker that gives up a replica at the same skew could keep it instead, and so
+	// cancels one arrival.
 	lastArrivals := map[int64]int{}
 	for _, b := range t.Eligible {
 		switch {

@@ -2,57 +2,74 @@ package placement
 
 import "slices"
 
-// none stands for no broker, no rack or no slot.
+// none is the index that stands for no broker, no rack or no slot.
 const none = -1
 
-// model is a problem in flat arrays, with the placement so far.
+// model is the working state of [Solve]: the problem in flat arrays, together with the placement so
+// far. All steps of the solver read and change it.
 //
-// A slot is one replica of one partition. The slots of a partition are next to each other.
+// A slot is the position of one replica of one partition. Slots are numbered across all partitions,
+// and the slots of a partition are next to each other.
 type model struct {
 	*Problem
-	domains    *Domains
-	rackCount  int     // Problem.Racks, plus one for the brokers without a rack
-	rackOf     []int16 // the domain of each broker's rack
-	siteOf     []int16 // the domain of each broker's site
-	usable     []int16 // the brokers that are alive and do not drain
-	topics     []topic
-	partitions []partition // the partitions of all topics, in the order of topics
+	domains *Domains
+	// rackCount is Problem.Racks plus one, since the brokers without a rack count as another rack.
+	rackCount int
+	// rackOf and siteOf have the domain of each broker's rack and site.
+	rackOf []int16
+	siteOf []int16
+	// usable lists the brokers that are alive and do not drain.
+	usable []int16
+	topics []topic
+	// partitions has the partitions of all topics, topic by topic.
+	partitions []partition
 
-	brokerOf    []int16 // the broker of each slot, or none while it has no broker
-	partitionOf []int32 // the partition of each slot
+	// brokerOf is the placement so far. It has the broker of each slot, or none for a slot that is
+	// not placed yet.
+	brokerOf []int16
+	// partitionOf has the index in partitions of each slot's partition.
+	partitionOf []int32
 
-	replicas    []int32            // the number of replicas on each broker
-	disks       []disk             // the disk space of each broker
-	shared      *pairCounts        // how many partitions each two brokers both hold
-	knownBounds map[string][]Bound // the cache of internBounds
+	// replicas and disks have the number of replicas and the disk space of each broker.
+	replicas []int32
+	disks    []disk
+	// shared counts, for each pair of brokers, the partitions that have a replica on both.
+	shared *pairCounts
+	// knownBounds is the cache of internBounds.
+	knownBounds map[string][]Bound
 }
 
-// topic is a Topic with what is computed from it.
+// topic is a Topic together with the solver's state for it.
 type topic struct {
 	*Topic
 	*brokerSet
-	index      int
-	partitions []partition // its part of model.partitions
+	index int
+	// partitions is the topic's part of model.partitions.
+	partitions []partition
 	infeasible *Infeasible
 	// mustBeEven means that an even spread over brokers is worth extra copies.
 	mustBeEven bool
-	// lackedSpace means that the spreader skipped a broker because its disk was too full.
+	// lackedSpace means that a broker did not get a replica of the topic because its disk was too
+	// full.
 	lackedSpace bool
 
 	replicaTotals, leaderTotals topicTotals
 }
 
-// brokerSet is the brokers that a topic can use. Topics with the same eligible brokers and
-// the same leader preference share one.
+// brokerSet describes the brokers that a topic can use. Topics with the same eligible brokers and
+// the same leader preference share one brokerSet.
 type brokerSet struct {
-	eligible   []bool  // whether each broker is eligible
-	eligibleIn []int16 // the number of eligible brokers in each domain
-	ranks      []int16 // the same as Topic.LeaderRank
-	groups     []brokerGroup
+	// eligible is indexed by broker.
+	eligible []bool
+	// eligibleIn has the number of eligible brokers in each domain.
+	eligibleIn []int16
+	// ranks is Topic.LeaderRank.
+	ranks  []int16
+	groups []brokerGroup
 }
 
-// brokerGroup is the eligible brokers of one rack with the same leader rank. If the rules allow a
-// replica on one of them, they allow it on all.
+// brokerGroup has the eligible brokers that are in the same rack and have the same leader rank. The
+// rules for racks and leaders treat them alike, so the solver checks those rules once per group.
 type brokerGroup struct {
 	rack, rank int16
 	brokers    []int16
@@ -62,19 +79,29 @@ type brokerGroup struct {
 // the plan. The fields brokers and leader are the state after it.
 type partition struct {
 	*Partition
-	topic      *topic
-	brokers    []int16 // its part of model.brokerOf
-	bounds     []Bound // the bound of each domain, or nil if no stage can move the partition
-	id         int32   // its index within the topic
-	firstSlot  int32
-	leader     int16 // the preferred leader, or none
-	neededRank int16 // one replica must be on a broker of this leader rank or a better one
-	fixed      bool  // the first stage does not choose its brokers
-	pinned     bool  // it gets the list in Pin
+	topic *topic
+	// brokers is the partition's part of model.brokerOf.
+	brokers []int16
+	// bounds has the bound of each domain. It is nil if neither stage can move the partition.
+	bounds []Bound
+	// id is the index of the partition within its topic.
+	id        int32
+	firstSlot int32
+	// leader is the preferred leader, or none if it is not chosen yet.
+	leader int16
+	// neededRank requires one replica on a broker of this leader rank or a better one.
+	neededRank int16
+	// fixed means that the first stage does not choose the partition's brokers.
+	fixed bool
+	// pinned means that the partition gets the list in Pin.
+	pinned bool
 
-	ruleCopies int16   // the number of its copies after the first stage
-	balanced   bool    // the second stage has changed it
-	serves     Measure // the measure for which the second stage changed it
+	// ruleCopies is the number of copies after the first stage, which only the rules cause.
+	ruleCopies int16
+	// balanced means that the second stage has changed the partition, mainly to improve the measure
+	// balancedFor.
+	balanced    bool
+	balancedFor Measure
 }
 
 // newBrokerModel returns a model with only the brokers of a problem.
@@ -101,7 +128,7 @@ func newModel(in *Problem) *model {
 	m.disks = newDisks(in)
 	m.shared = newPairCounts(len(in.Brokers))
 	m.knownBounds = map[string][]Bound{}
-	m.reserve()
+	m.allocate()
 	sets := map[string]*brokerSet{}
 	hasWeights := slices.ContainsFunc(in.Brokers, func(b Broker) bool { return b.Weight > 1 })
 	for i := range m.topics {
@@ -121,7 +148,8 @@ func newModel(in *Problem) *model {
 	return m
 }
 
-// setTotals sets what a topic's shares by weight are computed from.
+// setTotals sets the totals from which each broker's share of the topic is computed if brokers have
+// weights.
 func (m *model) setTotals(t *topic) {
 	var weight, replicas int64
 	for _, b := range slices.Concat(t.Eligible, t.Unusable) {
@@ -134,9 +162,9 @@ func (m *model) setTotals(t *topic) {
 	t.leaderTotals = topicTotals{units: int64(len(t.partitions)), weight: weight}
 }
 
-// reserve allocates the flat arrays. They must never grow, since topics and partitions
-// have slices of them.
-func (m *model) reserve() {
+// allocate allocates the flat arrays at their final size. They must never be reallocated, since
+// topics and partitions hold slices of them.
+func (m *model) allocate() {
 	var partitions, slots int
 	for i := range m.Topics {
 		for j := range m.Topics[i].Partitions {
@@ -150,11 +178,11 @@ func (m *model) reserve() {
 	m.partitionOf = make([]int32, 0, slots)
 }
 
-// addPartitions adds the partitions of a topic.
+// addPartitions adds the partitions of a topic to the model, each with its slots and bounds.
 func (m *model) addPartitions(t *topic) {
 	first := len(m.partitions)
 	untouched := t.Fixed || t.infeasible != nil
-	usualBounds := map[int16][]Bound{} // by replication factor
+	usualBounds := map[int16][]Bound{}
 	for i := range t.Partitions {
 		p := partition{Partition: &t.Partitions[i], topic: t, id: int32(i), leader: none, neededRank: anyRank}
 		switch {
@@ -175,7 +203,7 @@ func (m *model) addPartitions(t *topic) {
 	t.partitions = m.partitions[first:]
 }
 
-// addSlots gives the next partition n slots without a broker.
+// addSlots gives n empty slots to p, which must be the next partition that is added to the model.
 func (m *model) addSlots(p *partition, n int) {
 	first := len(m.partitionOf)
 	p.firstSlot = int32(first)
@@ -185,32 +213,33 @@ func (m *model) addSlots(p *partition, n int) {
 	}
 }
 
-// addFixedSlots gives the next partition a slot on each broker of a list.
+// addFixedSlots is like addSlots, but places the slots on the brokers of a list.
 func (m *model) addFixedSlots(p *partition, list []int16) {
 	p.fixed = true
 	m.addSlots(p, len(list))
 	m.assignAll(p, list)
 }
 
-// assign puts replica i of a partition on a broker, or on none. Every change of the
-// placement goes through it, so that the counts and the disk space stay right.
+// assign puts replica i of a partition on a broker. If to is none, it takes the replica off its
+// broker. Every change of the placement must go through assign, which keeps the counts and the disk
+// space up to date.
 func (m *model) assign(p *partition, i int, to int16) {
 	from := p.brokers[i]
 	p.brokers[i] = none
 	if from != none {
 		m.replicas[from]--
 		m.shared.addBothWays(from, p.brokers, -1)
-		m.occupy(p, from, -p.bytes())
+		m.chargeDisk(p, from, -p.bytes())
 	}
 	if to != none {
 		m.replicas[to]++
 		m.shared.addBothWays(to, p.brokers, 1)
-		m.occupy(p, to, p.bytes())
+		m.chargeDisk(p, to, p.bytes())
 	}
 	p.brokers[i] = to
 }
 
-// assignAll puts the first replicas of a partition on the brokers of a list.
+// assignAll puts replica i of a partition on list[i], for each entry of the list.
 func (m *model) assignAll(p *partition, list []int16) {
 	for i, b := range list {
 		if p.brokers[i] != b {
@@ -222,7 +251,7 @@ func (m *model) assignAll(p *partition, list []int16) {
 // partitionAt returns the partition that a slot belongs to.
 func (m *model) partitionAt(slot int32) *partition { return &m.partitions[m.partitionOf[slot]] }
 
-// weight returns a broker's share compared with others.
+// weight returns a broker's weight, which is at least 1.
 func (m *model) weight(b int16) float64 { return float64(max(1, m.Brokers[b].Weight)) }
 
 // firstAlive returns the first live broker of a list other than except, or none.
@@ -300,7 +329,7 @@ func (t *topic) countLeaders(counts []int32) {
 // isNew reports whether the partition does not exist yet.
 func (p *Partition) isNew() bool { return p.Replicas == nil }
 
-// wasOn reports whether the partition has a replica on b before the plan.
+// wasOn reports whether the partition had a replica on broker b before the plan.
 func (p *Partition) wasOn(b int16) bool { return has(p.Replicas, b) }
 
 // bytes returns the size of one replica, or 0 if it is unknown.
@@ -314,7 +343,8 @@ func (p *partition) copies() int {
 	return p.arrivals()
 }
 
-// arrivals counts the replicas that are copied or new.
+// arrivals counts the replicas on brokers that did not have the partition before. Unlike copies, it
+// also counts those of a new partition.
 func (p *partition) arrivals() (n int) {
 	for _, b := range p.brokers {
 		if !p.wasOn(b) {

@@ -1,16 +1,19 @@
 package placement
 
-// canCountPairs reports whether a number for each pair of brokers takes little enough memory.
+// canCountPairs reports whether a cluster is small enough to keep a number for each pair of brokers
+// in memory. That is so up to 2,048 brokers.
 func canCountPairs(brokers int) bool {
 	const maxPairs = 4 << 20
 	return brokers*brokers <= maxPairs
 }
 
-// pairCounts counts partitions by pairs of brokers. If two brokers share many partitions and one
-// fails, the other takes over most of its work. So ties go to brokers that share few.
+// pairCounts counts how many partitions each pair of brokers shares. If two brokers share many
+// partitions and one of them fails, the other takes over most of its work. So among equally good
+// brokers, a replica goes to the one that shares the fewest partitions with its other replicas.
 type pairCounts struct {
 	brokers int
-	counts  []int32 // nil if the cluster has too many brokers
+	// counts is nil if the cluster has too many brokers. All pairs then count as equal.
+	counts []int32
 }
 
 func newPairCounts(brokers int) *pairCounts {
@@ -21,7 +24,7 @@ func newPairCounts(brokers int) *pairCounts {
 	return s
 }
 
-// add adds n to the pairs of b and each other broker of a list.
+// add adds n to the count of the pair (b, other), for each other broker in the list.
 func (s *pairCounts) add(b int16, list []int16, n int32) {
 	for _, other := range list {
 		if s.counts != nil && other != none && other != b {
@@ -30,7 +33,7 @@ func (s *pairCounts) add(b int16, list []int16, n int32) {
 	}
 }
 
-// addBothWays is like add, and also adds n to the reversed pairs.
+// addBothWays is like add, and also adds n to each pair (other, b).
 func (s *pairCounts) addBothWays(b int16, list []int16, n int32) {
 	for _, other := range list {
 		if s.counts != nil && other != none && other != b {

@@ -2,22 +2,24 @@ package placement
 
 import "slices"
 
-// Problem is a cluster and its topics. Everything is an index: a broker is its
-// place in Brokers, a rack a number below Racks, a topic its place in Topics. The
-// caller sorts all of them, so that equal clusters give equal answers.
+// Problem is the input of [Solve]: the brokers of a cluster, and its topics with their rules. It
+// has no names or ids. A broker is identified by its index in Brokers, a topic by its index in
+// Topics, and a rack by a number below Racks. The caller must number them in sorted order, so that
+// equal clusters give equal answers.
 type Problem struct {
 	Brokers []Broker
 	Racks   int
 	// Sites has the racks of each site. It is nil if the cluster has no sites.
 	Sites  [][]int16
 	Topics []Topic
-	// Headroom is the free space that a copy needs, as a multiple of its size. Below 1 counts as 1.
+	// Headroom is the free space that a copy needs, as a multiple of its size. A value below 1 counts
+	// as 1.
 	Headroom float64
-	// Balance is nil if only rules can move replicas.
+	// Balance is nil if replicas move only to meet the rules of their topics.
 	Balance *Balance
 }
 
-// Broker is one broker.
+// Broker is the state of one broker, and what the configuration asks of it.
 type Broker struct {
 	// Rack is -1 if the broker has no rack, or its rack is unknown.
 	Rack  int16
@@ -28,11 +30,13 @@ type Broker struct {
 	Refills bool
 	// NoLeaders means that the broker can hold replicas, but others should lead them.
 	NoLeaders bool
-	// KeepsLeaders weakens NoLeaders: the broker gets no new leaders, but rules take none away.
+	// KeepsLeaders weakens NoLeaders: the broker gets no new leaders, but keeps the partitions that
+	// it already leads.
 	KeepsLeaders bool
-	// Weight is the broker's share of the load compared with others, from 1 to 10,000.
+	// Weight is the broker's share of the load, relative to the weights of other brokers. It ranges
+	// from 1 to 10,000.
 	Weight int64
-	// Disk is nil if the broker's space is unknown. Any replica fits then.
+	// Disk is nil if the broker's disk space is unknown. Every replica is then assumed to fit.
 	Disk *Disk
 }
 
@@ -44,48 +48,57 @@ type Disk struct {
 	Free int64
 	// Released is space that becomes free later, when topics are deleted and moves in flight end.
 	Released int64
-	// Scattered is the part of Free outside of the directory with the most free space. One
-	// large replica cannot use it.
+	// Scattered is the part of Free that is not in the directory with the most free space. A replica
+	// must fit in one directory, so a single large replica cannot use this part.
 	Scattered int64
-	// Cordoned is the capacity of other directories, which keep their replicas but get no new ones.
-	// It counts for the share of data, so that a cordon moves nothing.
+	// Cordoned is the capacity of cordoned directories, which keep their replicas but get no new
+	// ones. It is not part of Capacity. It still counts toward the broker's share of the data, so
+	// that setting a cordon does not move replicas.
 	Cordoned int64
 }
 
 // RackSpread is how the replicas of a partition are spread over racks and sites.
 type RackSpread uint8
 
-// The rack spreads.
+// These are the ways to spread replicas.
 const (
-	SpreadNone     RackSpread = iota // racks and sites do not matter
-	SpreadEven                       // sites hold equal numbers of replicas, or one more; so do the racks of a site
-	SpreadDistinct                   // sites are as in SpreadEven, and each rack holds at most one replica
-	SpreadPerRack                    // each rack holds exactly the number in Topic.PerRack
+	// SpreadNone ignores racks and sites.
+	SpreadNone RackSpread = iota
+	// With SpreadEven, the numbers of replicas in any two sites differ by at most one. The same holds
+	// for any two racks of a site.
+	SpreadEven
+	// SpreadDistinct spreads over sites like SpreadEven, and allows at most one replica per rack.
+	SpreadDistinct
+	// SpreadPerRack gives each rack exactly the number of replicas in Topic.PerRack.
+	SpreadPerRack
 )
 
-// Topic is the partitions of a topic, and its rules.
+// Topic has the partitions of a topic, and the rules for placing them.
 type Topic struct {
-	// Fixed means that the topic does not change, and only counts as load.
+	// Fixed means that the topic must not change. Its replicas only count as load on their brokers.
 	Fixed bool
-	// Passive means that EvenReplicas, EvenLeaders and LeaderRank guide changes, but start none.
+	// Passive means that EvenReplicas, EvenLeaders and LeaderRank cause no changes by themselves.
+	// They only guide changes that have another cause, such as a drain.
 	Passive bool
 	// Eligible lists the brokers that can get new replicas of the topic, in ascending order.
 	Eligible []int16
-	// Unusable lists the brokers that the rules allow, but that are down, cordoned or draining.
-	// Their weights still count when the topic is divided into shares.
+	// Unusable lists the brokers that the rules allow, but that are down, cordoned or draining. Their
+	// weights still count when each broker's share of the topic is computed.
 	Unusable   []int16
 	RackSpread RackSpread
 	// PerRack has the number of replicas in each rack, for SpreadPerRack.
 	PerRack []int16
-	// EvenReplicas gives each eligible broker its share of the topic's replicas. Without it,
-	// only replicas that are copied or new anyway go to brokers with few.
+	// EvenReplicas moves replicas until each eligible broker has its share of the topic. Without it,
+	// no replica moves for that reason. Replicas that must be copied or created anyway still go to
+	// the brokers that have the fewest.
 	EvenReplicas bool
 	// EvenLeaders is like EvenReplicas for preferred leaders.
 	EvenLeaders bool
-	// LeaderRank has each broker's place in the leader preference, 0 first. It is nil without a
-	// preference.
+	// LeaderRank has each broker's rank in the topic's leader preference. Rank 0 is the most
+	// preferred. It is nil if the topic has no preference.
 	LeaderRank []int16
-	// LeaderRanks is the number of places in the preference, and the rank of all other brokers.
+	// LeaderRanks is the number of ranks in the preference. Brokers that the preference does not name
+	// have this number as their rank.
 	LeaderRanks int16
 	// LeaderRequired means that one replica must be on a broker in the preference.
 	LeaderRequired bool
@@ -102,26 +115,30 @@ func (t *Topic) IsEligible(broker int16) bool {
 type Partition struct {
 	// RF is the replication factor that the partition must get.
 	RF int16
-	// Leader is the broker that leads it now, or -1.
+	// Leader is the broker that leads the partition now, or -1 if it has no leader.
 	Leader int16
-	// Frozen means that rules must not change its replica list.
+	// Frozen means that the rules of the topic must not change the replica list.
 	Frozen bool
-	// Movable means that a Balance can change its list, even if it is Frozen. It is never set with Pin.
+	// Movable means that a Balance can change the replica list, even if the partition is Frozen. It
+	// is never set together with Pin.
 	Movable bool
-	// Replicas is its list once the moves in flight have ended. It is nil for a new partition.
+	// Replicas is the replica list once all running reassignments have ended. It is nil for a new
+	// partition.
 	Replicas []int16
-	// OutOfISR lists the replicas that are out of sync or offline, including those that a move
-	// removes. They lead only if no other replica can.
+	// OutOfISR lists the replicas that are out of sync or offline, including those that a running
+	// reassignment removes. They become the leader only if no other replica can.
 	OutOfISR []int16
 	// Offline lists the replicas on a failed disk. They can never lead.
 	Offline []int16
-	// Lost lists the brokers whose replica is lost. They neither keep it nor get a new one.
+	// Lost lists the brokers whose replica of the partition is lost. They neither keep that replica
+	// nor get a new one.
 	Lost []int16
 	// Stays lists the replicas that can stay although their broker is not eligible.
 	Stays []int16
 	// Pin is the exact list that the partition must get, or nil.
 	Pin []int16
-	// Bounds has a bound for each of the [Domains], and replaces Topic.RackSpread. It is nil for most partitions.
+	// Bounds overrides Topic.RackSpread for this partition. It has one entry for each of the
+	// [Domains], and is nil for most partitions.
 	Bounds []Bound
 	// Size is the bytes of one replica, or -1 if it is unknown.
 	Size int64
@@ -129,8 +146,9 @@ type Partition struct {
 	WriteRate, ReadRate int64
 }
 
-// IsDropped reports whether a broker's replica is lost, and is not rebuilt because the replication
-// factor is lowered. The broker then does not count for the spread over racks.
+// IsDropped reports whether a broker's replica is lost and will not be rebuilt, because the
+// replication factor is lowered. The caller marks such a replica by listing it in Lost, but not in
+// Replicas. Its broker does not count for the spread over racks.
 func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
 
 // Balance asks for an even load over the whole cluster.
@@ -138,23 +156,28 @@ type Balance struct {
 	Measures []Measure
 	// Tolerance is how far a broker can be from its share, as a fraction of that share.
 	Tolerance float64
-	// MaxCopy is how many bytes can be copied beyond those that the rules need. With 0, only leaders
-	// change. math.MaxInt64 means no limit.
+	// MaxCopy is how many bytes can be copied in addition to the copies that the rules need. If it is
+	// 0, balancing changes only leaders. math.MaxInt64 means no limit.
 	MaxCopy int64
-	// LacksTraffic means that NetworkOut is wanted, but unknown. An earlier plan may have known it.
+	// LacksTraffic means that the configuration asks for NetworkOut, but the traffic is unknown. An
+	// earlier plan may have known the traffic and ordered followers by it, which this plan should not
+	// undo.
 	LacksTraffic bool
 }
 
 // Measure is a kind of load on a broker.
 type Measure uint8
 
-// The measures. Every replica adds to the first three, and only the preferred leader to the
-// other two.
+// These are the measures. Every replica adds to the first three, and only the preferred leader adds
+// to the last two. Loops over measures rely on this order.
 const (
-	DiskUse   Measure = iota // bytes
-	NetworkIn                // bytes per second from producers and from other leaders
+	// DiskUse is in bytes.
+	DiskUse Measure = iota
+	// NetworkIn is the bytes per second that a broker receives from producers and from other leaders.
+	NetworkIn
 	ReplicaCount
-	NetworkOut // bytes per second to consumers and to followers
+	// NetworkOut is the bytes per second that a broker sends to consumers and to followers.
+	NetworkOut
 	LeaderCount
 )
 
@@ -165,10 +188,11 @@ type Solution struct {
 	// Copies counts the replicas of existing partitions on brokers that did not have them.
 	// No plan that meets the rules needs fewer than CopiesBound.
 	Copies, CopiesBound int
-	// LeaderMoves counts the existing partitions that get another leader. LeaderMovesBound
-	// counts those whose leader must leave its broker.
+	// LeaderMoves counts the existing partitions that get another leader. LeaderMovesBound counts
+	// only the changes that no plan can avoid, because of a pin or because the leader's broker is not
+	// eligible.
 	LeaderMoves, LeaderMovesBound int
-	// Balance is nil if the problem has none.
+	// Balance is nil if Problem.Balance is nil.
 	Balance *BalanceReport
 }
 
@@ -176,18 +200,19 @@ type Solution struct {
 type TopicSolution struct {
 	// Replicas has the replica list of each partition.
 	Replicas [][]int16
-	// Infeasible is set if the rules cannot be met. The topic then keeps its lists, and those of new
-	// partitions are nil.
+	// Infeasible is set if the rules cannot be met. The existing partitions then keep their replica
+	// lists, and the lists of new partitions are nil.
 	Infeasible *Infeasible
 	// Balanced has an entry for each partition that the Balance changed.
 	Balanced map[int32]Balanced
-	// NoSpace lists the brokers that lack the disk space for their share under EvenReplicas.
+	// NoSpace lists the brokers that would get more replicas under EvenReplicas if they had the disk
+	// space.
 	NoSpace []int16
 }
 
-// Balanced is what the Balance changed in a partition.
+// Balanced says why and how much balancing changed a partition.
 type Balanced struct {
-	// Serves is the measure that gained most. It is not set with Failover.
+	// Serves is the measure that the change improved most. It has no meaning if Failover is set.
 	Serves Measure
 	// Copies counts the copies beyond those that the rules need.
 	Copies int
@@ -201,16 +226,17 @@ type Infeasible struct {
 	Rule      Rule
 	Partition int32
 	RF        int
-	// Domain is the rack or site that cannot meet the rule, or -1 if no single one is at fault.
+	// Domain is the rack or site in which the rule cannot be met (see [Domains]). It is -1 if no
+	// single rack or site is the cause.
 	Domain int16
 	// Need is how many replicas or brokers the rule needs, and Have is how many are possible.
 	Need, Have int
 }
 
-// Rule is a rule that cannot be met.
+// Rule names a placement rule in an [Infeasible].
 type Rule string
 
-// The rules that can fail.
+// These are the rules that can be impossible to meet.
 const (
 	RuleEnoughBrokers  Rule = "enough_brokers"
 	RuleEven           Rule = "rack_spread_even"

@@ -5,7 +5,11 @@ import (
 	"slices"
 )
 
-// anyRank is a leader rank that every broker meets.
+// This file decides where the rules of a topic allow a replica, and whether the rules can be met at
+// all. The rules for racks and sites are turned into bounds: the fewest and the most replicas of a
+// partition in each rack and site.
+
+// anyRank is worse than every leader rank. As a partition's neededRank, it requires nothing.
 const anyRank = math.MaxInt16
 
 // allows reports whether a broker is eligible for a replica of the partition.
@@ -17,7 +21,8 @@ func (m *model) canKeep(p *partition, b int16) bool { return p.allows(b) || m.is
 // canAdd reports whether a broker is eligible for the partition and has no replica of it yet.
 func (p *partition) canAdd(b int16) bool { return !has(p.brokers, b) && p.allows(b) }
 
-// boundsAllow reports whether a partition's bounds let the replica on a broker move to a rack.
+// boundsAllow reports whether a partition's bounds let the replica on broker from move to the rack
+// toRack.
 func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	fromRack := m.rackOf[from]
 	if fromRack == toRack {
@@ -27,8 +32,9 @@ func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	return p.canShift(m.rackOf, fromRack, toRack) && (fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite))
 }
 
-// canShift reports whether the bounds of two racks, or of two sites, let a replica move from one to the
-// other. domainOf has the rack or the site of each broker.
+// canShift reports whether a replica can leave the domain from and enter the domain to without
+// breaking their bounds. Both are racks or both are sites, and domainOf has each broker's domain of
+// that kind.
 func (p *partition) canShift(domainOf []int16, from, to int16) bool {
 	var inSource, inTarget int16
 	for _, b := range p.brokers {
@@ -42,8 +48,9 @@ func (p *partition) canShift(domainOf []int16, from, to int16) bool {
 	return inSource > p.bounds[from].Min && inTarget < p.bounds[to].Max
 }
 
-// rulesAllow reports whether the replica on a broker can move to a rack, and to a broker of
-// that leader rank. The target or one of the other replicas must have the partition's neededRank.
+// rulesAllow reports whether the replica on broker from can move to a broker with the rack toRack
+// and the leader rank toRank. The bounds must allow that, and some replica must still have the
+// partition's neededRank afterwards.
 func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 	if !m.boundsAllow(p, from, toRack) {
 		return false
@@ -51,8 +58,8 @@ func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 	return toRank <= p.neededRank || p.bestRank(from) <= p.neededRank
 }
 
-// canMove reports whether the rules let a replica move between two brokers. hasSpace tests
-// the disk space.
+// canMove reports whether the rules let a replica move between two brokers. It does not check the
+// disk space, which hasSpace does.
 func (m *model) canMove(p *partition, from, to int16) bool {
 	return p.canAdd(to) && m.rulesAllow(p, from, m.rackOf[to], p.topic.rank(to))
 }
@@ -87,13 +94,14 @@ func (m *model) countByDomain(p *partition, counts []int16) {
 // isDown reports whether a broker is down and expected to come back with its replicas.
 func (m *model) isDown(b int16) bool { return !m.Brokers[b].Alive && !m.Brokers[b].Drains }
 
-// isExempt reports whether a present replica can stay on a broker that is not eligible.
+// isExempt reports whether a present replica can stay on its broker even if the broker is not
+// eligible. That is so if the broker is only down for a while, or is listed in Stays.
 func (m *model) isExempt(p *Partition, b int16) bool {
 	return (m.isDown(b) || has(p.Stays, b)) && !has(p.Lost, b)
 }
 
-// hasOwnBounds reports whether a partition can have other bounds than the other partitions of
-// its topic with the same replication factor.
+// hasOwnBounds reports whether a partition's bounds must be computed for it alone. All other
+// partitions of a topic share their bounds if they have the same replication factor.
 func (m *model) hasOwnBounds(p *Partition) bool {
 	if p.Pin != nil || p.Bounds != nil || len(p.Lost) > 0 {
 		return true
@@ -131,8 +139,9 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 	}
 }
 
-// boundsOf returns the bounds of a partition, and how many brokers it can use in each domain.
-// A broker that is down counts if it has a replica, so that a restart never makes a placement illegal.
+// boundsOf returns the bounds of a partition, and how many brokers it can use in each domain. A
+// broker that is down counts as usable if it has a replica of the partition. Otherwise restarting a
+// broker could make a valid placement invalid.
 func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
 	brokersIn = slices.Clone(t.eligibleIn)
 	for _, b := range p.Replicas {
@@ -147,16 +156,19 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			}
 		}
 	}
+	// A broker with a lost replica cannot be used. If the replica is rebuilt elsewhere, the broker's
+	// rack still counts for the bounds, so that broker is subtracted only after they are computed.
 	leaveOutLost(true)
 	if bounds = slices.Clone(p.Bounds); bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
 	}
-	leaveOutLost(false) // These replicas are rebuilt, so their domains have counted for the bounds.
+	leaveOutLost(false)
 	return bounds, brokersIn
 }
 
-// reachableBounds returns the bounds of a partition, in which no rack holds more replicas than
-// it has brokers. usual caches the bounds that most partitions have, by replication factor.
+// reachableBounds returns the bounds of a partition, with each rack's maximum lowered to its number
+// of usable brokers. usual caches the bounds that most partitions of the topic share, by
+// replication factor.
 func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound) []Bound {
 	isUsual := !m.hasOwnBounds(p)
 	if isUsual && usual[p.RF] != nil {
@@ -173,7 +185,8 @@ func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound)
 	return bounds
 }
 
-// internBounds returns the same slice for all equal bounds, so that its address identifies them.
+// internBounds returns the same slice for all equal bounds. Bounds can then be compared by the
+// address of their first element.
 func (m *model) internBounds(bounds []Bound) []Bound {
 	var key []byte
 	for _, b := range bounds {
@@ -215,7 +228,7 @@ func (m *model) firstInfeasible(t *topic) *Infeasible {
 	return nil
 }
 
-// infeasible returns the rule that a partition cannot meet, or nil if it can meet all.
+// infeasible returns the first rule that a partition cannot meet, or nil if it can meet all rules.
 func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 	if p.Pin != nil {
 		return m.infeasiblePin(t, p)
@@ -238,10 +251,12 @@ func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 	return nil
 }
 
-// infeasibleBounds returns why rf replicas do not fit into some bounds, or nil if they do. brokersIn
-// has the number of usable brokers in each domain.
+// infeasibleBounds returns why rf replicas cannot be placed within the bounds, or nil if they can.
+// brokersIn has the number of usable brokers in each domain.
 func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []int16) *Infeasible {
-	capacity := make([]int16, len(bounds)) // the most replicas that each domain's brokers and racks allow
+	// capacity is the most replicas that each domain can hold, given its brokers and the bounds of
+	// its racks.
+	capacity := make([]int16, len(bounds))
 	var least, inRacks, inSites int
 	for rack := range int16(m.rackCount) {
 		m.domains.Add(capacity, rack, min(bounds[rack].Max, brokersIn[rack]))
@@ -270,7 +285,8 @@ func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []i
 	return nil
 }
 
-// admitsRequiredLeader reports whether the bounds admit a replica on a broker in the leader preference.
+// admitsRequiredLeader reports whether the bounds allow a replica on some broker that the leader
+// preference names.
 func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) bool {
 	noReplicas := make([]int16, m.rackCount)
 	for b := range int16(len(m.Brokers)) {
@@ -283,7 +299,8 @@ func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) boo
 	return false
 }
 
-// infeasiblePin returns RulePin unless the pin lists distinct brokers that can hold the partition.
+// infeasiblePin returns an Infeasible with RulePin, unless the pin lists distinct brokers that can
+// all hold the partition.
 func (m *model) infeasiblePin(t *topic, p *Partition) *Infeasible {
 	usable := 0
 	for i, b := range p.Pin {

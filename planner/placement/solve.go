@@ -33,10 +33,10 @@ func Solve(in *Problem) *Solution {
 }
 
 // followRules is the first stage: it meets the rules of each topic with the fewest copies. The
-// package comment follows a partition through its steps.
+// package comment explains its steps with an example.
 func (m *model) followRules() {
-	m.keep()
-	m.fill()
+	m.keepReplicas()
+	m.fillMissingReplicas()
 	s := newSpreader(m)
 	for i := range m.topics {
 		s.spread(&m.topics[i])
@@ -50,8 +50,9 @@ func (m *model) followRules() {
 	}
 }
 
-// appendOrdered appends the replica list of a partition to an empty slice: the preferred leader,
-// replicas that stay in their old order, then new ones.
+// appendOrdered appends the partition's new replica list to out, which must be empty. The preferred
+// leader comes first. The replicas that stay follow in their old order, and the new replicas come
+// last.
 func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.pinned {
 		return append(out, p.Pin...)
@@ -69,7 +70,8 @@ func (p *partition) appendOrdered(out []int16) []int16 {
 	return out
 }
 
-// slotsIn returns the partition's part of an array by slot, or nil if it has no replicas.
+// slotsIn returns the partition's part of an array that has one entry per slot. It returns nil if
+// the partition has no replicas.
 func (p *partition) slotsIn(bySlot []int16) []int16 {
 	if len(p.brokers) == 0 {
 		return nil
@@ -95,10 +97,11 @@ func (s *TopicSolution) add(p *partition, list []int16) {
 	if s.Balanced == nil {
 		s.Balanced = map[int32]Balanced{}
 	}
-	s.Balanced[p.id] = Balanced{Serves: p.serves, Copies: p.balanceCopies(), Failover: onlyReordered}
+	s.Balanced[p.id] = Balanced{Serves: p.balancedFor, Copies: p.balanceCopies(), Failover: onlyReordered}
 }
 
-// count adds the copies and the leader change of a partition's new list.
+// count adds the copies and the leader change that a partition's new list causes to the solution's
+// totals.
 func (s *Solution) count(m *model, p *partition, list []int16) {
 	if p.isNew() || slices.Equal(list, p.Replicas) {
 		return

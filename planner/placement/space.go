@@ -6,11 +6,18 @@ import (
 	"ballast/state"
 )
 
+// This file keeps track of disk space while replicas are placed. A copy must fit on its disk once
+// the plan is applied. If possible, it should also fit at the peak of the run, when copies have
+// arrived but the old replicas have not been deleted yet.
+
 // disk is the space on a broker under the placement so far, in bytes.
 type disk struct {
-	*Disk           // nil if the space is unknown
-	freeAtEnd int64 // the free space once the plan is applied
-	arriving  int64 // the size of all copies to the broker
+	// Disk is nil if the space is unknown.
+	*Disk
+	// freeAtEnd is the free space once the plan is applied.
+	freeAtEnd int64
+	// arriving is the total size of the copies to the broker.
+	arriving int64
 }
 
 // freeAtPeak returns the space for more copies at the worst moment of the run, minus a reserve.
@@ -28,26 +35,33 @@ func (d *disk) capacity() float64 {
 	return float64(d.Capacity + d.Cordoned)
 }
 
-// pressure grades how full a disk is. Replicas go to the lowest grade. Within a grade, other
-// goals decide, so that a topic is still spread if all disks are about equally full.
+// pressure grades how full a disk is. A replica goes to a disk with the lowest grade. The grades
+// are coarse so that other goals decide among disks that are about equally full. Otherwise all
+// replicas of a topic would go to the emptiest disk.
 type pressure int
 
 const (
 	plentyOfSpace pressure = iota
-	lowSpace               // less than state.DiskReserve is free at the end
-	criticalSpace          // less than criticalPercent is free at the end
-	fullAtPeak             // the copies fit only if other replicas leave first
-	full                   // the copies do not fit
+	// lowSpace means that less than state.DiskReserve is free once the plan is applied.
+	lowSpace
+	// criticalSpace means that less than criticalPercent is free once the plan is applied.
+	criticalSpace
+	// fullAtPeak means that the copies fit only if other replicas leave first.
+	fullAtPeak
+	// full means that the copies do not fit at all.
+	full
 )
 
-// Limits for free space, in percent of the capacity.
+// These limits for free space are in percent of a disk's capacity.
 const (
 	criticalPercent = 3
-	// peakReservePercent is left to producers during the run, but at most half of the free space.
+	// peakReservePercent is kept free for producers during the run. The reserve is never more than
+	// half of the free space.
 	peakReservePercent = 5
 )
 
-// newDisks returns the disks without any replica of the problem. assign adds them.
+// newDisks returns the disks as they would be without any replica of the problem. assign then
+// charges each replica to its disk as it is placed.
 func newDisks(in *Problem) []disk {
 	disks := make([]disk, len(in.Brokers))
 	for b := range disks {
@@ -71,8 +85,9 @@ func newDisks(in *Problem) []disk {
 // usesDiskOf reports whether a replica on b is in a usable log directory.
 func (p *Partition) usesDiskOf(b int16) bool { return !has(p.Lost, b) && !has(p.Offline, b) }
 
-// occupy takes disk space on b for a replica of a partition. Negative bytes release it.
-func (m *model) occupy(p *partition, b int16, bytes int64) {
+// chargeDisk takes the space for a replica of a partition from the disk of broker b. Negative bytes
+// give the space back.
+func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 	if p.usesDiskOf(b) {
 		m.disks[b].freeAtEnd -= bytes
 	}
@@ -81,7 +96,7 @@ func (m *model) occupy(p *partition, b int16, bytes int64) {
 	}
 }
 
-// pressureAtEnd grades a disk after the plan, if bytes are added to it.
+// pressureAtEnd grades the disk as it is after the plan, with added more bytes on it.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
@@ -98,11 +113,13 @@ func (d *disk) pressureAtEnd(added int64) pressure {
 type moment int
 
 const (
-	atEnd  moment = iota // once the plan is applied
-	atPeak               // also if all copies arrive before any replica leaves
+	// atEnd means that the copy must fit once the plan is applied.
+	atEnd moment = iota
+	// atPeak means that it must also fit if all copies arrive before any replica leaves.
+	atPeak
 )
 
-// pressureWith grades the disk of b if it gets a copy of a partition.
+// pressureWith grades the disk of broker b as it would be with a copy of the partition on it.
 func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	d := &m.disks[b]
 	if d.Disk == nil || p.bytes() == 0 {
@@ -119,8 +136,9 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	return d.pressureAtEnd(p.bytes())
 }
 
-// hasSpace reports whether the disk space lets a replica move between two brokers: it must
-// fit, and must not go to a disk with a higher pressure.
+// hasSpace reports whether the disk space lets a replica move between two brokers. The replica must
+// fit, and must not go to a disk with a higher pressure than the one that it leaves. A replica that
+// returns to its old broker needs no copy, so it only has to fit.
 func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
@@ -147,7 +165,9 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	return out
 }
 
-// onlySpacePrevents reports whether a legal move to a broker would even out counts, but lacks the space.
+// onlySpacePrevents reports whether moving a replica of the partition to a broker would make the
+// topic more even and meet the rules, but fails for lack of space. counts has the topic's replicas
+// per broker.
 func (m *model) onlySpacePrevents(p *partition, to int16, counts []int32) bool {
 	return slices.ContainsFunc(p.brokers, func(from int16) bool {
 		evensOut := p.allows(from) && m.skewChange(p.topic.replicaTotals, counts, from, to) < 0

@@ -4,34 +4,45 @@ import (
 	"slices"
 )
 
-// spreader spreads the replicas of one topic after the other evenly over their brokers. It is a
-// flowNetwork whose units are slots. Without EvenReplicas, it moves only replicas that are copied or
-// new anyway.
+// spreader spreads the replicas of a topic evenly over its brokers. It works on one topic at a
+// time, and implements flowNetwork (see flow.go) with slots as the units. Unless the topic has
+// EvenReplicas, it moves only replicas that must be copied or created anyway.
 type spreader struct {
 	*model
-	flow        *flow
-	topic       *topic
-	ofTopic     []int32 // the number of the topic's replicas on each broker
-	inDomain    []int16 // the number of one partition's replicas in each domain
-	queues      []queue // the replicas that each broker could give to each group
-	blockedSeen int     // how many units were blocked when the heads of the queues were found
+	flow  *flow
+	topic *topic
+	// ofTopic has the number of the topic's replicas on each broker.
+	ofTopic []int32
+	// inDomain is a buffer for the number of one partition's replicas in each domain.
+	inDomain []int16
+	// queues has one queue for each pair of a brokerGroup and a broker (see spread_queue.go).
+	queues []queue
+	// blockedSeen is the size of flow.blocked when the heads of the queues were cached. If the size
+	// changes, the heads are out of date.
+	blockedSeen int
 
-	displaced    []*partition // the partitions that have left a broker and could return to it
-	isDisplaced  []bool       // whether each partition of the topic is in displaced
-	returnBudget int          // how many more displaced partitions can be tested for a return
+	// displaced lists the partitions that have left one of their old brokers. Returning a replica to
+	// that broker would save a copy.
+	displaced []*partition
+	// isDisplaced says for each partition of the topic whether it is in displaced.
+	isDisplaced []bool
+	// returnBudget is how many more times a displaced partition can be tested for a return.
+	returnBudget int
 }
 
 func newSpreader(m *model) *spreader {
 	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
 }
 
-// maxReturnTests bounds the search for replicas that can return, per topic. It is enough for
-// the fewest copies if racks are equal, and for small clusters.
+// maxReturnTests limits the time that is spent per topic on looking for replicas that can return to
+// their old broker. It is enough to find the fewest copies in small clusters, and in clusters whose
+// racks have equal sizes.
 const maxReturnTests = 2_000_000
 
-// spread spreads a topic, and reports whether a replica moved. Single moves do most of the
-// work, and augmenting paths finish it. Arcs that return a replica to its old broker save copies,
-// but are slow to find, so they join last.
+// spread spreads a topic, and reports whether a replica moved. It has three phases. Greedy single
+// moves do most of the work. Augmenting paths then find the gains that need several moves. The last
+// phase also allows moves that return a replica to its old broker. These save copies, but are slow
+// to find.
 func (s *spreader) spread(t *topic) bool {
 	if !t.hasReplicasToSpread() {
 		return false
@@ -40,7 +51,9 @@ func (s *spreader) spread(t *topic) bool {
 	isSimple := len(s.displaced) == 0 && s.hasOneReplicaPerRack(t)
 	byMoves := s.moveGreedily()
 	if isSimple && !t.lackedSpace {
-		return byMoves // Any broker of a rack can take any of its replicas, so no path gains more.
+		// Any broker of a rack can take any replica in that rack, so the greedy result is already
+		// optimal.
+		return byMoves
 	}
 	s.returnBudget = 0
 	byPaths := s.flow.optimize(s)
@@ -49,8 +62,8 @@ func (s *spreader) spread(t *topic) bool {
 	return byMoves || byPaths || byReturns
 }
 
-// useReleasedSpace spreads topics again that lacked disk space, since later topics can have
-// released some. Otherwise a second plan would find more to do.
+// useReleasedSpace spreads again those topics that lacked disk space, since moves of later topics
+// may have freed some. Without this, the next plan would find more to move.
 func (s *spreader) useReleasedSpace() {
 	const maxPasses = 10
 	for range maxPasses {
@@ -66,7 +79,8 @@ func (s *spreader) useReleasedSpace() {
 	}
 }
 
-// hasReplicasToSpread reports whether the first stage has any choice for the topic.
+// hasReplicasToSpread reports whether the topic has any replica that the spreader is allowed to
+// move.
 func (t *topic) hasReplicasToSpread() bool {
 	for i := range t.partitions {
 		p := &t.partitions[i]
@@ -78,7 +92,8 @@ func (t *topic) hasReplicasToSpread() bool {
 	return false
 }
 
-// hasOneReplicaPerRack reports whether the rules tie each replica to a different rack, and to nothing else.
+// hasOneReplicaPerRack reports whether the rules put each replica of a partition in a rack of its
+// own, and have no other requirement. A replica can then move only within its rack.
 func (m *model) hasOneReplicaPerRack(t *topic) bool {
 	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
@@ -109,7 +124,8 @@ func (s *spreader) prepare(t *topic) {
 		}
 		p.neededRank = p.rankToKeep()
 		if !slices.ContainsFunc(t.Eligible, p.canAdd) {
-			continue // It is already on all eligible brokers.
+			// The partition is already on all eligible brokers, so none of its replicas can move.
+			continue
 		}
 		s.enqueueAll(p)
 		if t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd) {
@@ -118,8 +134,9 @@ func (s *spreader) prepare(t *topic) {
 	}
 }
 
-// rankToKeep returns the leader rank that one replica must still have after spreading.
-// EvenReplicas takes precedence over a leader preference that is not required.
+// rankToKeep returns the leader rank that one replica must still have after spreading. If
+// EvenReplicas conflicts with a leader preference, EvenReplicas wins unless the preference is
+// required.
 func (p *partition) rankToKeep() int16 {
 	switch t := p.topic; {
 	case t.ranks == nil:
@@ -139,16 +156,19 @@ func (s *spreader) markDisplaced(p *partition) {
 	}
 }
 
-// updateCosts sets what a broker's last replica and one more cost.
+// updateCosts stores in the flow what the last replica on a broker costs, and what one more would cost.
 func (s *spreader) updateCosts(b int16) {
 	s.flow.nextUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b], s.replicas[b])
 	s.flow.lastUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b]-1, s.replicas[b]-1)
 	s.invalidateHeads(b)
 }
 
-// accepts reports whether a broker can take a replica. The caller has checked that the rules allow
-// the broker's group. With EvenReplicas, only the disk space after the plan counts, and the order of
-// the moves must handle the peak. Otherwise a second plan would find more to move.
+// accepts reports whether the broker to can take the partition's replica from the broker from. The
+// caller must have checked that the rules allow the group of to.
+//
+// With EvenReplicas, the replica only has to fit once the plan is applied, and apply must order the
+// moves so that disks do not fill up in between. If the peak counted here, the next plan would find
+// more to move.
 func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
 		return false
@@ -174,7 +194,9 @@ func (s *spreader) move(slot int32, to int16) {
 	s.updateCosts(from)
 	s.updateCosts(to)
 	if s.rackOf[from] != s.rackOf[to] || s.topic.ranks != nil {
-		s.enqueueAll(p) // Its other replicas may now be allowed in other groups.
+		// The partition's other replicas may now be allowed in other groups, so they are queued again
+		// too.
+		s.enqueueAll(p)
 	} else {
 		s.enqueue(p, slot)
 	}
@@ -183,8 +205,8 @@ func (s *spreader) move(slot int32, to int16) {
 	}
 }
 
-// legal reports whether the replica's partition still meets its placement rules.
-func (s *spreader) legal(slot int32) bool {
+// isLegal reports whether the partition of a slot still meets its placement rules.
+func (s *spreader) isLegal(slot int32) bool {
 	p := s.partitionAt(slot)
 	for i, b := range p.brokers {
 		if has(p.brokers[:i], b) {
@@ -195,13 +217,14 @@ func (s *spreader) legal(slot int32) bool {
 	return slices.EqualFunc(p.bounds, s.inDomain, Bound.Allows) && p.bestRank(none) <= p.neededRank
 }
 
-// prefers favours brokers that share few partitions with the partition's other brokers.
+// prefers reports whether broker a shares fewer partitions than broker b with the brokers of the
+// slot's partition.
 func (s *spreader) prefers(slot int32, a, b int16) bool {
 	return s.shared.sharesFewer(a, b, s.partitionAt(slot).brokers)
 }
 
-// relaxArcs offers each broker the cheapest replica that it can take. Most brokers of a group
-// can take the same one, so that is found once per group.
+// relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
+// brokers of a group can take the same replica, so it is looked up once per group.
 func (s *spreader) relaxArcs() {
 	if len(s.flow.blocked) != s.blockedSeen {
 		s.blockedSeen = len(s.flow.blocked)
@@ -218,7 +241,8 @@ func (s *spreader) relaxArcs() {
 		p := s.partitionAt(c.slot)
 		for _, to := range s.topic.groups[g].brokers {
 			switch {
-			case !s.flow.pathCost(from).plusLess(&c.cost, s.flow.pathCost(to)): // No arc is cheap enough.
+			case !s.flow.pathCost(from).plusLess(&c.cost, s.flow.pathCost(to)):
+				// Even the cheapest arc into the group does not improve the path to this broker.
 			case s.accepts(p, from, to):
 				s.flow.relax(from, to, c.slot, &c.cost)
 			default:
@@ -234,8 +258,8 @@ func (s *spreader) relaxArcs() {
 	}
 }
 
-// cheapestSource returns the broker through which a path reaches a group at the lowest cost,
-// or none.
+// cheapestSource returns the broker through which a path reaches group g at the lowest cost. It
+// returns none if no broker has a replica for the group.
 func (s *spreader) cheapestSource(g int) int16 {
 	best := int16(none)
 	var least cost
@@ -250,7 +274,8 @@ func (s *spreader) cheapestSource(g int) int16 {
 	return best
 }
 
-// relaxArcsTo offers a broker the cheapest replica of each other broker that it can take.
+// relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
+// replica. From each other broker, it offers the cheapest replica that this broker can take.
 func (s *spreader) relaxArcsTo(g int, to int16) {
 	for _, from := range s.flow.nodes {
 		slot := s.head(g, from).slot
@@ -267,8 +292,9 @@ func (s *spreader) relaxArcsTo(g int, to int16) {
 	}
 }
 
-// relaxReturnArcs offers the replicas of a partition to the brokers that it has left. A return
-// saves a copy. The bytes that it saves do not count, or large clusters would take long.
+// relaxReturnArcs offers the replicas of a partition to the old brokers that it has left. Such a
+// return can save a copy. The cost of the arc ignores the saved bytes, because counting them makes
+// the search too slow in large clusters.
 func (s *spreader) relaxReturnArcs(p *partition) {
 	for _, to := range p.Replicas {
 		if !p.canAdd(to) {

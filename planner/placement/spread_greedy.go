@@ -1,8 +1,10 @@
 package placement
 
-// moveGreedily makes single moves, always the one that gains most, until none gains anything.
-// If no replica can change its rack, that is already optimal: the fullest broker of each rack
-// gives its cheapest replica to the emptiest, again and again.
+// moveGreedily is the first phase of the spreader. It always makes the single move that lowers the
+// cost most, until no move lowers it. It reports whether it moved anything.
+//
+// If no replica can change its rack, the result is already optimal: the fullest broker of each rack
+// gives its cheapest replica to the emptiest broker of that rack, again and again.
 func (s *spreader) moveGreedily() (moved bool) {
 	moves := make([]groupMove, len(s.topic.groups))
 	for g := range moves {
@@ -36,13 +38,18 @@ func (s *spreader) moveGreedily() (moved bool) {
 	}
 }
 
-// groupMove is the best move of a replica to one group of brokers.
+// groupMove is the best move of a replica to one brokerGroup. It is cached until another move
+// affects it.
 type groupMove struct {
-	sources []int16 // the brokers that have a replica for the group
-	slot    int32   // none if no move gains anything
-	to      int16
-	cost    cost // negative, since it is a gain
-	stale   bool // the move must be found again
+	// sources lists the brokers that have a replica that could move to the group.
+	sources []int16
+	// slot is the replica that moves, or none if no move lowers the cost.
+	slot int32
+	to   int16
+	// cost is the change of the total cost, so it is negative.
+	cost cost
+	// stale means that the move is out of date and must be found again.
+	stale bool
 }
 
 // sourcesFor returns the brokers that have a replica that could move to a group.
@@ -55,7 +62,7 @@ func (s *spreader) sourcesFor(g int) (out []int16) {
 	return out
 }
 
-// affects reports whether the best move to a group can change if a broker's load does.
+// affects reports whether a change of broker b's load can change the best move to group g.
 func (s *spreader) affects(b int16, g int) bool {
 	return s.rackOf[b] == s.topic.groups[g].rack || len(s.queue(g, b).entries) > 0
 }
@@ -67,8 +74,8 @@ func (s *spreader) gainsMore(a, b *groupMove) bool {
 	return a.cost.less(&b.cost)
 }
 
-// bestMoveTo finds the broker that gains most by giving a replica to a group, and the
-// emptiest broker there.
+// bestMoveTo returns the best move to group g. Its source is the broker that gains most by giving
+// up a replica, and its target is the emptiest broker of the group.
 func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	var best *candidate
 	for _, b := range sources {
@@ -84,8 +91,8 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	return groupMove{sources: sources, slot: none}
 }
 
-// emptiestTarget returns the broker of a group on which a replica costs least, or none if the
-// move gains nothing.
+// emptiestTarget returns the broker of group g on which the candidate replica costs least. It
+// returns none if moving the replica to the group does not lower the cost.
 func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	p := s.partitionAt(c.slot)
 	best := int16(none)

@@ -4,22 +4,30 @@ import (
 	"math/bits"
 )
 
-// queue has the replicas that one broker could give to one group, the cheapest first. Deletion
-// is lazy: the entry of a replica that has moved stays until it comes first.
+// The spreader (see spread.go) often needs the cheapest replica that a broker could give to a group
+// of brokers. This file keeps those replicas in priority queues, so that the spreader does not have
+// to scan all partitions for each move.
+
+// queue has the replicas that one broker could give to one brokerGroup, the cheapest first. Entries
+// are deleted lazily: the entry of a replica that has moved stays until it reaches the front.
 type queue struct {
-	entries   entryHeap
-	head      candidate // cached until the broker's load or queue changes
+	entries entryHeap
+	// head caches the first usable entry, until the broker's load or its queue changes.
+	head      candidate
 	headValid bool
 }
 
 // candidate is the replica that a broker would give to a group first.
 type candidate struct {
-	slot int32 // none if the broker has no such replica
-	cost cost  // what it costs to move the replica
-	gain cost  // what its broker saves without it, minus that cost
+	// slot is none if the broker has no replica for the group.
+	slot int32
+	// cost is the cost of moving the replica.
+	cost cost
+	// gain is the cost that the broker saves by having one replica less, minus the cost of the move.
+	gain cost
 }
 
-// queue returns what broker b could give to the group with index g.
+// queue returns the queue of the replicas that broker b could give to the group with index g.
 func (s *spreader) queue(g int, b int16) *queue { return &s.queues[g*len(s.ofTopic)+int(b)] }
 
 // resetQueues provides empty queues for the topic, and reuses their memory.
@@ -56,14 +64,16 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 	}
 }
 
-// sortKey packs the cost of a move into one number. Equal costs get an arbitrary order, or all
-// replicas of the same partitions would move together.
+// sortKey packs the cost of a move into one number that sorts like the cost. The low bits are a
+// hash of the slot, which puts equal costs in an arbitrary order. Otherwise every broker would give
+// away the same partitions first, and all their replicas would move together.
 func sortKey(c cost, slot int32) uint64 {
 	sizeClass := bits.Len64(uint64(c[copiedBytes]))
 	return uint64(c[changeCount])<<63 | uint64(sizeClass)<<48 | uint64(c[disruption])<<32 | hash(uint64(slot))>>32
 }
 
-// canGive reports whether a replica is on a broker, and the rules let it move to a group.
+// canGive reports whether the replica in a slot is still on the broker from, and the rules let it
+// move to group g.
 func (s *spreader) canGive(g int, from int16, slot int32) bool {
 	to := &s.topic.groups[g]
 	return s.brokerOf[slot] == from && s.rulesAllow(s.partitionAt(slot), from, to.rack, to.rank)
@@ -78,7 +88,8 @@ func (s *spreader) head(g int, from int16) *candidate {
 	return &q.head
 }
 
-// findHead drops outdated entries of a queue, and caches the first that is not blocked.
+// findHead drops the outdated entries at the front of a queue. It then caches the cheapest entry
+// that the flow has not blocked.
 func (s *spreader) findHead(g int, from int16) {
 	q := s.queue(g, from)
 	for len(q.entries) > 0 && !s.canGive(g, from, q.entries[0].slot) {
@@ -98,8 +109,9 @@ func (s *spreader) findHead(g int, from int16) {
 	}
 }
 
-// scanQueue returns the cheapest slot of a queue that is not blocked, or none. If a target is
-// given, that broker must accept the replica. It is slow, but seldom needed.
+// scanQueue returns the cheapest slot of a queue that the flow has not blocked, or none. Unless to
+// is none, that broker must also accept the replica. scanQueue reads the whole queue, but is seldom
+// needed.
 func (s *spreader) scanQueue(g int, from, to int16) int32 {
 	best := entry{slot: none}
 	for _, e := range s.queue(g, from).entries {
@@ -127,7 +139,8 @@ type entry struct {
 	slot int32
 }
 
-// entryHeap is a binary min-heap by key. container/heap would allocate each entry.
+// entryHeap is a binary min-heap, ordered by key. It does not use container/heap, which would
+// allocate for each entry.
 type entryHeap []entry
 
 func (q *entryHeap) push(e entry) {

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Ties must not always go to the same broker, but plans must be repeatable. So hashes take the
-// place of random numbers.
+// This file helps to choose among equally good brokers or partitions. The same one must not win
+// every tie, or load would pile up on it. But the same input must give the same plan. So these
+// functions use hashes in place of random numbers.
 
 // hash returns an arbitrary number that depends only on n (SplitMix64).
 func hash(n uint64) uint64 {
@@ -16,8 +17,9 @@ func hash(n uint64) uint64 {
 	return n ^ n>>31
 }
 
-// rotated returns a list in two pieces, beginning at an arbitrary place that depends on seed.
-// Otherwise the first of equally good brokers would always win.
+// rotated returns a list in two pieces, to be read one after the other. The first piece begins at
+// an arbitrary position that depends on seed. A loop over the pieces does not always favour the
+// first of several equally good brokers. The list must not be empty.
 func rotated(brokers []int16, seed int32) [2][]int16 {
 	start := hash(uint64(seed)) % uint64(len(brokers))
 	return [2][]int16{brokers[start:], brokers[:start]}
@@ -34,8 +36,9 @@ func permutation(n int, seed int32) []int {
 	return order
 }
 
-// sortHeaviestFirst sorts items by their weight, and equal ones in an order that depends on their
-// ids. It sorts small keys and moves each item once, since there can be a million large items.
+// sortHeaviestFirst sorts items by descending weight. Items of equal weight get an arbitrary order
+// that depends on their ids. There can be a million large items, so it sorts small keys and then
+// moves each item only once.
 func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id int32)) {
 	type key struct {
 		weight float64
@@ -53,7 +56,8 @@ func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id i
 		}
 		return cmp.Compare(a.tie, b.tie)
 	})
-	for start := range keys { // each cycle of the permutation
+	// keys is now a permutation of the items. This loop applies it in place, cycle by cycle.
+	for start := range keys {
 		displaced, at := items[start], start
 		for keys[at].from != start {
 			from := keys[at].from

@@ -2,7 +2,7 @@ package schedule
 
 import "math"
 
-// Flow is the data that one broker sends to another.
+// Flow is the stream of one copy, from the leader's broker to the broker of the new replica.
 type Flow struct {
 	// From is None if the partition has no leader. Then only the receiver limits the flow.
 	From, To int32
@@ -10,17 +10,20 @@ type Flow struct {
 	Rate float64
 }
 
-// link is one direction of a broker's network.
+// link is one direction of a broker's network: either what it sends or what it receives.
 type link struct {
-	unused float64 // the bytes per second that no flow uses yet
-	flows  float64 // the number of flows that could use more
+	// unused is the bytes per second that no flow uses yet.
+	unused float64
+	// flows counts the flows that could use more in the current pass.
+	flows float64
 }
 
 // ShareBandwidth sets the rate of each flow. in and out are the bytes per second that each
 // broker can receive and send.
 //
-// A broker's rate is divided equally among its flows. If the other end of a flow is slower, the
-// rest goes to the other flows in the next pass. A few passes come close to max-min fairness.
+// A broker's rate is divided equally among its flows. A flow cannot use its whole part if its other
+// end is slower. The next pass divides what is left among the other flows. A few passes come close
+// to max-min fairness.
 func ShareBandwidth(flows []*Flow, in, out []float64) {
 	const passes = 4
 	receivers := make([]link, len(in))
@@ -44,7 +47,8 @@ func ShareBandwidth(flows []*Flow, in, out []float64) {
 	}
 }
 
-// shareUnused is one pass of ShareBandwidth.
+// shareUnused is one pass of ShareBandwidth. It raises the rate of each flow that has unused
+// bandwidth at both ends.
 func shareUnused(flows []*Flow, ends func(*Flow) (sender, receiver *link)) {
 	var claimants []*Flow
 	for _, f := range flows {

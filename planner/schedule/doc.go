@@ -1,5 +1,6 @@
-// Package schedule decides which moves start now. Apply asks it in each round, and the planner
-// simulates the same decisions to estimate how long a plan takes. It does no I/O.
+// Package schedule decides which partition moves start next. Apply calls it in each round of its
+// loop, and the planner simulates the same decisions to estimate how long a plan takes. The package
+// does no I/O.
 //
 //	schedule.go   the order of moves, and the limits that they must fit; read it first
 //	handover.go   which leaders move before their partition is copied

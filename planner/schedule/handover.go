@@ -1,15 +1,18 @@
 package schedule
 
-// Handovers are planned only if they shorten a run by this fraction and by this many seconds.
-// Otherwise each leader stays until its copy has ended, so that a cancel leaves it in place.
+// A handover is the election of a partition's new leader before its copy starts, instead of
+// afterwards. Handovers are planned only if they shorten a run both by this fraction and by this
+// many seconds. Otherwise each leader stays until its copy has ended, so a cancelled move leaves
+// the leader unchanged.
 const (
 	minHandoverGain    = 0.1
 	minHandoverSeconds = 30
 )
 
 // Handovers returns the indexes of the moves whose Successor should become the leader before the
-// copy starts, and so send the data. Otherwise a draining broker sends all partitions that it leads.
-// That adds no leader change. The throttle is in bytes per second, and 0 means none.
+// copy starts. The leader sends the data, so without handovers a draining broker must send all
+// partitions that it leads. A handover adds no leader change: it only makes a planned change
+// earlier. throttle is in bytes per second, and 0 means no throttle.
 func Handovers(moves []*Move, brokers int, throttle int64) (chosen []int) {
 	t := trafficOf(moves, brokers)
 	before := t.minSeconds(throttle)

@@ -6,11 +6,11 @@ import "slices"
 // about what common disks and a link of 10 Gbit/s can spare while producers write.
 const Unthrottled = 200_000_000
 
-// throttleEfficiency is the part of a throttle's rate that a run achieves on real Kafka.
+// throttleEfficiency is the fraction of a throttle's rate that copies achieve on real Kafka.
 const throttleEfficiency = 0.9
 
-// traffic is the bytes that each broker receives and sends for some moves. Partitions of unknown
-// size do not count.
+// traffic has the bytes that each broker receives and sends for a set of moves. Partitions of
+// unknown size do not count.
 type traffic struct{ received, sent []int64 }
 
 func trafficOf(moves []*Move, brokers int) traffic {
@@ -26,7 +26,8 @@ func trafficOf(moves []*Move, brokers int) traffic {
 	return t
 }
 
-// minSeconds returns how long the busiest broker needs under a throttle. No order is faster.
+// minSeconds returns how long the busiest broker needs under a throttle. No order of the moves can
+// finish sooner.
 func (t traffic) minSeconds(throttle int64) float64 {
 	busiest := slices.Max(slices.Concat(t.received, t.sent, []int64{0}))
 	return float64(busiest) / deliveredRate(throttle)
@@ -48,9 +49,10 @@ func deliveredRate(throttle int64) float64 {
 	return float64(throttle) * throttleEfficiency
 }
 
-// catchUpRate returns the bytes per second by which a copy catches up while producers write to its
-// partition. Apply adds their rate to its throttle, so they slow only copies without a throttle.
-// A copy that may never catch up counts as ten times as slow.
+// catchUpRate returns the bytes per second by which a copy gains on its leader while producers
+// write at writeRate. Apply raises a throttle by the producers' rate, so producers slow down only
+// unthrottled copies. The result is at least a tenth of rate, so that a copy that may never catch
+// up still gets a finite estimate.
 func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	if throttled {
 		return rate
@@ -58,15 +60,16 @@ func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	return max(rate-float64(writeRate), rate/10)
 }
 
-// CopySeconds returns how long one copy takes alone. Rates are bytes per second, and a throttle
-// of 0 means unthrottled.
+// CopySeconds returns how long one copy takes if nothing else is copied. throttle and writeRate are
+// in bytes per second, and a throttle of 0 means no throttle.
 func CopySeconds(bytes, throttle, writeRate int64) float64 {
 	return float64(bytes) / catchUpRate(deliveredRate(throttle), writeRate, throttle > 0)
 }
 
-// NeededThrottle returns the lowest throttle under which a copy surely catches up with producers.
-// Both are in bytes per second. Apply adds the producers' rate to the throttle, but Kafka can deliver
-// less than that sum. The throttle itself has to make up for the difference.
+// NeededThrottle returns the lowest throttle under which a copy is sure to catch up with producers
+// that write at writeRate. Both are in bytes per second. Apply raises the throttle by writeRate,
+// but Kafka delivers only throttleEfficiency of that sum. The configured throttle must cover the
+// shortfall, and this function doubles it for safety.
 func NeededThrottle(writeRate int64) int64 {
 	const margin = 2
 	return int64(margin * float64(writeRate) * (1 - throttleEfficiency) / throttleEfficiency)

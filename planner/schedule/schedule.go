@@ -8,15 +8,16 @@ import (
 	"ballast/state"
 )
 
-// None is the source of a move without a live leader.
+// None stands for no broker, such as the source of a move whose partition has no live leader.
 const None = -1
 
-// Move is the reassignment of one partition. Each new replica is one copy from the leader.
-// Brokers are numbered from 0.
+// Move is the reassignment of one partition. Each new replica is one copy, which the leader sends.
+// Brokers are indexes that start at 0, not Kafka's ids.
 type Move struct {
 	// Bytes is the size of each copy, or -1 if it is unknown.
 	Bytes int64
-	// Skipped is bytes that need disk space, but are not copied because they are in tiered storage.
+	// Skipped is the number of further bytes that need disk space, but are not copied because they
+	// are in tiered storage.
 	Skipped int64
 	// Arrived is the part of Bytes that a move in flight has already copied.
 	Arrived int64
@@ -30,10 +31,10 @@ type Move struct {
 	From []int32
 	// NewLeader means that the leader's replica is removed, so another one takes over.
 	NewLeader bool
-	// Successor is the planned leader if it is already in sync, and otherwise None. It is only set
-	// for a move with NewLeader and a Source.
+	// Successor is the planned leader if that replica is already in sync, and otherwise None. It has
+	// a meaning only if NewLeader is true and Source is not None.
 	Successor int32
-	// Urgent means that the partition gets more live replicas than it has.
+	// Urgent means that the move increases the partition's number of live replicas, as in a repair.
 	Urgent bool
 	// Live is the number of live replicas before the move.
 	Live int
@@ -53,7 +54,7 @@ func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
 // left for the end.
 func Compare(a, b *Move) int { return a.Rank().Compare(b.Rank()) }
 
-// Rank is all that [Compare] needs of a move.
+// Rank has the few values that decide a move's position in the order of [Compare].
 type Rank struct {
 	priority int
 	bytes    int64
@@ -67,19 +68,21 @@ func (m *Move) Rank() Rank {
 	return Rank{priority: math.MaxInt, bytes: m.Bytes}
 }
 
-// Compare is negative if a move of this rank starts before the other one.
+// Compare returns a negative number if a move of rank r starts before a move of the other rank.
 func (r Rank) Compare(other Rank) int {
 	return cmp.Or(cmp.Compare(r.priority, other.priority), cmp.Compare(other.bytes, r.bytes))
 }
 
-// Limits says how much can be in flight at the same time. A small copy ends within a round, so
-// PerBroker and Bytes never delay it.
+// Limits says how many moves can be in flight at the same time. A copy is small if it can end
+// within one round of apply, and otherwise large. PerBroker and Bytes never delay a small copy.
 type Limits struct {
 	// PerBroker is how many large copies one broker can receive, and how many it can send.
 	PerBroker int
-	// Partitions is how many moves the whole cluster can have.
+	// Partitions is how many moves can be in flight in the whole cluster.
 	Partitions int
-	// Bytes is how much one broker can receive, and how much it can send. A larger copy runs alone.
+	// Bytes is the total size of the copies that one broker can receive at a time, and of those that
+	// it can send. A copy that exceeds this limit by itself starts once the broker has no other large
+	// copy.
 	Bytes int64
 	// Headroom is the free disk space that a copy needs, as a multiple of its size.
 	Headroom float64
@@ -90,34 +93,45 @@ type Limits struct {
 	Every   float64
 }
 
-// Window counts the moves in flight, and decides which others can start.
+// Window counts the moves in flight, and decides which waiting moves can start. In each round,
+// create a Window, call Add for each move in flight, and then call Start.
 type Window struct {
 	Limits
 	// LeaderChanges is how many leaders can still change in the present interval.
 	LeaderChanges int
-	// Seconds is how much time is left for a copy, or 0 if there is no deadline.
+	// Seconds is the time left until the deadline by which a new copy must end, or 0 if there is no
+	// deadline.
 	Seconds float64
 	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
 	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Rate.
 	Rates []int64
-	// SingleCopyRates limits some brokers to one large copy at a time. It has the bytes per second of
-	// each such broker, and 0 for others. The next copy starts once the rest takes at most one round.
+	// SingleCopyRates limits some brokers to one large copy at a time. It has the bytes per second at
+	// which each such broker copies, and 0 for all other brokers. The next copy can start once the
+	// broker's remaining bytes take at most one round.
 	SingleCopyRates []int64
 
-	free       []int64     // the free bytes on each broker's disks, or -1 if they are unknown
-	in, out    []transfers // the copies that each broker receives, and those that it sends
+	// free has the free bytes on each broker's disks, or -1 if they are unknown.
+	free []int64
+	// in and out have the copies that each broker receives and sends.
+	in, out []transfers
+	// partitions counts the moves in flight.
 	partitions int
 }
 
-// transfers is the copies in flight that a broker receives, or those that it sends.
+// transfers sums up the copies in flight in one direction: those that a broker receives, or those
+// that it sends.
 type transfers struct {
-	peers        []int32 // the broker at the other end of each copy
-	bytes        int64
-	smallBytes   int64 // the part of bytes that is in small copies
-	largeCopies  int
-	writeRate    int64 // the bytes per second that producers write to all these partitions
-	maxWriteRate int64 // the bytes per second that they write to the busiest one
+	// peers has the broker at the other end of each copy.
+	peers []int32
+	// bytes is how much is left to copy, and smallBytes is the part of that in small copies.
+	bytes       int64
+	smallBytes  int64
+	largeCopies int
+	// writeRate is the bytes per second that producers write to all copied partitions together, and
+	// maxWriteRate is the rate of the busiest partition.
+	writeRate    int64
+	maxWriteRate int64
 }
 
 func (t *transfers) add(peer int32, m *Move, isSmall bool) {
@@ -138,9 +152,10 @@ func (t *transfers) clear() {
 	}
 }
 
-// starves reports whether one more copy would leave some copy slower than its producers. Kafka
-// divides a broker's throttle equally, regardless of how much is written to each partition.
-func (t *transfers) starves(m *Move, rate float64) bool {
+// wouldStarve reports whether adding the move would leave some copy slower than its producers, so
+// that it never catches up. Kafka divides a broker's throttle equally among copies, regardless of
+// how much is written to each partition.
+func (t *transfers) wouldStarve(m *Move, rate float64) bool {
 	share := (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
 	return share <= float64(max(t.maxWriteRate, m.WriteRate))
 }
@@ -186,11 +201,13 @@ func (w *Window) Add(m *Move) {
 // Start chooses the moves that start now, counts them as in flight, and returns their indexes.
 // Pass the waiting moves in the order of [Compare].
 //
-// Idle receivers are served first. A broker gets only enough large copies to keep it busy: more
-// would share its rate, and occupy senders that other brokers wait for.
+// Start first serves the brokers that receive nothing. A broker then gets only as many large copies
+// as keep it busy. More copies would only share the same rate, and would occupy senders that other
+// brokers are waiting for.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	started := make([]bool, len(waiting))
-	// isBusy caches the brokers that are not underused. Only a new copy can change that.
+	// isBusy caches the brokers that are not underused. It is cleared whenever a move starts, since
+	// that changes how senders divide their rates.
 	isBusy := make([]bool, len(w.in))
 	isUnderused := func(b int32) bool {
 		isBusy[b] = isBusy[b] || !w.isUnderused(b)
@@ -233,8 +250,9 @@ func (w *Window) fits(m *Move) bool {
 	return w.Seconds <= 0 || w.estimateSeconds(m) <= w.Seconds
 }
 
-// isSmall reports whether the brokers of a move can finish it within a round, together with
-// their other small copies. New writes count, too: a large copy can starve that of a busy partition.
+// isSmall reports whether the brokers of a move can finish it within one round, together with their
+// other small copies. The bytes that producers write during the round count too. Otherwise a busy
+// partition would bypass the limits, and a large copy could starve it.
 func (w *Window) isSmall(m *Move) bool {
 	if m.Bytes < 0 {
 		return false
@@ -254,9 +272,11 @@ func (w *Window) isSmall(m *Move) bool {
 func (w *Window) fitsBrokerLimits(m *Move) bool {
 	canTake := func(b int32, t *transfers, copies int) bool {
 		if t.largeCopies == 0 {
-			return true // Otherwise a move that exceeds a limit by itself would never start.
+			// The limits do not apply to a broker's first large copy. Otherwise a move that exceeds a
+			// limit by itself would never start.
+			return true
 		}
-		if w.waitsForSingleCopy(b, t) || t.starves(m, w.rate(b)) {
+		if w.waitsForSingleCopy(b, t) || t.wouldStarve(m, w.rate(b)) {
 			return false
 		}
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
@@ -287,8 +307,8 @@ func (w *Window) brokerWithoutSpace(m *Move) int32 {
 	return None
 }
 
-// estimateSeconds returns how long the brokers of a move need for it and for their copies in
-// flight. Without a throttle their speed is unknown, and it returns 0.
+// estimateSeconds returns how long the brokers of a move need to finish both the move and their
+// copies in flight. Without a throttle their speed is unknown, and it returns 0.
 func (w *Window) estimateSeconds(m *Move) float64 {
 	if w.Rate <= 0 {
 		return 0
@@ -306,8 +326,8 @@ func (w *Window) estimateSeconds(m *Move) float64 {
 // isIdle reports whether a broker receives nothing.
 func (w *Window) isIdle(b int32) bool { return w.in[b].bytes == 0 }
 
-// backlogSeconds is for how long a broker should have copies in flight, so that it is
-// still busy when the next ones are chosen.
+// backlogSeconds is the least work, in seconds, that a broker should have in flight. The broker is
+// then still busy when the next round chooses more copies.
 const backlogSeconds = 3
 
 // isUnderused reports whether a broker receives less than it could, or will soon run out of copies.
@@ -317,8 +337,8 @@ func (w *Window) isUnderused(b int32) bool {
 	return w.isIdle(b) || w.in[b].bytes < backlog || w.offeredRate(b) < rate
 }
 
-// offeredRate returns the bytes per second that senders have for a broker, if each divides its
-// rate equally among its copies.
+// offeredRate returns the bytes per second that broker b gets from its senders, assuming that each
+// sender divides its rate equally among its copies.
 func (w *Window) offeredRate(b int32) (sum float64) {
 	for _, sender := range w.in[b].peers {
 		if sender != None {

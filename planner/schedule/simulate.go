@@ -5,7 +5,11 @@ import (
 	"slices"
 )
 
-// Broker has the disk space and the throttles of a broker.
+// This file runs the moves of a plan in simulated time, with the same Window that apply uses. The
+// planner learns from it how long the plan takes, how full the disks get, and which moves can never
+// start.
+
+// Broker has the disk space and the throttles of a broker at the start of a simulation.
 type Broker struct {
 	// Free is the free bytes on its disks, or -1 if they are unknown.
 	Free int64
@@ -20,7 +24,7 @@ type Broker struct {
 type Simulation struct {
 	// Seconds is the time until the last move has ended.
 	Seconds float64
-	// Restored is the seconds until the last urgent move has ended.
+	// Restored is the time in seconds until the last urgent move has ended.
 	Restored float64
 	// Requests is the number of reassignment requests.
 	Requests int
@@ -50,7 +54,9 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 		case s.leaderChanges > 0:
 			s.Seconds = s.intervalEnd
 		case s.lookahead < waiting:
-			s.lookahead = 2*s.lookahead + 1 // A smaller move further back can fit, and free some space.
+			// No considered move fits. A smaller move further back in a queue may fit, and free space for
+			// the others.
+			s.lookahead = 2*s.lookahead + 1
 		default:
 			s.Blocked = slices.Concat(s.queues...)
 			slices.Sort(s.Blocked)
@@ -60,8 +66,9 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	return s.Simulation
 }
 
-// maxExactMoves is how many moves are simulated one by one, which takes quadratic time. With
-// more, the simulation takes longer steps and considers only the next moves of each broker.
+// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time. With more
+// moves, the simulation takes longer time steps, and considers only the first few waiting moves of
+// each broker.
 const maxExactMoves = 2000
 
 // simulator is the state of a running simulation.
@@ -71,39 +78,51 @@ type simulator struct {
 	window *Window
 	// queues has the indexes of the waiting moves. A move is in the queue of its first receiver. Moves
 	// without a receiver share one queue.
-	queues    [][]int
-	started   []bool // whether each move has started
-	active    []*activeMove
-	lookahead int     // how many moves of each queue are considered; see maxExactMoves
-	minStep   float64 // the shortest step in seconds; see maxExactMoves
+	queues [][]int
+	// started says for each move whether it has started.
+	started []bool
+	active  []*activeMove
+	// lookahead is how many moves at the front of each queue are considered, and minStep is the
+	// shortest time step in seconds. They limit the work only above maxExactMoves.
+	lookahead int
+	minStep   float64
 
-	candidates []*Move // the moves that are considered in this round
-	indexes    []int   // the index in moves of each candidate
+	// candidates has the moves that are considered in this round, and indexes has their positions in
+	// moves.
+	candidates []*Move
+	indexes    []int
 
-	// These lists have an entry for each broker.
-	brokers       []Broker
-	in, out       []float64 // the bytes per second that it can receive and send
+	// The following lists have one entry per broker.
+	brokers []Broker
+	// in and out are the bytes per second that the broker can receive and send.
+	in, out []float64
+	// addedBytes and addedReplicas are how much more the broker holds than at the start.
 	addedBytes    []int64
 	addedReplicas []int
-	// spareBytes is how much more the broker could have received in the last step. Its next copies start
-	// with these bytes.
+	// spareBytes is how much more the broker could have received in the last time step, after its
+	// copies ended. Its next copies are credited with these bytes, so that long steps do not make the
+	// estimate too high.
 	spareBytes []float64
 
-	leaderChanges int     // how many leaders have changed in the present interval of Limits.Every
-	intervalEnd   float64 // when that interval ends, in seconds
+	// leaderChanges counts the leader changes in the current interval of Limits.Every seconds. That
+	// interval ends at the time intervalEnd.
+	leaderChanges int
+	intervalEnd   float64
 }
 
 // activeMove is a move in flight. Its To has only the brokers whose copy has not ended.
 type activeMove struct {
 	Move
-	copies []activeCopy // one for each broker in To
+	// copies has one entry per broker in To.
+	copies []activeCopy
 }
 
 // activeCopy is one new replica that is catching up.
 type activeCopy struct {
 	Flow
-	remaining float64 // bytes
-	writeRate int64   // bytes per second
+	// remaining is in bytes, and writeRate in bytes per second.
+	remaining float64
+	writeRate int64
 }
 
 func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
@@ -141,7 +160,8 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		s.minStep = trafficOf(moves, n).minSeconds(l.Rate) / 100
 		s.lookahead = l.PerBroker
 	}
-	if l.Every > 0 && l.Every < s.minStep { // One step gets the leader changes of all intervals in it.
+	// If a time step spans several intervals, it gets the leader changes of all of them.
+	if l.Every > 0 && l.Every < s.minStep {
 		l.Leaders = int(float64(l.Leaders) * s.minStep / l.Every)
 		l.Every = s.minStep
 	}
@@ -149,8 +169,9 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	return s
 }
 
-// compactInMemory copies the moves of a queue to one place in memory. Each round reads the front of
-// all queues, and would otherwise spend most of its time on cache misses.
+// compactInMemory copies the moves of a queue into s.moves so that they are next to each other in
+// memory. Each round reads the front of all queues, and would otherwise spend most of its time on
+// cache misses.
 func (s *simulator) compactInMemory(moves []*Move, queue []int) {
 	copies := make([]Move, len(queue))
 	receivers := make([]int32, 0, 2*len(queue))
@@ -198,10 +219,10 @@ func (s *simulator) refreshWindow() {
 	w.LeaderChanges = w.Leaders - s.leaderChanges
 }
 
-// front returns the moves of a queue that are considered.
+// front returns the part of a queue that is considered in a round.
 func (s *simulator) front(queue []int) []int { return queue[:min(s.lookahead, len(queue))] }
 
-// findCandidates collects the moves at the front of all queues, in their order.
+// findCandidates collects the moves at the front of all queues, in the order of [Compare].
 func (s *simulator) findCandidates() {
 	s.indexes = s.indexes[:0]
 	for _, queue := range s.queues {
@@ -277,9 +298,11 @@ func (s *simulator) shareBandwidth() {
 	}
 }
 
-// advance takes one step: until the next copy has ended, but at least minStep.
+// advance lets time pass until the next copy ends, but at least for minStep.
 func (s *simulator) advance() {
-	const millisecond = 0.001 // Such a step ends a copy of which only a rounding error remains.
+	// A step lasts at least a millisecond, so that it ends a copy of which only a rounding error
+	// remains.
+	const millisecond = 0.001
 	clear(s.spareBytes)
 	s.shareBandwidth()
 	step := math.Inf(1)
