@@ -17,27 +17,36 @@ import (
 	"ballast/state"
 )
 
-// CancelResult is what Cancel did.
+// CancelResult describes what Cancel did, and what it left in the cluster.
 type CancelResult struct {
-	Exit       Exit                   `json:"exit"` // 0, or 3 if something could not be cancelled
-	Canceled   []state.TopicPartition `json:"canceled,omitempty"`
-	Refused    []Left                 `json:"refused,omitempty"`   // it would lose the partition, or Kafka refused
-	Others     []state.TopicPartition `json:"others,omitempty"`    // in flight and not ours: left alone
-	Unordered  []state.TopicPartition `json:"unordered,omitempty"` // cancelled, but the order of their replicas before is unknown
-	Restored   []event.ThrottleChange `json:"restored,omitempty"`  // throttles of ours that were restored
-	Throttles  []event.ThrottleChange `json:"throttles,omitempty"` // ours that stay on, with what was Before
+	// Exit is ExitStopped if a move or a temporary setting is left, and ExitDone otherwise.
+	Exit     Exit                   `json:"exit"`
+	Canceled []state.TopicPartition `json:"canceled,omitempty"`
+	// Refused lists the moves that continue, because Kafka refused to cancel them or because cancelling
+	// would take the partition offline.
+	Refused []Left `json:"refused,omitempty"`
+	// Others lists the moves of other tools that were left alone.
+	Others []state.TopicPartition `json:"others,omitempty"`
+	// Unordered lists the cancelled partitions whose earlier replica order is unknown. Their preferred
+	// leader may have changed.
+	Unordered []state.TopicPartition `json:"unordered,omitempty"`
+	// Restored lists the throttles that have their earlier values again.
+	Restored []event.ThrottleChange `json:"restored,omitempty"`
+	// Throttles lists the throttles of ballast that are still set, each with its earlier value.
+	Throttles  []event.ThrottleChange `json:"throttles,omitempty"`
 	HeldMinISR []HeldMinISR           `json:"held_min_isr,omitempty"`
 	Reason     string                 `json:"reason,omitempty"`
 }
 
-// Cancel cancels the moves that its journal says ballast has started, and restores the
-// throttles. With all, it also cancels the moves of other tools. An error means that nothing
-// was written.
+// Cancel cancels the moves that ballast has started according to the journal, and restores the throttles.
+// If all is true, it also cancels the moves of other tools. An error means that nothing was written. A
+// later failure is reported in the result.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()
 	if err == nil {
-		err = moves.ObserveMoves(s) // a second answer, in case the first one lacks a topic
+		// Read the metadata a second time, in case the first answer lacked a topic.
+		err = moves.ObserveMoves(s)
 	}
 	if err != nil {
 		return CancelResult{}, err
@@ -74,7 +83,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		res.Canceled = append(res.Canceled, moves.PartitionsOfDirMoves(dirMoves)...)
 		res.Refused = append(res.Refused, refused...)
 	}
-	r := newRun(s, Options{Plan: &plans.Plan{}})
+	r := newParts(s, Options{Plan: &plans.Plan{}})
 	if err == nil && s.Recorded.Begin != nil {
 		err = endCancel(s, r.settings, len(res.Refused) == 0)
 	}
@@ -98,23 +107,25 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 
-// movesToCancel returns the moves to cancel, and those of them whose earlier replica order
-// is unknown. It lists the moves that it leaves alone in the result.
+// movesToCancel returns the moves to cancel, and marks the partitions whose replica order before the move
+// is unknown. It adds the moves that it leaves alone to res.Others.
 func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
-	before := listsBefore(s)
+	before := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
 		if !p.InFlight() {
 			if m, ok := s.Recorded.Cancels[tp]; ok && !slices.Equal(p.Replicas, m.After) {
-				moves = append(moves, m) // a cancel that was killed before the list was in order
+				// An earlier cancel was killed before it had restored the replica order.
+				moves = append(moves, m)
 			}
 			continue
 		}
 		m, ours := s.Recorded.Moves[tp]
 		ours = ours && slices.Equal(m.After, p.Target())
 		if !ours {
-			// Kafka restores the set of replicas, but not their order. That is only known if
-			// there is a single replica, or if the plan in the journal has it.
+			// A cancel restores the set of replicas, but not their order. For another tool's move, the
+			// order is only known if there is a single replica, or if the journal's plan has the
+			// partition.
 			m = plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: state.Without(p.Replicas, p.Adding), After: p.Target()}
 			if list := before[tp]; state.SameSet(list, m.Before) {
 				m.Before = list
@@ -131,9 +142,9 @@ func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []pla
 	return moves, unordered
 }
 
-// listsBefore returns the last known replica lists of the partitions in the journal's plan:
-// the planned list if its move has ended, or else the one that the plan began with.
-func listsBefore(s *session.Session) map[state.TopicPartition][]state.BrokerID {
+// lastKnownReplicas returns the replica list of each partition in the journal's plan. That is the planned
+// list if the partition's move has ended, and otherwise the list before the plan.
+func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.BrokerID {
 	out := map[state.TopicPartition][]state.BrokerID{}
 	if s.Recorded.Begin == nil || len(s.Recorded.Begin.Plan) == 0 {
 		return out
@@ -154,8 +165,8 @@ func listsBefore(s *session.Session) map[state.TopicPartition][]state.BrokerID {
 	return out
 }
 
-// endCancel restores the settings that no move in flight needs. It ends the journal if all
-// moves were cancelled.
+// endCancel restores the temporary settings that no remaining move needs. If all moves were cancelled, it
+// records that the plan has ended, so that it cannot be resumed.
 func endCancel(s *session.Session, temp *settings.Settings, allCancelled bool) error {
 	if err := moves.ObserveMoves(s); err != nil {
 		return err

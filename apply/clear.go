@@ -17,11 +17,12 @@ import (
 	"ballast/state"
 )
 
-// ClearThrottles removes replication throttles that are left over from other tools or
-// a lost journal. It refuses while a move is in flight that needs one of them, because
-// the copy would then run at full speed. It calls choose for each throttle that can be removed.
-// The default of all brokers is passed once, as a broker without a name. It returns the
-// throttles that it has removed, also with an error.
+// ClearThrottles removes replication throttles that other tools, or a run with a lost journal, have left
+// behind. It returns the removed throttles, even together with an error.
+//
+// It calls choose for each throttle that can be removed. A cluster-wide default is passed once, as a
+// broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because
+// the copy would otherwise run at full speed.
 func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()
@@ -49,21 +50,23 @@ func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bo
 			return nil, err
 		}
 	}
-	removed, err := removeThrottles(s, newRun(s, Options{Plan: &plans.Plan{}}).settings, chosen)
+	removed, err := removeThrottles(s, newParts(s, Options{Plan: &plans.Plan{}}).settings, chosen)
 	if err == nil && !s.Recorded.Unfinished() {
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
 	return lists.Filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
 }
 
-// chooseThrottles asks about each throttle that can be removed, and says why others stay.
+// chooseThrottles calls choose for each throttle that can be removed, and returns the chosen ones. It
+// warns of the throttles that must stay.
 func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
 	var chosen []status.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
 	for _, t := range rep.Throttles {
 		if t.Source == state.SourceCluster {
-			t.Resource.Name = "" // each broker shows it; it is one value
+			// Every broker reports the cluster-wide default, but it is a single value.
+			t.Resource.Name = ""
 		}
 		seen := asked[t.Key()]
 		asked[t.Key()] = true
@@ -90,8 +93,8 @@ func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.
 	return chosen, nil
 }
 
-// checkUnused returns a *Refusal if a move in flight needs one of some throttles, or if that
-// is unknown.
+// checkUnused returns a *Refusal if a move in progress needs one of the throttles, or if the cluster does
+// not show enough to rule that out.
 func checkUnused(throttles []status.Throttle, v *session.View) error {
 	removes := lists.Set(lists.Map(throttles, func(t status.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
@@ -135,8 +138,8 @@ func checkUnused(throttles []status.Throttle, v *session.View) error {
 		"Wait for the moves (`"+phrase.StatusCommand+"` shows them), or cancel them: "+phrase.CancelAllCommand)
 }
 
-// removeThrottles removes throttles, unless they have changed since they were chosen. It
-// returns those whose removal Kafka has accepted.
+// removeThrottles removes the chosen throttles, except those whose value has changed in the meantime. It
+// returns the keys whose removal Kafka has accepted.
 func removeThrottles(s *session.Session, temp *settings.Settings, chosen []status.Throttle) ([]temporary.Key, error) {
 	records := lists.Map(chosen, func(t status.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}

@@ -8,9 +8,9 @@ import (
 	"ballast/state"
 )
 
-// dependencies finds out which tasks wait for others. A task that comes after another one
-// waits while the run waits for that one. A task that needs another one starts only if that
-// one has succeeded.
+// dependencies works out which tasks must wait for other tasks. A plan orders its steps in two ways. With
+// Step.WaitsFor, a task waits as long as the earlier task is active, whatever its outcome. With
+// Step.Needs, a task starts only if the earlier task has succeeded.
 type dependencies struct {
 	steps       []plans.Step
 	byStep      map[int][]*step.Task
@@ -24,8 +24,9 @@ type stepPartition struct {
 
 // stepState sums up the tasks of a step.
 type stepState struct {
-	active    bool
-	unmetNeed *step.Task // one that has not succeeded, and that the run no longer waits for
+	active bool
+	// unmetNeed is a task that has not succeeded and that the run no longer waits for, or nil.
+	unmetNeed *step.Task
 }
 
 func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
@@ -42,8 +43,8 @@ func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
 	return d
 }
 
-// update sets blocked and UnmetNeed of all tasks. A step only waits for earlier ones, so one
-// pass is enough.
+// update sets Blocked and UnmetNeed of all tasks. A step waits only for earlier steps, so one pass in the
+// plan's order is enough.
 func (d dependencies) update() {
 	states := map[int]stepState{}
 	for i := range d.steps {
@@ -64,7 +65,8 @@ func (d dependencies) updateTask(t *step.Task, states map[int]stepState) {
 	for _, id := range t.Step.WaitsFor {
 		before := states[id]
 		if others := d.byStep[id]; t.Move != nil && len(others) > 0 && others[0].Move != nil {
-			// Between two steps about partitions, each partition waits only for itself.
+			// If both steps have one task per partition, a task waits only for the task of the same
+			// partition.
 			before = stateOf(d.byPartition[stepPartition{id, t.Partition()}])
 		}
 		if before.unmetNeed != nil && slices.Contains(t.Step.Needs, id) {

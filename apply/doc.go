@@ -1,25 +1,31 @@
-// Package apply carries a plan out. It has no prompts and prints nothing: it reports what
-// happens as events (package event).
+// Package apply carries out a plan. It has no prompts and prints nothing. It reports what happens
+// as events (package event).
 //
-// A run is one loop: observe the cluster, finish what is done, start what is ready, and wait.
-// A first run, a resumed one and a run on another machine are the same loop. The journal
-// (package journal) has what the cluster does not show. Read step/kind.go and loop.go first.
+// A run is a loop of rounds. Each round reads the cluster, finishes the tasks that are done, starts
+// those that are ready, and waits. A first run, a resumed run and a run on another machine all use the
+// same loop. The journal (package journal) records what the cluster does not show. Read step/kind.go
+// and loop.go first.
 //
-// These terms recur:
+// This package and its sub-packages use these terms:
 //
-//	step, task  a change in the plan, and a part of it that succeeds or fails alone
-//	move, copy  the reassignment of a partition, and one new replica of it
-//	view        the cluster as one round has read it
-//	gate, Hold  a condition for starting a task, and the reason why it is not met
-//	postponed   blocked for so long that the run no longer waits for it
-//	ours        started or set by ballast, according to the journal
+//	step       a change in the plan
+//	task       a part of a step that succeeds or fails on its own, such as one partition's move
+//	move       the reassignment of a partition
+//	copy       one new replica of a move, while it catches up
+//	view       the cluster as one round has read it
+//	gate       a check that a task must pass before it starts
+//	blocker    the reason why a gate is closed
+//	postponed  blocked for so long that the run no longer waits for the task
+//	hold       a min.insync.replicas that is lowered temporarily, while a topic gains replicas
+//	ours       started or set by ballast, according to the journal
 //
-// The files:
+// The files are:
 //
-//	run.go        the beginning of a run; parts.go builds it from the packages below
-//	preflight.go  what is refused before the first write
-//	loop.go       the loop, with dependencies.go
-//	result.go     how a run ended; report.go and drained.go: events
+//	run.go        the start of a run; parts.go builds its parts from the sub-packages
+//	preflight.go  the checks that can refuse a plan before the first write
+//	loop.go       the loop; dependencies.go finds the tasks that wait for others
+//	result.go     the end of a run, and its result
+//	report.go     the events about tasks; drained.go has those about drained brokers
 //
-// cancel.go, elect.go and clear.go have the other commands.
+// cancel.go, elect.go and clear.go implement the commands cancel, elect and throttle clear.
 package apply

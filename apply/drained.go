@@ -13,7 +13,8 @@ import (
 	"ballast/state"
 )
 
-// reportDrained says which drained brokers are safe to stop, by their log dirs.
+// reportDrained reports for each broker that the plan has drained whether it is safe to stop. It also
+// warns if such a broker votes in the metadata quorum.
 func reportDrained(s *session.Session, plan *plans.Plan) {
 	var drained []plans.Broker
 	for _, b := range plan.Brokers {
@@ -43,8 +44,8 @@ func reportDrained(s *session.Session, plan *plans.Plan) {
 	}
 }
 
-// awaitEmpty waits until a drained broker has only the replicas that the plan leaves on it,
-// usually none. It describes the last state.
+// awaitEmpty waits until a drained broker has only the replicas that the plan leaves on it, usually none,
+// or until the deadline. It returns a sentence that describes the broker at that point.
 func awaitEmpty(s *session.Session, planned plans.Broker, deadline time.Time) string {
 	for {
 		message, empty := describeDrained(s, planned.ID)
@@ -61,8 +62,8 @@ func awaitEmpty(s *session.Session, planned plans.Broker, deadline time.Time) st
 	}
 }
 
-// removalTimeout is how long removed replicas may take to leave the metadata, which some
-// brokers show up to 1.5 seconds late, and then the log dirs.
+// removalTimeout is how long a run waits for removed replicas to disappear. They leave the metadata first,
+// up to 1.5 seconds late on some brokers, and the log dirs after that.
 const removalTimeout = 10 * time.Second
 
 // describeDrained describes a drained broker, and reports whether nothing is left on it.

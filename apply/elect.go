@@ -13,17 +13,19 @@ import (
 	"ballast/state"
 )
 
-// ElectResult is what Elect did.
+// ElectResult describes what Elect did.
 type ElectResult struct {
-	Exit    Exit                   `json:"exit"` // 0, or 3 if some are not led by their preferred leader
+	// Exit is ExitStopped if a partition still lacks its preferred leader, and ExitDone otherwise.
+	Exit    Exit                   `json:"exit"`
 	Elected []state.TopicPartition `json:"elected,omitempty"`
-	Left    []Left                 `json:"left,omitempty"` // the partitions that were not elected, with the reasons
-	Reason  string                 `json:"reason,omitempty"`
+	// Left lists the partitions whose preferred leader was not elected, with the reasons.
+	Left   []Left `json:"left,omitempty"`
+	Reason string `json:"reason,omitempty"`
 }
 
-// Elect elects the preferred leader of each partition that is led by another, in the topics
-// for which wanted returns true. It is never an unclean election (KIP-460). An error means
-// that nothing was written.
+// Elect elects the preferred leader of every partition that has another leader, in the topics for which
+// wanted returns true. pace limits how many leaders change per interval. The elections are never unclean
+// (KIP-460). An error means that nothing was written.
 func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace config.Elections) (ElectResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()
@@ -42,19 +44,20 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 		}
 	}
 
-	// The journal of an unfinished apply must stay, so the election is appended to it.
+	// A begin record would replace an unfinished apply, which must stay resumable. In that case, the
+	// elections are recorded as part of that apply.
 	ownsJournal := !s.Recorded.Unfinished()
 	if ownsJournal {
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return ElectResult{}, err
 		}
 	}
-	r := newRun(s, Options{Plan: p})
+	r := newParts(s, Options{Plan: p})
 	r.settings.KeepAll = true
 	l := newLoop(r, []step.Kind{kinds.NewElectLeaders(r.session, r.health, r.leaderChanges)}, nil)
-	err = l.carryOut()
+	err = l.runRounds()
 	if ownsJournal && !s.JournalLost {
-		err = cmp.Or(err, r.session.Record(journal.Record{Kind: journal.KindEnd})) // an election leaves nothing to resume
+		err = cmp.Or(err, r.session.Record(journal.Record{Kind: journal.KindEnd})) // Elections leave nothing to resume.
 	}
 	var res ElectResult
 	for _, t := range l.tasks {

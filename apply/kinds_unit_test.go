@@ -112,7 +112,7 @@ func TestACLsAreSentAndTheirErrorsReported(t *testing.T) {
 		f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
 		f.Must(checks.preconditions())
 		f.Stub.Answer = KafkaError(kerr.PolicyViolation)
-		f.Must(l.carryOut())
+		f.Must(l.runRounds())
 		ExpectText(t, "request", f.Stub.Last, want)
 		ExpectText(t, "failure", l.tasks[0].Failure, "POLICY")
 	}

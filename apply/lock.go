@@ -10,7 +10,8 @@ import (
 	"ballast/apply/session"
 )
 
-// lockAndObserve begins a session with the journal's lock and the cluster's metadata.
+// lockAndObserve starts a session, takes the journal's lock and reads the cluster's metadata. The caller
+// must call End on the session, also after an error.
 func lockAndObserve(ctx context.Context, e Env) (*session.Session, error) {
 	s := session.New(ctx, e)
 	if err := s.Lock(); err != nil {
@@ -19,9 +20,9 @@ func lockAndObserve(ctx context.Context, e Env) (*session.Session, error) {
 	return s, s.Observe(moves.CancelTimeout)
 }
 
-// Lock takes the journal's lock, and returns what earlier runs have left. Use it to plan under
-// the lock; Run then continues with the same journal. The error is a *Refusal if another run
-// holds the lock for longer than LockTimeout.
+// Lock takes the journal's lock, and returns what earlier runs have recorded. Call it to plan while
+// holding the lock, and then pass the same journal to Run. The error is a *Refusal if another run holds
+// the lock for longer than e.LockTimeout.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s := session.New(ctx, e)
 	defer s.End()
@@ -29,8 +30,8 @@ func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	return s.Recorded, err
 }
 
-// LockTimeoutWithin returns how long a run with a maximum duration can wait for the lock. A
-// maximum of 0 means no limit.
+// LockTimeoutWithin shortens a lock timeout so that it does not exceed the run's maximum duration. A
+// maxDuration of 0 means no limit.
 func LockTimeoutWithin(timeout, maxDuration time.Duration) time.Duration {
 	return min(timeout, cmp.Or(maxDuration, timeout))
 }

@@ -22,39 +22,43 @@ import (
 	"ballast/state"
 )
 
-// loop carries out the tasks of a plan. It owns their states, their deadlines and their
-// records in the journal, and knows no kind of step.
+// loop carries out the tasks of a plan in rounds. It keeps their states, retries their requests and
+// enforces their deadlines. All that is specific to a kind of step is behind the interface step.Kind.
 type loop struct {
 	session  *session.Session
 	job      *step.Job
 	health   *health.Health
 	settings *settings.Settings
 
-	queues       []*queue
-	tasks        []*step.Task // all of them
+	queues []*queue
+	// tasks has the tasks of all queues, including the finished ones.
+	tasks        []*step.Task
 	dependencies dependencies
 	waiting      waitReporter
-	changed      time.Time // when a task last started, ended or was postponed
-	busy         time.Time // when a task was last seen in progress
+	// lastChange is when a task last started, ended or was postponed.
+	lastChange time.Time
+	// lastInProgress is when a task was last seen in progress.
+	lastInProgress time.Time
 
 	quotaReported time.Time
 }
 
-// queue has the tasks of one kind whose end has not been reported yet.
+// queue holds the tasks of one kind of step, until their end has been reported.
 type queue struct {
 	kind  step.Kind
 	tasks []*step.Task
 }
 
-// newLoop splits the plan into tasks, which are as far along as the journal says.
-func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outcome) *loop {
+// newLoop splits the plan into tasks. answers has the outcomes of the requests that earlier runs of the
+// plan have sent. A task whose request may have been carried out starts as submitted.
+func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Outcome) *loop {
 	l := &loop{
-		session:  r.session,
-		job:      r.job,
-		health:   r.health,
-		settings: r.settings,
-		changed:  r.session.View.At,
-		busy:     r.session.View.At,
+		session:        r.session,
+		job:            r.job,
+		health:         r.health,
+		settings:       r.settings,
+		lastChange:     r.session.View.At,
+		lastInProgress: r.session.View.At,
 	}
 	for _, kind := range kinds {
 		name := kind.Info().Kind
@@ -63,7 +67,9 @@ func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outco
 			t.Kind = kind
 			if t.Step == nil {
 				t.Unrelated = hasTargets(r.job.Plan)
-				continue // it is only watched: a journal must not cause a request that the plan lacks
+				// A move that is not in the plan is only watched. Otherwise a forged journal could make
+				// the run send a request that nobody has reviewed.
+				continue
 			}
 			answer, sent := answers[journal.Request{Op: journal.Op(name), Item: t.Item()}]
 			if sent && answer != journal.Refused {
@@ -83,9 +89,10 @@ func newLoop(r run, kinds []step.Kind, answers map[journal.Request]journal.Outco
 
 func isUnfinished(t *step.Task) bool { return !t.Finished() }
 
-// carryOut runs rounds until no task is left to wait for: observe, finish, start, wait. It
-// returns why it stopped before that, or nil.
-func (l *loop) carryOut() error {
+// runRounds repeats a round until no task is left to wait for: it reads the cluster, finishes the tasks
+// that are done, starts those that are ready, and sleeps. It returns nil, or the reason why it stopped
+// early.
+func (l *loop) runRounds() error {
 	for {
 		for _, phase := range []func() error{l.observeAll, l.finish, l.start} {
 			if err := phase(); err != nil {
@@ -103,14 +110,15 @@ func (l *loop) carryOut() error {
 		if err := l.checkDeadlines(); err != nil {
 			return err
 		}
-		lastChange := session.Latest(l.changed, l.settings.Written)
+		lastChange := session.Latest(l.lastChange, l.settings.Written)
 		if err := l.session.Sleep(l.session.Poll.Next(l.session.Clock.Now(), lastChange)); err != nil {
 			return err
 		}
 	}
 }
 
-// observeAll reads the cluster. Metadata comes last, because requests rely on it.
+// observeAll reads the cluster for one round. It reads the metadata last, so that the metadata is as fresh
+// as possible when gates and requests use it.
 func (l *loop) observeAll() error {
 	for _, q := range l.queues {
 		if err := q.kind.Read(lists.Filter(q.tasks, isUnfinished)); err != nil {
@@ -129,7 +137,7 @@ func (l *loop) observeAll() error {
 	return nil
 }
 
-// finish updates all tasks by what the cluster shows, and reports those that have ended.
+// finish updates the status of every task from the latest view, and reports the tasks that have ended.
 func (l *loop) finish() error {
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
@@ -140,7 +148,7 @@ func (l *loop) finish() error {
 		ended := lists.Filter(q.tasks, (*step.Task).Finished)
 		q.tasks = lists.Filter(q.tasks, isUnfinished)
 		if len(ended) > 0 {
-			l.changed = l.session.View.At
+			l.lastChange = l.session.View.At
 		}
 		reportDone(l.session, len(l.job.Plan.Steps), q.kind.Info(), ended)
 		if err := q.kind.Ended(ended); err != nil {
@@ -151,7 +159,8 @@ func (l *loop) finish() error {
 	return nil
 }
 
-// check is the kind's check, with the rules for deleted topics that all kinds share.
+// check compares a task with the cluster. It adds two rules to Kind.Check: a topic whose deletion is
+// unconfirmed is unreadable, and a topic that was deleted and created again is a conflict.
 func (l *loop) check(t *step.Task) step.Observation {
 	if l.session.View.Unconfirmed[t.Topic] {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
@@ -185,7 +194,8 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		switch {
 		case t.Status == step.Pending:
 			t.MismatchSince = time.Time{}
-		case !t.MismatchLasts(now): // its request may not show yet
+		// The effect of the request may not be visible yet.
+		case !t.MismatchLasts(now):
 		case t.Accepted:
 			l.failOutdated(t, t.Kind.Info().WhyReverted)
 		default:
@@ -194,8 +204,8 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 	}
 }
 
-// fail gives up on a task. The tasks of its address that have not started fail with it,
-// because the plan's assumptions about that address no longer hold.
+// fail gives up on a task. The pending tasks with the same address fail as well, because the plan's
+// assumptions about that address no longer hold. If the topic was deleted, all of its tasks fail.
 func (l *loop) fail(t *step.Task, why string) {
 	t.Fail(why)
 	if t.Step == nil {
@@ -219,13 +229,15 @@ func (l *loop) fail(t *step.Task, why string) {
 	}
 }
 
-// failOutdated gives up on a task because the cluster is not as the plan assumes. Resuming would not help.
+// failOutdated gives up on a task because the cluster is no longer as the plan assumes. Such a task needs
+// a new plan, since resuming would fail in the same way.
 func (l *loop) failOutdated(t *step.Task, why string) {
 	t.Outdated = true
 	l.fail(t, why)
 }
 
-// retry schedules another request after one without effect, until gate_timeout has passed.
+// retry schedules a task's request again, with exponential backoff, after the last one had no effect. The
+// task fails once it has been tried for gate_timeout.
 func (l *loop) retry(t *step.Task, cause error) {
 	now := l.session.Clock.Now()
 	if t.Retries == 0 {
@@ -241,7 +253,8 @@ func (l *loop) retry(t *step.Task, cause error) {
 	t.Retries++
 }
 
-// maxViewAge is the oldest metadata that gates decide on after another kind's slow request.
+// maxViewAge is how old the metadata can become within a round. If requests take longer than this, the
+// remaining kinds wait for the next round, so that their gates do not decide on old data.
 const maxViewAge = 2 * time.Second
 
 // start sends the requests of the tasks that are ready, pass their gates and fit the limits.
@@ -255,7 +268,7 @@ func (l *loop) start() error {
 		if err != nil {
 			return err
 		}
-		if tasks, err = l.consented(tasks); err != nil {
+		if tasks, err = l.failUnconsented(tasks); err != nil {
 			return err
 		}
 		tasks = session.ConfirmedByOthers(l.session, tasks, func(t *step.Task) string { return t.Topic })
@@ -264,13 +277,14 @@ func (l *loop) start() error {
 		}
 		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checked.At) > maxViewAge
 		if tookLong || l.session.View != checked {
-			break // the other kinds start in the next round, on new metadata
+			break // The remaining kinds start in the next round, with new metadata.
 		}
 	}
 	return nil
 }
 
-// ready returns the tasks that no other task and no gate keeps from starting.
+// ready returns the pending tasks of a queue that wait neither for another task nor for a gate. It notes
+// the blocker of each task whose gate is closed.
 func (l *loop) ready(q *queue) (ready []*step.Task) {
 	now := l.session.View.At
 	for _, t := range q.tasks {
@@ -281,19 +295,19 @@ func (l *loop) ready(q *queue) (ready []*step.Task) {
 			t.WaitFor(nil, now)
 			continue
 		}
-		h := q.kind.Gate(t)
-		logGate(t, h)
-		t.WaitFor(h, now)
-		if h == nil {
+		blocker := q.kind.Gate(t)
+		logGate(t, blocker)
+		t.WaitFor(blocker, now)
+		if blocker == nil {
 			ready = append(ready, t)
 		}
 	}
 	return ready
 }
 
-// consented reads the cluster once more if tasks can delete records, and fails those that
-// would delete more than was agreed.
-func (l *loop) consented(tasks []*step.Task) ([]*step.Task, error) {
+// failUnconsented fails the tasks that would delete more records than the plan has consent for, and
+// returns the other tasks. If any task can delete records, it reads the whole cluster again first.
+func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	destructive := lists.Filter(tasks, func(t *step.Task) bool {
 		kind, ok := t.Kind.(step.Destroyer)
 		return ok && kind.Destroys(t.Step)
@@ -317,7 +331,8 @@ func (l *loop) consented(tasks []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(tasks, isUnfinished), nil
 }
 
-// send sends one request for tasks of a kind, and notes what became of each.
+// send sends one request for tasks of the same kind. Depending on Kafka's answer, each task then counts as
+// submitted, is scheduled for a retry, or fails.
 func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	if len(tasks) == 0 {
 		return nil
@@ -327,7 +342,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	if err != nil {
 		return err
 	}
-	l.changed = l.session.Clock.Now()
+	l.lastChange = l.session.Clock.Now()
 	var transient error
 	var overQuota []*step.Task
 	for i, t := range tasks {
@@ -340,7 +355,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			transient = err
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
 			overQuota = append(overQuota, t)
-		case outcome == session.Retriable, errors.Is(err, info.RetryErr), l.cordonMayBeGone(t, err):
+		case outcome == session.Retriable, errors.Is(err, info.RetryErr), l.mayBeStaleCordon(t, err):
 			transient = err
 			l.retry(t, err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -359,11 +374,12 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	return nil
 }
 
-// quotaPoll is how often tasks are sent again while they exceed a quota.
+// quotaPoll is the time between two tries of a task that exceeds the controller's quota.
 const quotaPoll = 2 * time.Second
 
-// waitForQuota retries the tasks that exceed the quota for new and deleted partitions (KIP-599). Their
-// gate_timeout starts again whenever the quota has let others through.
+// waitForQuota schedules a retry of the tasks that exceed the quota for creating and deleting partitions
+// (KIP-599). If other tasks of the same request have passed, the run is still making progress, so
+// gate_timeout starts again.
 func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
 	now := l.session.Clock.Now()
 	for _, t := range tasks {
@@ -378,20 +394,20 @@ func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
 		l.session.Emit(event.Event{
 			Kind:     event.Retry,
 			StepKind: tasks[0].Kind.Info().Kind,
-			Message:  fmt.Sprintf("Waiting for the quota controller_mutation_rate: it holds back the %s", describeSome(tasks)),
+			Message:  fmt.Sprintf("Waiting for the quota controller_mutation_rate: it holds back the %s", describeTasks(tasks)),
 		})
 	}
 }
 
-// cordonMayBeGone reports whether a task was refused for a cordon that may just have been removed.
-// The controller learns of that only from the broker's next heartbeat.
-func (l *loop) cordonMayBeGone(t *step.Task, err error) bool {
+// mayBeStaleCordon reports whether Kafka may have refused a task because of a cordon that was just
+// removed. The controller learns of the removal only from the broker's next heartbeat.
+func (l *loop) mayBeStaleCordon(t *step.Task, err error) bool {
 	isEarly := t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < session.MetadataGracePeriod
 	return isEarly && state.IsCordonRefusal(err)
 }
 
-// downBrokers returns the brokers in a task's new list that are down. Before Kafka 4.0, only a
-// refusal shows that one of them is no longer registered.
+// downBrokers returns the target brokers of a task's move that are down. Before Kafka 4.0, a broker that
+// was unregistered looks the same as one that is down, until Kafka refuses a move to it.
 func (l *loop) downBrokers(t *step.Task) []state.BrokerID {
 	if t.Move == nil {
 		return nil
@@ -399,7 +415,8 @@ func (l *loop) downBrokers(t *step.Task) []state.BrokerID {
 	return lists.Filter(t.Move.After, func(id state.BrokerID) bool { return !l.session.View.Alive[id] })
 }
 
-// postpone stops waiting for the tasks whose gates have been closed for too long.
+// postpone stops waiting for the tasks whose gate has been closed for gate_timeout, or is not expected to
+// open. A postponed task still starts if its gate opens before the run ends.
 func (l *loop) postpone() {
 	var postponed []*step.Task
 	for _, t := range l.tasks {
@@ -407,11 +424,12 @@ func (l *loop) postpone() {
 			continue
 		}
 		overdue := t.Blocker.Lasting || l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
-		// Only the first time counts, or a gate that opens and closes would keep the run going.
+		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
+		// keeps opening and closing would keep the run alive forever.
 		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
 			t.PostponedBy = append(t.PostponedBy, t.Blocker.Key())
 			postponed = append(postponed, t)
-			l.changed = l.session.View.At
+			l.lastChange = l.session.View.At
 		}
 		t.Postponed = overdue
 	}
@@ -419,6 +437,7 @@ func (l *loop) postpone() {
 	l.dependencies.update()
 }
 
+// wantedSettings returns the temporary settings, such as throttles, that the tasks need now.
 func (l *loop) wantedSettings() temporary.Wanted {
 	wanted := temporary.Wanted{}
 	for _, q := range l.queues {
@@ -427,21 +446,22 @@ func (l *loop) wantedSettings() temporary.Wanted {
 	return wanted
 }
 
-// checkDeadlines ends the run if all that is left would take too long. It also ends a run in
-// which nothing happens for long, as with a gate that keeps opening and closing.
+// checkDeadlines returns an error if none of the tasks that could start would finish within -max-duration.
+// It also returns one if nothing has happened for a long time, for example because a gate keeps opening
+// and closing.
 func (l *loop) checkDeadlines() error {
 	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked })
 	mayFinish := func(t *step.Task) bool { return !t.TooLong || t.Blocker != nil }
 	if !slices.ContainsFunc(next, mayFinish) {
 		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
-			describeSome(next), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
+			describeTasks(next), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
-		l.busy = l.session.View.At
+		l.lastInProgress = l.session.View.At
 	}
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
-	if idle := l.session.View.At.Sub(session.Latest(l.busy, l.changed)); idle > limit {
-		return fmt.Errorf("the %s could not start for %s", describeSome(next), phrase.Round(idle))
+	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > limit {
+		return fmt.Errorf("the %s could not start for %s", describeTasks(next), phrase.Round(idle))
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ import (
 	"ballast/state"
 )
 
-func runOf(f *Fixture) run {
-	return run{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
+func runOf(f *Fixture) parts {
+	return parts{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
 // loopOf returns the loop of a plan, as far along as the journal says.
@@ -56,7 +56,7 @@ func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 		Expect(t, name, sent.Status, c.now)
 		Expect(t, name+", ours", sent.Ours, true)
 		Expect(t, name+", accepted", sent.Accepted, c.accepted)
-		Expect(t, name+", last change", l.changed, f.Stub.Time)
+		Expect(t, name+", last change", l.lastChange, f.Stub.Time)
 		Expect(t, name+", moves in the journal", len(f.Recorded.Moves), 0)
 		ExpectText(t, name, sent.Failure, c.failure)
 		ExpectText(t, name, f.Said(event.Failed), c.failure)
@@ -92,11 +92,11 @@ func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
 		f.SetPartitions("1,2")
 		f.Stub.Effect = func() { f.Stub.Live.Topics = nil }
 	}
-	f.Must(l.carryOut())
+	f.Must(l.runRounds())
 	Expect(t, "writes", f.Stub.Writes, 2)
 	Expect(t, "election", l.tasks[0].Status, step.Succeeded)
 	Expect(t, "deletion", l.tasks[1].Status, step.Succeeded)
-	Expect(t, "last change", l.changed, f.Stub.Time)
+	Expect(t, "last change", l.lastChange, f.Stub.Time)
 	Expect(t, "the view of the gates", f.Health.View, f.View)
 	ExpectText(t, "report", f.Said(event.StepDone), "Deleted")
 }
@@ -220,7 +220,7 @@ func TestAClosedGatePostponesATask(t *testing.T) {
 		l.postpone()
 		Expect(t, name, l.tasks[0].Postponed, c.postponed)
 		Expect(t, name+", the next one waits", l.tasks[1].Blocked, !c.postponed)
-		Expect(t, name+", counts as a change", l.changed.Equal(f.Stub.Time), c.postponed)
+		Expect(t, name+", counts as a change", l.lastChange.Equal(f.Stub.Time), c.postponed)
 		Expect(t, name+", reported", f.Said(event.Deferred) != "", c.postponed)
 		l.postpone()
 		Expect(t, name+", reported again", f.Said(event.Deferred), "")
@@ -275,16 +275,16 @@ func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2")
 	f.Limits.GateTimeout = 60
 	l := loopOf(f, StepOf(plans.ElectLeaders))
-	f.Must(l.carryOut())
+	f.Must(l.runRounds())
 	Expect(t, "postponed", l.tasks[0].Postponed, true)
 	ExpectText(t, "report", f.Said(event.GateWaiting), "out of sync")
 
-	changed := l.changed
+	changed := l.lastChange
 	f.Advance(time.Second)
 	f.Must(l.finish())
 	l.tasks[0].Blocked = true
 	f.Must(l.start())
-	Expect(t, "last change after an idle round", l.changed, changed)
+	Expect(t, "last change after an idle round", l.lastChange, changed)
 	Expect(t, "the gate of a blocked task", GateOf(l.tasks[0].Blocker), "open")
 }
 

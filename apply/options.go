@@ -13,25 +13,40 @@ import (
 	"ballast/state"
 )
 
-// Options is what Run needs.
+// Options are the inputs of Run.
 type Options struct {
 	Env
-	Plan        *plans.Plan     // nil with Resume: the journal holds it
-	LeftOut     []plans.Address // whose keys conflict or stay open, for the history
-	Resume      bool            // continue with the journal's plan
-	Settings    *config.Apply   // with Resume: the limits that hold instead of the plan's; nil: the plan's
-	Principal   string          // "User:NAME", quoted for a shell; shown in the command that grants a missing right
-	Rate        <-chan float64  // factors that change the throttle of a run at work; nil: never
-	Throttle    *int64          // bytes per second instead of the plan's; 0: none
-	MaxDuration time.Duration   // the run ends by then, and starts no move that would not; 0: no limit
-	Began       time.Time       // from when MaxDuration counts, if the caller has waited for the lock; zero: now
+	// Plan is the plan to apply. It is nil with Resume, which takes the plan from the journal.
+	Plan *plans.Plan
+	// LeftOut lists the addresses whose merged changes conflict or stay pending. Only the journal's
+	// history uses it.
+	LeftOut []plans.Address
+	// Resume continues the unfinished plan in the journal.
+	Resume bool
+	// Settings replaces the limits of a resumed plan. If it is nil, the plan keeps its own limits.
+	Settings *config.Apply
+	// Principal is ballast's own principal, as "User:NAME" and quoted for a shell. It appears in the
+	// suggested command that grants a missing right.
+	Principal string
+	// Rate delivers factors by which the user changes the throttle during the run. It can be nil.
+	Rate <-chan float64
+	// Throttle replaces the plan's throttle, unless it is nil. It is in bytes per second, and 0 turns the
+	// throttle off.
+	Throttle *int64
+	// MaxDuration is the time after which the run stops. The run starts no move that would take longer. 0
+	// means no limit.
+	MaxDuration time.Duration
+	// Began is the time from which MaxDuration counts. A caller sets it if it has already waited for the
+	// lock. The zero time means now.
+	Began time.Time
 
-	// Foresee is set in a rehearsal whose clock only advances in Sleep. It returns the time until the
-	// cluster next changes by itself, or 0 if it does not. The run skips most rounds until then.
+	// Foresee is set only for a rehearsal, whose simulated clock advances only in Sleep. It returns the
+	// time until the simulated cluster next changes by itself, or 0 if it will not. The run uses it to
+	// skip rounds in which nothing would happen.
 	Foresee func() time.Duration
 
-	// Approve is the part of the preflight that needs the configuration. It gets the plan and the
-	// live cluster, and its error refuses the plan. Nil approves.
+	// Approve runs the preflight checks that need the configuration, such as policies. It gets the plan
+	// and the live cluster, and an error refuses the plan. If Approve is nil, there are no such checks.
 	Approve func(*plans.Plan, *state.Snapshot) error
 }
 
@@ -40,50 +55,73 @@ type Exit int
 
 // The exit statuses of a run.
 const (
-	ExitDone    Exit = 0 // the cluster is as planned
-	ExitRefused Exit = 1 // nothing of this run was written
-	ExitStopped Exit = 3 // something of the plan is left to do
+	ExitDone    Exit = 0 // The cluster is as planned.
+	ExitRefused Exit = 1 // The run has written nothing.
+	ExitStopped Exit = 3 // A part of the plan is left to do.
 )
 
-// Result is how a run ended.
+// Result describes how a run ended.
 type Result struct {
-	Exit    Exit          `json:"exit"`
-	Counts  plans.Summary `json:"counts"`          // what this plan's runs have carried out
-	Already plans.Summary `json:"already"`         // what was as planned before
-	Elapsed float64       `json:"elapsed_seconds"` // the seconds that this plan's runs have worked
-	Earlier float64       `json:"-"`               // the seconds of Elapsed before this run
-	Wrote   bool          `json:"-"`               // this run has sent a write to the cluster
-	Moves   MoveCounts    `json:"moves"`
-	Plan    *plans.Plan   `json:"-"` // with Resume the journal's
+	Exit Exit `json:"exit"`
+	// Counts sums up what all runs of this plan have carried out.
+	Counts plans.Summary `json:"counts"`
+	// Already sums up the changes that the cluster had before ballast sent them.
+	Already plans.Summary `json:"already"`
+	// Elapsed is how many seconds all runs of this plan have taken together.
+	Elapsed float64 `json:"elapsed_seconds"`
+	// Earlier is the part of Elapsed that earlier runs have taken.
+	Earlier float64 `json:"-"`
+	// Wrote is true if this run has sent a write to the cluster.
+	Wrote bool       `json:"-"`
+	Moves MoveCounts `json:"moves"`
+	// Plan is the plan that was applied. With Options.Resume, it comes from the journal.
+	Plan *plans.Plan `json:"-"`
 
-	WriteDelay *throttle.Report `json:"write_delay,omitempty"` // nil if no producers were measured during copies
+	// WriteDelay describes how the copies affected producers. It is nil if nothing was measured.
+	WriteDelay *throttle.Report `json:"write_delay,omitempty"`
 
-	Applied  map[plans.Kind]int `json:"applied,omitempty"`  // how many parts of each kind were carried out
-	Cordoned []state.BrokerID   `json:"cordoned,omitempty"` // brokers whose cordon was set or removed
+	// Applied counts the tasks that were carried out, by their kind of step.
+	Applied map[plans.Kind]int `json:"applied,omitempty"`
+	// Cordoned lists the brokers whose cordon was set or removed.
+	Cordoned []state.BrokerID `json:"cordoned,omitempty"`
 
-	Reason      string                      `json:"reason,omitempty"`        // why it stopped
-	Blockers    []event.Blocker             `json:"holds,omitempty"`         // what could not be waited for any longer
-	Left        []Left                      `json:"left,omitempty"`          // parts of the plan that did not begin
-	InFlight    []state.OngoingReassignment `json:"in_flight,omitempty"`     // moves of ours that continue
-	LogDirMoves []plans.LogDirMove          `json:"log_dir_moves,omitempty"` // the same between log dirs
-	Deferred    []Left                      `json:"deferred,omitempty"`      // parts that Blockers kept from being done
-	Failed      []Left                      `json:"failed,omitempty"`        // parts that cannot be done any more
-	Throttles   []event.ThrottleChange      `json:"throttles,omitempty"`     // ours that stay on, with what was Before
-	HeldMinISR  []HeldMinISR                `json:"held_min_isr,omitempty"`  // holds that stay
-	CanResume   bool                        `json:"can_resume,omitempty"`    // `apply -resume` continues
-	CanCancel   bool                        `json:"can_cancel,omitempty"`    // `cancel` undoes what is in flight
+	// Reason says why the run stopped before the plan was done.
+	Reason string `json:"reason,omitempty"`
+	// Blockers lists what the run was still waiting for when it gave up.
+	Blockers []event.Blocker `json:"holds,omitempty"`
+	// Left lists the parts of the plan that did not start.
+	Left []Left `json:"left,omitempty"`
+	// InFlight lists ballast's moves between brokers that continue after the run.
+	InFlight []state.OngoingReassignment `json:"in_flight,omitempty"`
+	// LogDirMoves lists ballast's moves between log dirs that continue after the run.
+	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
+	// Deferred lists the parts of the plan that were postponed, or that need a part which was not done.
+	Deferred []Left `json:"deferred,omitempty"`
+	// Failed lists the parts of the plan that the run gave up on.
+	Failed []Left `json:"failed,omitempty"`
+	// Throttles lists the throttles of ballast that are still set, each with its earlier value.
+	Throttles []event.ThrottleChange `json:"throttles,omitempty"`
+	// HeldMinISR lists the topics whose min.insync.replicas is still lowered.
+	HeldMinISR []HeldMinISR `json:"held_min_isr,omitempty"`
+	// CanResume is true if `ballast apply -resume` would continue the plan.
+	CanResume bool `json:"can_resume,omitempty"`
+	// CanCancel is true if there are moves in progress for `ballast cancel` to undo.
+	CanCancel bool `json:"can_cancel,omitempty"`
 
-	Outdated    bool `json:"-"` // a part has failed because the cluster is not as the plan assumes
-	JournalLost bool `json:"-"` // the journal or its lock was lost, so another run can be at work
+	// Outdated is true if a part has failed because the cluster is no longer as the plan assumes.
+	Outdated bool `json:"-"`
+	// JournalLost is true if the run lost its journal or its lock. Another run may be active.
+	JournalLost bool `json:"-"`
 }
 
-// MoveCounts are the moves of existing partitions in a plan, and those taken over from earlier runs.
+// MoveCounts counts the moves of existing partitions. They include the moves that the run has taken over
+// from earlier runs.
 type MoveCounts struct {
 	All  int `json:"all"`
 	Done int `json:"done"`
 }
 
-// The types of the packages below that appear in this package's functions and results.
+// These types of the sub-packages appear in this package's API. The aliases save callers the imports.
 type (
 	Env        = session.Env
 	Cluster    = session.Cluster

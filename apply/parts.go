@@ -10,9 +10,9 @@ import (
 	"ballast/apply/step"
 )
 
-// run has the parts of a run. It only serves to hand each kind of step and the loop the ones
-// that they need.
-type run struct {
+// parts holds the objects that the loop and the kinds of step share during one run. It is only used while
+// they are constructed: each of them keeps the objects that it needs.
+type parts struct {
 	session       *session.Session
 	job           *step.Job
 	health        *health.Health
@@ -21,8 +21,8 @@ type run struct {
 	leaderChanges *step.LeaderBudget
 }
 
-// newRun begins a run on the session's view of the cluster.
-func newRun(s *session.Session, o Options) run {
+// newParts builds the parts of a run from the session's current view of the cluster.
+func newParts(s *session.Session, o Options) parts {
 	job := step.NewJob(s, o.Plan, o.Throttle)
 	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)
 	unhealthy := health.Baseline(job.Initial)
@@ -30,7 +30,7 @@ func newRun(s *session.Session, o Options) run {
 		unhealthy = s.Recorded.Begin.Baseline
 	}
 	h := health.New(s, job, unhealthy)
-	return run{
+	return parts{
 		session:       s,
 		job:           job,
 		health:        h,
@@ -41,14 +41,15 @@ func newRun(s *session.Session, o Options) run {
 }
 
 // newKinds returns all kinds of step, in the order in which they start within a round.
-func newKinds(r run, rateFactors <-chan float64) []step.Kind {
+func newKinds(r parts, rateFactors <-chan float64) []step.Kind {
 	reassign := moves.NewReassign(r.session, r.job, r.health, r.disks, r.settings, r.leaderChanges, rateFactors)
 	return []step.Kind{
 		kinds.NewGrant(r.session, r.job),
 		kinds.NewCordon(r.session, r.disks),
 		kinds.NewCreateTopic(r.session, r.health, r.disks, r.settings),
 		kinds.NewSetConfig(r.session, r.job, r.health, r.settings),
-		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges), // before moves, which share their limit
+		// Elections come before moves, because both use the same limit on leader changes.
+		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges),
 		reassign,
 		moves.NewMoveLogDir(r.session, r.job, r.health, r.disks, r.settings, reassign),
 		kinds.NewAddPartitions(r.session, r.health, r.disks),

@@ -18,9 +18,9 @@ import (
 	"ballast/state"
 )
 
-// preflight has all checks that refuse a plan before the first write. They are the same for a
-// new plan, a saved one and a resumed one. They run under the lock, and work from the live
-// cluster instead of what the plan says about itself.
+// preflight holds the checks that can refuse a plan before the first write. New, saved and resumed plans
+// all pass the same checks. The checks run under the journal's lock, and they rely on the live cluster
+// instead of on what the plan says about itself.
 type preflight struct {
 	session *session.Session
 	job     *step.Job
@@ -31,6 +31,7 @@ type preflight struct {
 
 const planAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
 
+// check returns the first refusal. If there is none, it emits the warnings about the plan.
 func (p preflight) check() error {
 	for _, check := range []func() error{
 		p.sameCluster,
@@ -55,14 +56,14 @@ func (p preflight) check() error {
 	return nil
 }
 
-// CheckCluster returns a *Refusal if a cluster lacks a request, a right or a precondition that a
-// plan needs. It is the part of Run's preflight that the planner does not foresee. It needs no
-// lock, and writes nothing. live is the snapshot that the plan was made from.
+// CheckCluster returns a *Refusal if the cluster lacks an API, a right or a precondition that o.Plan
+// needs. These are the checks of Run's preflight that the planner cannot make. live is the snapshot that
+// the plan was made from. CheckCluster needs no lock and writes nothing.
 func CheckCluster(ctx context.Context, o Options, live *state.Snapshot) error {
 	s := session.New(ctx, o.Env)
 	defer s.End()
 	s.View = session.NewView(live, s.Clock.Now())
-	r := newRun(s, o)
+	r := newParts(s, o)
 	p := preflight{session: s, job: r.job, options: o, kinds: newKinds(r, nil)}
 	return cmp.Or(p.supported(), p.authorized(), p.movesReadable(), p.preconditions())
 }
@@ -81,7 +82,7 @@ func (p preflight) sameCluster() error {
 
 func (p preflight) valid() error { return CheckPlan(p.job.Plan) }
 
-// knownKinds refuses a step that the loop would skip, because newKinds lacks its kind.
+// knownKinds refuses a plan with a kind of step that newKinds lacks. The loop would silently skip it.
 func (p preflight) knownKinds() error {
 	known := lists.Set(lists.Map(p.kinds, func(k step.Kind) plans.Kind { return k.Info().Kind }))
 	unknown := lists.Filter(p.job.Plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
@@ -89,9 +90,9 @@ func (p preflight) knownKinds() error {
 		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", planAgain)
 }
 
-// CheckPlan returns a *Refusal for a plan that has errors outside of the teams that it leaves out,
-// or that shows a loss of records without consent. It is the part of Run's preflight that needs no cluster. Call it before
-// asking anybody to confirm a plan.
+// CheckPlan returns a *Refusal if a plan deletes records without consent, or if it has errors. Errors of
+// teams that the plan leaves out do not count. These are the checks of Run's preflight that need no
+// cluster. Call CheckPlan before asking anybody to confirm a plan.
 func CheckPlan(p *plans.Plan) error {
 	if p.Errored && len(p.LeftOut) == 0 {
 		next := "Nothing was written. Correct the errors first."
@@ -124,7 +125,7 @@ func CheckPlan(p *plans.Plan) error {
 			" and plan again:\n  allow_data_loss = true")
 }
 
-// approved asks the caller, who has the configuration and its policies.
+// approved runs Options.Approve, the checks that need the configuration and its policies.
 func (p preflight) approved() error {
 	if p.options.Approve == nil {
 		return nil
@@ -132,9 +133,9 @@ func (p preflight) approved() error {
 	return p.options.Approve(p.job.Plan, p.job.Initial.Snapshot)
 }
 
-// noContradictingMoves refuses to give a move of ours in flight another target. If only the
-// order of its replicas differs, the plan waits for it. So does a plan with a limited scope,
-// which adds to the earlier plan instead of replacing it.
+// noContradictingMoves refuses a plan that sends a partition to other brokers than an unfinished move of
+// ballast does. If only the order of the replicas differs, the run waits for that move instead. A plan
+// with a limited scope is never refused: it adds to the earlier plan, and also waits.
 func (p preflight) noContradictingMoves() error {
 	if p.job.Plan.Scope.Limited {
 		return nil
@@ -153,8 +154,9 @@ func (p preflight) noContradictingMoves() error {
 		"Finish them with `"+phrase.ResumeCommand+"`, or cancel them with `"+phrase.CancelCommand+"`. Then plan again.")
 }
 
-// notStale refuses a plan whose assumptions no longer hold. A min ISR that ballast holds is not
-// a change, unless the plan was made from a snapshot with that value.
+// notStale refuses a plan if the cluster has changed in a way that matters to it. A min ISR that ballast
+// has lowered temporarily is compared with its earlier value. The exception is a plan that was made from a
+// snapshot with the lowered value.
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
 		return !s.IsOurs(new(p.job.Plan.Assumptions.Overrides[s.Of][s.Name]))
@@ -174,7 +176,7 @@ func (p preflight) notStale() error {
 	return session.RefuseIfAny(items, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain)
 }
 
-// consented refuses configs that would delete more records now than the plan has consent for.
+// consented refuses a plan whose config changes would now delete more records than it has consent for.
 func (p preflight) consented() error {
 	var items []string
 	for i := range p.job.Plan.Changes {
@@ -183,7 +185,7 @@ func (p preflight) consented() error {
 	return session.RefuseIfAny(items, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain)
 }
 
-// supported refuses a plan if the brokers do not know a request that it needs.
+// supported refuses a plan that needs an API which the brokers do not offer.
 func (p preflight) supported() error {
 	var missing []string
 	for _, kind := range p.kinds {
@@ -197,7 +199,8 @@ func (p preflight) supported() error {
 		"Nothing was written. "+plans.HostedAdvice+".")
 }
 
-// movesReadable refuses moves if the cluster denies their list. No move could start or end.
+// movesReadable refuses a plan with moves if ballast is not allowed to list the reassignments in progress.
+// Without that list, the run could not see a move start or end.
 func (p preflight) movesReadable() error {
 	var denials []string
 	for _, u := range p.session.View.Unread {
@@ -209,7 +212,8 @@ func (p preflight) movesReadable() error {
 		"Nothing was written. "+plans.HostedAdvice+".")
 }
 
-// warnOfSkippedGates says what the gates of moves cannot check, because the cluster does not offer it.
+// warnOfSkippedGates warns of the safety checks that moves go without, because the cluster does not offer
+// the data for them.
 func (p preflight) warnOfSkippedGates() {
 	if len(p.job.StepsOf(plans.Reassign)) == 0 {
 		return
@@ -223,7 +227,7 @@ func (p preflight) warnOfSkippedGates() {
 	}
 }
 
-// preconditions asks each kind of step that the plan has.
+// preconditions calls Precondition on each step.Conditional kind that has steps in the plan.
 func (p preflight) preconditions() error {
 	for _, kind := range p.kinds {
 		kind, ok := kind.(step.Conditional)
@@ -237,7 +241,8 @@ func (p preflight) preconditions() error {
 	return nil
 }
 
-// authorized refuses a plan if ballast lacks a right for it. docs/operations.md lists them.
+// authorized refuses a plan if ballast's principal lacks a right that a step needs. docs/operations.md
+// lists the rights.
 func (p preflight) authorized() error {
 	var needed, missing []state.Right
 	for _, kind := range p.kinds {
@@ -262,8 +267,8 @@ func (p preflight) authorized() error {
 	return &Refusal{Code: "missing_rights", Summary: "This plan needs rights that ballast's principal does not have", Next: next}
 }
 
-// warnOfFullDisks names the brokers that cannot hold what the remaining moves leave on them.
-// The rest of the plan can still run: the disk gate holds back those moves.
+// warnOfFullDisks warns of each broker that lacks the space for its share of the remaining moves. This is
+// not a refusal: the disk gate blocks the moves that do not fit, and the rest of the plan can run.
 func (p preflight) warnOfFullDisks() {
 	growth := map[state.BrokerID]int64{}
 	for _, c := range p.job.Plan.Changes {
@@ -293,12 +298,12 @@ func (p preflight) warnOfFullDisks() {
 	}
 }
 
-// warnOfLeftovers names the settings that look like those of a run whose journal is lost. No later
-// run removes them.
+// warnOfLeftovers warns of throttles that are not in the journal, and of low min ISRs on the throttled
+// topics. A run whose journal was lost leaves such settings behind, and no later run removes them.
 func (p preflight) warnOfLeftovers() {
 	live := p.job.Initial.Snapshot
 	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool { return p.session.Recorded.Setting(key) == nil })
-	if len(throttles) == 0 || p.job.Plan.Hosted() { // such a cluster can throttle its own moves
+	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.
 		return
 	}
 	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: "+phrase.ClearThrottlesCommand,

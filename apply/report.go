@@ -17,15 +17,16 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file reports what starts, what ends and what is waited for.
+// This file turns the progress of the loop into events: which tasks start, end or wait.
 
-// reportSent reports a request. Transient is an error after which the run continues, or nil.
+// reportSent reports that a request was sent for some tasks. transient is an error of that request after
+// which the run continues, or nil.
 func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transient error) {
 	if transient != nil {
 		s.Emit(event.Event{
 			Kind:     event.Retry,
 			StepKind: info.Kind,
-			Message:  fmt.Sprintf("Checking the %s again after an error: %v", describeSome(tasks), transient),
+			Message:  fmt.Sprintf("Checking the %s again after an error: %v", describeTasks(tasks), transient),
 		})
 	}
 	partitions := step.PartitionsOf(lists.Filter(tasks, func(t *step.Task) bool { return t.Accepted }))
@@ -39,7 +40,8 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 	}
 }
 
-// reportDone reports the tasks of a kind that have succeeded.
+// reportDone reports the ended tasks that have succeeded. It distinguishes between tasks that ballast
+// carried out and tasks that were already done. steps is the number of steps in the plan.
 func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Task) {
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
@@ -49,7 +51,9 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		case t.Status != step.Succeeded, t.Step == nil:
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
-		case len(t.Step.Needs) == 0: // otherwise the step before has done it on its way
+		// A step that needs another step is often done as a side effect, such as an election after a move.
+		// That is not worth an event.
+		case len(t.Step.Needs) == 0:
 			already[verb] = append(already[verb], t)
 		}
 	}
@@ -81,7 +85,7 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 	}
 }
 
-// doneVerb says what a task has done, such as "Created".
+// doneVerb returns the word for what a task has done, such as "Created".
 func doneVerb(info step.Info, t *step.Task) string {
 	if t.Step != nil && t.Step.Cordon != nil && !*t.Step.Cordon {
 		return "Uncordoned"
@@ -89,27 +93,28 @@ func doneVerb(info step.Info, t *step.Task) string {
 	return info.Done
 }
 
-// reportPostponed reports tasks that have waited too long, once per reason.
+// reportPostponed reports the tasks that the run no longer waits for, with one event per blocker.
 func reportPostponed(s *session.Session, tasks []*step.Task) {
-	byHold := map[string][]*step.Task{}
+	byBlocker := map[string][]*step.Task{}
 	for _, t := range tasks {
-		byHold[t.Blocker.Key()] = append(byHold[t.Blocker.Key()], t)
+		byBlocker[t.Blocker.Key()] = append(byBlocker[t.Blocker.Key()], t)
 	}
-	for _, key := range slices.Sorted(maps.Keys(byHold)) {
-		alike := byHold[key]
+	for _, key := range slices.Sorted(maps.Keys(byBlocker)) {
+		alike := byBlocker[key]
 		s.Emit(event.Event{
 			Kind:       event.Deferred,
 			Blockers:   []event.Blocker{*alike[0].Blocker},
 			Partitions: step.PartitionsOf(alike),
-			Message:    fmt.Sprintf("Postponed: %s, because %s", describeSome(alike), alike[0].Blocker.Why),
+			Message:    fmt.Sprintf("Postponed: %s, because %s", describeTasks(alike), alike[0].Blocker.Why),
 		})
 	}
 }
 
-// reportWaitsAfter is how long a task waits before that is reported.
+// reportWaitsAfter is how long a task must be blocked before the run reports it.
 const reportWaitsAfter = 3 * time.Second
 
-// waitReporter reports what tasks wait for, when that changes and every 30 seconds.
+// waitReporter reports what the tasks wait for. It emits an event when a new blocker appears, when the
+// last one ends, and every 30 seconds in between.
 type waitReporter struct {
 	reported time.Time
 	blockers map[string]bool
@@ -120,13 +125,13 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 	blockers := blockersOf(now, lists.Filter(tasks, func(t *step.Task) bool {
 		return t.Blocker != nil && t.Active() && now.Sub(t.BlockedSince) >= reportWaitsAfter
 	}))
-	hasNews := slices.ContainsFunc(blockers, func(h event.Blocker) bool { return !w.blockers[h.Key()] })
+	hasNews := slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !w.blockers[b.Key()] })
 	switch {
 	case len(blockers) == 0 && len(w.blockers) > 0:
 		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
 	case len(blockers) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
 		w.reported = now
-		longest := slices.Max(lists.Map(blockers, func(h event.Blocker) float64 { return h.Seconds }))
+		longest := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
 		s.Emit(event.Event{
 			Kind:     event.GateWaiting,
 			Blockers: blockers,
@@ -138,17 +143,18 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 	w.blockers = lists.Set(lists.Map(blockers, event.Blocker.Key))
 }
 
-// blockersOf returns what tasks wait for, each reason once, with how many wait for it.
+// blockersOf returns the distinct blockers of some blocked tasks. Each has the number of tasks that wait
+// for it, and their longest wait.
 func blockersOf(now time.Time, tasks []*step.Task) []event.Blocker {
 	index := map[string]int{}
 	out := []event.Blocker{}
 	for _, t := range tasks {
-		for _, h := range append([]*event.Blocker{t.Blocker}, t.Blocker.More...) {
-			i, known := index[h.Key()]
+		for _, b := range append([]*event.Blocker{t.Blocker}, t.Blocker.More...) {
+			i, known := index[b.Key()]
 			if !known {
 				i = len(out)
-				index[h.Key()] = i
-				out = append(out, *h)
+				index[b.Key()] = i
+				out = append(out, *b)
 			}
 			out[i].Partitions++
 			out[i].Seconds = max(out[i].Seconds, now.Sub(t.BlockedSince).Seconds())
@@ -158,16 +164,17 @@ func blockersOf(now time.Time, tasks []*step.Task) []event.Blocker {
 }
 
 // logGate writes the decision of a task's gates to the debug log, if it has changed.
-func logGate(t *step.Task, h *event.Blocker) {
+func logGate(t *step.Task, b *event.Blocker) {
 	switch {
-	case h == nil && t.Blocker != nil:
+	case b == nil && t.Blocker != nil:
 		slog.Debug("gate opened", "task", t, "gate", t.Blocker.Gate)
-	case h != nil && (t.Blocker == nil || t.Blocker.Gate != h.Gate):
-		slog.Debug("gate closed", "task", t, "gate", h.Gate, "why", h)
+	case b != nil && (t.Blocker == nil || t.Blocker.Gate != b.Gate):
+		slog.Debug("gate closed", "task", t, "gate", b.Gate, "why", b)
 	}
 }
 
-func describeSome(tasks []*step.Task) string {
+// describeTasks names the first task, and says how many more there are.
+func describeTasks(tasks []*step.Task) string {
 	if len(tasks) == 1 {
 		return tasks[0].String()
 	}

@@ -20,16 +20,16 @@ import (
 	"ballast/state"
 )
 
-// conclude ends a run: it restores temporary settings, writes down how the run ended, and says
-// what is left. Stop is why the loop ended early, or nil.
-func conclude(l *loop, stop error) Result {
+// finishRun ends a run after its loop. It restores the temporary settings, records in the journal how the
+// run ended, and returns the result. stop is the reason why the loop ended early, or nil.
+func finishRun(l *loop, stop error) Result {
 	l.session.Stopping = true
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
 		endCleanUp := l.session.AllowCleanUp()
 		defer endCleanUp()
 		if stop != nil && l.session.Observe(0) == nil {
-			_ = l.finish() // the first reason to stop counts
+			_ = l.finish() // The run already has a reason to stop, and reports only that one.
 		}
 		stop = cmp.Or(stop, l.settings.Secure(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
@@ -60,7 +60,7 @@ func conclude(l *loop, stop error) Result {
 	}
 	res.Exit = ExitStopped
 	res.CanResume = true
-	res.CanCancel = res.moving() > 0
+	res.CanCancel = res.movesInProgress() > 0
 	if writable && !l.session.JournalLost && l.session.Recorded.Begin != nil {
 		if err := l.session.Record(journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}); err != nil {
 			res.Reason += "; " + err.Error()
@@ -75,7 +75,8 @@ func conclude(l *loop, stop error) Result {
 func endPlan(l *loop) error {
 	wanted := l.wantedSettings()
 	reportDrained(l.session, l.job.Plan)
-	// That can take seconds, in which a broker can return with its throttle.
+	// reportDrained can wait for seconds. In that time, a broker can come back with a throttle that could
+	// not be removed while it was down.
 	if err := l.settings.ReleaseAll(wanted); err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func endPlan(l *loop) error {
 	return recordEnd(l.session)
 }
 
-// listUnfinished says what of the plan is not done, and why.
+// listUnfinished adds the moves in progress, the unfinished tasks and their blockers to the result.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.session.Recorded.SortedMoves() {
 		if p := l.session.View.Partition(m.Key()); p.IsMovingTo(m.After) {
@@ -100,7 +101,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 			})
 		}
 	}
-	// A broker that is down moves nothing, and takes no cancel. The journal keeps its moves.
+	// A broker that is down neither continues its moves between log dirs nor accepts a cancel. They are
+	// left out of the result, but stay in the journal.
 	res.LogDirMoves = lists.Filter(l.session.Recorded.SortedLogDirMoves(), func(m plans.LogDirMove) bool {
 		return l.session.View.Alive[m.Broker]
 	})
@@ -110,7 +112,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		case t.Failure != "":
 			res.Failed = append(res.Failed, t.Left())
 			res.Outdated = res.Outdated || t.Outdated
-		case t.UnmetNeed != nil && t.UnmetNeed.Move != nil && t.Move != nil: // its partition is named already
+		// The partition is already listed for the task that this one needs.
+		case t.UnmetNeed != nil && t.UnmetNeed.Move != nil && t.Move != nil:
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
 		case t.Status != step.Submitted:
@@ -122,7 +125,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	}))
 }
 
-// appendLeft adds a part to the one before it if they differ only in the partition.
+// appendLeft appends l to a list. If l differs from the last entry only in its partitions, it extends that
+// entry instead.
 func appendLeft(list []Left, l Left) []Left {
 	if len(list) > 0 {
 		if last := &list[len(list)-1]; last.Step == l.Step && last.Topic == l.Topic && last.Why == l.Why {
@@ -133,10 +137,10 @@ func appendLeft(list []Left, l Left) []Left {
 	return append(list, l)
 }
 
-// moving returns how many moves of ours continue.
-func (res *Result) moving() int { return len(res.InFlight) + len(res.LogDirMoves) }
+// movesInProgress returns how many of ballast's moves continue after the run.
+func (res *Result) movesInProgress() int { return len(res.InFlight) + len(res.LogDirMoves) }
 
-// reason returns one line that says why something is left to do, or "".
+// reason returns one line that says why the plan is not done, or "" if it is done.
 func (res *Result) reason(stop error) string {
 	parts := 0
 	for _, l := range slices.Concat(res.Failed, res.Deferred, res.Left) {
@@ -147,8 +151,8 @@ func (res *Result) reason(stop error) string {
 		return stop.Error()
 	case parts > 0:
 		return english.Plural(parts, "part of the plan was not applied", "parts of the plan were not applied")
-	case res.moving() > 0:
-		return english.Plural(res.moving(), "move makes no progress", "moves make no progress")
+	case res.movesInProgress() > 0:
+		return english.Plural(res.movesInProgress(), "move makes no progress", "moves make no progress")
 	case len(res.Throttles) > 0:
 		return phrase.Count(len(res.Throttles), "throttle") + " of this run could not be removed"
 	case len(res.HeldMinISR) > 0:
@@ -159,14 +163,14 @@ func (res *Result) reason(stop error) string {
 
 // topicOutcome sums up the tasks of a topic.
 type topicOutcome struct {
-	unfinished bool
-	ours       bool // a run of this plan has changed it
-	grown      bool // its new partitions exist
-	configs    int  // the number of changed configs
+	unfinished      bool // At least one task has not succeeded.
+	ours            bool // A run of this plan has sent a request for the topic.
+	partitionsAdded bool // The topic's new partitions exist.
+	configs         int  // This many configs have their planned values.
 }
 
-// count fills in what was carried out and what was so already, in the plan's own units. If all
-// was carried out, Counts is the plan's summary.
+// count fills in Counts and Already, in the same units as the plan's summary. If ballast has carried out
+// the whole plan, Counts equals that summary.
 func (res *Result) count(v *session.View, tasks []*step.Task) {
 	res.Counts.TopicsUnchanged = res.Plan.Summary.TopicsUnchanged
 	res.Counts.TopicsUnmanaged = res.Plan.Summary.TopicsUnmanaged
@@ -177,7 +181,7 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		topic.ours = topic.ours || t.Ours
 		if t.Status == step.Succeeded {
 			topic.configs += len(t.Step.Config)
-			topic.grown = topic.grown || t.Step.Kind == plans.AddPartitions
+			topic.partitionsAdded = topic.partitionsAdded || t.Step.Kind == plans.AddPartitions
 		} else {
 			topic.unfinished = true
 		}
@@ -192,9 +196,9 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		if topic.ours {
 			sum = &res.Counts
 		}
-		c.Config = make([]plans.ConfigChange, topic.configs) // only their number counts
+		c.Config = make([]plans.ConfigChange, topic.configs) // The summary uses only the number of configs.
 		c.Assignments = completedAssignments(v, &c)
-		if topic.unfinished && !topic.grown {
+		if topic.unfinished && !topic.partitionsAdded {
 			c.Partitions = nil
 		}
 		updated := sum.TopicsUpdate
@@ -205,7 +209,7 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 	}
 }
 
-// writeDelayOf returns what the moves between brokers have measured, or nil.
+// writeDelayOf returns the write delay that was measured during moves between brokers, or nil.
 func writeDelayOf(queues []*queue) *throttle.Report {
 	for _, q := range queues {
 		if reassign, ok := q.kind.(*moves.Reassign); ok {
@@ -215,7 +219,7 @@ func writeDelayOf(queues []*queue) *throttle.Report {
 	return nil
 }
 
-// countMoves counts the same moves as the progress events.
+// countMoves counts the tasks that copy data, as the progress events do.
 func countMoves(tasks []*step.Task) (moves MoveCounts) {
 	for _, t := range tasks {
 		if _, copies := t.Kind.(step.Copier); !copies {
@@ -247,7 +251,8 @@ func (res *Result) countTask(t *step.Task) {
 	}
 }
 
-// countOutsideTopics counts a finished task of a step that is not part of a topic's change.
+// countOutsideTopics adds a succeeded task to a summary, if its step is not part of a topic's change.
+// Result.count adds the changes of topics.
 func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 	switch s.Kind {
 	case plans.Grant:
@@ -264,8 +269,8 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 	}
 }
 
-// completedAssignments returns the assignments of a change that the cluster has. If the
-// preferred leader does not lead yet, the change of leader is left out.
+// completedAssignments returns the assignments of a change whose replicas are already in place. If a
+// partition's preferred leader does not lead yet, its assignment is returned without the leader change.
 func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})

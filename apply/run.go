@@ -17,9 +17,10 @@ import (
 	"ballast/plans"
 )
 
-// Run carries a plan out. An error means that nothing was written (exit 1). A run that
-// leaves something undone has exit 3, no error, and a Reason. If it is killed at any moment
-// and run again, it ends in the same state.
+// Run carries out a plan. An error means that nothing was written. If the run leaves something undone, the
+// error is nil, and the result has ExitStopped and a Reason.
+//
+// A run can be killed at any moment. Running it again leads to the same final state.
 func Run(ctx context.Context, o Options) (Result, error) {
 	s := session.New(ctx, o.Env)
 	defer s.End()
@@ -32,10 +33,11 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding() {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
-	return conclude(l, s.LimitTo(o.MaxDuration, l.carryOut)), nil
+	return finishRun(l, s.LimitTo(o.MaxDuration, l.runRounds)), nil
 }
 
-// prepare does all that comes before the first write to the cluster.
+// prepare does everything before the first write to the cluster. It takes the lock, reads the cluster,
+// runs the preflight, and records the start in the journal.
 func prepare(s *session.Session, o Options) (*loop, error) {
 	if err := s.Lock(); err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 		return nil, cmp.Or(s.StopReason(), err)
 	}
 	s.View = session.NewView(snap, s.Clock.Now())
-	r := newRun(s, o)
+	r := newParts(s, o)
 	kinds := newKinds(r, o.Rate)
 	checks := preflight{session: s, job: r.job, options: o, kinds: kinds}
 	if err := checks.check(); err != nil {
@@ -62,8 +64,8 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 	return newLoop(r, kinds, s.Recorded.Outcomes), nil
 }
 
-// resume takes the plan from the journal. It also takes the journal's throttle, if that is
-// lower than the configuration's and no other one is given.
+// resume sets o.Plan to the unfinished plan in the journal. Unless o.Throttle is set, it also reuses the
+// -throttle of the earlier run, but only if that is lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	where := []string{"journal: " + s.Journal.Name()}
@@ -96,7 +98,8 @@ func resume(s *session.Session, o *Options) (err error) {
 	if o.Throttle != nil || begin.Throttle == nil {
 		return nil
 	}
-	// Anyone who can write to the journal could otherwise lift the throttle.
+	// A higher throttle is not reused, because anybody who can write to the journal could then remove the
+	// limit.
 	switch earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond; {
 	case earlier > 0 && (configured == 0 || earlier < configured):
 		o.Throttle = begin.Throttle
@@ -107,7 +110,7 @@ func resume(s *session.Session, o *Options) (err error) {
 	return nil
 }
 
-// throttleFlag returns bytes per second as the value of -throttle.
+// throttleFlag formats a rate in bytes per second as a value of the flag -throttle.
 func throttleFlag(rate int64) string {
 	if rate <= 0 {
 		return "none"
@@ -115,8 +118,8 @@ func throttleFlag(rate int64) string {
 	return strings.ReplaceAll(phrase.Bytes(rate), " ", "") + "/s"
 }
 
-// recordStart writes the first record of a run. A new plan takes over the moves and the
-// temporary settings that an earlier run has left.
+// recordStart writes the first record of a run, unless there is nothing to do. A new plan takes over the
+// moves and the temporary settings that earlier runs have left.
 func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if o.Resume {
 		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder})

@@ -11,11 +11,12 @@ import (
 	"ballast/plans"
 )
 
-// A plan with a limited scope can run between the interrupt of a long plan and its resume.
-// The journal keeps the long plan meanwhile, and returns to it when the small one is done.
+// A user can interrupt a long plan, apply a small one with -target or -changed, and then resume the long
+// plan. This file makes that possible. The journal keeps the long plan as suspended while the small one
+// runs, and makes it the current plan again afterwards.
 
-// suspendedPlans returns the unfinished plans that this run's plan does not replace, oldest
-// first.
+// suspendedPlans returns the unfinished plans in the journal that must be kept while plan runs, oldest
+// first. A plan without a limited scope replaces all of them.
 func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	if !plan.Scope.Limited || !s.Recorded.Unfinished() {
 		return nil
@@ -36,7 +37,9 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		}
 		for _, c := range p.Changes {
 			if len(c.Config) == 0 && changes[c.Topic] {
-				delete(p.Assumptions.Overrides, c.Topic) // this run's configs must not make its moves stale
+				// The new plan can change this topic's configs. That must not make the suspended plan
+				// stale, since it changes none of them.
+				delete(p.Assumptions.Overrides, c.Topic)
 			}
 		}
 		if earlier.Plan, err = journal.EncodePlan(p); err == nil {
@@ -46,8 +49,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether a plan leaves no work of an earlier one. The open keys of a merge say
-// what is left of the merge before it.
+// replaces reports whether plan covers all the work of an earlier plan. The plan of a merge replaces the
+// plan of an earlier merge, because the pending changes in the journal carry over what is left of it.
 func replaces(plan, earlier *plans.Plan) bool {
 	if plan.Scope.ByKeys {
 		return earlier.Scope.ByKeys
@@ -60,20 +63,20 @@ func replaces(plan, earlier *plans.Plan) bool {
 	return true
 }
 
-// hasTargets reports whether the plan was made with -target. Such a run does not wait for
-// the other moves of earlier runs. They continue, and keep their temporary settings.
+// hasTargets reports whether the plan was made with -target. Such a run does not wait for moves of earlier
+// runs outside of its plan. Those moves continue, and keep their temporary settings.
 func hasTargets(plan *plans.Plan) bool { return len(plan.Targets) > 0 }
 
-// onlyUnrelatedRemain reports whether unrelated moves continue, and the run leaves nothing
-// else: no task of its own, and no setting that these moves do not need.
+// onlyUnrelatedRemain reports whether all that is left are moves outside of the run's -target, and the
+// temporary settings that these moves need. Such a run counts as done.
 func (l *loop) onlyUnrelatedRemain() bool {
 	unfinished := lists.Filter(l.tasks, isUnfinished)
 	ownRemain := slices.ContainsFunc(unfinished, func(t *step.Task) bool { return !t.Unrelated })
 	return len(unfinished) > 0 && !ownRemain && len(l.settings.Unused(l.wantedSettings())) == 0
 }
 
-// recordEnd records that the plan is done. The latest suspended plan becomes the one that
-// -resume continues.
+// recordEnd records that the plan is done. If there are suspended plans, the latest of them becomes the
+// plan that -resume continues.
 func recordEnd(s *session.Session) error {
 	if err := s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder}); err != nil {
 		return err

@@ -164,7 +164,7 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		case isDone:
 		case factor != c.target.text && !c.expects(factor):
 			conflicting = append(conflicting, p.ID)
-		case factor != c.target.text && slices.ContainsFunc(c.doubtful, func(s journal.Sent) bool { return s.N == p.ID }):
+		case factor != c.target.text && slices.ContainsFunc(c.doubtful, func(s journal.Sent) bool { return s.Request == journal.MoveRequest(plans.Reassign, t.Name, p.ID) }):
 			doubted = append(doubted, p.ID)
 		default:
 			c.partitions = append(c.partitions, p.ID)

@@ -7,20 +7,30 @@ import (
 	"ballast/state"
 )
 
-// Blocker is the reason why a gate is closed: one thing that parts of the plan wait for.
+// Blocker is the reason why a task has to wait. A gate, which is a check before a task's request, returns
+// one if it is closed. A task in progress can also have one, such as a copy that has stalled.
 type Blocker struct {
-	Gate       string         `json:"gate"`            // the gate's name, e.g. "under_replicated"
-	Topic      string         `json:"topic,omitempty"` // "" if it is about a broker
-	Partition  int32          `json:"partition"`
-	Broker     state.BrokerID `json:"broker"`               // -1 if it is about none
-	Why        string         `json:"why"`                  // what is wrong
-	Do         string         `json:"do"`                   // what an operator can do
-	Seconds    float64        `json:"seconds"`              // how long it has been waited for
-	Partitions int            `json:"partitions,omitempty"` // how many wait for it
+	// Gate is the name of the gate, such as "under_replicated".
+	Gate string `json:"gate"`
+	// Topic and Partition name the partition with the problem. Topic is empty if there is none.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition"`
+	// Broker is the broker with the problem, or NoBroker.
+	Broker state.BrokerID `json:"broker"`
+	// Why says what is wrong, and Do says what an operator can do about it.
+	Why string `json:"why"`
+	Do  string `json:"do"`
+	// Seconds is how long the run has waited for the blocker.
+	Seconds float64 `json:"seconds"`
+	// Partitions is the number of tasks that wait for it.
+	Partitions int `json:"partitions,omitempty"`
 
-	Lasting bool       `json:"-"` // waiting does not help, so its tasks are postponed at once
-	More    []*Blocker `json:"-"` // further reasons of the same gate
-	Until   time.Time  `json:"-"` // an unhealthy partition or broker blocks moves until then
+	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
+	Lasting bool `json:"-"`
+	// More lists further reasons why the same gate is closed.
+	More []*Blocker `json:"-"`
+	// Until is the time up to which a health problem keeps blocking moves, even if it has ended.
+	Until time.Time `json:"-"`
 }
 
 // NoBroker marks a blocker that concerns no particular broker.
@@ -32,18 +42,18 @@ const (
 	WaitForReplica = "Wait, or check why it does not catch up."
 )
 
-// PartitionBlocker returns a blocker that is about a partition. Advice says what an operator can do. Why is a
-// format for the arguments.
+// PartitionBlocker returns a blocker that is about a partition. advice says what an operator can do, and
+// why is a format for args.
 func PartitionBlocker(gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any) *Blocker {
 	return &Blocker{Gate: gate, Topic: tp.Topic, Partition: tp.Partition, Broker: broker, Why: fmt.Sprintf(why, args...), Do: advice}
 }
 
-// ClusterBlocker returns a blocker that is not about one partition.
+// ClusterBlocker is like PartitionBlocker, for a problem of a broker or of the whole cluster.
 func ClusterBlocker(gate string, broker state.BrokerID, advice, why string, args ...any) *Blocker {
 	return PartitionBlocker(gate, state.TopicPartition{}, broker, advice, why, args...)
 }
 
-// LastingIf marks a blocker for which waiting does not help. Its task is postponed at once.
+// LastingIf sets Lasting, and returns b.
 func (b *Blocker) LastingIf(lasting bool) *Blocker {
 	b.Lasting = lasting
 	return b

@@ -13,29 +13,29 @@ type Kind string
 
 // The kinds of events.
 const (
-	Started          Kind = "started"           // the run has the lock, and the plan is still true
-	Already          Kind = "already"           // something was as planned before: nothing was written
-	Adopted          Kind = "adopted"           // moves to the planned brokers are already in flight, and are not submitted again
-	Submitted        Kind = "submitted"         // moves were submitted
-	Progressed       Kind = "progress"          // the moves have advanced: see Progress
-	StepDone         Kind = "step_done"         // a part of the plan is done
-	Elected          Kind = "elected"           // preferred leaders lead
-	GateWaiting      Kind = "gate_waiting"      // parts of the plan wait for something: see Blockers
-	GateOpen         Kind = "gate_open"         // they no longer wait
-	Deferred         Kind = "deferred"          // a part has waited too long, but still starts if its gate opens
-	Failed           Kind = "failed"            // a part has failed; the others continue
-	ThrottleSet      Kind = "throttle_set"      // throttles are on and were read back
-	ThrottleRestored Kind = "throttle_restored" // throttles are as they were before
-	ThrottleLeft     Kind = "throttle_left"     // somebody has changed a throttle: it is theirs now
-	MinISRHeld       Kind = "min_isr_held"      // a topic's min.insync.replicas is lowered for its copies
-	MinISRRestored   Kind = "min_isr_restored"  // it has its earlier value again
-	Skipped          Kind = "skipped"           // something is not done on purpose, such as a dead broker's throttle
-	Retry            Kind = "retry"             // a request is repeated once its effect is known
-	Canceled         Kind = "canceled"          // moves were cancelled
-	Drained          Kind = "drained"           // what a drained broker's log dirs hold
-	Warning          Kind = "warning"           // an operator should know this; the run continues
-	Stopped          Kind = "stopped"           // the run ends, and something is left to do
-	Done             Kind = "done"              // the cluster is as planned
+	Started          Kind = "started"           // The run holds the lock, and the plan has passed the preflight.
+	Already          Kind = "already"           // A part of the plan was already done, so nothing was written for it.
+	Adopted          Kind = "adopted"           // Planned moves are already in progress, and are not submitted again.
+	Submitted        Kind = "submitted"         // Moves were submitted.
+	Progressed       Kind = "progress"          // The moves have advanced. See Event.Progress.
+	StepDone         Kind = "step_done"         // A part of the plan is done.
+	Elected          Kind = "elected"           // Preferred leaders were elected.
+	GateWaiting      Kind = "gate_waiting"      // Parts of the plan are waiting. See Event.Blockers.
+	GateOpen         Kind = "gate_open"         // No part of the plan is waiting any more.
+	Deferred         Kind = "deferred"          // A part has waited too long. It still starts if its gate opens.
+	Failed           Kind = "failed"            // A part has failed. The other parts continue.
+	ThrottleSet      Kind = "throttle_set"      // Throttles were set, and the brokers show them.
+	ThrottleRestored Kind = "throttle_restored" // Throttles have their earlier values again.
+	ThrottleLeft     Kind = "throttle_left"     // Somebody else has changed a throttle, so ballast leaves it alone.
+	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas was lowered for its copies.
+	MinISRRestored   Kind = "min_isr_restored"  // A topic's min.insync.replicas has its earlier value again.
+	Skipped          Kind = "skipped"           // Something was left out on purpose, such as a dead broker's throttle.
+	Retry            Kind = "retry"             // A read or a write has failed, and will be tried again if needed.
+	Canceled         Kind = "canceled"          // Moves were cancelled.
+	Drained          Kind = "drained"           // The message says whether a drained broker is safe to stop.
+	Warning          Kind = "warning"           // An operator should read the message. The run continues.
+	Stopped          Kind = "stopped"           // The run has ended, and something is left to do.
+	Done             Kind = "done"              // The cluster is as planned.
 )
 
 // Event is something that happens while a plan is carried out. It is plain data; only
@@ -43,15 +43,15 @@ const (
 type Event struct {
 	At         time.Time              `json:"at"`
 	Kind       Kind                   `json:"event"`
-	Message    string                 `json:"message"`         // one sentence that says all of it
-	Step       int                    `json:"step,omitempty"`  // its id in the plan
-	Steps      int                    `json:"steps,omitempty"` // how many the plan has
+	Message    string                 `json:"message"`         // It describes the whole event in one sentence.
+	Step       int                    `json:"step,omitempty"`  // This is the id of the step in the plan.
+	Steps      int                    `json:"steps,omitempty"` // This is the number of steps in the plan.
 	StepKind   plans.Kind             `json:"step_kind,omitempty"`
-	Address    plans.Address          `json:"address,omitempty"` // set if the event is about one address
-	Topic      string                 `json:"topic,omitempty"`   // set if the event is about one topic
+	Address    plans.Address          `json:"address,omitempty"` // It is set if the event is about one address.
+	Topic      string                 `json:"topic,omitempty"`   // It is set if the event is about one topic.
 	Partitions []state.TopicPartition `json:"partitions,omitempty"`
 	Brokers    []state.BrokerID       `json:"brokers,omitempty"`
-	Blockers   []Blocker              `json:"holds,omitempty"` // what is waited for
+	Blockers   []Blocker              `json:"holds,omitempty"`
 	Waited     float64                `json:"waited_seconds,omitempty"`
 	Timeout    float64                `json:"timeout_seconds,omitempty"`
 	Progress   *Progress              `json:"progress,omitempty"`
@@ -63,17 +63,18 @@ type Progress struct {
 	Moves     int     `json:"moves"`
 	MovesDone int     `json:"moves_done"`
 	InFlight  int     `json:"in_flight"`
-	Bytes     int64   `json:"bytes"` // all bytes to copy, without unknown sizes
+	Bytes     int64   `json:"bytes"` // This is the total to copy, without replicas of unknown size.
 	BytesDone int64   `json:"bytes_done"`
-	Left      float64 `json:"left"`    // seconds, -1 if unknown
-	Elapsed   float64 `json:"elapsed"` // seconds of this run
+	Left      float64 `json:"left"`    // This many seconds remain, or -1 if that is unknown.
+	Elapsed   float64 `json:"elapsed"` // This run has taken this many seconds.
 	throttle.Pace
 }
 
-// ThrottleChange is a throttle that was set or restored.
+// ThrottleChange describes a throttle that was set or restored. Before or After is nil if the resource has
+// no value of its own at that point.
 type ThrottleChange struct {
 	Resource state.ConfigResource `json:"resource"`
 	Name     string               `json:"name"`
-	Before   *string              `json:"before"` // nil: the resource had no value of its own
+	Before   *string              `json:"before"`
 	After    *string              `json:"after"`
 }

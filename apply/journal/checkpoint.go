@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -12,28 +11,31 @@ import (
 	"ballast/state"
 )
 
-// Checkpoint is what the records before it added up to. It is the first record of a journal. Its
-// fields are those of State.
+// Checkpoint is the first record of a journal. It holds the State that all earlier records added up to, so
+// that they can be dropped. State describes the fields of the same names.
 type Checkpoint struct {
-	Version int    `json:"version"` // the format of this record, and of all that follow it
-	Cluster string `json:"cluster"` // its id
+	// Version is the format of this record and of all records after it.
+	Version int `json:"version"`
+	// Cluster is the id of the cluster that the journal belongs to.
+	Cluster string `json:"cluster"`
 
 	Moves       []plans.Move              `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"`
 	Settings    []temporary.Setting       `json:"settings,omitempty"`
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`
 	Cursors     map[string]Cursor         `json:"cursors,omitempty"`
-	History     []historyEntry            `json:"history,omitempty"` // oldest first
+	History     []historyEntry            `json:"history,omitempty"` // The oldest run comes first.
 	Progress    *progress                 `json:"progress,omitempty"`
 
 	Unknown UnknownFields `json:",embed"`
 }
 
-// progress is what the records since the last begin record added up to.
+// progress is the part of a checkpoint that is about the current plan. It holds what the records since the
+// last begin record added up to.
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
 	Complete bool                   `json:"complete,omitempty"`
-	Holder   Holder                 `json:"holder"` // who ran the last run in the history
+	Holder   Holder                 `json:"holder"` // This is the holder of the last run in the history.
 	Since    time.Time              `json:"since"`
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
 	Note     string                 `json:"note,omitempty"`
@@ -41,18 +43,18 @@ type progress struct {
 	Ended    []state.TopicPartition `json:"ended,omitempty"`
 	Cancels  []plans.Move           `json:"cancels,omitempty"`
 	Outcomes []requestOutcome       `json:"outcomes,omitempty"`
-	Restored []temporary.Key        `json:"restored,omitempty"` // the settings whose field Restored is set
+	Restored []temporary.Key        `json:"restored,omitempty"` // These settings have Setting.Restored set.
 	Finished []finished             `json:"finished,omitempty"`
 }
 
 // requestOutcome is an entry of State.Outcomes.
 type requestOutcome struct {
 	Request
-	Outcome Outcome `json:"outcome"`
+	Outcome Outcome
 }
 
-// checkpoint returns a record that can replace all records so far, unless the last one is a write
-// that awaits its answer.
+// checkpoint returns a record that can replace all records so far. Do not use it between a write record
+// and its answer, because an answer refers to the record before it.
 func (s *State) checkpoint(cluster string) Record {
 	return Record{Seq: 1, At: s.Last.At, Kind: KindCheckpoint, Unknown: s.unknownInRecords, Checkpoint: &Checkpoint{
 		Version:     Version,
@@ -68,7 +70,8 @@ func (s *State) checkpoint(cluster string) Record {
 	}}
 }
 
-// progress leaves out the plan of an apply that has ended, and all that is about its parts.
+// progress returns the state of the current plan for a checkpoint. Once the plan has ended, it leaves out
+// the plan document and the outcomes of its tasks, which no later run needs.
 func (s *State) progress() *progress {
 	p := &progress{
 		Begin:    s.Begin,
@@ -91,7 +94,7 @@ func (s *State) progress() *progress {
 		return p
 	}
 	p.Pace = s.Pace
-	if s.Unfinished() { // only the report of a running apply needs it
+	if s.Unfinished() { // Only reports about a running apply use the finished moves.
 		p.Finished = s.finished
 	}
 	p.Ended = slices.SortedFunc(maps.Keys(s.Ended), state.TopicPartition.Compare)
@@ -99,15 +102,6 @@ func (s *State) progress() *progress {
 		p.Outcomes = append(p.Outcomes, requestOutcome{request, s.Outcomes[request]})
 	}
 	return p
-}
-
-func (r Request) compare(other Request) int {
-	return cmp.Or(
-		cmp.Compare(r.Op, other.Op),
-		cmp.Compare(r.Address, other.Address),
-		cmp.Compare(r.N, other.N),
-		cmp.Compare(r.Partition, other.Partition),
-	)
 }
 
 // restore fills an empty state from a checkpoint.

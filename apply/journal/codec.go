@@ -14,36 +14,39 @@ import (
 	"ballast/plans"
 )
 
-// Version is the version of the journal's records. Each ballast reads all older versions. It also
-// reads a newer one, unless that has an unfinished run. So a change of the format follows these rules:
+// Version is the format version of the journal's records. ballast reads journals of all older versions. It
+// also reads a journal of a newer version, unless that journal has an unfinished run. A change of the
+// format must therefore follow these rules:
 //
-//   - A field keeps its type and its meaning. New fields, kinds of records and kinds of keys are
-//     ignored by older readers, and their checkpoints keep them: see UnknownFields and State.Cursors.
+//   - A field keeps its type and its meaning.
+//   - New fields, kinds of records and kinds of pending changes can be added. Older readers ignore them,
+//     and keep the fields and the changes in their checkpoints. See UnknownFields and State.Cursors.
 //   - Raise Version if an older ballast must not continue or clean up a run of the new one.
 //   - Before a new version is released, add its journals to cmd/ballast/testdata/journals.
 const Version = 4
 
-// UnknownFields holds the members of a JSON object that this version has no field for. They are
-// written again as they were read.
+// UnknownFields holds the members of a JSON object that this version has no field for. They are written
+// back unchanged, so that an older ballast does not drop the data of a newer one.
 type UnknownFields map[string]jsontext.Value
 
 // marshal is json.Marshal for types that have UnknownFields.
 func marshal(v any) ([]byte, error) { return jsonv2.Marshal(v, jsonv1.DefaultOptionsV1()) }
 
-// unmarshal is json.Unmarshal for types that have UnknownFields. It refuses times that marshal would refuse.
+// unmarshal is json.Unmarshal for types that have UnknownFields. It rejects malformed times, because
+// marshal could not write them back.
 func unmarshal(text []byte, v any) error {
 	return jsonv2.Unmarshal(text, v, jsonv1.DefaultOptionsV1(), jsonv1.ParseTimeWithLooseRFC3339(false))
 }
 
-// A line of the journal is a JSON object whose first member has a fixed width: the CRC-32 of
-// the object without that member. The checksum covers the exact bytes, so it is verified
+// Each line of the journal is a JSON object whose first member, "sum", has a fixed width. Its value is the
+// CRC-32 of the object without that member. The checksum covers the exact bytes, so it can be verified
 // before anything is parsed.
 const (
 	headerStart = `{"sum":"`
 	headerBytes = len(`{"sum":"01234567",`)
 )
 
-// header returns what replaces the opening brace of a record's JSON.
+// header returns the start of the line for a record's JSON: the opening brace and the member "sum".
 func header(body []byte) []byte {
 	return fmt.Appendf(nil, `%s%08x",`, headerStart, crc32.ChecksumIEEE(body))
 }
@@ -57,7 +60,7 @@ func Encode(r Record) ([]byte, error) {
 	return append(header(body), body[len("{"):]...), nil
 }
 
-// verifiedBody returns the JSON of a line's record, if its checksum is right.
+// verifiedBody returns the JSON of a line without the member "sum", or an error if the checksum is wrong.
 func verifiedBody(line []byte) ([]byte, error) {
 	if len(line) == 0 {
 		return nil, errors.New("it is empty")
@@ -72,8 +75,8 @@ func verifiedBody(line []byte) ([]byte, error) {
 	return body, nil
 }
 
-// Decode reads one line of any version. It returns an error for a wrong checksum, or for a record
-// with the content of another kind.
+// Decode parses one line of a journal of any version. It returns an error if the checksum is wrong, or if
+// the record's content does not match its kind.
 func Decode(line []byte) (Record, error) {
 	var r Record
 	body, err := verifiedBody(line)
@@ -89,7 +92,8 @@ func Decode(line []byte) (Record, error) {
 	return r, err
 }
 
-// checkContent returns an error unless the record has what its kind needs, and nothing of another kind.
+// checkContent returns an error if a begin, write or answer record lacks its content, or if a record of
+// another kind has such content.
 func (r *Record) checkContent() error {
 	hasContent := map[Kind]bool{KindBegin: r.Begin != nil, KindWrite: r.Write != nil, KindAnswer: r.Answer != nil}
 	if has, needed := hasContent[r.Kind]; needed && !has {
@@ -103,8 +107,8 @@ func (r *Record) checkContent() error {
 	return nil
 }
 
-// splitBegin converts the first record of a journal up to version 3. Its begin object also had the
-// fields of a checkpoint.
+// splitBegin converts the first record of a journal of version 3 or older. Those versions had no
+// checkpoint record, and kept its fields in the begin object. splitBegin moves them to r.Checkpoint.
 func (r *Record) splitBegin() error {
 	text, err := marshal(r.Begin.Unknown)
 	if err != nil {
@@ -114,7 +118,7 @@ func (r *Record) splitBegin() error {
 	return unmarshal(text, &r.Checkpoint)
 }
 
-// EncodePlan returns a plan in the form of Begin.Plan.
+// EncodePlan encodes a plan for the field Begin.Plan.
 func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	var out bytes.Buffer
 	if err := plans.Encode(&out, p); err != nil {
@@ -123,8 +127,8 @@ func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	return bytes.TrimSpace(out.Bytes()), nil
 }
 
-// DecodePlan reads the plan as a plan file is read: one whose steps do not follow
-// from its changes, or that was edited, is refused.
+// DecodePlan decodes b.Plan with the same checks as a plan file, so a plan that was edited is refused.
+// name is the journal's name, for error messages.
 func (b *Begin) DecodePlan(name string) (*plans.Plan, error) {
 	return plans.Decode(bytes.NewReader(b.Plan), "the plan in "+name)
 }

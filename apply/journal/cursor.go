@@ -13,24 +13,36 @@ import (
 	"ballast/state"
 )
 
-// Cursor is how far `apply -changed` has come for one label of a cluster block. Package merge
-// has the rules. It trusts a cursor only as far as git confirms it.
+// Cursor records how far `apply -changed` has come for one cluster block: the last applied commit, and the
+// merged changes that are still pending. The journal only stores cursors. Package merge has the rules for
+// them, and trusts a cursor only as far as git confirms it.
 type Cursor struct {
-	Cluster     string `json:"cluster,omitempty"`      // the label
-	Dir         string `json:"directory,omitempty"`    // the configuration's path in its repository; earlier versions wrote none
-	FirstCommit string `json:"first_commit,omitempty"` // identifies the repository; "" if it is unknown
+	// Cluster is the label of the cluster block.
+	Cluster string `json:"cluster,omitempty"`
+	// Dir is the path of the configuration in its repository. It is empty in journals of older versions.
+	Dir string `json:"directory,omitempty"`
+	// FirstCommit identifies the repository by its first commit. It is empty if that commit is unknown.
+	FirstCommit string `json:"first_commit,omitempty"`
 
-	Commit  string                `json:"commit"`            // the last one that was read
-	Behind  []state.AppliedCommit `json:"behind,omitempty"`  // stand in for the parts of Commit with errors, the latest first
-	Earlier []string              `json:"earlier,omitempty"` // the last few values of Commit, the latest first, for advice after a force push
+	// Commit is the last applied commit. Each of its changes is either in the cluster or in Pending.
+	Commit string `json:"commit"`
+	// Behind lists older commits, latest first. They still count for the parts of the configuration that
+	// have errors in Commit.
+	Behind []state.AppliedCommit `json:"behind,omitempty"`
+	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
+	// a commit for -since.
+	Earlier []string `json:"earlier,omitempty"`
 
-	Open []OpenKey `json:"open,omitempty"` // sorted by key
-	Plan string    `json:"plan,omitempty"` // the digest of the plan whose requests the keys await
+	// Pending lists the pending changes, sorted by key.
+	Open []OpenKey `json:"open,omitempty"`
+	// Plan is the digest of the plan whose requests the pending changes wait for.
+	Plan string `json:"plan,omitempty"`
 
-	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
+	// Unknown is carried over by SaveCursor, so callers can ignore it.
+	Unknown UnknownFields `json:",embed"`
 }
 
-// Applied returns the commits of a cursor for state.Snapshot.LastApplied.
+// Applied returns Commit and Behind in the form of state.Snapshot.LastApplied.
 func (c Cursor) Applied() []state.AppliedCommit {
 	if c.Commit == "" {
 		return nil
@@ -38,51 +50,73 @@ func (c Cursor) Applied() []state.AppliedCommit {
 	return slices.Concat([]state.AppliedCommit{{Commit: c.Commit, Dir: c.Dir}}, c.Behind)
 }
 
-// OpenKey is a merged change that is not applied yet. It has no target: that comes from git.
+// PendingChange is a change that was merged, but is not applied yet. It does not store the new value,
+// which always comes from git.
 type OpenKey struct {
 	plans.Key
-	Since    string    `json:"since"`                     // the commit that declared the old value
-	SinceDir string    `json:"since_directory,omitempty"` // the configuration's path in that commit; earlier versions wrote none
-	Opened   time.Time `json:"opened_at"`
-	Expected []string  `json:"expected,omitempty"` // the live values that can be overwritten; none until one is known
-	Reason   string    `json:"reason,omitempty"`   // why the last run left it open
+	// Since is the commit that declared the old value.
+	Since string `json:"since"`
+	// SinceDir is the path of the configuration in that commit. It is empty in journals of older versions.
+	SinceDir string `json:"since_directory,omitempty"`
+	// Opened is when the change became pending.
+	Opened time.Time `json:"opened_at"`
+	// Expected lists the live values that the change is allowed to overwrite. It is empty until such a
+	// value is known.
+	Expected []string `json:"expected,omitempty"`
+	// Reason says why the last run did not apply the change.
+	Reason string `json:"reason,omitempty"`
 
-	TopicID string  `json:"topic_id,omitempty"` // set for a deletion: the only topic that it can delete
-	Closed  []int32 `json:"closed,omitempty"`   // set for a replication factor: the partitions that are done
-	Copied  int64   `json:"copied,omitempty"`   // set for the balance: the bytes of the copies that were started
-	Copying bool    `json:"copying,omitempty"`  // a plan that has not ended copies replicas for the key
-	Sent    []Sent  `json:"sent,omitempty"`     // the requests for the key whose outcome no run has seen
+	// TopicID is set for a deletion. It is the id of the only topic that the change can delete.
+	TopicID string `json:"topic_id,omitempty"`
+	// Closed is set for a change of the replication factor. It lists the partitions that are done.
+	Closed []int32 `json:"closed,omitempty"`
+	// Copied is set for a rebalance. It is the total size in bytes of the copies that were started.
+	Copied int64 `json:"copied,omitempty"`
+	// Copying is true if an unfinished plan copies replicas for the change.
+	Copying bool `json:"copying,omitempty"`
+	// Sent lists the requests for the change whose outcome no run has seen.
+	Sent []Sent `json:"sent,omitempty"`
 
-	// The other fields are about the cursor's plan.
-	Started bool      `json:"started,omitempty"` // the plan has the key
-	Partial bool      `json:"partial,omitempty"` // the key stays open after the plan
-	Awaits  []Request `json:"awaits,omitempty"`  // the last of these to succeed closes the key
-	Copies  []Copy    `json:"copies,omitempty"`  // the copies that Copied does not count yet
+	// The remaining fields refer to the plan that Cursor.Plan names. Started is true if that plan includes
+	// the change.
+	Started bool `json:"started,omitempty"`
+	// Partial is true if the plan applies only a part of the change, so that it stays pending.
+	Partial bool `json:"partial,omitempty"`
+	// Awaits lists the plan's requests for the change that have not succeeded yet. The change is done when
+	// the last of them succeeds, unless it is Partial.
+	Awaits []Request `json:"awaits,omitempty"`
+	// Copies lists the plan's copies that have not started, and are therefore not counted in Copied.
+	Copies []Copy `json:"copies,omitempty"`
 
-	Unknown UnknownFields `json:",embed"` // SaveCursor keeps these by itself
+	// Unknown is carried over by SaveCursor, so callers can ignore it.
+	Unknown UnknownFields `json:",embed"`
 }
 
-// Sent is a request without an answer, or a move that has not ended.
+// Sent is a request whose outcome is unknown: it got no answer, or it started a move that has not ended.
+// At is when it was sent.
 type Sent struct {
 	Request
-	At time.Time `json:"at"`
+	At time.Time
 }
 
-// Copy is a request with the bytes that it copies.
+// Copy is a request that copies a replica, with the size of that copy.
 type Copy struct {
 	Request
-	Bytes int64 `json:"bytes"`
+	Bytes int64
 }
 
-// cursorChange is the difference between two values of a cursor. Keys that stay as they are can be
-// many, and are not written again.
+// cursorChange is the content of a cursor record: the difference between the old and the new cursor. A
+// cursor can have many pending changes, so the unchanged ones are not written again.
 type cursorChange struct {
-	Name   string      `json:"name"`             // see State.Cursors
-	To     Cursor      `json:"to"`               // with only the keys that are new or have changed
-	Closed []plans.Key `json:"closed,omitempty"` // the keys that it no longer has
+	// Name is the cursor's key in State.Cursors.
+	Name string `json:"name"`
+	// To is the new cursor, with only those pending changes that are new or modified.
+	To Cursor `json:"to"`
+	// Closed lists the keys that are no longer pending.
+	Closed []plans.Key `json:"closed,omitempty"`
 }
 
-// applyTo returns a cursor after the change.
+// applyTo returns the cursor that results from applying c to before.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
 	removed := lists.Set(c.Closed)
 	for _, key := range c.To.Open {
@@ -94,9 +128,9 @@ func (c *cursorChange) applyTo(before Cursor) Cursor {
 	return after
 }
 
-// Cursors returns the cursors by their names, which mean nothing else. They are copies, which
-// the caller can change. Open keys of kinds that only a newer version knows are left out. They stay in the
-// journal until that version closes them.
+// Cursors returns copies of the cursors by name. A name only identifies a cursor, and has no other
+// meaning. Pending changes of kinds that only a newer version knows are left out. They stay in the journal
+// until that version applies them.
 func (s *State) Cursors() map[string]Cursor {
 	cursors := deepCopy(s.cursors)
 	for name, c := range cursors {
@@ -106,20 +140,21 @@ func (s *State) Cursors() map[string]Cursor {
 	return cursors
 }
 
-// deepCopy returns a part of a record as the next run would read it.
+// deepCopy copies a part of a record by encoding and decoding it. The copy is therefore exactly what the
+// next run would read.
 func deepCopy[T any](v T) (copied T) {
 	text, err := marshal(v)
 	if err == nil {
 		err = unmarshal(text, &copied)
 	}
 	if err != nil {
-		panic(err) // the types of records have no values that JSON lacks
+		panic(err) // Every value of a record's types can be encoded as JSON.
 	}
 	return copied
 }
 
-// SaveCursor records how a cursor differs from the one with its name in State.Cursors. If it does not,
-// nothing is written. The caller must hold the lock.
+// SaveCursor stores c under a name. It records only how c differs from the stored cursor, and writes
+// nothing if they are equal. The caller must hold the lock.
 func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
 	if i := slices.IndexFunc(c.Open, func(k OpenKey) bool { return !k.IsKnown() }); i >= 0 {
 		return fmt.Errorf("%s is not a kind of change that can be pending", c.Open[i].Words())
@@ -138,8 +173,8 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 	return j.Append(ctx, Record{At: now.UTC(), Kind: KindCursor, Cursor: change})
 }
 
-// changeBetween returns the change from one cursor to another, or nil if they are the same. It keeps
-// the unknown fields of the first, and of its keys.
+// changeBetween returns the difference between two cursors, or nil if they are equal. It carries the
+// unknown fields of before, and of its pending changes, over to the result.
 func changeBetween(before, after Cursor) *cursorChange {
 	left := map[plans.Key]OpenKey{}
 	for _, key := range before.Open {
@@ -163,8 +198,9 @@ func changeBetween(before, after Cursor) *cursorChange {
 	return change
 }
 
-// addCursors adds what a record says about open keys. A key closes with the record that shows
-// its write has succeeded. So however a run ends, the next one does not repeat that write.
+// addCursors updates the cursors with a record. A pending change is removed by the same record that shows
+// that its last request has succeeded. So even if a run is killed right after that record, the next run
+// does not apply the change again.
 func (s *State) addCursors(r Record) {
 	maps.Copy(s.cursors, r.Cursors)
 	if r.Cursor != nil {
@@ -191,9 +227,9 @@ func (s *State) addCursors(r Record) {
 	}
 }
 
-// requestsIn returns the requests that a record sends, and for those that it shows to be over,
-// whether they have succeeded. A move that was accepted is over only when it has ended,
-// and a request without an answer is not over.
+// requestsIn returns what a record says about requests. sent has the requests that it is about to send.
+// succeeded has an entry for each request that is now over, which is true if the request has succeeded. A
+// request without an answer is not over, and an accepted move is over only when it has ended.
 func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	sent, succeeded = map[Request]bool{}, map[Request]bool{}
 	switch w := s.Last.Write; {
@@ -215,16 +251,7 @@ func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	return sent, succeeded
 }
 
-// MoveRequest names the reassignment or the election of a partition.
-func MoveRequest(kind plans.Kind, topic string, partition int32) Request {
-	return Request{Op(kind), Item{Address: plans.TopicAddress(topic), N: partition}}
-}
-
-// StepRequest names a step that succeeds or fails as a whole.
-func StepRequest(s *plans.Step) Request {
-	return Request{Op(s.Kind), Item{Address: s.Address, N: int32(s.ID)}}
-}
-
+// countCopies moves the copies whose requests are being sent from Copies to Copied.
 func (k *OpenKey) countCopies(sent map[Request]bool) {
 	var left []Copy
 	for _, c := range k.Copies {
@@ -237,7 +264,8 @@ func (k *OpenKey) countCopies(sent map[Request]bool) {
 	k.Copies = left
 }
 
-// noteSent updates Sent. Keys without a live value do not need it.
+// noteSent adds the awaited requests that are being sent to Sent, and removes those that are over. Sent
+// only serves to judge the live value, so a change without expected values does not record any.
 func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		_, isOver := over[s.Request]
@@ -250,7 +278,7 @@ func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
 	}
 }
 
-// advance notes the requests that have succeeded, and reports whether they close the key.
+// advance removes the requests that have succeeded from Awaits. It reports whether the change is now done.
 func (k *OpenKey) advance(succeeded map[Request]bool) (closed bool) {
 	if !slices.ContainsFunc(k.Awaits, func(r Request) bool { return succeeded[r] }) {
 		return false
@@ -260,7 +288,7 @@ func (k *OpenKey) advance(succeeded map[Request]bool) (closed bool) {
 		if !succeeded[request] {
 			left = append(left, request)
 		} else if k.Field == plans.FieldReplicationFactor && request.Op == opReassign {
-			k.Closed = append(slices.Clip(k.Closed), request.N)
+			k.Closed = append(slices.Clip(k.Closed), request.Partition)
 		}
 	}
 	k.Awaits = left

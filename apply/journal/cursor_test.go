@@ -7,7 +7,7 @@ import (
 )
 
 func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
-	request := Request{Op(plans.SetConfig), Item{Address: plans.TopicAddress("a"), N: 1}}
+	request := Request{Op(plans.SetConfig), Item{Address: plans.TopicAddress("a"), Step: 1}}
 	for name, test := range map[string]struct {
 		answer     Answer
 		open, sent int

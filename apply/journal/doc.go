@@ -1,9 +1,14 @@
-// Package journal records what the next run needs and the cluster does not show: the plan, each
-// write with its answer, the moves that ended, the throttles from before, and how far merges have
-// come. A lock keeps other runs out.
+// Package journal records what the next run needs to know and the cluster does not show. That is the
+// plan, each write with its answer, the moves in progress, the earlier values of temporary settings,
+// and the last applied commit with its pending changes. A lock keeps other runs out.
 //
-// A journal is a checkpoint and the records after it. journal.go reads and writes them in a Log:
-// a file (file.go) or a topic of the cluster. state.go adds the records (record.go) up, and
-// checkpoint.go saves that sum, so that a journal stays about as large as what is still open.
-// codec.go has the format, and the rules that let other versions of ballast read it.
+// A journal consists of a checkpoint and the records after it. It is stored in a Log, which is a local
+// file or a topic of the cluster. Read record.go and state.go first.
+//
+//	record.go      the kinds of records; item.go has the names of tasks in them
+//	state.go       the State that the records add up to
+//	cursor.go      the last applied commit and the pending changes
+//	journal.go     reading and writing a Log; file.go is the Log in a local file
+//	checkpoint.go  replacing all records with one, which keeps the journal small
+//	codec.go       the format, and the rules that let other versions of ballast read it
 package journal

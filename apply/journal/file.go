@@ -22,10 +22,11 @@ import (
 // LocalDir is the directory of local journals, in the configuration's directory.
 const LocalDir = ".ballast"
 
+// safeID matches the cluster ids that are safe to use in a file name.
 var safeID = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$`)
 
-// OpenFile opens the log of a cluster in the configuration's directory, for runs on this
-// machine. It writes nothing: Lock does.
+// OpenFile returns the Log of a cluster in the directory LocalDir below dir. Its lock keeps out only the
+// runs on this machine. No file is created until Lock is called.
 func OpenFile(dir, clusterID string) (Log, error) {
 	if !safeID.MatchString(clusterID) {
 		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -",
@@ -39,13 +40,17 @@ func OpenFile(dir, clusterID string) (Log, error) {
 	return f, nil
 }
 
-// file is a log with a line per record.
+// file is a Log in a local file, with one line per record.
 type file struct {
-	path       string
-	holderPath string // names the last holder. On Windows, others cannot read a locked file
+	path string
+	// holderPath is a file that names the last holder of the lock. It is separate from the lock file,
+	// because other processes cannot read a locked file on Windows.
+	holderPath string
 	lock       *flock.Flock
-	held       fs.FileInfo // the lock file that is locked
-	out        *os.File    // open for appending, or nil
+	// held identifies the lock file that was locked, so that Held notices if it is replaced.
+	held fs.FileInfo
+	// out is the journal file once it is open for appending, and nil before.
+	out *os.File
 }
 
 func (f *file) Name() string { return f.path }
@@ -54,9 +59,9 @@ func (f *file) Topic() string { return "" }
 
 func (f *file) Session() time.Duration { return 0 }
 
-// checkPaths refuses links, pipes and devices in the place of the journal's directory and
-// files. A pull request can commit them: a link would lead writes to any other file, and
-// reading a pipe never ends.
+// checkPaths returns an error if the journal's directory or one of its files is a link, a pipe or a
+// device. Somebody else can put them there, for example with a pull request. A link could redirect writes
+// to any other file, and reading a pipe could block forever.
 func (f *file) checkPaths() error {
 	for _, expected := range []struct {
 		path string
@@ -76,14 +81,15 @@ func (f *file) checkPaths() error {
 	return nil
 }
 
-// heldBy is the error of Lock if another process has it.
+// heldBy is the error that Lock returns if another process holds the lock. It contains the holder.
 type heldBy []byte
 
 func (h heldBy) Error() string  { return "another run holds the lock" }
 func (h heldBy) HeldBy() []byte { return h }
 
 func (f *file) Lock(_ context.Context, holder []byte) error {
-	if err := f.checkPaths(); err != nil { // again, since a run can wait for hours
+	// Check the paths again, because a run can wait for the lock for hours.
+	if err := f.checkPaths(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
@@ -96,7 +102,7 @@ func (f *file) Lock(_ context.Context, holder []byte) error {
 		return fmt.Errorf("cannot lock the journal: %w", err)
 	}
 	if !ok {
-		other, _ := os.ReadFile(f.holderPath) // nobody is named if it cannot be read
+		other, _ := os.ReadFile(f.holderPath) // If the file is unreadable, the holder stays unknown.
 		return heldBy(other)
 	}
 	if err := os.WriteFile(f.holderPath, append(holder, '\n'), 0o644); err != nil {
@@ -106,8 +112,8 @@ func (f *file) Lock(_ context.Context, holder []byte) error {
 	return err
 }
 
-// Held also checks that the lock file is still the same: a deleted one would not keep a
-// second run out.
+// Held returns an error if the lock is lost. A lock file that was deleted or replaced counts as lost,
+// because a second run could lock the new file.
 func (f *file) Held(context.Context) error {
 	if !f.lock.Locked() {
 		return fmt.Errorf("the lock %s is not held", f.lock.Path())
@@ -118,8 +124,8 @@ func (f *file) Held(context.Context) error {
 	return nil
 }
 
-// Holder probes the lock only if its last holder may still be running. A probe takes a shared
-// lock for an instant, which could refuse a run that starts right then.
+// Holder returns who holds the lock. It tests the lock only if the last holder may still be running. The
+// test takes a shared lock for an instant, and a run that starts at that moment would be refused.
 func (f *file) Holder(context.Context) (holder []byte, held bool, err error) {
 	holder, _ = os.ReadFile(f.holderPath)
 	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
@@ -138,12 +144,12 @@ func exitedLocally(h Holder) bool {
 	if host, err := os.Hostname(); err != nil || h.Host != host {
 		return false
 	}
-	p, err := os.FindProcess(h.PID) // fails on Windows if the process has ended
+	p, err := os.FindProcess(h.PID) // On Windows, this fails if the process has ended.
 	return err != nil || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
 
-// completeLength is the length of a text up to its last whole line. A line that was cut off was
-// never acted on.
+// completeLength returns the length of a text up to the end of its last complete line. A line that a crash
+// has cut off can be ignored, because a run acts on a record only after it is fully written.
 func completeLength(text []byte) int { return bytes.LastIndexByte(text, '\n') + 1 }
 
 func (f *file) Records(context.Context) ([][]byte, error) {
@@ -171,7 +177,7 @@ func (f *file) Checkpoint(ctx context.Context, record []byte) error {
 	return syncDir(filepath.Dir(f.path))
 }
 
-// syncDir makes a rename in a directory survive a loss of power. Windows refuses that call.
+// syncDir makes a rename in a directory survive a power failure. Windows does not support this.
 func syncDir(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil
@@ -196,19 +202,20 @@ func (f *file) Append(ctx context.Context, record []byte) error {
 	if err == nil {
 		err = f.out.Sync()
 	}
-	if err != nil { // opened again, it is cut after its last whole line
+	// Close the file after an error, so that the next Append reopens it and drops the incomplete line.
+	if err != nil {
 		return errors.Join(err, f.closeFile())
 	}
 	return nil
 }
 
-// open opens the file for appending after its last whole line.
+// open truncates the file after its last complete line, and opens it for appending.
 func (f *file) open() error {
 	text, err := os.ReadFile(f.path)
 	if err != nil {
 		return err
 	}
-	// By its path, since Windows cannot truncate a file that is open for appending.
+	// Truncate first, because Windows cannot truncate a file that is open for appending.
 	if err := os.Truncate(f.path, int64(completeLength(text))); err != nil {
 		return err
 	}
@@ -233,8 +240,8 @@ func (f *file) Close() error {
 	return err
 }
 
-// ignoreInGit keeps a directory out of commits. It changes no existing file and follows no link. A
-// failure does not matter to the journal.
+// ignoreInGit creates a .gitignore that keeps a directory out of commits. It changes no existing file and
+// follows no link. Errors are ignored, because the journal works without that file.
 func ignoreInGit(dir string) {
 	if f, err := os.OpenFile(filepath.Join(dir, ".gitignore"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err == nil {
 		_, _ = f.WriteString("*\n")

@@ -9,11 +9,14 @@ import (
 	"ballast/plans"
 )
 
-// keepFinished is how long a state remembers the moves and settings that a run has finished with.
-// Reading a cluster takes less than that.
+// Commands such as status and drift read the cluster first and the journal afterwards, without the lock. A
+// move or a throttle that they saw in the cluster can have left the journal in between, and would then
+// look like another tool's. So the state remembers recently finished moves and settings.
+
+// keepFinished is how long it remembers them. Reading a cluster takes less time than this.
 const keepFinished = 2 * time.Minute
 
-// finished is what one record has removed from a state.
+// finished holds the moves and settings that one record has removed from the state.
 type finished struct {
 	At          time.Time           `json:"at"`
 	Moves       []plans.Move        `json:"moves,omitempty"`
@@ -21,7 +24,8 @@ type finished struct {
 	Settings    []temporary.Setting `json:"settings,omitempty"`
 }
 
-// noteFinished remembers what a record of the kind ended or released is about to remove.
+// noteFinished remembers the moves and settings that an ended or released record is about to remove. It
+// forgets those that are older than keepFinished.
 func (s *State) noteFinished(r Record) {
 	f := finished{At: r.At, Moves: r.Moves, LogDirMoves: r.LogDirMoves}
 	for _, key := range r.Released {
@@ -35,9 +39,9 @@ func (s *State) noteFinished(r Record) {
 	s.finished = append(s.finished, f)
 }
 
-// WithFinishedSince returns a copy of the state that still has the moves that have ended since a recent
-// time, and the settings that were released. A reading of the cluster that began then can show them.
-// The copy is for reports only.
+// WithFinishedSince returns a copy of the state that still has the moves that ended, and the settings that
+// were released, after since. Pass the time at which a read of the cluster began, to get a state that
+// matches that read. Use the copy only for reports.
 func (s *State) WithFinishedSince(since time.Time) *State {
 	with := *s
 	with.Moves = maps.Clone(s.Moves)

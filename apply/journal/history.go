@@ -15,60 +15,66 @@ import (
 // MaxHistory is how many runs a journal remembers.
 const MaxHistory = 100
 
-// Every checkpoint repeats the history, so a run's entry must stay small.
+// These limits keep a run's entry small, because every checkpoint repeats the whole history.
 const (
 	maxAddresses = 50
-	maxReason    = 500 // characters
+	maxReason    = 500 // This is a number of characters.
 )
 
-// Run is one run of apply, or a cancel that ended one. It only informs people: nothing is
-// decided by it.
+// Run is an entry of the history: one run of apply, or a cancel that ended a plan. The history is only
+// shown to users. No decision depends on it.
 type Run struct {
 	Started time.Time `json:"started_at"`
-	Ended   time.Time `json:"ended_at,omitzero"` // unknown if it is Running or Aborted
+	Ended   time.Time `json:"ended_at,omitzero"` // It is zero if the run is Running or Aborted.
 	Command string    `json:"command"`
 	User    string    `json:"user,omitempty"`
 	Host    string    `json:"host,omitempty"`
-	Commit  string    `json:"commit,omitempty"` // see Holder
+	Commit  string    `json:"commit,omitempty"` // See Holder.Commit.
 	Plan    Outline   `json:"plan"`
 	Result  Result    `json:"result"`
-	Reason  string    `json:"reason,omitempty"` // why it stopped
+	Reason  string    `json:"reason,omitempty"` // It says why the run stopped.
 }
 
 // Result is how a run ended.
 type Result string
 
-// The results.
+// The possible results of a run.
 const (
 	Done       Result = "done"
-	Incomplete Result = "incomplete" // the plan was applied, but merged changes conflict or stay open
-	Stopped    Result = "stopped"    // part of the plan is left
+	Incomplete Result = "incomplete" // The plan was applied, but some merged changes conflict or are pending.
+	Stopped    Result = "stopped"    // A part of the plan is left.
 	Cancelled  Result = "cancelled"
-	Aborted    Result = "aborted" // it recorded no end: it was killed, or lost its journal
+	Aborted    Result = "aborted" // The run recorded no end: it was killed, or lost its journal.
 	Running    Result = "running"
 )
 
-// Outline is what the history keeps of a plan.
+// Outline is the short description of a plan that the history keeps.
 type Outline struct {
-	Digest       string          `json:"digest"`
-	Summary      plans.Summary   `json:"summary"`
-	Addresses    []plans.Address `json:"addresses"` // the first that it changes, sorted
+	Digest  string        `json:"digest"`
+	Summary plans.Summary `json:"summary"`
+	// Addresses lists what the plan changes, sorted and cut off after maxAddresses. AddressCount is the
+	// full number.
+	Addresses    []plans.Address `json:"addresses"`
 	AddressCount int             `json:"address_count"`
-	LeftOut      []plans.Address `json:"left_out,omitempty"` // the first with errors, conflicts or open keys, sorted
+	// LeftOut lists the addresses with errors, conflicts or pending changes, sorted and cut off in the
+	// same way.
+	LeftOut []plans.Address `json:"left_out,omitempty"`
 
-	text []byte // the JSON that it was read from, or nil
+	// text is the JSON that the outline was decoded from, or nil for a new outline.
+	text []byte
 }
 
-// outlineFields is an Outline without its methods.
+// outlineFields is Outline without its methods, so that encoding it does not call them recursively.
 type outlineFields Outline
 
-// UnmarshalJSON keeps the text, which can have the counts of a newer version's steps.
+// UnmarshalJSON decodes an outline and keeps its text. The summary can count kinds of step that only a
+// newer version knows, and those counts must not get lost.
 func (o *Outline) UnmarshalJSON(text []byte) error {
 	o.text = slices.Clone(text)
 	return unmarshal(text, (*outlineFields)(o))
 }
 
-// MarshalJSON returns an outline that was read as it was.
+// MarshalJSON encodes an outline. One that was decoded before is returned as its original text.
 func (o Outline) MarshalJSON() ([]byte, error) {
 	if o.text != nil {
 		return o.text, nil
@@ -76,7 +82,8 @@ func (o Outline) MarshalJSON() ([]byte, error) {
 	return marshal(outlineFields(o))
 }
 
-// OutlineOf returns the outline of a plan, with the addresses that were left out of it.
+// OutlineOf returns the outline of a plan. leftOut is added to the addresses that the plan itself leaves
+// out.
 func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	all := state.NotNil(slices.Sorted(maps.Keys(p.Work())))
 	leftOut = slices.Sorted(slices.Values(slices.Concat(leftOut, p.LeftOut)))
@@ -89,18 +96,18 @@ func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	}
 }
 
-// historyEntry is a run as a checkpoint has it.
+// historyEntry is a run as a checkpoint stores it.
 type historyEntry struct {
 	Run
 	Unknown UnknownFields `json:",embed"`
 }
 
-// history adds records up to runs. Elections are not listed: one rolling restart would
-// otherwise push all applies out.
+// history builds the list of runs from the journal's records. It leaves out runs of `ballast elect`,
+// because one rolling restart would otherwise push all applies out of the list.
 type history struct {
-	runs   []historyEntry // oldest first
-	plan   *Outline       // the plan of the apply that has not ended, or nil
-	holder Holder         // who ran the last run
+	runs   []historyEntry // The oldest run comes first.
+	plan   *Outline       // This is the plan that has not ended yet, or nil.
+	holder Holder         // This is the holder of the last run.
 }
 
 func (h *history) add(r Record) {
@@ -113,7 +120,8 @@ func (h *history) add(r Record) {
 	waits := r.Kind == KindBegin && r.Begin.Waiting && len(h.runs) > 0
 	starts := (r.Kind == KindBegin && !waits) || r.Kind == KindResume
 	ends := r.Kind == KindStop || r.Kind == KindEnd
-	// A cancel, or an apply that finds nothing left to do, writes only the end.
+	// A cancel, or an apply that finds nothing left to do, writes only an end record. It is recognized by
+	// its holder, and gets an entry of its own.
 	endsForAnother := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
 	if starts || endsForAnother {
 		h.start(r)
@@ -173,7 +181,7 @@ func (j *Journal) History(ctx context.Context) ([]Run, error) {
 	}
 	var runs []Run
 	for _, entry := range slices.Backward(s.history.runs) {
-		entry.Plan.text = nil // reports have only the fields of their schema
+		entry.Plan.text = nil // Drop unknown fields, which the report's JSON schema does not have.
 		runs = append(runs, entry.Run)
 	}
 	if s.history.plan == nil || runs[0].Result != Aborted {

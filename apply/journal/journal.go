@@ -14,65 +14,70 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Log holds the text of a journal: a checkpoint and the records after it. It also has a lock
-// that ends with its process. There is one in a file (file.go) and one in a topic of the cluster
-// (package state/kafka).
+// Log is the storage of a journal: a checkpoint and the records after it, as opaque text. It also has a
+// lock, which is released when the holder's process ends. file.go implements Log with a local file, and
+// package state/kafka with a topic of the cluster.
 type Log interface {
-	// Name returns its path or topic, for messages.
+	// Name returns the log's path or topic, for messages.
 	Name() string
-	// Topic returns its topic, or "" for a file.
+	// Topic returns the log's topic, or "" for a file.
 	Topic() string
-	// Session returns how long a dead holder keeps the lock.
+	// Session returns how long the lock outlives a holder that has died.
 	Session() time.Duration
-	// Lock takes the lock without waiting. If somebody else has it, the error has a
-	// method HeldBy() []byte that returns who, as given to Lock.
+	// Lock takes the lock without waiting. If another run holds it, the error has a method HeldBy()
+	// []byte, which returns the holder that the other run passed to Lock.
 	Lock(ctx context.Context, holder []byte) error
 	// Held returns an error if the lock is lost.
 	Held(ctx context.Context) error
-	// Holder returns who has the lock, as given to Lock, and whether anybody has it. It
-	// does not affect runs that hold the lock or wait for it.
+	// Holder returns the holder that was passed to Lock, and whether the lock is held at all. It does not
+	// disturb runs that hold the lock or wait for it.
 	Holder(ctx context.Context) (holder []byte, held bool, err error)
-	// Records returns all records, oldest first; none if there is no log yet.
+	// Records returns all records, oldest first. A log that does not exist yet has none.
 	Records(ctx context.Context) ([][]byte, error)
-	// Checkpoint replaces all records by one, all or nothing.
+	// Checkpoint atomically replaces all records with the given one.
 	Checkpoint(ctx context.Context, record []byte) error
-	// Append adds a record. Like Checkpoint, it returns when the record is on stable storage.
-	// After Lock and after an error, Records must be called first.
+	// Append adds a record. Like Checkpoint, it returns once the record is on stable storage. After Lock,
+	// and after a failed write, the caller must call Records before it appends.
 	Append(ctx context.Context, record []byte) error
 	// Close releases the lock.
 	Close() error
 }
 
-// Journal reads and writes the records of a Log, and keeps what they add up to. It is not safe for
-// concurrent use.
+// Journal reads and writes the records of a Log, and maintains the State that they add up to. It is not
+// safe for concurrent use.
 type Journal struct {
 	log     Log
 	cluster string
 	locked  bool
 
-	state   *State
-	version int     // the format of the records in the log; 0 if it has none
-	records summary // sums up the records that state was made from
-	current bool    // the log was read since Lock, and no write has failed since
-	limit   int     // the size of the records at which a checkpoint can be due
+	state *State
+	// version is the format of the records in the log, or 0 if the log is empty.
+	version int
+	// records identifies the records that state was built from.
+	records fingerprint
+	// current is true if the log was read after Lock, and no write has failed since.
+	current bool
+	// limit is the size of the records, in bytes, at which to consider the next checkpoint.
+	limit int
 
-	declaredMinISR DeclaredMinISR // nil: restores have no limit
+	// declaredMinISR is nil unless LimitRestores was called.
+	declaredMinISR DeclaredMinISR
 }
 
-// summary describes a list of records, so that Read notices if the log has another.
-type summary struct {
+// fingerprint identifies a list of records. Read uses it to skip the replay if the log has not changed.
+type fingerprint struct {
 	count    int64
 	bytes    int
 	checksum uint32
 }
 
-func (s *summary) add(text []byte) {
+func (s *fingerprint) add(text []byte) {
 	s.count++
 	s.bytes += len(text)
 	s.checksum = crc32.Update(s.checksum, crc32.IEEETable, text)
 }
 
-// Open opens the journal of a cluster. It writes nothing: Lock does.
+// Open returns the journal of a cluster that is stored in log. It neither reads nor writes.
 func Open(log Log, clusterID string) *Journal {
 	return &Journal{log: log, cluster: clusterID, state: Empty()}
 }
@@ -80,8 +85,8 @@ func Open(log Log, clusterID string) *Journal {
 // Name returns the journal's path or topic, for messages.
 func (j *Journal) Name() string { return j.log.Name() }
 
-// Lock takes the lock or returns a *LockedError. It does not wait. If it has taken the lock
-// before, it checks that it still has it.
+// Lock takes the lock without waiting. It returns a *LockedError if another run holds it. If j is already
+// locked, Lock only checks that the lock was not lost.
 func (j *Journal) Lock(ctx context.Context, h Holder) error {
 	if j.locked {
 		return j.Held(ctx)
@@ -100,7 +105,8 @@ func (j *Journal) Lock(ctx context.Context, h Holder) error {
 	return err
 }
 
-// holderOf reads a holder. One that is just starting may not be known yet.
+// holderOf decodes a holder. The result is empty if the text is not valid, which happens if a run has
+// taken the lock but has not written its name yet.
 func holderOf(text []byte) (h Holder) {
 	_ = json.Unmarshal(text, &h)
 	return h
@@ -120,16 +126,18 @@ func (j *Journal) HeldBy(ctx context.Context) (*Holder, error) {
 	return &h, nil
 }
 
-// Read returns what the journal's records add up to. It needs no lock. Each call returns the same
-// value, which later reads and writes update. With an error it returns an empty state instead. The
-// error is a *DamagedError if it cannot trust what it reads.
+// Read reads the log, and returns the state that its records add up to. It needs no lock. Every call
+// returns the same pointer, and later reads and writes update the state in place.
+//
+// With an error, Read returns a separate, empty state. The error is a *DamagedError if a record is
+// invalid.
 func (j *Journal) Read(ctx context.Context) (*State, error) {
 	j.current = false
 	texts, err := j.log.Records(ctx)
 	if err != nil {
 		return Empty(), err
 	}
-	var records summary
+	var records fingerprint
 	for _, text := range texts {
 		records.add(text)
 	}
@@ -147,7 +155,7 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 	return j.state, nil
 }
 
-// replay returns what records add up to, and their version.
+// replay builds the state from the text of all records. It also returns their format version.
 func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	s = Empty()
 	for i, text := range texts {
@@ -158,7 +166,9 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 		if err == nil && i == 0 {
 			version = r.Checkpoint.Version
 		}
-		if err == nil && version <= Version { // a newer one can have other settings, and must have restored them
+		// A newer version can have settings that this one does not know. The check after the loop makes
+		// sure that it has restored them.
+		if err == nil && version <= Version {
 			err = checkSettings(r)
 		}
 		if err != nil {
@@ -173,7 +183,8 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	return s, version, nil
 }
 
-// checkPosition returns an error unless a record can be the one with a number in this journal.
+// checkPosition returns an error if r cannot be record number seq of this journal. The first record, and
+// no other, must be a checkpoint of the same cluster.
 func (j *Journal) checkPosition(r Record, seq int64) error {
 	switch {
 	case r.Seq != seq:
@@ -188,7 +199,8 @@ func (j *Journal) checkPosition(r Record, seq int64) error {
 	return nil
 }
 
-// checkSettings returns an error if a record has a config that is not a temporary setting.
+// checkSettings returns an error if a record has a temporary setting that ballast would never make.
+// Otherwise a forged journal could make a restore change any config.
 func checkSettings(r Record) error {
 	var settings []temporary.Setting
 	if r.Checkpoint != nil {
@@ -203,7 +215,7 @@ func checkSettings(r Record) error {
 	return errors.Join(lists.Map(settings, temporary.Setting.Validate)...)
 }
 
-// refresh reads the log, unless the state is known to have all of it.
+// refresh reads the log, unless the state is known to be up to date.
 func (j *Journal) refresh(ctx context.Context) (err error) {
 	if !j.current {
 		_, err = j.Read(ctx)
@@ -211,8 +223,9 @@ func (j *Journal) refresh(ctx context.Context) (err error) {
 	return err
 }
 
-// Append numbers a record, writes it and adds it to the state. The caller must hold the lock. After an
-// error, the log can have the record or not. The next call finds that out first.
+// Append gives a record its sequence number, writes it and adds it to the state. The caller must hold the
+// lock. After an error, it is unknown whether the log has the record, so the next call reads the log
+// first.
 func (j *Journal) Append(ctx context.Context, r Record) error {
 	if err := j.refresh(ctx); err != nil {
 		return err
@@ -225,7 +238,8 @@ func (j *Journal) Append(ctx context.Context, r Record) error {
 }
 
 func (j *Journal) append(ctx context.Context, r Record) error {
-	if j.version != Version { // also if the log is empty
+	// A log that is empty, or that has another version, first gets a checkpoint of this version.
+	if j.version != Version {
 		if err := j.checkpoint(ctx, true); err != nil {
 			return err
 		}
@@ -240,6 +254,8 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	}
 	j.records.add(text)
 	j.state.add(r)
+	// Computing a checkpoint takes time, so it is only tried if the log has grown enough, or after a
+	// record that can make the state smaller. A checkpoint must not separate a write from its answer.
 	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
 	if r.Kind == KindWrite || j.records.bytes < minSaving || (j.records.bytes < j.limit && !canShrink) {
 		return nil
@@ -247,11 +263,12 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	return j.checkpoint(ctx, false)
 }
 
-// minSaving is by how many bytes a checkpoint must shorten a journal at least.
+// minSaving is the number of bytes that a checkpoint must save to be worth writing.
 const minSaving = 64 << 10
 
-// checkpoint replaces the records by their sum. Unless it is forced, it does so only if that saves
-// readers a third. So a large state is written again only after many small records.
+// checkpoint replaces all records with one checkpoint. Unless force is true, it does so only if that
+// shortens the log by a third and by minSaving. A large state is therefore rewritten only after many small
+// records.
 func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	text, err := Encode(j.state.checkpoint(j.cluster))
 	if err != nil {
@@ -265,7 +282,7 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 		return err
 	}
 	j.version = Version
-	j.records = summary{}
+	j.records = fingerprint{}
 	j.records.add(text)
 	return nil
 }
@@ -276,20 +293,23 @@ func (j *Journal) Close() error {
 	return j.log.Close()
 }
 
-// LockedError says who holds the lock.
+// LockedError is the error of Lock if another run holds the lock.
 type LockedError struct {
-	Holder  Holder
-	Expires time.Duration // after which a holder that died loses the lock; 0: at once
+	Holder Holder
+	// Expires is how long the lock outlives a holder that has died. It is 0 if the lock is released at
+	// once.
+	Expires time.Duration
 }
 
 func (e *LockedError) Error() string { return fmt.Sprintf("%s holds the lock", e.Holder) }
 
-// DamagedError says where a journal cannot be read.
+// DamagedError is the error for a journal with an invalid record.
 type DamagedError struct {
-	Name  string
-	Line  int
-	Why   string
-	Topic string // set for a journal in the cluster; Line is then a record's number
+	Name string
+	Line int
+	Why  string
+	// Topic is set for a journal in the cluster. Line is then the number of the record.
+	Topic string
 }
 
 func (e *DamagedError) Error() string {

@@ -8,12 +8,8 @@ import (
 	"ballast/state"
 )
 
-// LogDirItem names a move between log dirs.
-func LogDirItem(m *plans.LogDirMove) Item {
-	return Item{Address: m.Cause, N: int32(m.Broker), Partition: m.TopicPartition.String()}
-}
-
-// addLogDirs adds what a record says about moves between log dirs, and about cordons.
+// addLogDirs updates LogDirMoves and Cordons with a record. A move between log dirs is added before its
+// request is sent, and removed when Kafka refuses it or when it is over.
 func (s *State) addLogDirs(r Record) {
 	switch {
 	case r.Write != nil:
@@ -30,7 +26,8 @@ func (s *State) addLogDirs(r Record) {
 	for _, move := range r.LogDirMoves {
 		delete(s.LogDirMoves, move.Request())
 		if r.Kind == KindLost {
-			delete(s.Outcomes, Request{Op(plans.MoveLogDir), LogDirItem(&move)}) // -resume tries again
+			// Forget the request, so that -resume sends it again.
+			delete(s.Outcomes, Request{Op(plans.MoveLogDir), LogDirItem(&move)})
 		}
 	}
 	maps.Copy(s.Cordons, r.Cordons)
@@ -43,7 +40,7 @@ func (s *State) HasLogDirMove(request state.AlterLogDir) bool {
 	return ok
 }
 
-// SortedLogDirMoves lists those moves by broker and partition.
+// SortedLogDirMoves returns LogDirMoves, sorted by broker and partition.
 func (s *State) SortedLogDirMoves() []plans.LogDirMove {
 	return slices.SortedFunc(maps.Values(s.LogDirMoves), plans.CompareLogDirMoves)
 }

@@ -9,12 +9,13 @@ import (
 	"ballast/state"
 )
 
-// DeclaredMinISR returns the min.insync.replicas that a topic has if it is as declared: its own, or
-// an inherited one. It returns false if that is undeclared or unknown.
+// DeclaredMinISR returns the min.insync.replicas that the configuration gives a topic, either as an
+// override or by inheritance. It returns false if the value is not declared or is unknown.
 type DeclaredMinISR func(ctx context.Context, topic string) (state.ConfigValue, bool)
 
-// LimitRestores makes Read return no held min ISR that would be restored to more than is
-// declared. Anybody who can write to the journal could otherwise stop a topic's producers.
+// LimitRestores caps the value to which a temporarily lowered min ISR is restored. After this call, Read
+// replaces a recorded earlier value with the declared one, if the declared one is lower. Otherwise anybody
+// who can write to the journal could make ballast raise a min ISR and stop a topic's producers.
 func (j *Journal) LimitRestores(declared DeclaredMinISR) { j.declaredMinISR = declared }
 
 func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
@@ -33,8 +34,8 @@ func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]
 	}
 }
 
-// number returns the value of a config that Setting.Validate has accepted.
+// number parses the value of a min ISR that Setting.Validate has accepted.
 func number(text string) float64 {
-	n, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // it can be too large for an int
+	n, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // A forged value can be too large for an int.
 	return n
 }

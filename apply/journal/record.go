@@ -16,117 +16,130 @@ type Kind string
 
 // The kinds of records.
 const (
-	KindCheckpoint Kind = "checkpoint" // the first: what all earlier records added up to
-	KindBegin      Kind = "begin"      // a new plan begins, and takes over what earlier runs have left
-	KindResume     Kind = "resume"     // another run continues
-	KindWrite      Kind = "write"      // a write to the cluster is about to be sent
-	KindAnswer     Kind = "answer"     // what the cluster answered to it
-	KindEnded      Kind = "ended"      // moves of ours have ended
-	KindLost       Kind = "lost"       // moves of ours are over, but not as planned
-	KindReleased   Kind = "released"   // temporary settings are restored, or no longer ours
-	KindCordons    Kind = "cordons"    // a drain is about to extend somebody else's cordons
-	KindCursor     Kind = "cursor"     // `apply -changed` has moved a cursor, or has changed its open keys
-	KindPace       Kind = "pace"       // how fast the copies are, for status
-	KindStop       Kind = "stop"       // a run stopped before its end
-	KindEnd        Kind = "end"        // the plan is carried out, or cancelled
+	KindCheckpoint Kind = "checkpoint" // The first record holds the state from all earlier ones.
+	KindBegin      Kind = "begin"      // A new plan begins, and takes over what earlier runs have left.
+	KindResume     Kind = "resume"     // Another run continues the plan.
+	KindWrite      Kind = "write"      // A write is about to be sent to the cluster.
+	KindAnswer     Kind = "answer"     // The cluster has answered the write in the record before.
+	KindEnded      Kind = "ended"      // Moves of ballast have ended as planned.
+	KindLost       Kind = "lost"       // Moves of ballast are over, but did not end as planned.
+	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
+	KindCordons    Kind = "cordons"    // A drain is about to extend somebody else's cordons.
+	KindCursor     Kind = "cursor"     // The last applied commit or the pending changes have changed.
+	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
+	KindStop       Kind = "stop"       // A run has stopped before the plan was done.
+	KindEnd        Kind = "end"        // The plan is done, or was cancelled.
 )
 
 // Record is one entry of a journal.
 type Record struct {
-	Seq    int64     `json:"seq"` // from 1 at the checkpoint, without gaps
-	At     time.Time `json:"at"`
-	Kind   Kind      `json:"kind"`
-	Holder *Holder   `json:"holder,omitempty"` // in records that begin or end a run
+	// Seq numbers the records without gaps. The checkpoint has number 1.
+	Seq  int64     `json:"seq"`
+	At   time.Time `json:"at"`
+	Kind Kind      `json:"kind"`
+	// Holder is set in records that begin or end a run.
+	Holder *Holder `json:"holder,omitempty"`
 
-	// Each of these is set in records of the kind with its name.
+	// Each field of this group is set in records of the kind with the same name.
 	Checkpoint *Checkpoint               `json:"checkpoint,omitempty"`
 	Begin      *Begin                    `json:"begin,omitempty"`
 	Write      *Write                    `json:"write,omitempty"`
 	Answer     *Answer                   `json:"answer,omitempty"`
 	Released   []temporary.Key           `json:"released,omitempty"`
-	Cordons    map[state.BrokerID]string `json:"cordons,omitempty"` // see State.Cordons
+	Cordons    map[state.BrokerID]string `json:"cordons,omitempty"` // See State.Cordons.
 	Cursor     *cursorChange             `json:"cursor,omitempty"`
 	Pace       *throttle.Pace            `json:"pace,omitempty"`
 
-	Moves       []plans.Move       `json:"moves,omitempty"`         // in the kinds ended and lost
-	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"` // in the kinds ended and lost
-	Note        string             `json:"note,omitempty"`          // in the kind stop: why the run stopped
-	Cancelled   bool               `json:"cancelled,omitempty"`     // in the kind end: cancel has ended the plan
-	Cursors     map[string]Cursor  `json:"cursors,omitempty"`       // in the kind cursor up to version 3: whole cursors
+	// Moves and LogDirMoves are set in records of the kinds ended and lost.
+	Moves       []plans.Move       `json:"moves,omitempty"`
+	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
+	// Note is set in stop records. It says why the run stopped.
+	Note string `json:"note,omitempty"`
+	// Cancelled is set in an end record if `ballast cancel` has ended the plan.
+	Cancelled bool `json:"cancelled,omitempty"`
+	// Cursors is only read. Up to version 3, cursor records had whole cursors here.
+	Cursors map[string]Cursor `json:"cursors,omitempty"`
 
-	// The next checkpoint record has the last value of each unknown field.
+	// Unknown holds the fields of newer versions. The next checkpoint keeps the last value of each.
 	Unknown UnknownFields `json:",embed"`
 }
 
-// Begin is all that another run needs to continue a plan.
+// Begin is the content of a begin record. It has all that another run needs to continue the plan.
 type Begin struct {
-	Plan      json.RawMessage `json:"plan,omitempty"`     // the plan document; none for cancel and elect
-	Outline   *Outline        `json:"outline,omitempty"`  // sums up Plan
-	Throttle  *int64          `json:"throttle,omitempty"` // as given with -throttle
-	Baseline  Baseline        `json:"baseline"`
-	Suspended []Suspended     `json:"suspended,omitempty"` // oldest first
-	Waiting   bool            `json:"waiting,omitempty"`   // no run begins: the plan was suspended, and waits for -resume
+	// Plan is the plan document. It is empty for commands without a plan, such as cancel and elect.
+	Plan json.RawMessage `json:"plan,omitempty"`
+	// Outline describes Plan for the history.
+	Outline *Outline `json:"outline,omitempty"`
+	// Throttle is the value of the flag -throttle in bytes per second, or nil without the flag.
+	Throttle *int64   `json:"throttle,omitempty"`
+	Baseline Baseline `json:"baseline"`
+	// Suspended lists the unfinished plans that wait for this one to end, oldest first.
+	Suspended []Suspended `json:"suspended,omitempty"`
+	// Waiting is true if the record does not start a run. It only makes a suspended plan the current one
+	// again, for a later -resume.
+	Waiting bool `json:"waiting,omitempty"`
 
 	Unknown UnknownFields `json:",embed"`
 }
 
-// Baseline is what was unhealthy before the first write. No gate waits for it.
+// Baseline lists the brokers and partitions that were already unhealthy before the plan's first write.
+// Gates do not wait for them to recover.
 type Baseline struct {
 	Dead        []state.BrokerID       `json:"dead,omitempty"`
-	Offline     []state.TopicPartition `json:"offline,omitempty"` // without a leader
+	Offline     []state.TopicPartition `json:"offline,omitempty"` // These partitions had no leader.
 	UnderMinISR []state.TopicPartition `json:"under_min_isr,omitempty"`
 }
 
-// Op is a kind of write to the cluster: a plans.Kind, or one of those below.
+// Op is a kind of write to the cluster. It is either the plans.Kind of a step or one of the constants
+// below.
 type Op string
 
-// The writes that are not steps.
+// These writes do not correspond to a kind of step.
 const (
-	OpCancel   Op = "cancel"    // cancels moves in flight
-	OpReorder  Op = "reorder"   // puts a list back in its order after a cancel
-	OpHandOver Op = "hand_over" // elects the planned leader at the start of a copy
-	OpSet      Op = "set"       // temporary settings
-	OpRestore  Op = "restore"   // temporary settings, as they were before
+	OpCancel   Op = "cancel"    // It cancels moves in progress.
+	OpReorder  Op = "reorder"   // It restores the order of a partition's replicas after a cancel.
+	OpHandOver Op = "hand_over" // It elects the planned leader at the start of a copy.
+	OpSet      Op = "set"       // It sets temporary settings.
+	OpRestore  Op = "restore"   // It restores the values from before temporary settings.
 
-	OpChooseLogDir Op = "choose_log_dir" // chooses the log dirs of new replicas
-	OpCancelLogDir Op = "cancel_log_dir" // cancels moves between log dirs
+	OpChooseLogDir Op = "choose_log_dir" // It chooses the log dirs of new replicas.
+	OpCancelLogDir Op = "cancel_log_dir" // It cancels moves between log dirs.
 )
 
-// Write is a write to the cluster that is about to be sent.
+// Write is the content of a write record. It describes a request that is about to be sent to the cluster.
 type Write struct {
-	Op       Op                  `json:"op"`
-	Items    []Item              `json:"items,omitempty"`    // the parts of a step
-	Moves    []plans.Move        `json:"moves,omitempty"`    // set for reassign, cancel, reorder and hand_over
-	Settings []temporary.Setting `json:"settings,omitempty"` // set for set and restore
+	Op Op `json:"op"`
+	// Items names the tasks that the request is for, if Op is a kind of step.
+	Items []Item `json:"-"` // See storedWrite.
+	// Moves is set if Op is reassign, cancel, reorder or hand_over.
+	Moves []plans.Move `json:"moves,omitempty"`
+	// Settings is set if Op is set or restore.
+	Settings []temporary.Setting `json:"settings,omitempty"`
 
-	LogDirMoves []plans.LogDirMove  `json:"log_dir_moves,omitempty"` // set for move_log_dir
-	LogDirs     []state.AlterLogDir `json:"log_dirs,omitempty"`      // set for choose_log_dir and cancel_log_dir
+	// LogDirMoves is set if Op is move_log_dir.
+	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
+	// LogDirs is set if Op is choose_log_dir or cancel_log_dir.
+	LogDirs []state.AlterLogDir `json:"log_dirs,omitempty"`
 }
 
-// Item is a part of a plan that succeeds or fails alone.
-type Item struct {
-	Address plans.Address `json:"address"`
-	N       int32         `json:"n"` // the partition, if it is about one; otherwise the step's id
-
-	Partition string `json:"partition,omitempty"` // set for a move between log dirs; N is then the broker
-}
-
-// Answer is what the cluster answered to the write whose Seq is Write. The maps have errors
-// by the index of the write's item. Items in neither map were accepted.
+// Answer is the content of an answer record. Its maps hold error messages, by the index of the item in the
+// write. An item that is in neither map was accepted.
 type Answer struct {
-	Write   int64          `json:"write"`
-	Refused map[int]string `json:"refused,omitempty"` // these were not carried out
-	Unknown map[int]string `json:"unknown,omitempty"` // no answer: it may have been carried out
+	Write   int64          `json:"write"`             // This is the Seq of the write record.
+	Refused map[int]string `json:"refused,omitempty"` // These items were not carried out.
+	Unknown map[int]string `json:"unknown,omitempty"` // These items got no answer, and may have been carried out.
 }
 
-// Holder is who holds the lock, from where and since when.
+// Holder identifies the run that holds the lock: who started it, where and when.
 type Holder struct {
 	User    string    `json:"who,omitempty"`
 	Host    string    `json:"host,omitempty"`
 	PID     int       `json:"pid,omitempty"`
 	Command string    `json:"verb,omitempty"`
 	Since   time.Time `json:"since"`
-	Commit  string    `json:"commit,omitempty"` // the configuration's commit; ends in "-dirty" if its files differ
+	// Commit is the commit of the configuration. It ends in "-dirty" if the files have uncommitted
+	// changes.
+	Commit string `json:"commit,omitempty"`
 }
 
 func (h Holder) String() string {

@@ -11,47 +11,57 @@ import (
 	"ballast/state"
 )
 
-// State is what a journal's records add up to. A run adds each record that it
-// writes, so that it knows the same as the next run would read.
+// State is what a journal's records add up to. A run adds every record that it writes, so it always knows
+// exactly what the next run would read.
 type State struct {
-	// These outlast a plan.
-	Moves       map[state.TopicPartition]plans.Move    // ballast has started these, and they can be in flight
-	LogDirMoves map[state.AlterLogDir]plans.LogDirMove // likewise
-	Settings    map[temporary.Key]temporary.Setting    // ballast must restore these
-	Cordons     map[state.BrokerID]string              // cordoned.log.dirs before the last drain that extended it
-	cursors     map[string]Cursor                      // see Cursors
-	history     history
+	// The first group of fields outlasts a plan. Moves and LogDirMoves hold the moves that ballast has
+	// started, and that may still be in progress.
+	Moves       map[state.TopicPartition]plans.Move
+	LogDirMoves map[state.AlterLogDir]plans.LogDirMove
+	// Settings holds the temporary settings that ballast must restore.
+	Settings map[temporary.Key]temporary.Setting
+	// Cordons holds each broker's value of cordoned.log.dirs from before the last drain that extended it.
+	Cordons map[state.BrokerID]string
+	cursors map[string]Cursor
+	history history
 
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
-	// These are about the last plan. Once it has ended, a checkpoint drops Begin.Plan, Ended and Outcomes.
-	Begin    *Begin                              // nil if no plan has begun
-	Note     string                              // why the last run stopped
-	Ended    map[state.TopicPartition]bool       // moves of the plan that ended as submitted
-	Cancels  map[state.TopicPartition]plans.Move // these were requested, and are not known to have ended
-	Outcomes map[Request]Outcome                 // what became of each part of the plan; none: it was not asked for
-	Pace     *throttle.Pace                      // the last one of the present run, or nil
-	Spent    time.Duration                       // by the runs before the present one
-	since    time.Time                           // when the present run began
-	ended    bool                                // the plan has ended. Later records of other commands do not change that
-	finished []finished                          // oldest first
+	// The second group of fields is about the latest plan. Once that plan has ended, a checkpoint drops
+	// Begin.Plan, Ended and Outcomes. Begin is nil if no plan has begun.
+	Begin *Begin
+	// Note says why the last run stopped.
+	Note string
+	// Ended holds the partitions whose moves have ended as planned.
+	Ended map[state.TopicPartition]bool
+	// Cancels holds the cancellations that were requested, and are not known to have ended.
+	Cancels map[state.TopicPartition]plans.Move
+	// Outcomes holds the outcome of the last request for each task. A task that was never sent has no
+	// entry.
+	Outcomes map[Request]Outcome
+	// Pace is the last recorded speed of the current run's copies, or nil.
+	Pace *throttle.Pace
+	// Spent is how long the earlier runs of the plan have taken.
+	Spent time.Duration
+	// since is when the current run began.
+	since time.Time
+	// ended is true once the plan has ended. Later records of other commands do not reset it.
+	ended bool
+	// finished holds the moves and settings that were removed recently, oldest first.
+	finished []finished
 
-	Last        Record                 // the last one
-	firstWrites map[temporary.Key]bool // the settings of the last write that had no record before
+	// Last is the latest record.
+	Last Record
+	// firstWrites marks the settings of the last OpSet write that were not in Settings before it.
+	firstWrites map[temporary.Key]bool
 }
 
-// Request is a kind of write for one part of a plan.
-type Request struct {
-	Op `json:"op"`
-	Item
-}
-
-// Outcome is what the cluster answered to the last write for a part of a plan.
+// Outcome is what became of the last request for a task.
 type Outcome int
 
-// The outcomes. Checkpoints have their numbers.
+// Checkpoints store these numbers, so their order must not change.
 const (
-	Unanswered Outcome = iota // it may have been carried out
+	Unanswered Outcome = iota // The request may have been carried out.
 	Accepted
 	Refused
 )
@@ -84,7 +94,7 @@ func Empty() *State {
 	return s
 }
 
-// begin forgets all that is about the last plan.
+// begin resets the fields about the latest plan, for the plan that b begins.
 func (s *State) begin(b *Begin, at time.Time) {
 	s.Begin = b
 	s.Note = ""
@@ -103,15 +113,15 @@ func (s *State) Unfinished() bool {
 	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
 }
 
-// Complete reports whether the journal says that nothing is left to do.
+// Complete reports whether the latest plan has ended, because it is done or was cancelled.
 func (s *State) Complete() bool { return s.ended }
 
-// Outstanding reports whether something of ours may be left in the cluster.
+// Outstanding reports whether a move or a temporary setting of ballast may be left in the cluster.
 func (s *State) Outstanding() bool {
 	return len(s.Moves) > 0 || len(s.LogDirMoves) > 0 || len(s.Settings) > 0
 }
 
-// add adds a record. It ignores the kinds of newer versions.
+// add updates the state with the next record. It ignores kinds of records that only newer versions know.
 func (s *State) add(r Record) {
 	if r.Checkpoint != nil {
 		s.restore(r.Checkpoint)
@@ -121,7 +131,7 @@ func (s *State) add(r Record) {
 		s.begin(r.Begin, r.At)
 	case KindResume:
 		s.Pace = nil
-		s.Spent += s.Last.At.Sub(s.since) // the time between two runs does not count
+		s.Spent += s.Last.At.Sub(s.since) // The time between two runs does not count.
 		s.since = r.At
 		s.ended = false
 	case KindWrite:
@@ -153,7 +163,7 @@ func (s *State) add(r Record) {
 		s.Note = r.Note
 	case KindEnd:
 		s.ended = true
-	case KindCheckpoint, KindCordons, KindCursor: // these are added by their fields
+	case KindCheckpoint, KindCordons, KindCursor: // restore, addLogDirs and addCursors handle these.
 	}
 	maps.Copy(s.unknownInRecords, r.Unknown)
 	s.history.add(r)
@@ -173,7 +183,7 @@ func (s *State) addWrite(w *Write) {
 			delete(s.Ended, move.Key())
 		case OpCancel:
 			s.Cancels[move.Key()] = move
-		default: // the others start and cancel no moves
+		default: // The other operations neither start nor cancel a move.
 		}
 	}
 	if w.Op == OpSet {
@@ -195,7 +205,8 @@ func (s *State) addAnswer(w *Write, a *Answer) {
 		}
 	}
 	for i, written := range w.Settings {
-		// A first value that Kafka has refused needs no restore, which it could refuse, too.
+		// If Kafka has refused the first value of a setting, there is nothing to restore. Kafka could also
+		// refuse the restore, and the setting would then stay in the journal forever.
 		neverSet := w.Op == OpSet && a.of(i) == Refused && s.firstWrites[written.Key]
 		switch {
 		case neverSet:
@@ -221,14 +232,14 @@ func (s *State) Setting(key temporary.Key) *temporary.Setting {
 	return nil
 }
 
-// SortedMoves lists the moves of ours by topic and partition.
+// SortedMoves returns Moves, sorted by topic and partition.
 func (s *State) SortedMoves() []plans.Move { return sortedMoves(s.Moves) }
 
 func sortedMoves(moves map[state.TopicPartition]plans.Move) []plans.Move {
 	return slices.SortedFunc(maps.Values(moves), func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
 }
 
-// SortedSettings lists the temporary settings, brokers' before topics'.
+// SortedSettings returns Settings in a fixed order, with the settings of brokers before those of topics.
 func (s *State) SortedSettings() []temporary.Setting {
 	return slices.SortedFunc(maps.Values(s.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
 }

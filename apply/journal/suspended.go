@@ -2,8 +2,8 @@ package journal
 
 import "encoding/json"
 
-// Suspended is an unfinished plan that waits while a plan with a limited scope runs. Its
-// fields are those of Begin.
+// Suspended is an unfinished plan that is set aside while a plan with a limited scope runs, such as one
+// made with -target. Begin describes the fields of the same names.
 type Suspended struct {
 	Plan     json.RawMessage `json:"plan"`
 	Outline  *Outline        `json:"outline,omitempty"`
@@ -11,7 +11,7 @@ type Suspended struct {
 	Baseline Baseline        `json:"baseline"`
 }
 
-// Begin returns the record from which the plan can be resumed.
+// Begin returns the content of a begin record that makes the plan resumable again.
 func (s Suspended) Begin() *Begin {
 	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Waiting: true}
 }

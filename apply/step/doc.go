@@ -1,4 +1,4 @@
-// Package step is what the loop and the kinds of step agree on: a Kind, its Tasks, what it
-// finds in the cluster, and the Job that they belong to. It implements no kind; packages kinds
-// and moves do. Read kind.go first.
+// Package step defines the interface between the loop of package apply and the kinds of step. A Kind
+// splits its steps into Tasks, and compares each task with the cluster, which gives an Observation. The
+// Job has the plan and its limits. Packages kinds and moves implement the kinds. Read kind.go first.
 package step

@@ -8,19 +8,26 @@ import (
 	"ballast/state"
 )
 
-// Job is what a run carries out, and the cluster that it began with. It does not change during
-// the run.
+// Job holds the plan that a run carries out, and the state of the cluster at its start. It does not change
+// during the run.
 type Job struct {
-	Plan          *plans.Plan
-	Limits        config.Apply                      // the plan's, unless flags or -resume replace them
-	ThrottleGiven bool                              // by a flag, so it also holds for the moves of earlier runs
-	Changes       map[string]*plans.Change          // by topic
-	MinISRHolds   map[string]*plans.TemporaryMinISR // by topic: those that the live cluster needs
-	Initial       *session.View                     // the whole cluster before the first write, with configs and sizes
+	Plan *plans.Plan
+	// Limits are the plan's apply settings, with the throttle from -throttle if that flag is given.
+	Limits config.Apply
+	// ThrottleGiven is true if -throttle is given. That throttle also applies to moves of earlier runs.
+	ThrottleGiven bool
+	// Changes has the plan's changes by topic name.
+	Changes map[string]*plans.Change
+	// MinISRHolds has the topics whose min ISR must be lowered during their copies. It is computed from
+	// the live cluster instead of taken from the plan.
+	MinISRHolds map[string]*plans.TemporaryMinISR
+	// Initial is the whole cluster before the first write, with configs and sizes. A min ISR that an
+	// earlier run has lowered appears with its earlier value.
+	Initial *session.View
 }
 
-// NewJob returns the job of a plan in the session's view of the cluster. A throttle in bytes per
-// second replaces the plan's; 0 is none, and nil keeps the plan's.
+// NewJob returns the job for a plan, starting from the session's current view. If throttle is not nil, it
+// replaces the plan's throttle. It is in bytes per second, and 0 turns the throttle off.
 func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	j := &Job{
 		Plan:          plan,
@@ -54,11 +61,12 @@ func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	return steps
 }
 
-// Recreated is the observation for a topic that IsRecreated.
+// Recreated is the observation for a task whose topic was deleted and created again.
 var Recreated = Conflict("it was deleted and created again")
 
-// IsRecreated reports whether a topic is another one than in the plan or at the start, by its
-// id (KIP-516).
+// IsRecreated reports whether a topic was deleted and created again under the same name. It compares the
+// topic's id (KIP-516) with the id in the plan or, if the plan has none, with the id at the start of the
+// run.
 func (j *Job) IsRecreated(t *state.Topic) bool {
 	if c := j.Changes[t.Name]; c != nil && c.TopicID != "" && t.ID != "" {
 		return c.TopicID != t.ID

@@ -12,11 +12,11 @@ import (
 	"ballast/state"
 )
 
-// Kind is one kind of step, such as the creation of a topic. The loop and the preflight know
-// steps only through this interface and the three below. docs/architecture.md says how to add one.
+// Kind is one kind of step, such as the creation of a topic. The loop and the preflight use steps only
+// through this interface and its extensions Conditional, Destroyer and Copier. docs/architecture.md says
+// how to add a kind.
 //
-// In each round, the loop calls Read, Check, Ended, Gate, Admit, Request and Temporary, in this
-// order.
+// In each round, the loop calls Read, Check, Ended, Gate, Admit, Request and Temporary, in this order.
 type Kind interface {
 	// Info returns the names and the error codes of the kind.
 	Info() Info
@@ -25,19 +25,21 @@ type Kind interface {
 	// Rights returns the rights that a step needs.
 	Rights(s *plans.Step) []state.Right
 
-	// Read reads what the unfinished tasks depend on and metadata does not show.
+	// Read fetches the data that Check and Gate need beyond the metadata, such as configs or ACLs.
 	Read(unfinished []*Task) error
-	// Check compares a task with the cluster: with what it assumes, and what it leads to.
+	// Check reports how far a task is, by comparing the cluster with the state before and after the task.
 	Check(t *Task) Observation
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
 	// Gate returns what a task has to wait for before its request, or nil.
 	Gate(t *Task) *event.Blocker
-	// Admit returns those of the tasks with open gates that start now.
+	// Admit chooses which of the tasks with open gates start in this round, for example to keep to a
+	// limit.
 	Admit(ready []*Task) ([]*Task, error)
 	// Request sends one request for the tasks, and returns an error for each of them.
 	Request(ctx context.Context, tasks []*Task) ([]error, error)
-	// Temporary adds the temporary settings that the tasks need now. All others are restored.
+	// Temporary adds the temporary settings that the tasks need now to wanted. The loop restores every
+	// setting that no kind adds.
 	Temporary(wanted temporary.Wanted)
 }
 
@@ -52,27 +54,27 @@ type Conditional interface {
 // Destroyer is a kind whose steps can delete records.
 type Destroyer interface {
 	Kind
-	// Destroys reports whether a step can delete records. If so, the loop reads the whole
-	// cluster right before the request, and asks Unconsented.
+	// Destroys reports whether a step can delete records. If so, the loop reads the whole cluster right
+	// before the request, and calls Unconsented.
 	Destroys(s *plans.Step) bool
-	// Unconsented says why a step would delete records in the live cluster that nobody has
-	// agreed to lose, or returns "".
+	// Unconsented returns the reason why a step must not run: in the live cluster, it would delete records
+	// without consent. It returns "" if the step can run.
 	Unconsented(s *plans.Step, live *state.Snapshot) string
 }
 
-// Copier is a kind whose tasks copy data. They take long, and can outlast the run.
+// Copier is a kind whose tasks copy data. Such tasks take long, and can continue after the run has ended.
 type Copier interface {
 	Kind
-	// CancelUnsafe cancels the copies that must not continue, and reports whether it has tried
-	// to. The loop calls it before Admit, and then starts nothing of this kind in that round.
+	// CancelUnsafe cancels the copies that must not continue, and reports whether it has sent a cancel.
+	// The loop calls it before Admit. After a cancel, no task of this kind starts in the same round.
 	CancelUnsafe() (bool, error)
 	// Annotate adds details to the journal's record of a request, so that cancel and later runs
 	// can find the copies.
 	Annotate(w *journal.Write, tasks []*Task)
 }
 
-// Admit returns those of the ready tasks of a kind that start now. None starts in the round of
-// a cancel, since the gates have to see its result.
+// Admit returns the ready tasks of a kind that start now. If the kind has just cancelled a copy, no task
+// starts, because the gates must first see the result of the cancel.
 func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 	if copier, ok := kind.(Copier); ok {
 		if cancelled, err := copier.CancelUnsafe(); cancelled || err != nil {
@@ -82,8 +84,8 @@ func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 	return kind.Admit(ready)
 }
 
-// Send sends one request for tasks of a kind between its two records in the journal, and marks
-// them as submitted. Its results are those of session.Session.Write.
+// Send sends one request for tasks of a kind, records it in the journal, and marks the tasks as submitted.
+// Its results are those of session.Session.Write.
 func Send(s *session.Session, kind Kind, tasks []*Task) ([]error, error) {
 	w := journal.Write{Op: journal.Op(kind.Info().Kind), Items: lists.Map(tasks, (*Task).Item)}
 	if copier, ok := kind.(Copier); ok {
@@ -103,21 +105,34 @@ func Send(s *session.Session, kind Kind, tasks []*Task) ([]error, error) {
 // Info has the constants of a kind of step.
 type Info struct {
 	Kind plans.Kind
-	APIs []state.API // required APIs that some clusters lack
+	// APIs lists the Kafka APIs that the kind needs, and that some clusters lack.
+	APIs []state.API
 
-	Noun        string     // before a task's subject: "creation of"
-	Started     string     // if tasks take long: "Moving"
-	Done        string     // "Created"
-	DoneEvent   event.Kind // "" for event.StepDone
-	WhyReverted string     // why a task fails if Kafka has accepted it, but does not show it
+	// Noun comes before a task's subject in messages, for example "creation of".
+	Noun string
+	// Started announces tasks that take long, for example "Moving". It is empty for quick tasks.
+	Started string
+	// Done announces tasks that have succeeded, for example "Created".
+	Done string
+	// DoneEvent is the kind of that event. It defaults to event.StepDone.
+	DoneEvent event.Kind
+	// WhyReverted is the failure message for a task whose request Kafka has accepted, but whose effect the
+	// cluster does not show.
+	WhyReverted string
 
-	AlreadyErr error // Kafka's error if an earlier request, whose answer was lost, was carried out
-	RetryErr   error // an error after which the request can succeed later, beyond the usual ones
+	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example
+	// by an earlier try whose answer was lost.
+	AlreadyErr error
+	// RetryErr is an error after which this kind's request can succeed later, in addition to the errors
+	// that are retried for all kinds.
+	RetryErr error
 
-	FailsAlone bool // the other tasks of the address continue after a failure
+	// FailsAlone is true if the failure of a task does not fail the other tasks with the same address.
+	FailsAlone bool
 }
 
-// Basic has the defaults of a kind. Embed it, and write Info, Rights, Check and Request.
+// Basic provides default methods for a Kind. Embed it, and implement at least Info, Rights, Check and
+// Request.
 type Basic struct{}
 
 // Tasks returns one task per step.
@@ -133,7 +148,7 @@ func (Basic) Gate(*Task) *event.Blocker            { return nil }
 func (Basic) Admit(ready []*Task) ([]*Task, error) { return ready, nil }
 func (Basic) Temporary(temporary.Wanted)           {}
 
-// PartitionTasks returns one task for each partition of some steps.
+// PartitionTasks returns one task for each partition in the Moves of the steps.
 func PartitionTasks(steps []*plans.Step) []*Task {
 	var tasks []*Task
 	for _, s := range steps {

@@ -7,15 +7,17 @@ import (
 	"ballast/state"
 )
 
-// LeaderBudget limits how many leaders change per interval, by elections and moves together.
+// LeaderBudget limits how many partitions change their leader per interval, since clients notice each
+// change. Elections and moves share one budget.
 type LeaderBudget struct {
 	Limit   config.Elections
-	Used    int                           // in the present interval
-	began   time.Time                     // when the present interval began
-	counted map[state.TopicPartition]bool // in the present interval
+	Used    int                           // This many changes were counted in the current interval.
+	began   time.Time                     // The current interval began at this time.
+	counted map[state.TopicPartition]bool // Count was called for these partitions in the current interval.
 }
 
-// Left returns how many leaders can still change in the present interval.
+// Left returns how many leaders can still change in the current interval. It starts a new interval if the
+// last one is over or unused.
 func (b *LeaderBudget) Left(now time.Time) int {
 	if b.Used == 0 || now.Sub(b.began) >= b.Limit.Every.Duration() {
 		b.Used = 0
@@ -25,8 +27,8 @@ func (b *LeaderBudget) Left(now time.Time) int {
 	return max(b.Limit.Count-b.Used, 0)
 }
 
-// Count counts a change of a partition's leader, by a move or an election. Call Left first. A
-// move and the election after it are one change if they are in the same interval.
+// Count counts a move that changes a partition's leader. Call Left first. If the partition's election
+// follows in the same interval, Allows does not count it again.
 func (b *LeaderBudget) Count(tp state.TopicPartition) {
 	if b.counted == nil {
 		b.counted = map[state.TopicPartition]bool{}
@@ -35,7 +37,7 @@ func (b *LeaderBudget) Count(tp state.TopicPartition) {
 	b.Used++
 }
 
-// Allows reports whether a partition's preferred leader can be elected now, and counts that.
+// Allows reports whether a partition's preferred leader can be elected now. If so, it counts the election.
 func (b *LeaderBudget) Allows(tp state.TopicPartition, now time.Time) bool {
 	left := b.Left(now)
 	switch {

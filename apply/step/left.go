@@ -4,7 +4,8 @@ import (
 	"ballast/plans"
 )
 
-// Left is a part of the plan that was not carried out.
+// Left describes a part of the plan that was not carried out, for the result of a command. Step is the id
+// of its step. Partitions is empty if the part is the whole step.
 type Left struct {
 	Step       int           `json:"step"`
 	Kind       plans.Kind    `json:"kind"`
@@ -14,7 +15,7 @@ type Left struct {
 	Why        string        `json:"why,omitempty"`
 }
 
-// Left describes a task that was not carried out.
+// Left describes the task as a part of the plan that was not carried out, with the reason if there is one.
 func (t *Task) Left() Left {
 	l := Left{Step: t.Step.ID, Kind: t.Step.Kind, Address: t.Address, Topic: t.Topic, Why: t.Failure}
 	if t.hasPartition() {

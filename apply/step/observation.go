@@ -6,24 +6,26 @@ import (
 	"ballast/apply/event"
 )
 
-// Observation is what the cluster shows of a task. The zero value is unknown.
+// Observation is the result of comparing a task with the cluster. The zero value has StageUnknown.
 type Observation struct {
-	Stage   Stage
-	Why     string         // set if the state is unknown, altered or conflict
-	Blocker *event.Blocker // set for InProgress: what it waits for, or nil if it advances
+	Stage Stage
+	// Why explains StageUnknown, StageAltered and StageConflict to the user.
+	Why string
+	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
+	Blocker *event.Blocker
 }
 
-// Stage is how far the cluster is with a task.
+// Stage says how far a task has come in the cluster.
 type Stage int
 
-// The stages.
+// The stages of a task.
 const (
-	StageUnknown    Stage = iota // it cannot be read, so the task neither starts nor ends
-	StageNotStarted              // as the plan assumes
-	StageInProgress              // on its way to the planned state
-	StageCompleted               // as planned
-	StageAltered                 // the cluster has accepted the request, and done something else
-	StageConflict                // somebody else has changed it
+	StageUnknown    Stage = iota // The cluster cannot be read, so the task neither starts nor ends.
+	StageNotStarted              // The cluster is as the plan assumes before the task.
+	StageInProgress              // The cluster is on its way to the planned state.
+	StageCompleted               // The cluster is as planned.
+	StageAltered                 // The cluster has accepted the request, but did something else.
+	StageConflict                // Somebody else has changed what the task is about.
 )
 
 // Observations that need no details.
@@ -33,21 +35,22 @@ var (
 	TopicMissing = Conflict("it no longer exists")
 )
 
-// InProgress returns the observation of a task that waits for a blocker, or advances if that is nil.
-func InProgress(h *event.Blocker) Observation { return Observation{Stage: StageInProgress, Blocker: h} }
+// InProgress returns an observation with StageInProgress. blocker is nil if the task is advancing.
+func InProgress(blocker *event.Blocker) Observation {
+	return Observation{Stage: StageInProgress, Blocker: blocker}
+}
 
-// Conflict returns the observation of a task that somebody else has got in the way of. Why is a format.
+// Conflict returns an observation with StageConflict. why is a format for args.
 func Conflict(why string, args ...any) Observation {
 	return Observation{Stage: StageConflict, Why: fmt.Sprintf(why, args...)}
 }
 
-// Altered returns the observation of a task whose request the cluster has accepted, but not followed.
-// Why is a format.
+// Altered returns an observation with StageAltered. why is a format for args.
 func Altered(why string, args ...any) Observation {
 	return Observation{Stage: StageAltered, Why: fmt.Sprintf(why, args...)}
 }
 
-// Unreadable returns the observation of a task whose stage is unknown. Why is a format.
+// Unreadable returns an observation with StageUnknown. why is a format for args.
 func Unreadable(why string, args ...any) Observation {
 	return Observation{Stage: StageUnknown, Why: fmt.Sprintf(why, args...)}
 }

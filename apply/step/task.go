@@ -14,36 +14,59 @@ import (
 	"ballast/state"
 )
 
-// Task is a part of a step that succeeds or fails alone: the whole step, or one partition.
+// Task is the unit of work of a run: a part of a step that succeeds or fails on its own. Moves and
+// elections have one task per partition. Other steps are a single task.
 type Task struct {
-	Kind    Kind
-	Step    *plans.Step // nil for a move that an earlier run began and this plan does not have
+	Kind Kind
+	// Step is nil for a move that an earlier run has started, and that is not in this plan.
+	Step    *plans.Step
 	Address plans.Address
-	Topic   string            // "" if it is not about a topic
-	Move    *plans.Move       // nil if it is not about the replicas or the leader of one partition
-	DirMove *plans.LogDirMove // nil if it does not move a replica between log dirs
+	// Topic is empty if the task is not about a topic.
+	Topic string
+	// Move is set if the task changes the replicas or the leader of one partition.
+	Move *plans.Move
+	// DirMove is set if the task moves a replica between log dirs.
+	DirMove *plans.LogDirMove
 
-	Status    Status
-	Ours      bool   // a run of this plan has sent its request
-	Accepted  bool   // Kafka has accepted that request
-	Effective bool   // Kafka has not answered that it was done already
-	Failure   string // why it failed; "" if it failed with another task
-	Outdated  bool   // it failed because the cluster is no longer as the plan assumes
+	Status Status
+	// Ours is true once a run of this plan has sent the task's request.
+	Ours bool
+	// Accepted is true if Kafka has accepted the request, or has answered that it was already done.
+	Accepted bool
+	// Effective is true if Kafka has accepted the request without an error. The cluster's state is then
+	// the result of this request, and not of somebody else's.
+	Effective bool
+	// Failure says why the task failed. It is empty if the task only failed because another one did.
+	Failure string
+	// Outdated is true if the task failed because the cluster is no longer as the plan assumes.
+	Outdated bool
 
-	AsAssumed     bool      // the last check found the cluster as the plan assumes
-	MismatchSince time.Time // since when the cluster shows something unexpected
-	Retries       int       // requests without effect
-	FirstTry      time.Time
-	NextTry       time.Time
+	// AsAssumed is true if the last check found StageNotStarted. Only such a task can start.
+	AsAssumed bool
+	// MismatchSince is when the cluster began to show something unexpected. See MismatchLasts.
+	MismatchSince time.Time
+	// Retries counts the requests that had no effect. FirstTry is when the first of them failed, and
+	// NextTry is the earliest time for the next request.
+	Retries  int
+	FirstTry time.Time
+	NextTry  time.Time
 
-	Blocked      bool           // it waits for another task
-	UnmetNeed    *Task          // a task that it needs, and that has failed or was postponed
-	Blocker      *event.Blocker // the gate that it waits for
+	// Blocked is true while the task waits for another task.
+	Blocked bool
+	// UnmetNeed is a task that this one needs, and that has failed or was postponed.
+	UnmetNeed *Task
+	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.
+	Blocker      *event.Blocker
 	BlockedSince time.Time
-	Postponed    bool     // the run no longer waits for the gate. The task still starts if that opens
-	PostponedBy  []string // the keys of all blockers that have postponed it
-	TooLong      bool     // it would not end within -max-duration
-	Unrelated    bool     // an earlier run began it, and this run has other targets
+	// Postponed is true if the run no longer waits for the gate. The task still starts if the gate opens
+	// before the run ends.
+	Postponed bool
+	// PostponedBy lists the keys of all blockers that have ever postponed the task.
+	PostponedBy []string
+	// TooLong is true if the task would not finish within -max-duration.
+	TooLong bool
+	// Unrelated is true for a move of an earlier run that is outside of this run's -target.
+	Unrelated bool
 }
 
 // Status is the state of a task.
@@ -51,21 +74,22 @@ type Status int
 
 // The states of a task.
 const (
-	Pending   Status = iota // its request is still to be sent
-	Submitted               // its request was sent, or the cluster is already at work on it
-	Succeeded               // the cluster shows the result
-	Failed                  // it cannot be done any more
+	Pending   Status = iota // The request still has to be sent.
+	Submitted               // The request was sent, or the cluster is already working on the task.
+	Succeeded               // The cluster shows the result.
+	Failed                  // The run has given up on the task.
 )
 
 // transitions has the states that can follow each state.
 var transitions = map[Status][]Status{
 	Pending:   {Submitted, Succeeded, Failed},
-	Submitted: {Pending, Succeeded, Failed}, // pending again if the request was lost
+	Submitted: {Pending, Succeeded, Failed}, // A task becomes pending again if its request had no effect.
 	Succeeded: {},
 	Failed:    {},
 }
 
-// SetStatus changes the state, if the table allows it.
+// SetStatus changes the task's status, and clears its blocker and its mismatch. It does nothing if
+// transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
@@ -94,19 +118,19 @@ func (t *Task) Active() bool {
 // WillRun reports whether the task is in progress, or is expected to start in this run.
 func (t *Task) WillRun(stopping bool) bool { return t.Status == Submitted || (t.Active() && !stopping) }
 
-// WaitFor notes the gate that the task waits for, or nil.
-func (t *Task) WaitFor(h *event.Blocker, now time.Time) {
+// WaitFor sets the blocker that the task waits for. A nil blocker ends the wait.
+func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 	switch {
-	case h == nil:
+	case blocker == nil:
 		t.Postponed = false
 	case t.Blocker == nil:
 		t.BlockedSince = now
 	}
-	t.Blocker = h
+	t.Blocker = blocker
 }
 
-// MismatchLasts notes that the cluster shows something unexpected. It reports whether that
-// has lasted longer than metadata can lag, so one stale answer never decides.
+// MismatchLasts notes that the cluster shows something unexpected for the task. It reports whether the
+// mismatch has lasted longer than metadata can lag, so that a single stale answer never fails a task.
 func (t *Task) MismatchLasts(now time.Time) bool {
 	if t.MismatchSince.IsZero() {
 		t.MismatchSince = now
@@ -114,7 +138,7 @@ func (t *Task) MismatchLasts(now time.Time) bool {
 	return now.Sub(t.MismatchSince) >= session.MetadataGracePeriod
 }
 
-// Partition returns the partition of a task that is about one.
+// Partition returns the task's partition. The task must have a Move or a DirMove.
 func (t *Task) Partition() state.TopicPartition {
 	if t.DirMove != nil {
 		return t.DirMove.TopicPartition
@@ -124,7 +148,7 @@ func (t *Task) Partition() state.TopicPartition {
 
 func (t *Task) hasPartition() bool { return t.Move != nil || t.DirMove != nil }
 
-// PartitionsOf returns the partitions of those tasks that are about one.
+// PartitionsOf returns the partitions of the tasks. It skips tasks that are not about one partition.
 func PartitionsOf(tasks []*Task) []state.TopicPartition {
 	return lists.Map(lists.Filter(tasks, (*Task).hasPartition), (*Task).Partition)
 }
@@ -135,9 +159,9 @@ func (t *Task) Item() journal.Item {
 		return journal.LogDirItem(t.DirMove)
 	}
 	if t.Move != nil {
-		return journal.Item{Address: t.Address, N: t.Move.Partition}
+		return journal.Item{Address: t.Address, Partition: t.Move.Partition}
 	}
-	return journal.Item{Address: t.Address, N: int32(t.Step.ID)}
+	return journal.Item{Address: t.Address, Step: t.Step.ID}
 }
 
 // Name returns what the task is about, for lists: "orders-0", "orders" or "broker 4".
@@ -151,7 +175,7 @@ func (t *Task) Name() string {
 	return cmp.Or(t.Topic, t.Address.Words())
 }
 
-// Subject is like name, for sentences.
+// Subject is like Name, but for use in a sentence: a topic becomes `topic "orders"`.
 func (t *Task) Subject() string {
 	if !t.hasPartition() && t.Topic != "" {
 		return fmt.Sprintf("topic %q", t.Topic)
@@ -162,7 +186,7 @@ func (t *Task) Subject() string {
 // String returns words such as "move of orders-0".
 func (t *Task) String() string { return t.Kind.Info().Noun + " " + t.Subject() }
 
-// ReplicaLists returns the replicas that some partitions get.
+// ReplicaLists returns the target replica list of each move.
 func ReplicaLists(moves []plans.Move) [][]state.BrokerID {
 	return lists.Map(moves, func(m plans.Move) []state.BrokerID { return m.After })
 }

@@ -1,0 +1,156 @@
+package journal
+
+import (
+	"cmp"
+	"time"
+
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// Item names a task of a plan in the journal. A task is a whole step, the move or election of one
+// partition, or the move of one replica between log dirs. Only the fields for its case are set.
+type Item struct {
+	Address plans.Address
+	// Step is the id of a step that succeeds or fails as a whole.
+	Step int
+	// Partition is the partition of a move or an election. Address names its topic.
+	Partition int32
+	// Broker and Replica are set for a move between log dirs. Replica has the form "orders-0".
+	Broker  state.BrokerID
+	Replica string
+}
+
+// LogDirItem names a move between log dirs.
+func LogDirItem(m *plans.LogDirMove) Item {
+	return Item{Address: m.Cause, Broker: m.Broker, Replica: m.TopicPartition.String()}
+}
+
+// Request names the write that carries out one task.
+type Request struct {
+	Op
+	Item
+}
+
+// MoveRequest names the reassignment or the election of a partition.
+func MoveRequest(kind plans.Kind, topic string, partition int32) Request {
+	return Request{Op(kind), Item{Address: plans.TopicAddress(topic), Partition: partition}}
+}
+
+// StepRequest names a step that succeeds or fails as a whole.
+func StepRequest(s *plans.Step) Request {
+	return Request{Op(s.Kind), Item{Address: s.Address, Step: s.ID}}
+}
+
+func (r Request) compare(other Request) int {
+	return cmp.Or(
+		cmp.Compare(r.Op, other.Op),
+		cmp.Compare(r.Address, other.Address),
+		cmp.Compare(r.Step, other.Step),
+		cmp.Compare(r.Partition, other.Partition),
+		cmp.Compare(r.Broker, other.Broker),
+		cmp.Compare(r.Replica, other.Replica),
+	)
+}
+
+// The rest of this file converts items to and from their stored form. That form has one number, and
+// the operation says what the number means. So each type that has an operation and items has its own
+// JSON methods. A type that embeds Request must define them too, or it would lose its other fields.
+
+type storedItem struct {
+	Address plans.Address `json:"address"`
+	// Number is the step, the partition or the broker.
+	Number  int32  `json:"n"`
+	Replica string `json:"partition,omitempty"`
+}
+
+func (i Item) stored() storedItem {
+	return storedItem{Address: i.Address, Number: cmp.Or(int32(i.Step), i.Partition, int32(i.Broker)), Replica: i.Replica}
+}
+
+func (s storedItem) item(op Op) Item {
+	switch op {
+	case Op(plans.Reassign), Op(plans.ElectLeaders):
+		return Item{Address: s.Address, Partition: s.Number}
+	case Op(plans.MoveLogDir):
+		return Item{Address: s.Address, Broker: state.BrokerID(s.Number), Replica: s.Replica}
+	default: // A kind of step that only a newer version knows can have a replica.
+		return Item{Address: s.Address, Step: int(s.Number), Replica: s.Replica}
+	}
+}
+
+// storedRequest is the stored form of Request, and of the types that add one field to it. The
+// pointers refer to that field, for encoding and for decoding.
+type storedRequest struct {
+	Op Op `json:"op"`
+	storedItem
+	At      *time.Time `json:"at,omitempty"`
+	Bytes   *int64     `json:"bytes,omitempty"`
+	Outcome *Outcome   `json:"outcome,omitempty"`
+}
+
+func (s storedRequest) encode(r Request) ([]byte, error) {
+	s.Op, s.storedItem = r.Op, r.stored()
+	return marshal(s)
+}
+
+func (s storedRequest) decode(text []byte, r *Request) error {
+	err := unmarshal(text, &s)
+	*r = Request{s.Op, s.item(s.Op)}
+	return err
+}
+
+// MarshalJSON encodes the stored form.
+func (r Request) MarshalJSON() ([]byte, error) { return storedRequest{}.encode(r) }
+
+// UnmarshalJSON decodes the stored form.
+func (r *Request) UnmarshalJSON(text []byte) error { return storedRequest{}.decode(text, r) }
+
+// MarshalJSON encodes the stored form.
+func (s Sent) MarshalJSON() ([]byte, error) { return storedRequest{At: &s.At}.encode(s.Request) }
+
+// UnmarshalJSON decodes the stored form.
+func (s *Sent) UnmarshalJSON(text []byte) error {
+	return storedRequest{At: &s.At}.decode(text, &s.Request)
+}
+
+// MarshalJSON encodes the stored form.
+func (c Copy) MarshalJSON() ([]byte, error) { return storedRequest{Bytes: &c.Bytes}.encode(c.Request) }
+
+// UnmarshalJSON decodes the stored form.
+func (c *Copy) UnmarshalJSON(text []byte) error {
+	return storedRequest{Bytes: &c.Bytes}.decode(text, &c.Request)
+}
+
+func (o requestOutcome) MarshalJSON() ([]byte, error) {
+	return storedRequest{Outcome: &o.Outcome}.encode(o.Request)
+}
+
+func (o *requestOutcome) UnmarshalJSON(text []byte) error {
+	return storedRequest{Outcome: &o.Outcome}.decode(text, &o.Request)
+}
+
+// writeFields is Write without its methods, so that encoding it does not call them recursively.
+type writeFields Write
+
+type storedWrite struct {
+	writeFields
+	StoredItems []storedItem `json:"items,omitempty"`
+}
+
+// MarshalJSON encodes the stored form.
+func (w Write) MarshalJSON() ([]byte, error) {
+	return marshal(storedWrite{writeFields(w), lists.Map(w.Items, Item.stored)})
+}
+
+// UnmarshalJSON decodes the stored form.
+func (w *Write) UnmarshalJSON(text []byte) error {
+	var s storedWrite
+	err := unmarshal(text, &s)
+	*w = Write(s.writeFields)
+	for _, stored := range s.StoredItems {
+		w.Items = append(w.Items, stored.item(w.Op))
+	}
+	return err
+}

@@ -1,0 +1,31 @@
+package journal
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"ballast/plans"
+)
+
+func TestItemsAreStoredWithOneNumber(t *testing.T) {
+	topic := plans.TopicAddress("a")
+	election := MoveRequest(plans.ElectLeaders, "a", 2)
+	step := StepRequest(&plans.Step{ID: 3, Kind: plans.SetConfig, Address: topic})
+	dirMove := Request{Op(plans.MoveLogDir), Item{Address: topic, Broker: 4, Replica: "a-1"}}
+	for want, value := range map[string]any{
+		`{"op":"elect_leaders","address":"topic.a","n":2}`:                            &election,
+		`{"op":"set_config","address":"topic.a","n":3,"at":"1970-01-01T00:00:00Z"}`:   &Sent{step, time.Unix(0, 0).UTC()},
+		`{"op":"move_log_dir","address":"topic.a","n":4,"partition":"a-1","bytes":7}`: &Copy{dirMove, 7},
+		`{"op":"set_config","address":"topic.a","n":3,"outcome":2}`:                   &requestOutcome{step, Refused},
+		`{"op":"reassign","items":[{"address":"topic.a","n":2}]}`:                     &Write{Op: opReassign, Items: []Item{election.Item}},
+	} {
+		if text, err := marshal(value); err != nil || string(text) != want {
+			t.Errorf("encoded %s (%v), want %s", text, err, want)
+		}
+		decoded := reflect.New(reflect.TypeOf(value).Elem()).Interface()
+		if err := unmarshal([]byte(want), decoded); err != nil || !reflect.DeepEqual(decoded, value) {
+			t.Errorf("%s decodes to %+v (%v), want %+v", want, decoded, err, value)
+		}
+	}
+}
