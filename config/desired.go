@@ -9,6 +9,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/specialtopics"
+	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -286,6 +287,21 @@ type Leaders struct {
 
 // Places returns how many brokers, racks and sites the preference names.
 func (l *Leaders) Places() int { return len(l.Brokers) + len(l.Racks) + len(l.Sites) }
+
+// Words describes the preference for a message: `on broker 1, then in rack "r1"`.
+func (l *Leaders) Words() string {
+	var places []string
+	if len(l.Brokers) > 0 {
+		places = append(places, "on "+phrase.Brokers(l.Brokers))
+	}
+	if len(l.Racks) > 0 {
+		places = append(places, "in "+phrase.NounAndList("rack", "%q", l.Racks))
+	}
+	if len(l.Sites) > 0 {
+		places = append(places, "in "+phrase.NounAndList("site", "%q", l.Sites))
+	}
+	return strings.Join(places, ", then ")
+}
 
 // RackSpread says how the replicas of a partition are spread over racks. If the configuration has sites, every
 // value except "none" first spreads the replicas evenly over the sites. The value then applies to the racks

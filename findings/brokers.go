@@ -16,6 +16,7 @@ import (
 // Codes of the findings about brokers that other packages refer to.
 const (
 	BrokerDown   = "broker_down"
+	BrokerEmpty  = "broker_empty"
 	LogDirFailed = "log_dir_failed"
 )
 
@@ -58,6 +59,24 @@ func brokersDown(c *cluster) (found []Finding) {
 			f.Detail = fmt.Sprintf("It has replicas of %s.", phrase.Count(len(f.Partitions), "partition"))
 		}
 		found = append(found, f)
+	}
+	return found
+}
+
+// EmptyBrokers returns a finding for each broker that is down and has no replicas, as after a drain. It leaves
+// out brokers that are declared dead, and returns nil if the configuration turns the finding off.
+func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
+	loads := s.Loads()
+	for _, b := range s.Brokers {
+		if !b.Alive && loads[b.ID].Replicas == 0 && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
+			found = append(found, Finding{
+				Code:    BrokerEmpty,
+				Kind:    Risky,
+				Address: plans.BrokerAddress(b.ID),
+				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
+				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
+			})
+		}
 	}
 	return found
 }

@@ -65,10 +65,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 		found = append(found, t.found...)
 	}
-	for i := range p.Values {
-		found = append(found, diagnoseInherited(c, &p.Values[i])...)
-	}
-	return slices.Concat(found, revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
+	return slices.Concat(found, diagnoseInherited(c, p), revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
 }
 
 // describe adds a finding of the kind Consequence. Its detail is some sentences, of which any can be "".

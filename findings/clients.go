@@ -29,18 +29,15 @@ const (
 	brokersSetTime = "LogAppendTime" // a value of timestampType
 )
 
-// NeedsGroups reports whether the findings about a change depend on the topic's consumer groups.
-func NeedsGroups(c *plans.Change) bool {
+// needsGroups reports whether the findings about a change depend on the topic's consumer groups.
+func needsGroups(c *plans.Change) bool {
 	return c.Action == plans.Delete || (c.Action == plans.Update && (c.Partitions != nil || c.LosesData() || c.Changed(timestampType) != nil))
 }
 
 // TopicsNeedingGroups returns the topics of a snapshot whose consumer groups a plan can need. It
 // answers before the plan is made, so it can return too many. Reading groups is slow on a large cluster.
 func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
-	losesAccess := slices.ContainsFunc(d.Access(s.ACLs()), func(a *config.Access) bool {
-		_, denials := plans.SplitDenials(a.Missing())
-		return len(denials)+len(a.Surplus()) > 0
-	})
+	losesAccess := slices.ContainsFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return takesAccess(a.Missing(), a.Surplus()) })
 	keys := append(lists.Filter(topicconfig.KnownKeys(), plans.CanDeleteRecords), timestampType)
 	return lists.Filter(s.Topics, func(t state.Topic) bool {
 		if slices.ContainsFunc(keys, func(key string) bool { return inheritsOtherValue(d, &t, key) }) {

@@ -349,7 +349,7 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 			t.Errorf("docs/monitoring.md does not list %s", code)
 		}
 	}
-	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|aboutTopic)\(|\bwarnAbout\([^"\n]*)"([a-z_]+)",`)
+	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*)"([a-z_]+)",`)
 	ofFindings, _ := filepath.Glob("*.go")
 	ofPlanner, _ := filepath.Glob("../planner/*.go")
 	for _, path := range slices.Concat(ofFindings, ofPlanner) {

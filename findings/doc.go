@@ -7,6 +7,9 @@
 // function in the list in findings.go. Read that file first. The rules about the change of a topic
 // are listed in changes.go, and Usage in applications.go knows who uses a topic.
 //
-// Each code is listed in config/diag/warnings.go and docs/monitoring.md. Warnings about what the
-// planner could not achieve, such as a broker that stays uneven, are in package planner.
+// The planner also reports facts about what it could not achieve, such as a broker that stays
+// uneven. placement.go and balance.go turn these facts into findings.
+//
+// Each code is listed in config/diag/warnings.go and docs/monitoring.md. Package planner keeps only the
+// warnings about its own input, such as a declared rack that the cluster does not have.
 package findings

@@ -78,6 +78,7 @@ const (
 	Degraded                    // partitions work, but not as they are assigned
 	Ineffective                 // a declaration cannot work
 	Risky                       // all works now, but not after a failure or in the future
+	Limitation                  // a plan lacks a fact, or cannot achieve all that is declared
 	Consequence                 // what a change itself does to its topic; a plan has it only among the change's risks
 )
 

@@ -2,8 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"ballast/config"
 	"ballast/config/topicconfig"
@@ -24,15 +22,20 @@ var inheritedRules = []func(t *topicChange){
 	otherTimestamps,
 }
 
-// diagnoseInherited returns the findings about the topics that inherit a change. c is the cluster after the plan.
-func diagnoseInherited(c *cluster, v *plans.ValueChange) (found []Finding) {
-	configs := inheritedConfigs(v)
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		before, after := c.live.Topic(name), c.snapshot.Topic(name)
-		if before == nil || after == nil || before.Internal {
+// diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c is the
+// cluster after the plan.
+func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
+	defaults := p.DefaultsChange()
+	if defaults == nil {
+		return nil
+	}
+	for i := range c.live.Topics {
+		before := &c.live.Topics[i]
+		after, change := c.snapshot.Topic(before.Name), p.InheritedChange(before.Name)
+		if change == nil || after == nil || before.Internal {
 			continue
 		}
-		t := topicChange{Change: &plans.Change{Topic: name, Action: plans.Update, Config: configs[name]}, cluster: c, before: before, after: after}
+		t := topicChange{Change: change, cluster: c, before: before, after: after}
 		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
 		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
 		for i := range t.Config {
@@ -45,30 +48,13 @@ func diagnoseInherited(c *cluster, v *plans.ValueChange) (found []Finding) {
 		}
 		for _, f := range t.found {
 			if f.Kind == Consequence { // the plan has no change of the topic that could show it
-				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", name, f.Summary)
+				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", t.Topic, f.Summary)
 			}
-			f.Source, f.Detail = v.Source, joinSentences("It inherits this from "+v.Block+".", f.Detail)
+			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".", f.Detail)
 			found = append(found, f)
 		}
 	}
 	return found
-}
-
-// inheritedConfigs returns the configs that each topic gets from a change, without their values before.
-func inheritedConfigs(v *plans.ValueChange) map[string][]plans.ConfigChange {
-	configs := map[string][]plans.ConfigChange{}
-	for _, edit := range v.Values {
-		losses := map[string]plans.RecordLoss{}
-		for _, lost := range edit.Losses {
-			for _, topic := range lost.Topics {
-				losses[topic] = lost.Loss
-			}
-		}
-		for _, topic := range edit.Topics {
-			configs[topic] = append(configs[topic], plans.ConfigChange{Name: v.Kind().Key(edit.Name).Topic, After: edit.After, Loss: losses[topic]})
-		}
-	}
-	return configs
 }
 
 // inheritsOtherValue reports whether a topic would get another value for a config from the declared defaults.

@@ -18,8 +18,7 @@ import (
 // TestAccessOnRealKafka tries what clients can do without each right.
 func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	grants, revocations := plans.ChangedACLs(changes)
-	_, denials := plans.SplitDenials(grants)
-	if len(revocations)+len(denials) == 0 {
+	if !takesAccess(grants, revocations) {
 		return nil
 	}
 	before, after := NewPermissions(c.live.ACLs()), NewPermissions(c.snapshot.ACLs())
@@ -66,6 +65,11 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// takesAccess reports whether a change of ACLs can take access away: it removes an ACL, or adds a DENY rule.
+func takesAccess(added, removed []state.ACL) bool {
+	return len(removed) > 0 || slices.ContainsFunc(added, func(acl state.ACL) bool { return acl.Deny })
 }
 
 // transactionalPrincipals returns the principals that some ACLs allow a transactional id, sorted.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -16,6 +17,39 @@ import (
 // Unread returns a warning for each cause for which parts of a cluster could not be read. It names
 // the parts, the brokers with their addresses, and what to try. Every command words them like this.
 func Unread(list []state.Unread) []diag.Diagnostic {
+	return lists.Map(unreadParts(list), func(f Finding) diag.Diagnostic { return f.Warning() })
+}
+
+// UnreadForPlan is like Unread for the parts of a snapshot that can matter to a plan.
+func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Finding {
+	revokes := slices.ContainsFunc(p.Access, func(a plans.AccessChange) bool { return takesAccess(a.Grants, a.Revocations) })
+	needsOffsets := revokes || (p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork)) ||
+		slices.ContainsFunc(p.Values, func(change plans.ValueChange) bool { return change.LosesData() }) ||
+		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return needsGroups(&change) })
+	unread := lists.Filter(s.UnexpectedUnread(), func(u state.Unread) bool {
+		switch u.What {
+		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas, state.PartACLs:
+			return false // The declarations that need these parts have their own errors.
+		case state.PartJournal:
+			return false // Package workflow warns of an unreadable journal.
+		case state.PartGroups:
+			return needsOffsets || len(p.Access) > 0
+		case state.PartGroupOffsets, state.PartOffsets:
+			return needsOffsets
+		default:
+			return u.What.ValueKind() == nil // The blocks of plain values have their own errors.
+		}
+	})
+	// A cluster that refuses to list its moves is probably a hosted one.
+	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }
+	found := unreadParts(lists.Filter(unread, isDeniedMoves))
+	for i := range found {
+		found[i].Detail += "\n" + plans.HostedAdvice + "."
+	}
+	return append(found, unreadParts(slices.DeleteFunc(unread, isDeniedMoves))...)
+}
+
+func unreadParts(list []state.Unread) []Finding {
 	type group struct {
 		cause  state.Cause
 		what   state.Part
@@ -27,13 +61,8 @@ func Unread(list []state.Unread) []diag.Diagnostic {
 		}
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}
 	})
-	return lists.Map(groups, func(same []state.Unread) diag.Diagnostic {
-		return diag.Diagnostic{
-			Severity: diag.SeverityWarning,
-			Code:     plans.Unread,
-			Summary:  phrase.Safe("Cannot read " + partWords(same)),
-			Detail:   WhyUnread(same...),
-		}
+	return lists.Map(groups, func(same []state.Unread) Finding {
+		return Finding{Code: plans.Unread, Kind: Limitation, Summary: phrase.Safe("Cannot read " + partWords(same)), Detail: WhyUnread(same...)}
 	})
 }
 

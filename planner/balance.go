@@ -1,13 +1,12 @@
 package planner
 
 import (
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"ballast/config"
-	"ballast/internal/phrase"
+	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/planner/placement"
 	"ballast/plans"
 	"ballast/state"
@@ -57,8 +56,8 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 }
 
 // balanceGoal returns what the balance block asks of placement, or nil without one. It leaves out
-// measures that are unknown, and warns of them.
-func balanceGoal(c *clusterModel, r *diagnostics) *placement.Balance {
+// measures that are unknown, and records them in shortfall.
+func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balance {
 	block := c.config.Balance
 	if block == nil {
 		return nil
@@ -67,9 +66,13 @@ func balanceGoal(c *clusterModel, r *diagnostics) *placement.Balance {
 	if block.MaxCopy != nil {
 		goal.MaxCopy = *block.MaxCopy
 	}
-	warned := map[config.Measure]bool{} // network has two measures
+	if block.Uses(config.ByDisk) {
+		shortfall.UnknownCapacity = unknownCapacities(c)
+	}
+	// Network has two measures, and only the first one with unknown rates is recorded.
+	recorded := map[config.Measure]bool{}
 	for _, m := range measures {
-		if !block.Uses(m.declared) || (m.declared == config.ByDisk && !checkCapacities(c, r)) {
+		if !block.Uses(m.declared) || (m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0) {
 			continue
 		}
 		unmeasured, all := unmeasuredPartitions(c.snapshot, m.Measure)
@@ -80,9 +83,9 @@ func balanceGoal(c *clusterModel, r *diagnostics) *placement.Balance {
 		if m.Measure == placement.NetworkOut {
 			goal.LacksTraffic = !usable
 		}
-		if len(unmeasured) > 0 && !warned[m.declared] {
-			warned[m.declared] = true
-			warnUnmeasured(block, m, unmeasured, usable, r)
+		if len(unmeasured) > 0 && !recorded[m.declared] {
+			recorded[m.declared] = true
+			shortfall.Unmeasured = append(shortfall.Unmeasured, findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: usable})
 		}
 	}
 	return goal
@@ -99,44 +102,9 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 	return unmeasured, all
 }
 
-func warnUnmeasured(block *config.ClusterBalance, m measure, unmeasured []state.TopicPartition, usable bool, r *diagnostics) {
-	what := "traffic"
-	skipped := string(m.declared)
-	fix := "ballast needs a live leader, and Describe on the topics. Take snapshots without -traffic none."
-	if m.shown == plans.DiskUse {
-		what = "size"
-		fix = "ballast needs a live leader, and Describe on the cluster (DescribeLogDirs)."
-	} else if m.shown == plans.NetworkOut {
-		what = "consumer traffic"
-		skipped = m.shown.Words()
-		fix = "ballast needs Describe on all consumer groups."
-	}
-	summary := fmt.Sprintf("The %s of %s is unknown", what, phrase.Count(len(unmeasured), "partition"))
-	detail := fmt.Sprintf("This plan does not balance %s. %s", skipped, fix)
-	if usable {
-		detail = fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", unmeasured), fix)
-	}
-	r.warnAbout(plans.BalanceAddress, "balance_unknown", block.Source, summary, detail)
-}
-
-// checkCapacities reports whether the brokers' shares of data are known. They follow capacities,
-// or weights if no capacity is known. A mix would move data because one request failed.
-func checkCapacities(c *clusterModel, r *diagnostics) bool {
-	eligible := c.eligible(nil)
-	unknown := slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return spaceOf(c, &c.brokers[at]).capacity > 0 })
-	if len(unknown) == 0 || len(unknown) == len(eligible) {
-		return true
-	}
-	r.warnAbout(plans.BalanceAddress, "balance_unknown", c.config.Balance.Source,
-		"The disk capacity is unknown for broker "+phrase.List("%d", c.ids(unknown)),
-		fmt.Sprintf("This plan does not balance disk. Declare the capacity, for instance: broker \"%d\" { disk = \"4TB\" }",
-			c.brokers[unknown[0]].ID))
-	return false
-}
-
-// summarizeBalance returns what the plan does for the balance block, and warns of what it cannot
-// do. topics are those of the placement's problem.
-func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport, r *diagnostics) *plans.Balance {
+// summarizeBalance returns what the plan does for the balance block, or nil without such a block.
+// topics are the topics of the placement's problem.
+func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport) *plans.Balance {
 	if result == nil {
 		return nil
 	}
@@ -144,7 +112,6 @@ func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.B
 	out := &plans.Balance{TolerancePercent: percentOf(block.Tolerance), Measures: []plans.MeasureBalance{}}
 	if len(result.PausedFor) > 0 {
 		out.PausedFor = c.ids(result.PausedFor)
-		warnBalancePaused(c, out.PausedFor, r)
 	}
 	for _, t := range topics {
 		for id, change := range t.balanced {
@@ -157,113 +124,58 @@ func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.B
 	for _, m := range result.Measures {
 		out.Measures = append(out.Measures, plans.MeasureBalance{
 			Measure:       shownMeasure(m.Measure),
-			BeforePercent: percentOf(m.Before.Fraction),
-			AfterPercent:  percentOf(m.After.Fraction),
+			BeforePercent: math.Abs(percentOf(m.Before.Fraction)),
+			AfterPercent:  math.Abs(percentOf(m.After.Fraction)),
 			Obstacle:      string(m.Obstacle),
 		})
 	}
-	warnBeyondTolerance(c, topics, result.Measures, r)
 	return out
 }
 
-// warnBalancePaused names the brokers that are down, or else those that are refilling.
-func warnBalancePaused(c *clusterModel, awaited []state.BrokerID, r *diagnostics) {
-	at := c.config.Balance.Source
-	if down := state.Without(awaited, c.alive(awaited)); len(down) > 0 {
-		r.warnAbout(plans.BalanceAddress, "balance_paused", at,
-			fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", down)),
-			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
-		return
+// percentOf returns a fraction in percent, rounded to one decimal place.
+func percentOf(fraction float64) float64 { return math.Round(fraction*1000) / 10 }
+
+// unknownCapacities returns the eligible brokers of unknown disk capacity, if other brokers have a known one.
+// The brokers' shares of data follow their capacities, or their weights if no capacity is known. A mix
+// of both would move data only because one request failed.
+func unknownCapacities(c *clusterModel) []state.BrokerID {
+	eligible := c.eligible(nil)
+	unknown := lists.Filter(eligible, func(at int16) bool { return spaceOf(c, &c.brokers[at]).capacity <= 0 })
+	if len(unknown) == len(eligible) {
+		return nil
 	}
-	r.warnAbout(plans.BalanceAddress, "balance_paused", at,
-		fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", awaited)),
-		"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
+	return c.ids(unknown)
 }
 
-// percentOf returns the magnitude of a fraction in percent, to one decimal place.
-func percentOf(fraction float64) float64 { return math.Round(math.Abs(fraction)*1000) / 10 }
-
-// warnBeyondTolerance says which brokers stay beyond the tolerance, with one warning per reason.
-func warnBeyondTolerance(c *clusterModel, topics []*topicModel, results []placement.MeasureReport, r *diagnostics) {
-	var reasons []obstacle
-	remains := map[obstacle][]string{}
-	for _, m := range results {
+// addObstacles records in shortfall why the balance is paused, or why it leaves brokers beyond the tolerance.
+// topics are the topics of the placement's problem.
+func addObstacles(c *clusterModel, topics []*topicModel, result *placement.BalanceReport, shortfall *findings.Balance) {
+	if result == nil {
+		return
+	}
+	awaited := c.ids(result.PausedFor)
+	shortfall.Refilling = c.alive(awaited)
+	shortfall.Down = state.Without(awaited, shortfall.Refilling)
+	for _, m := range result.Measures {
 		if m.Obstacle == "" {
 			continue
 		}
-		reason := describeObstacle(c, topics, &m)
-		if remains[reason] == nil {
-			reasons = append(reasons, reason)
+		imbalance := findings.Imbalance{
+			Measure:  shownMeasure(m.Measure),
+			Broker:   c.brokers[m.After.Broker].ID,
+			Percent:  percentOf(m.After.Fraction),
+			Obstacle: m.Obstacle,
 		}
-		side := "above"
-		if m.After.Fraction < 0 {
-			side = "below"
+		if m.Obstacle == placement.HeavyPartition {
+			imbalance.Partition = state.TopicPartition{Topic: topics[m.Topic].name, Partition: m.Partition}
 		}
-		remains[reason] = append(remains[reason], fmt.Sprintf("Broker %d remains %g %% %s its share of %s.",
-			c.brokers[m.After.Broker].ID, percentOf(m.After.Fraction), side, shownMeasure(m.Measure).Words()))
+		shortfall.Imbalances = append(shortfall.Imbalances, imbalance)
 	}
-	for _, reason := range reasons {
-		r.warnAbout(plans.BalanceAddress, reason.code, c.config.Balance.Source,
-			reason.summary, strings.Join(remains[reason], " ")+"\n"+reason.advice)
-	}
-}
-
-// obstacle is a placement.Obstacle in words.
-type obstacle struct{ code, summary, advice string }
-
-func describeObstacle(c *clusterModel, topics []*topicModel, m *placement.MeasureReport) obstacle {
-	outOfReach := func(why, advice string) obstacle {
-		return obstacle{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: advice}
-	}
-	switch m.Obstacle {
-	case placement.CopyLimit:
-		return obstacle{
-			code:    "balance_limited",
-			summary: "Balance is limited by max_copy = " + phrase.Bytes(*c.config.Balance.MaxCopy),
-			advice:  "Each plan copies at most that much for balance. To get further in one plan, raise max_copy.",
-		}
-	case placement.HeavyPartition:
-		name := state.TopicPartition{Topic: topics[m.Topic].name, Partition: m.Partition}
-		return outOfReach(fmt.Sprintf("partition %s alone exceeds a broker's share", name),
-			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
-	case placement.UnequalSites:
-		return outOfReach("an even spread over sites gives some sites more load per broker",
-			fmt.Sprintf("Brokers by site: %s. Add brokers to the small sites.", c.bySite(c.eligible(nil))))
-	case placement.UnequalRacks:
-		return outOfReach("the rack rules give some racks more load per broker",
-			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.",
-				c.byRack(c.eligible(nil))))
-	case placement.ImmovableLoad:
-		return outOfReach("too much load cannot move", immovableAdvice(c, topics))
-	case placement.TopicRules:
-		return outOfReach("rules keep load on some brokers",
-			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. "+
-				"Balance evens out the load within these rules.")
-	case placement.DiskSpace:
-		return outOfReach("brokers lack the disk space for more copies",
-			"Free some space. If this plan frees some, plan again after it is applied.")
-	case placement.NoUsefulStep:
-	}
-	advice := "Partitions are too large for a finer split, or the measures conflict. Raise tolerance, or list fewer measures in by."
-	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.rules.EvenReplicas || t.rules.EvenLeaders }) {
-		advice += " balance = \"topic\" also limits the possible moves."
-	}
-	return outOfReach("no further move gains enough", advice)
-}
-
-// immovableAdvice names the topics that the balance block cannot move.
-func immovableAdvice(c *clusterModel, topics []*topicModel) string {
-	advice := "Balance does not move partitions that are pinned, out of sync or already moving."
-	var names []string
+	shortfall.BrokersByRack, shortfall.BrokersBySite = c.byRack(c.eligible(nil)), c.bySite(c.eligible(nil))
 	for _, t := range topics {
+		shortfall.EvensTopics = shortfall.EvensTopics || t.rules.EvenReplicas || t.rules.EvenLeaders
 		if !balanceCanMove(c, t) && !c.config.Mentions(t.name) && len(t.errors) == 0 {
-			names = append(names, t.name)
+			shortfall.UndeclaredTopics = append(shortfall.UndeclaredTopics, t.name)
 		}
 	}
-	if len(names) == 0 {
-		return advice
-	}
-	return fmt.Sprintf("These undeclared topics stay: %s. "+
-		"Declare them, or set unmanaged { replicas = \"place\" } without excluding them. %s",
-		phrase.List("%q", names), advice)
 }

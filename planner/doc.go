@@ -9,13 +9,12 @@
 //	place.go        the brokers of each partition; package placement decides, with input from
 //	                placement_input.go, racks.go, balance.go and disk_space.go
 //	access.go       which ACLs are granted and revoked
-//	changes.go      how each topic changes (leaders.go, causes.go, data_loss.go, risks.go)
+//	changes.go      how each topic changes (leaders.go, causes.go, data_loss.go)
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	verify.go       checks the result of the steps, which replay.go runs in memory
 //	summary.go      totals, and what the plan was based on; broker_table.go compares the brokers
 //	estimate.go     how long the moves take, and whether the disks have the space
-//	warnings.go     declarations that the plan cannot fulfil
-//	findings.go     what the plan makes worse; package findings decides
+//	findings.go     the warnings; package findings decides, with input from placement_facts.go
 //	policies.go     the conditions that the configuration sets
 //
 // A broker is identified by its state.BrokerID, or by its index in the topology, an int16.

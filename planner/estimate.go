@@ -8,10 +8,8 @@ import (
 	"strings"
 
 	"ballast/config"
-	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/schedule"
 	"ballast/plans"
 	"ballast/state"
@@ -216,29 +214,15 @@ func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	return baseline + min(ramp, ramp*sim.Seconds)
 }
 
-// warnSlowCopies warns of copies that may never catch up with the producers of their partitions.
-func warnSlowCopies(c *clusterModel, sim *simulation, r *diagnostics) {
-	throttle := c.config.Apply.BytesPerSecond
-	var names []string
-	var busiest *move
+// slowCopies returns the partitions whose copies may never catch up with their producers. throttle is the
+// declared one in bytes per second, or 0 for none.
+func (sim *simulation) slowCopies(throttle int64) (slow []state.TopicPartition) {
 	for _, m := range sim.moves {
 		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {
-			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
-			if busiest == nil || m.WriteRate > busiest.WriteRate {
-				busiest = m
-			}
+			slow = append(slow, state.TopicPartition{Topic: m.topic.name, Partition: m.assignment.Partition})
 		}
 	}
-	if busiest == nil {
-		return
-	}
-	writes := phrase.Bytes(busiest.WriteRate)
-	needed := max(schedule.NeededThrottle(busiest.WriteRate), throttle)
-	r.warn("copy_too_slow", busiest.topic.name, diag.Source{},
-		fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", names)),
-		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
-			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
-			writes, phrase.Bytes(busiest.WriteRate+needed), phrase.Bytes(needed)))
+	return slow
 }
 
 // mayNeverCatchUp reports whether producers write too fast for the copies of a move. A throttle

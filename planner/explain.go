@@ -75,7 +75,7 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
 	}
 	validateTopics(c, topics, o.Refused, r)
-	place(c, topics, r)
+	place(c, topics)
 	changes(c, topics)
 	t := &topicModel{}
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
@@ -194,7 +194,7 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 		rules = append(rules, fmt.Sprintf("%s in %s", replicas, d))
 	}
 	if t.rules.LeaderRequired {
-		rules = append(rules, "leaders only "+preferredPlaces(&t.want.Leaders))
+		rules = append(rules, "leaders only "+t.want.Leaders.Words())
 	}
 	if t.rules.EvenReplicas {
 		rules = append(rules, "replicas balanced by topic")

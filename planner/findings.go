@@ -11,16 +11,15 @@ import (
 	"ballast/state"
 )
 
-// addFindings warns of what the plan does and makes worse, and of what is broken in its scope. A finding
-// about a topic that changes is one of its risks, so that policies see it.
-func addFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
-	changes := map[plans.Address]*plans.Change{}
-	for i := range p.Changes {
-		changes[plans.TopicAddress(p.Changes[i].Topic)] = &p.Changes[i]
-	}
-	// Every broker matters to a plan that chooses some.
+// This file connects the planner with package findings, which has the warnings about a cluster or a change.
+
+// compareFindings returns the findings about what the plan does and makes worse, and about what is broken in
+// its scope. after is the cluster once the plan is applied.
+func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []findings.Finding {
+	changes := changesByAddress(p)
+	// Every broker matters to a plan that chooses brokers for new replicas.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
-	effect := findings.Change{
+	found := findings.Compare(c.declared, findings.Change{
 		Live:    c.snapshot,
 		Without: newReplay(c.snapshot, c.topology).snapshot(),
 		With:    withAccess(after, p.Access),
@@ -28,8 +27,23 @@ func addFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot, r *diagn
 		InScope: func(a plans.Address) bool {
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
+	})
+	return append(found, findings.UnreadForPlan(c.declared, c.snapshot, p)...)
+}
+
+func changesByAddress(p *plans.Plan) map[plans.Address]*plans.Change {
+	changes := make(map[plans.Address]*plans.Change, len(p.Changes))
+	for i := range p.Changes {
+		changes[plans.TopicAddress(p.Changes[i].Topic)] = &p.Changes[i]
 	}
-	for _, f := range findings.Compare(c.declared, effect) {
+	return changes
+}
+
+// addFindings adds findings to the warnings. A finding about a topic that the plan changes also becomes a
+// risk of that change, so that policies see it.
+func (r *diagnostics) addFindings(p *plans.Plan, found []findings.Finding) {
+	changes := changesByAddress(p)
+	for _, f := range found {
 		if f.Kind != findings.Consequence {
 			r.list = append(r.list, f.Warning())
 		}

@@ -21,8 +21,7 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 		p.Summary = summarize(p, topics)
 		p.Assumptions = basis(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
-		warnUnread(c, topics, p, r)
-		addFindings(c, p, after, r)
+		r.addFindings(p, compareFindings(c, p, after))
 		judge(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)

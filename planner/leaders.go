@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/planner/placement"
 	"ballast/state"
 )
 
@@ -71,4 +72,9 @@ func leaderRanks(brokers []brokerModel, l *config.Leaders) []int16 {
 		}
 	}
 	return ranks
+}
+
+// hasPreferredPlace reports whether a list has a broker that the topic's leader preference names.
+func hasPreferredPlace(topo *topology, rules *placement.Topic, list []state.BrokerID) bool {
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rules.LeaderRanks })
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // This file is the last stage of placement: it gives brokers with several log dirs to package
-// logdirs. log_dir_warnings.go has the diagnostics.
+// logdirs.
 
 // layout is what the log dirs of one broker hold.
 type layout struct {

@@ -42,8 +42,11 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		return finish(p, d, o, r)
 	}
 
-	solution, balance := place(c, topics, r)
+	solution, balance, shortfall := place(c, topics)
 	p.Balance = balance
+	if c.config.Balance != nil {
+		r.addFindings(p, findings.DiagnoseBalance(c.config.Balance, shortfall))
+	}
 	p.Changes = changes(c, topics)
 	p.TemporaryMinISRs = minISRHolds(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
@@ -67,7 +70,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = brokerTable(c.topology, s, after)
 	p.Takeover = compareFailover(d, s, after)
-	addFindings(c, p, after, r)
+	r.addFindings(p, compareFindings(c, p, after))
 	sim := <-simulated
 	addTransfers(p.Brokers, sim)
 	p.Estimate = estimateDuration(p, sim)
@@ -77,11 +80,14 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Assumptions = basis(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
-	warnSlowCopies(c, sim, r)
 	failDiskFull(c, topics, sim, r)
-	checkDisks(c, topics, p.Brokers, sim, r)
-	checkLogDirs(c, layouts, p, r)
-	addWarnings(c, topics, p, r)
+	for _, l := range layouts {
+		l.failUnplaced(r)
+	}
+	for i := range c.brokers {
+		checkLogDirBlocks(&c.brokers[i], r)
+	}
+	r.addFindings(p, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, p)))
 	judge(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	return finish(p, d, o, r)

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"ballast/findings"
 	"ballast/internal/lists"
 	"ballast/planner/placement"
 	"ballast/plans"
@@ -10,15 +11,16 @@ import (
 )
 
 // place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
-// whose rules cannot be met gets an error and keeps its replicas. The balance is nil without a
-// balance block.
-func place(c *clusterModel, topics []*topicModel, r *diagnostics) (*placement.Solution, *plans.Balance) {
+// whose rules cannot be met gets an error and keeps its replicas. It also returns what the balance block
+// achieves, which is nil without such a block, and why the block does not achieve more.
+func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.Balance, *findings.Balance) {
+	shortfall := &findings.Balance{}
 	problem := &placement.Problem{
 		Brokers:  placementBrokers(c, topics),
 		Racks:    len(c.racks),
 		Sites:    c.racksOf,
 		Headroom: c.config.Apply.DiskHeadroom,
-		Balance:  balanceGoal(c, r),
+		Balance:  balanceGoal(c, shortfall),
 	}
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
@@ -41,7 +43,8 @@ func place(c *clusterModel, topics []*topicModel, r *diagnostics) (*placement.So
 			}
 		}
 		if accepted {
-			return solution, summarizeBalance(c, placing, solution.Balance, r)
+			addObstacles(c, placing, solution.Balance, shortfall)
+			return solution, summarizeBalance(c, placing, solution.Balance), shortfall
 		}
 	}
 }

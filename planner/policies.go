@@ -31,7 +31,7 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 	}
 	for i := range d.Topics {
 		want := &d.Topics[i]
-		if keys, _ := inheritedBy(p, want.Name); len(keys) > 0 && !isChanged[want.Name] && s.Topic(want.Name) != nil {
+		if p.InheritedChange(want.Name) != nil && !isChanged[want.Name] && s.Topic(want.Name) != nil {
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}

@@ -18,8 +18,7 @@ import (
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
 		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
-		inherited, _ := inheritedBy(p, t.name)
-		changes = changes || (len(inherited) > 0 && t.live != nil && c.config.Topic(t.name) != nil)
+		changes = changes || (p.InheritedChange(t.name) != nil && t.live != nil && c.config.Topic(t.name) != nil)
 		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
 	})
 	warnUnusedPolicies(c.config, r)
@@ -53,9 +52,10 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 			}
 			if input == nil {
 				input = &config.PolicyInput{Topic: policyTopic(c, t, after.Topic(t.name)), Change: policyChange(t), Plan: totals}
-				if keys, losesData := inheritedBy(p, t.name); len(keys) > 0 {
+				if inherited := p.InheritedChange(t.name); inherited != nil {
+					keys := lists.Map(inherited.Config, func(k plans.ConfigChange) string { return k.Name })
 					change := &input.Change
-					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || losesData
+					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || inherited.LosesData()
 					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
 				}
 			}

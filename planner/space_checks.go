@@ -7,7 +7,6 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/schedule"
-	"ballast/plans"
 	"ballast/state"
 )
 
@@ -93,46 +92,16 @@ func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
 	return advice
 }
 
-// checkDisks adds a risk to each topic that copies to a broker with little disk space at its peak,
-// and warns of brokers whose disk space is unknown.
-func checkDisks(c *clusterModel, topics []*topicModel, table []plans.Broker, sim *simulation, r *diagnostics) {
-	lowSpace := map[state.BrokerID]string{}
-	var unknown []state.BrokerID
-	for i := range table {
-		b := &table[i]
-		free := sim.brokers[i].Free
-		growth := b.Peak.Bytes - b.Before.Bytes
-		reserve := state.DiskReserve(spaceOf(c, &c.brokers[i]).capacity)
-		switch {
-		case b.BytesIn == 0:
-		case free < 0:
-			unknown = append(unknown, b.ID)
-		case sim.WaitedForSpace[i] || free-growth < reserve:
-			lowSpace[b.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more.",
-				b.ID, phrase.Bytes(free), phrase.Bytes(growth))
-		}
+// failUnplaced reports copies that fit into no log dir, unless the plan already lacks space.
+func (l *layout) failUnplaced(r *diagnostics) {
+	reported := slices.ContainsFunc(r.list, func(d diag.Diagnostic) bool { return d.Code == "disk_full" })
+	if len(l.unplaced) == 0 || reported {
+		return
 	}
-	for _, t := range topics {
-		for _, id := range receivers(t.assignments()) {
-			if message, isLow := lowSpace[id]; isLow {
-				risk := plans.Risk{Code: "disk_headroom", Severity: diag.SeverityWarning, Message: message}
-				t.change.Risks = append(t.change.Risks, risk)
-			}
-		}
-	}
-	if len(unknown) > 0 {
-		r.warn("disk_unchecked", "", diag.Source{}, "Unknown free disk space on "+phrase.Brokers(unknown),
-			"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")
-	}
-}
-
-// receivers returns the brokers that get copies of known size, sorted.
-func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
-	for _, a := range assignments {
-		if a.Bytes != nil {
-			ids = append(ids, state.Without(a.After, a.Before)...)
-		}
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	smallest := l.unplaced[len(l.unplaced)-1].Size
+	r.fail("disk_full", "", diag.Source{},
+		fmt.Sprintf("Broker %d has too little disk space for this plan", l.owner.ID),
+		fmt.Sprintf("A replica must fit into one log dir, and none has %s left (disk_headroom = %g). Blocked: %s. "+
+			"Free some space, or allow other brokers.",
+			phrase.Bytes(state.DiskNeeded(smallest, l.Headroom)), l.Headroom, phrase.List("%s", l.unplaced)))
 }

@@ -231,16 +231,6 @@ type topicPlacement struct {
 	noSpace  []int16                      // brokers without the disk space for their share of the topic
 }
 
-// partitionsWhere names the partitions of a topic for which a condition holds.
-func (t *topicModel) partitionsWhere(holds func(partition int) bool) (names []string) {
-	for i := range t.after {
-		if holds(i) {
-			names = append(names, partitionName(t.name, int32(i)))
-		}
-	}
-	return names
-}
-
 // ignoredKeys returns the globs of undeclared overrides that stay. Kafka's own topics keep
 // all of theirs: the brokers set them when they create the topic.
 func (t *topicModel) ignoredKeys() []string {
@@ -268,4 +258,14 @@ func pinWaits(topo *topology, t *topicModel, partition int32) bool {
 	pin := t.want.Replicas.Pin[partition]
 	isMet := int(partition) < len(live) && state.SameSet(live[partition].Target(), pin)
 	return isMet && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return topo.broker(id).isDown() })
+}
+
+// partitionsWhere returns the partitions that the topic has after the plan, and for which a condition holds.
+func (t *topicModel) partitionsWhere(holds func(partition int) bool) (list []state.TopicPartition) {
+	for i := range t.after {
+		if holds(i) {
+			list = append(list, state.TopicPartition{Topic: t.name, Partition: int32(i)})
+		}
+	}
+	return list
 }

@@ -389,3 +389,32 @@ func markWaitingPartitions(c *clusterModel, t *topicModel) {
 		}
 	}
 }
+
+// checkLogDirBlocks reports the log_dir blocks that do not match the log dirs of a live broker.
+func checkLogDirBlocks(b *brokerModel, r *diagnostics) {
+	if !b.Alive {
+		return
+	}
+	var paths []string
+	for _, d := range b.LogDirs {
+		paths = append(paths, d.Path)
+	}
+	for _, block := range b.logDirBlocks {
+		switch dir := b.LogDir(block.Path); {
+		case !block.Empties():
+		case b.LogDirs == nil:
+			r.failAbout(plans.BrokerAddress(b.ID), "log_dirs_unknown", block.Source,
+				fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),
+				"ballast cannot see which replicas must move. It needs an answer from the broker, and Describe on the cluster.")
+		case dir == nil:
+			r.warnAbout(plans.BrokerAddress(b.ID), "log_dir_not_found", block.Source,
+				fmt.Sprintf("Broker %d has no log dir %q", b.ID, block.Path),
+				fmt.Sprintf("It has %s. The path must match exactly. If the disk is gone for good, remove its block.",
+					phrase.List("%q", paths)))
+		case block.Dead && !dir.Offline:
+			r.failAbout(plans.BrokerAddress(b.ID), "log_dir_alive", block.Source,
+				fmt.Sprintf("Log dir %q of broker %d works, but is declared dead", block.Path, b.ID),
+				"Remove dead = true. To move its replicas away, declare drain = true.")
+		}
+	}
+}

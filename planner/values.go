@@ -222,29 +222,6 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 	}
 }
 
-// defaultsAddress is that of the values that topics inherit.
-var defaultsAddress = plans.Address(state.BrokerDefaults.Block)
-
-// inheritedBy returns the topic configs that a topic inherits from the plan's changes of defaults, and whether
-// it loses records to them.
-func inheritedBy(p *plans.Plan, topic string) (keys []string, losesData bool) {
-	isListed := func(sorted []string) bool {
-		_, found := slices.BinarySearch(sorted, topic)
-		return found
-	}
-	c := p.ValueChangeAt(defaultsAddress)
-	if c == nil {
-		return nil, false
-	}
-	for _, v := range c.Values {
-		if isListed(v.Topics) {
-			keys = append(keys, c.Kind().Key(v.Name).Topic)
-			losesData = losesData || slices.ContainsFunc(v.Losses, func(l plans.InheritedLoss) bool { return isListed(l.Topics) })
-		}
-	}
-	return keys, losesData
-}
-
 // undeclaredValues names the first change of plain values that a configuration does not ask for, or returns "".
 func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 	for _, c := range changes {

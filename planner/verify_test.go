@@ -33,7 +33,7 @@ func verified(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step)
 	}}
 	c, r := newClusterModel(d, s), &diagnostics{}
 	topics := selectTopics(d, s)
-	place(c, topics, &diagnostics{})
+	place(c, topics)
 	steps := plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply})
 	verify(c, topics, tamper(steps, topics[2]), r)
 	return r.list
@@ -123,7 +123,7 @@ func TestAPlanThatBreaksTheRackRuleIsNotSafe(t *testing.T) {
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
 	c := newClusterModel(d, s)
 	topics := selectTopics(d, s)
-	place(c, topics, &diagnostics{})
+	place(c, topics)
 	topics[0].after[0] = []state.BrokerID{0, 1} // as if placement had a bug
 	found := &diagnostics{}
 	verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
@@ -144,7 +144,7 @@ func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
 		d.Topics[0].Leaders = config.Leaders{Brokers: []state.BrokerID{1}, Required: true}
 		c := newClusterModel(d, s)
 		topics := selectTopics(d, s)
-		place(c, topics, &diagnostics{})
+		place(c, topics)
 		topics[0].after[0] = replicas // as if placement had a bug
 		found := &diagnostics{}
 		verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)

@@ -184,3 +184,37 @@ func (v *ValueEdit) showsLoss(topic string, loss RecordLoss) bool {
 		return isListed && shown.Loss.Covers(loss)
 	})
 }
+
+// DefaultsChange returns the plan's change of the broker defaults, or nil.
+func (p *Plan) DefaultsChange() *ValueChange {
+	return p.ValueChangeAt(Address(state.BrokerDefaults.Block))
+}
+
+// InheritedChange returns what the plan's new broker defaults do to an existing topic, as an update of its
+// configs with the records that each one deletes. It returns nil if the topic inherits none of them. The
+// configs have no values for Before, since the plan does not record those per topic.
+func (p *Plan) InheritedChange(topic string) *Change {
+	defaults := p.DefaultsChange()
+	if defaults == nil {
+		return nil
+	}
+	hasTopic := func(sorted []string) bool {
+		_, found := slices.BinarySearch(sorted, topic)
+		return found
+	}
+	var configs []ConfigChange
+	for _, edit := range defaults.Values {
+		if !hasTopic(edit.Topics) {
+			continue
+		}
+		inherited := ConfigChange{Name: defaults.Kind().Key(edit.Name).Topic, After: edit.After}
+		if i := slices.IndexFunc(edit.Losses, func(l InheritedLoss) bool { return hasTopic(l.Topics) }); i >= 0 {
+			inherited.Loss = edit.Losses[i].Loss
+		}
+		configs = append(configs, inherited)
+	}
+	if len(configs) == 0 {
+		return nil
+	}
+	return &Change{Topic: topic, Action: Update, Config: configs}
+}

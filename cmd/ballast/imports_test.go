@@ -23,7 +23,7 @@ var layers = map[string]string{
 	"config":                      "config/hclfile config/internal config/habits state",
 	"config/importer":             "internal/files findings planner plans config config/hclfile config/internal state",
 	"planner":                     "findings plans planner/logdirs planner/placement planner/schedule config state",
-	"findings":                    "plans config state",
+	"findings":                    "plans planner/placement planner/schedule config state",
 	"plans":                       "planner/schedule config state",
 	"internal/phrase":             "",
 	"planner/placement":           "state",

@@ -60,18 +60,14 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
-	absent, empty := c.brokerFindings()
-	if d.IgnoredWarnings.Has(string(BrokerEmpty), "") {
-		empty = nil
-	}
 	needed, notNeeded := c.unreadFindings(unread)
-	reasons := slices.Concat(absent, c.quorumFindings(), needed, partitions)
+	reasons := slices.Concat(c.missingBrokers(), c.quorumFindings(), needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		reasons = []Finding{{Code: NotOffered, Summary: "The cluster does not list its replicas, so the effect of a stop is unknown"}}
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(empty, accepted, notNeeded, c.notOffered(), c.notChecked(o)))
+	r.Warnings = state.NotNil(slices.Concat(c.emptyBrokers(d), accepted, notNeeded, c.notOffered(), c.notChecked(o)))
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
@@ -196,21 +192,25 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// brokerFindings names the brokers that should run and do not. One that is down and has no
-// replicas, as after a drain, puts nothing at risk, and only gets a warning.
-func (c checker) brokerFindings() (found, empty []Finding) {
+// emptyBrokers returns the warnings about brokers that are down and have no replicas, unless the check stops them.
+func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
+	for _, f := range findings.EmptyBrokers(d, c.Snapshot) {
+		if id, _ := f.Address.Broker(); !c.stops(id) {
+			warnings = append(warnings, Finding{Code: BrokerEmpty, Summary: f.Summary, Detail: f.Detail, Brokers: []state.BrokerID{id}})
+		}
+	}
+	return warnings
+}
+
+// missingBrokers names the brokers that should run and do not. A broker that is down and has no
+// replicas puts nothing at risk, so it does not fail the check.
+func (c checker) missingBrokers() (found []Finding) {
 	loads := c.Snapshot.Loads()
 	for _, listed := range c.Snapshot.Brokers {
 		id := listed.ID
 		switch b := c.brokers[id]; {
 		case b.dead || c.stops(id):
 		case !b.alive && loads[id].Replicas == 0:
-			empty = append(empty, Finding{
-				Code:    BrokerEmpty,
-				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", id),
-				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", id),
-				Brokers: []state.BrokerID{id},
-			})
 		case !b.alive:
 			found = append(found, Finding{
 				Code:    BrokerDown,
@@ -227,7 +227,7 @@ func (c checker) brokerFindings() (found, empty []Finding) {
 			})
 		}
 	}
-	return found, empty
+	return found
 }
 
 // quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ballast/config/diag"
+	"ballast/findings"
 	"ballast/state"
 )
 
@@ -51,8 +52,8 @@ type Code string
 // The kinds of findings.
 const (
 	BrokerDown         Code = "broker_down"
-	BrokerEmpty        Code = "broker_empty"  // down, and without replicas; only a warning
-	BrokerSilent       Code = "broker_silent" // listed as alive, but it does not answer
+	BrokerEmpty        Code = findings.BrokerEmpty // down, and without replicas; only a warning
+	BrokerSilent       Code = "broker_silent"      // listed as alive, but it does not answer
 	QuorumLost         Code = "quorum_lost"
 	Unknown            Code = "unknown"
 	NotOffered         Code = "not_offered" // what the cluster never shows; a reason only if the answer depends on it

@@ -1,0 +1,198 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"ballast/findings"
+	"ballast/planner/placement"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// This file collects what placement could not achieve. Package findings decides what to say about it.
+
+// placementFacts returns what package findings needs to know beyond the plan document.
+func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, sim *simulation, p *plans.Plan) findings.Placement {
+	eligible := c.eligible(nil)
+	facts := findings.Placement{
+		Brokers:       make([]findings.PlacedBroker, len(c.brokers)),
+		BrokersByRack: c.byRack(eligible),
+		SlowCopies:    sim.slowCopies(c.config.Apply.BytesPerSecond),
+	}
+	for i := range c.brokers {
+		b := &c.brokers[i]
+		facts.Brokers[i] = findings.PlacedBroker{
+			Eligible:      slices.Contains(eligible, b.index),
+			Weight:        b.weight,
+			Capacity:      spaceOf(c, b).capacity,
+			Free:          sim.brokers[i].Free,
+			WaitsForSpace: sim.WaitedForSpace[i],
+			Remaining:     remainingTopics(c, topics, b),
+			Stuck:         stuckPartitions(c, topics, b),
+		}
+	}
+	for _, l := range layouts {
+		facts.Brokers[l.owner.index].LogDirs = logDirFacts(c, l, p)
+	}
+	isRestricted := false
+	for _, t := range topics {
+		for _, at := range t.noSpace {
+			facts.Brokers[at].LacksSpaceFor = append(facts.Brokers[at].LacksSpaceFor, t.name)
+		}
+		if t.planned() {
+			facts.Topics = append(facts.Topics, topicFacts(c.topology, t))
+			facts.EvensReplicaCounts = facts.EvensReplicaCounts || (t.rules.EvenReplicas && !t.rules.Passive)
+			isRestricted = isRestricted || len(t.rules.Eligible) < len(eligible)
+		}
+	}
+	facts.EvensReplicaCounts = facts.EvensReplicaCounts && !isRestricted
+	required := requiredByDomain(c.topology, topics)
+	for d := range c.namedDomains {
+		members := c.ids(c.where(func(b *brokerModel) bool { return c.isIn(b, d) }))
+		facts.Domains = append(facts.Domains, findings.Domain{Kind: d.kind, Name: d.name, Brokers: members, RequiredReplicas: required[d.index]})
+	}
+	return facts
+}
+
+// remainingTopics returns the topics that keep a replica on a broker although it drains.
+func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (remaining findings.RemainingTopics) {
+	if !b.drains {
+		return remaining
+	}
+	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
+	for _, t := range topics {
+		if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
+			continue
+		}
+		remaining.All = append(remaining.All, t.name)
+		switch {
+		case len(t.errors) > 0 || t.role == roleBroken:
+			remaining.WithErrors = append(remaining.WithErrors, t.name)
+		case t.role == roleUnmanaged || t.role == roleLeavesDead:
+			// A topic needs no block to leave a dead broker, so the missing block matters only for drain = true.
+			remaining.HasUndeclared = c.config.DeclaredBroker(b.ID).Drain
+		case t.outOfScope:
+			remaining.OutOfScope = append(remaining.OutOfScope, t.name)
+		}
+	}
+	return remaining
+}
+
+// stuckPartitions returns, by reason, the partitions that the plan cannot change because of a broker.
+func stuckPartitions(c *clusterModel, topics []*topicModel, b *brokerModel) map[findings.StuckReason][]state.TopicPartition {
+	stuck := map[findings.StuckReason][]state.TopicPartition{}
+	collect := func(reason findings.StuckReason, holds func(t *topicModel, partition int) bool) {
+		for _, t := range topics {
+			stuck[reason] = append(stuck[reason], t.partitionsWhere(func(i int) bool { return holds(t, i) })...)
+		}
+	}
+	stays := func(t *topicModel, i int) bool { return slices.Contains(t.after[i], b.ID) }
+	if b.isAwaitedInVain() {
+		collect(findings.Unregistered, func(t *topicModel, i int) bool { return t.planned() && stays(t, i) })
+	}
+	if b.hasUnknownRack() && !b.drains && !b.Unregistered {
+		collect(findings.UnknownRack, func(t *topicModel, i int) bool {
+			return t.planned() && t.startsMoves() && t.rules.Partitions[i].Frozen && stays(t, i)
+		})
+	}
+	if b.Alive && b.noLeaders {
+		collect(findings.NoOtherLeader, func(t *topicModel, i int) bool { return c.firstAlive(t.after[i]) == b.ID })
+	}
+	if b.drains || len(b.logDirBlocks) > 0 {
+		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool {
+			isPinned := t.role == rolePassive && t.want.Replicas.Pin[int32(i)] != nil
+			return isPinned && stays(t, i) && (b.drains || b.evicts(&t.live.Partitions[i]))
+		})
+	}
+	if b.Cordoned && !b.drains && !b.closed {
+		collect(findings.Cordoned, func(t *topicModel, i int) bool {
+			return t.planned() && i < len(t.livePartitions()) && slices.Contains(t.live.Partitions[i].Replicas, b.ID)
+		})
+	}
+	return stuck
+}
+
+func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.PlacedLogDirs) {
+	for i, d := range l.Dirs {
+		facts.PeakGrowth = append(facts.PeakGrowth, d.Peak()-l.usedBefore(i))
+	}
+	if l.owner.drainsLogDir() {
+		hasReplicas := slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) })
+		facts.Remaining, facts.DrainsUnknownReplicas = l.stays, hasReplicas && len(l.stored) == 0
+	}
+	facts.Uneven = balancesLogDirs(c, l, p) && !l.IsEven(c.config.Balance.Tolerance)
+	return facts
+}
+
+// topicFacts returns the partitions of a planned topic that do not end as its rules ask.
+func topicFacts(topo *topology, t *topicModel) findings.PlacedTopic {
+	facts := findings.PlacedTopic{Name: t.name, Rules: t.want, LaggingLeaders: laggingLeaders(topo, t)}
+	for _, id := range slices.Sorted(maps.Keys(t.awaitsSync)) {
+		facts.AwaitingSync.Partitions = append(facts.AwaitingSync.Partitions, state.TopicPartition{Topic: t.name, Partition: id})
+		facts.AwaitingSync.Brokers = state.Union(facts.AwaitingSync.Brokers, t.awaitsSync[id]...)
+	}
+	if t.rules.LeaderRank == nil {
+		return facts
+	}
+	if !t.outOfScope {
+		facts.WithoutLeaderPlace = t.partitionsWhere(func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) })
+	}
+	// Keeping a replica in the required place can take further moves, which a topic outside of the scope cannot start.
+	if t.role == rolePassive && t.want.Leaders.Required {
+		for _, a := range t.assignments() {
+			if hasPreferredPlace(topo, t.rules, a.Before) && !hasPreferredPlace(topo, t.rules, a.After) {
+				facts.LosingLeaderPlace = append(facts.LosingLeaderPlace, state.TopicPartition{Topic: t.name, Partition: a.Partition})
+			}
+		}
+	}
+	return facts
+}
+
+// laggingLeaders returns the partitions that another replica leads for now, because the replica that their
+// pin or leader preference names is out of sync.
+func laggingLeaders(topo *topology, t *topicModel) (waiting findings.Waiting) {
+	if !t.hasSettings() || (t.rules.LeaderRank == nil && len(t.want.Replicas.Pin) == 0) {
+		return waiting
+	}
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
+		if id := declaredLeader(topo, t, i); id != t.after[i][0] && topo.broker(id).ReplicaState(p) == state.Lagging {
+			waiting.Partitions = append(waiting.Partitions, state.TopicPartition{Topic: t.name, Partition: p.ID})
+			waiting.Brokers = state.Union(waiting.Brokers, id)
+		}
+	}
+	return waiting
+}
+
+// declaredLeader returns the replica that should lead a partition after the plan, by its pin or the
+// leader preference.
+func declaredLeader(topo *topology, t *topicModel, partition int) state.BrokerID {
+	if pin := t.want.Replicas.Pin[int32(partition)]; pin != nil {
+		return pin[0]
+	}
+	if t.rules.LeaderRank == nil {
+		return t.after[partition][0]
+	}
+	rank := func(id state.BrokerID) int16 { return t.rules.LeaderRank[topo.broker(id).index] }
+	return slices.MinFunc(t.after[partition], func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) })
+}
+
+// requiredByDomain returns how many replicas the rack rules demand in each rack and site.
+func requiredByDomain(topo *topology, topics []*topicModel) []int {
+	required := make([]int, topo.domains.Len())
+	for _, t := range topics {
+		if !t.planned() || !t.hasSettings() {
+			continue
+		}
+		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
+		if rules.RackSpread == placement.SpreadDistinct {
+			rules.RackSpread = placement.SpreadEven // the same placements, but with lower bounds
+		}
+		for domain, bound := range rules.Bounds(topo.domains, int16(t.factor()), t.eligibleIn) {
+			required[domain] += int(bound.Min) * (len(t.after) - len(t.want.Replicas.Pin))
+		}
+	}
+	return required
+}
